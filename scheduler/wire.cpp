@@ -188,11 +188,17 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
     PlanMeasured event{worker, PlanId{plan.plan()}, {}};
     for (const auto& stage : plan.stages()) {
       event.stages.push_back({stage.calls(), stage.failures(), stage.timed(), stage.time_ns()});
+      event.run_times.emplace_back(stage.run_times().begin(), stage.run_times().end());
     }
     events.emplace_back(std::move(event));
   }
   if (batch.has_status()) {
-    events.emplace_back(WorkerReported{worker, batch.status().memory(), batch.status().cpu()});
+    v1::WorkerStatus& status = *batch.mutable_status();
+    WorkerReported event{worker, status.memory(), status.cpu(), {}, std::move(*status.mutable_output())};
+    for (const v1::RunningTask& task : status.tasks()) {
+      event.tasks.push_back({TaskId{task.task()}, task.attempt(), task.thread(), duration_of(task.run_ns())});
+    }
+    events.emplace_back(std::move(event));
   }
   return events;
 }

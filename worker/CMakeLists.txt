@@ -5,6 +5,7 @@ penstock_library(penstock_worker
   child_process.cpp
   control_groups.cpp
   driver.cpp
+  driver_status.cpp
   environment.cpp
   executor.cpp
   input_assembler.cpp

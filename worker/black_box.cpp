@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <cstring>
 
 #include "absl/status/status.h"
 
@@ -12,7 +14,7 @@ namespace penstock::worker {
 namespace {
 
 constexpr std::uint64_t kMagic = 0x784f426b63614c42;  // "BLackBOx"
-constexpr std::uint32_t kVersion = 2;
+constexpr std::uint32_t kVersion = 3;
 
 }  // namespace
 
@@ -78,6 +80,35 @@ std::vector<TaskId> BlackBox::running() const {
     tasks.push_back(TaskId{slot.task.load(std::memory_order_relaxed)});
   }
   return tasks;
+}
+
+// The version is odd during a write. If a reader sees a word of a new text, it also sees the version of that write.
+void BlackBox::note_output(std::string_view lines) {
+  if (lines.size() > kMaxOutput) lines.remove_prefix(lines.size() - kMaxOutput);
+  Output& output = layout_->output;
+  output.version.fetch_add(1, std::memory_order_acq_rel);
+  output.size.store(static_cast<std::uint32_t>(lines.size()), std::memory_order_release);
+  for (std::size_t at = 0; at < lines.size(); at += 8) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, lines.data() + at, std::min<std::size_t>(8, lines.size() - at));
+    output.text[at / 8].store(word, std::memory_order_release);
+  }
+  output.version.fetch_add(1, std::memory_order_release);
+}
+
+const std::string& BlackBox::output() {
+  constexpr int kTries = 10;
+  const Output& output = layout_->output;
+  std::array<std::uint64_t, kMaxOutput / 8> text;
+  for (int i = 0; i < kTries; ++i) {
+    const std::uint32_t version = output.version.load(std::memory_order_acquire);
+    const std::size_t size = std::min<std::size_t>(output.size.load(std::memory_order_acquire), kMaxOutput);
+    for (std::size_t at = 0; at < size; at += 8) text[at / 8] = output.text[at / 8].load(std::memory_order_acquire);
+    if (version % 2 != 0 || output.version.load(std::memory_order_relaxed) != version) continue;
+    output_.assign(reinterpret_cast<const char*>(text.data()), size);
+    break;
+  }
+  return output_;
 }
 
 void BlackBox::clear() {

@@ -2,15 +2,23 @@
 // creates it and passes it to the worker process as a file descriptor. The worker writes to it, and the supervisor
 // reads it after the worker's death.
 //
+// In the other direction, the supervisor writes the last lines of the worker's output, which the worker reports to the
+// scheduler.
+//
 // Layout, in native byte order:
 //   header: magic (8 bytes), version (4 bytes), slots (4 bytes), opened (4 bytes, 1 = by a worker),
 //     shared (4 bytes, MiB)
 //   each slot: task (8 bytes), attempt (4 bytes, 0 = idle), padding (4 bytes)
+//   output: version (4 bytes, odd while the supervisor writes), size (4 bytes), text (4096 bytes)
 #pragma once
 
+#include <array>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -23,6 +31,7 @@ class BlackBox {
  public:
   // Threads with higher numbers are not recorded.
   static constexpr std::uint32_t kMaxThreads = 1024;
+  static constexpr std::size_t kMaxOutput = 4096;
 
   // Creates an empty one. Its descriptor is closed on exec, unless the spawning code prevents that.
   static absl::StatusOr<std::unique_ptr<BlackBox>> create();
@@ -54,6 +63,11 @@ class BlackBox {
   void note_shared(std::uint64_t bytes) { layout_->shared_mib = static_cast<std::uint32_t>(bytes >> 20); }
   std::uint64_t shared() const { return std::uint64_t{layout_->shared_mib} << 20; }
 
+  // The supervisor replaces the last lines of the output. Only the last kMaxOutput bytes are kept.
+  void note_output(std::string_view lines);
+  // Returns these lines, or what it returned before if the supervisor writes all the time. Not thread-safe.
+  const std::string& output();
+
   // Returns whether a worker process has opened it, so its program called penstock::init().
   bool opened() const { return layout_->opened.load(std::memory_order_relaxed) != 0; }
   // Returns the tasks that were running, ordered by thread.
@@ -67,6 +81,11 @@ class BlackBox {
     std::atomic<std::uint32_t> attempt;
     std::uint32_t padding;
   };
+  struct Output {
+    std::atomic<std::uint32_t> version;
+    std::atomic<std::uint32_t> size;
+    std::array<std::atomic<std::uint64_t>, kMaxOutput / 8> text;
+  };
   struct Layout {
     std::uint64_t magic;
     std::uint32_t version;
@@ -74,8 +93,9 @@ class BlackBox {
     std::atomic<std::uint32_t> opened;
     std::atomic<std::uint32_t> shared_mib;
     Slot slots[kMaxThreads];
+    Output output;
   };
-  static_assert(sizeof(Slot) == 16 && sizeof(Layout) == 24 + 16 * kMaxThreads);
+  static_assert(sizeof(Slot) == 16 && sizeof(Layout) == 24 + 16 * kMaxThreads + 8 + kMaxOutput);
   static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
   BlackBox(int fd, Layout* layout) : fd_(fd), layout_(layout) {}
@@ -83,6 +103,7 @@ class BlackBox {
 
   int fd_;
   Layout* layout_;
+  std::string output_;
 };
 
 }  // namespace penstock::worker

@@ -18,10 +18,6 @@ constexpr std::size_t kTasksPerRound = 256;
 // If more bytes than this are ready, they are sent at once.
 constexpr std::size_t kMostHeldBytes = std::size_t{256} << 10;
 
-// Limits how often outcomes carry the figures of stages, and for how many plans at a time.
-constexpr std::chrono::milliseconds kBetweenFigures{100};
-constexpr std::size_t kMostPlansMeasured = 1000;
-
 // The approximate size of an outcome in a message, without its value.
 constexpr std::size_t kDoneOverheadBytes = 32;
 
@@ -130,6 +126,7 @@ void Driver::connected(std::shared_ptr<Outbox> outbox) {
   measured_.clear();
   outbound_.clear();
   outbound_bytes_ = 0;
+  output_is_sent_ = output_.empty();
   held_ = false;  // of an earlier session
   outbox_ = std::move(outbox);
   writing_ = true;
@@ -221,33 +218,18 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
   return Take::kBatch;
 }
 
-// Adds the figures to each heartbeat, and to outcomes if some time has passed. So a client that has received an outcome
-// sees current figures.
-void Driver::add_figures(Outbound& out) {
-  if (measured_.empty()) return;
-  const TimePoint now = std::chrono::steady_clock::now();
-  if (!out.status && now - figures_sent_ < kBetweenFigures) return;
-  figures_sent_ = now;
-  const std::size_t kept = measured_.size() - std::min(measured_.size(), kMostPlansMeasured);
-  for (std::size_t i = kept; i < measured_.size(); ++i) {
-    out.figures.push_back({measured_[i]->id, std::exchange(measured_[i]->figures, {})});
-  }
-  measured_.resize(kept);
-}
-
-void Driver::measured(const Job& job) {
-  const bool is_known = !job.plan->figures.empty();
-  if (job.meter.move_to(job.plan->figures) && !is_known) measured_.push_back(job.plan);
-}
-
 bool Driver::flush() {
   const Round round(*this);
   return std::exchange(held_, false);
 }
 
-void Driver::report(const Usage& usage) {
+void Driver::report(const Usage& usage, std::string output) {
   Round round(*this);
   usage_ = usage;
+  if (output != output_) {
+    output_ = std::move(output);
+    output_is_sent_ = false;
+  }
   round.handle(StatusDue{});
 }
 
@@ -347,6 +329,7 @@ void Driver::apply(Round& round, Execute& action) {
   slot.job.input = std::move(action.input);
   slot.job.kept = std::move(action.kept);
   slot.job.client = action.client;
+  slot.job.begun.store(0, std::memory_order_relaxed);
   // Consecutive tasks mostly have the same plan. Then its reference count, which all threads share, does not change.
   if (slot.job.plan != plan->second) {
     slot.job.plan = plan->second;
@@ -443,8 +426,6 @@ void Driver::apply(Round&, SendWaits& action) { outbound_.waits.push_back(action
 void Driver::apply(Round&, SendReturned& action) { outbound_.returned.push_back(action.task); }
 
 void Driver::apply(Round&, SendLeaving&) { outbound_.leaving = true; }
-
-void Driver::apply(Round&, SendStatus& action) { outbound_.status = Status{usage_, action.running, action.queued}; }
 
 void Driver::apply(Round&, Left&) { left_ = true; }
 

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -21,6 +22,7 @@
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -41,7 +43,9 @@ struct Job {
   absl::Cord kept;  // a serialised KeptInputs: the parts of the input that workers store
   ClientId client{};
   std::shared_ptr<const RunnablePlan> plan;
-  std::stop_source stop;             // asks the task to stop; the driver can use it at any time
+  std::stop_source stop;  // asks the task to stop; the driver can use it at any time
+  // When the thread started the task, as the count of its time point. 0: not yet.
+  mutable std::atomic<std::chrono::steady_clock::rep> begun{0};
   mutable detail::StageMeter meter;  // belongs to the thread while it runs the job
 };
 
@@ -66,10 +70,19 @@ struct Usage {
   double cpu = 0;            // CPU cores in use
 };
 
+struct RunningTask {
+  TaskId task{};
+  std::uint32_t attempt = 0;
+  std::uint32_t run_slot = 0;  // as in SendDone
+  Duration run{};              // until now
+};
+
 struct Status {
   Usage usage;
   std::uint32_t running = 0;
   std::uint32_t queued = 0;
+  std::vector<RunningTask> tasks = {};  // the longest first
+  std::string output = {};              // the last lines of the worker's output; empty: unchanged
 };
 
 // The work of a plan's stages since the previous report.
@@ -130,8 +143,8 @@ class Driver {
   Take take(Outbound& out, std::size_t max_bytes);
   // Sends the outcomes that wait for more of them. Returns false if there were none since the last call.
   bool flush();
-  // Sends a status with the next batch, as a heartbeat.
-  void report(const Usage& usage);
+  // Sends a status with the next batch, as a heartbeat. `output` has the last lines of the worker's output.
+  void report(const Usage& usage, std::string output = {});
 
   // Asks tasks to stop that have exceeded their timeout. If a task has not returned after its grace period either,
   // reports it as failed. Returns when to call this function again, or TimePoint::max().
@@ -202,6 +215,7 @@ class Driver {
   bool may_hold(Duration run) const;
   void measured(const Job& job);
   void add_figures(Outbound& out);
+  std::vector<RunningTask> long_tasks(const std::vector<SendStatus::Task>& running) const;
   const Job* await(std::uint32_t thread, std::unique_lock<std::mutex>& lock);
 
   const std::shared_ptr<ValueStore> values_;
@@ -214,6 +228,8 @@ class Driver {
   Outbound outbound_;
   std::size_t outbound_bytes_ = 0;
   Usage usage_;
+  std::string output_;                                         // the last lines
+  bool output_is_sent_ = true;                                 // in this session
   std::vector<std::shared_ptr<const RunnablePlan>> measured_;  // plans with unsent figures
   TimePoint figures_sent_{};
   std::shared_ptr<Outbox> outbox_;  // of the current session

@@ -136,6 +136,7 @@ void Executor::Thread::run() {
     context.submitted.clear();
     note_begin();
     Clock::time_point begin = Clock::now();
+    job_->begun.store(begin.time_since_epoch().count(), std::memory_order_relaxed);
     Result result = worker::run(*job_, *threads_.inputs, driver, number_, begin);
     const Duration time = Clock::now() - begin;
     keep(result, *job_->plan, driver);

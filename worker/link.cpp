@@ -169,8 +169,12 @@ void Link::written() { session()->pump(); }
 void Link::beat() {
   const proto_values::SharedUsage shared = proto_values::shared_usage();
   const std::uint64_t shared_bytes = shared.bytes + shared.idle_bytes;
-  if (options_.black_box) options_.black_box->note_shared(shared_bytes);
-  driver_->report(Usage{resident_bytes(getpid()) + shared_bytes, cpu_.sample()});
+  std::string output;
+  if (options_.black_box) {
+    options_.black_box->note_shared(shared_bytes);
+    output = options_.black_box->output();
+  }
+  driver_->report(Usage{resident_bytes(getpid()) + shared_bytes, cpu_.sample()}, std::move(output));
 }
 
 void Link::down() {

@@ -229,16 +229,19 @@ void Supervisor::watch(Life& life) {
 void Supervisor::listen(Life& life) {
   std::array<char, 16 * 1024> buffer;
   constexpr int kMaxReads = 64;  // a child that writes without a pause must not block this loop
+  bool has_read = false;
   for (int reads = 0; !life.log_ended && reads < kMaxReads; ++reads) {
     const ssize_t size = read(life.process.output_fd(), buffer.data(), buffer.size());
     if (size > 0) {
       life.log_tail.feed({buffer.data(), static_cast<std::size_t>(size)});
+      has_read = true;
     } else if (size == 0) {
       life.log_ended = true;
     } else if (errno != EINTR) {
-      return;
+      break;
     }
   }
+  if (has_read) life.black_box.note_output(life.log_tail.last_lines());
 }
 
 void Supervisor::obey(Life& life) {

@@ -217,6 +217,8 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
       figures.set_failures(stage.failures);
       figures.set_timed(stage.timed);
       figures.set_time_ns(stage.time);
+      const auto& run_times = stage.run_times.counts();
+      figures.mutable_run_times()->Assign(run_times.begin(), run_times.end());
     }
   }
   to.batch.set_leaving(from.leaving);
@@ -226,6 +228,14 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
   status.set_cpu(from.status->usage.cpu);
   status.set_running(from.status->running);
   status.set_queued(from.status->queued);
+  status.set_output(std::move(from.status->output));
+  for (const RunningTask& task : from.status->tasks) {
+    v1::RunningTask& out = *status.add_tasks();
+    out.set_task(static_cast<std::uint64_t>(task.task));
+    out.set_attempt(task.attempt);
+    out.set_thread(task.run_slot);
+    out.set_run_ns(static_cast<std::uint64_t>(task.run.count()));
+  }
 }
 
 void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {

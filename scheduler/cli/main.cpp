@@ -49,7 +49,7 @@ json trace(const std::string& dashboard, unsigned seconds) {
 int run(int argc, char** argv) {
   CLI::App app(
       "Shows what a Penstock cluster does.\n\n"
-      "Exit codes: 0 if all is well, 1 if `status` finds a stream that is held up or no worker, 2 after an error",
+      "Exit codes: 0 if all is well, 1 if `status` finds a problem, 2 after an error",
       "penstock");
   app.set_version_flag("--version", PENSTOCK_VERSION, "Print the version and exit");
   app.require_subcommand(1);

@@ -59,6 +59,8 @@ std::string age(double ms) {
   return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
 }
 
+bool is_stuck(const json& worker) { return !worker["longest"].is_null() && worker["longest"]["stuck"]; }
+
 // The type of its exception. Other errors, such as a lost worker, have none.
 std::string type_of(const json& error) {
   std::string type = clean(error["type"]);
@@ -73,6 +75,11 @@ std::string counted(std::uint64_t count, const std::string& what) {
 }
 std::string rate(double value) { return value < 10 ? fmt::format("{:.1f}", value) : fmt::format("{:.0f}", value); }
 std::string mebibytes(double bytes) { return fmt::format("{:.0f} MiB", bytes / (1 << 20)); }
+
+std::string longest_task(const json& task) {
+  if (task.is_null()) return "-";
+  return clean(task["task"]) + " for " + age(task["run"]) + (task["stuck"] ? " (hangs)" : "");
+}
 
 std::string escaped(const std::string& text) {
   std::string out;
@@ -93,12 +100,12 @@ std::string streams(const json& overview) {
 }
 
 std::string workers(const json& overview) {
-  std::vector<Row> rows = {{"WORKER", ">BUSY", ">THREADS", ">CPU", ">MEMORY", ">LIMIT"}};
+  std::vector<Row> rows = {{"WORKER", ">BUSY", ">THREADS", ">CPU", ">MEMORY", ">LIMIT", "LONGEST TASK"}};
   for (const json& worker : overview["workers"]) {
     const double limit = worker["memory_limit"];
     rows.push_back({clean(worker["name"]), worker["running"].dump(), worker["threads"].dump(),
                     fmt::format("{:.1f}", worker["cpu"].get<double>()), mebibytes(worker["memory"]),
-                    limit > 0 ? mebibytes(limit) : "-"});
+                    limit > 0 ? mebibytes(limit) : "-", longest_task(worker["longest"])});
   }
   return rows.size() > 1 ? table(std::move(rows)) : "No worker is connected. Start penstock-worker.\n";
 }
@@ -124,7 +131,8 @@ std::string error(const json& error, double now) {
 
 bool is_well(const json& overview) {
   const json& all = overview["streams"];
-  return (!overview["workers"].empty() || overview["is_local"]) &&
+  const json& workers = overview["workers"];
+  return (!workers.empty() || overview["is_local"]) && std::none_of(workers.begin(), workers.end(), is_stuck) &&
          std::all_of(all.begin(), all.end(), [](const json& stream) { return stream["level"] == "good"; });
 }
 
@@ -139,6 +147,13 @@ std::string summary(const json& overview) {
       counted(overview["workers"].size(), "worker"), running, threads, counted(overview["errors_recent"], "error"));
   for (const json& stream : overview["streams"]) {
     if (stream["level"] != "good") out += clean(stream["text"]) + "\n";
+  }
+  for (const json& worker : overview["workers"]) {
+    const json& longest = worker["longest"];
+    if (is_stuck(worker)) {
+      out += fmt::format("A task hangs on {}: {} has run for {}.\n", clean(worker["name"]), clean(longest["task"]),
+                         age(longest["run"]));
+    }
   }
   if (overview["workers"].empty() && !overview["is_local"]) out += "No worker is connected: start penstock-worker.\n";
   return out;

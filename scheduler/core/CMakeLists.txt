@@ -26,5 +26,6 @@ penstock_library(penstock_scheduler_core
   timeline.cpp
   waits.cpp
   wording.cpp
+  worker_history.cpp
   workers.cpp)
 target_link_libraries(penstock_scheduler_core PUBLIC penstock_runtime_headers absl::cord)

@@ -7,7 +7,7 @@
 namespace penstock::scheduler {
 
 Core::State::State(const CoreOptions& core_options, TimePoint at)
-    : options(core_options), started(at), now(at), statistics(at) {
+    : options(core_options), started(at), now(at), statistics(at), history(options.max_workers) {
   PENSTOCK_CHECK(options.heartbeat > Duration{0});
   deadlines.add(at + options.heartbeat, HeartbeatDue{});
 }

@@ -98,4 +98,11 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   return {State::kKeepsUp, slowest, "keeps up", stream.name + " keeps up with its source."};
 }
 
+bool is_stuck(const RunningSnapshot& task, TimePoint now) {
+  constexpr std::chrono::seconds kLong{10};
+  constexpr int kTimesAsLong = 30;
+  const Duration run = now - task.begin;
+  return task.usual > Duration{0} && run > kLong && run / kTimesAsLong > task.usual;
+}
+
 }  // namespace penstock::scheduler

@@ -1,4 +1,4 @@
-// Says in one sentence what holds a stream up. Pure: the dashboard, the log and the metrics say the same.
+// Says in one sentence what holds a stream up, and finds tasks that hang. Pure: the dashboard, the log and the metrics say the same.
 #pragma once
 
 #include <string>
@@ -16,5 +16,8 @@ struct BusyNode {
 
 // Needs all figures of the stream except its verdict, and the busiest node of the program's other streams.
 StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other = {});
+
+// Returns whether the task probably hangs: it runs for much longer than such tasks usually do.
+bool is_stuck(const RunningSnapshot& task, TimePoint now);
 
 }  // namespace penstock::scheduler

@@ -7,8 +7,6 @@
 namespace penstock::scheduler {
 namespace {
 
-constexpr std::size_t kMostExits = 50;
-
 // Guesses which tasks were running if no supervisor reports it. A worker starts its tasks in the order of dispatch, so
 // these are the oldest ones, without those that wait for other tasks.
 class PresumedRunning {
@@ -104,13 +102,14 @@ void Core::State::settle_leaving(Worker& worker) {
 void Core::State::settle_with_report(Worker& worker, const WorkerExited& report) {
   last_end = in_quotes(worker.name) + " died: " + cause_of_death(&report);
   log(Log::Level::kWarning, "worker " + last_end);
-  note_exit(worker.name, cause_of_death(&report));
+  note_exit(worker.name, now, &report);
   while (Task* task = worker.assigned.front()) {
     settle(*task, names(report, task->id()), worker.name, &report);
   }
 }
 
 void Core::State::settle_without_report(Worker& worker) {
+  note_exit(worker.name, now, nullptr);
   PresumedRunning was_running(worker);
   while (Task* task = worker.assigned.front()) {
     settle(*task, was_running(*task), worker.name, nullptr);
@@ -122,6 +121,7 @@ void Core::State::suspect(Worker& worker) {
   LostWorker& lost = lost_workers[{worker.name, ++losses}];
   lost.name = worker.name;
   lost.number = losses;
+  lost.at = now;
   lost.deadline = deadlines.add(now + options.exit_report_timeout, ExitReportOverdue{&lost});
   PresumedRunning was_running(worker);
   while (Task* task = worker.assigned.front()) {
@@ -142,8 +142,8 @@ void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
   if (report != nullptr) {
     last_end = in_quotes(lost.name) + " died: " + cause_of_death(report);
     log(Log::Level::kWarning, "worker " + last_end);
-    note_exit(lost.name, cause_of_death(report));
   }
+  note_exit(lost.name, lost.at, report);
   while (Task* task = lost.suspects.front()) {
     settle(*task, report == nullptr || names(*report, task->id()), lost.name, report);
   }
@@ -152,6 +152,7 @@ void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
     Task* const task = report != nullptr && names(*report, id) ? tasks.find(id) : nullptr;
     if (task == nullptr) continue;
     // If the task runs on another worker already, that run decides.
+    deaths[id].push_back({lost.at, lost.name, cause_of_death(report)});
     if (++task->blamed >= options.max_lost_workers && task->waits()) {
       fail_lost(*task, true, lost.name, report);
     }
@@ -161,7 +162,10 @@ void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
 }
 
 void Core::State::settle(Task& task, bool was_running, std::string_view worker, const WorkerExited* report) {
-  if (was_running) ++task.blamed;
+  if (was_running) {
+    ++task.blamed;
+    deaths[task.id()].push_back({now, std::string(worker), cause_of_death(report)});
+  }
   if (task.is_pinned() || (was_running && task.blamed >= options.max_lost_workers)) {
     fail_lost(task, was_running, worker, report);
   } else {
@@ -176,10 +180,19 @@ void Core::State::fail_lost(Task& task, bool was_running, std::string_view worke
        std::string(worker));
 }
 
-void Core::State::note_exit(const std::string& worker, std::string reason) {
-  exits.push_front({worker, now, std::move(reason)});
-  if (exits.size() > kMostExits) exits.pop_back();
-  if (workers_by_name.contains(worker)) exits.front().back = Duration{0};
+void Core::State::note_exit(const std::string& worker, TimePoint at, const WorkerExited* report) {
+  WorkerExitSnapshot exit{worker, at, cause_of_death(report)};
+  if (report != nullptr) {
+    std::map<std::pair<std::string, std::string>, std::uint64_t> running;
+    for (const TaskId id : report->running) {
+      if (const Task* const task = tasks.find(id)) ++running[{*task->plan->label, task->lane->client->name}];
+    }
+    for (const auto& [task, number] : running) exit.running.push_back({task.first, task.second, number});
+    exit.output = report->last_lines;
+  }
+  const auto successor = workers_by_name.find(worker);
+  if (successor != workers_by_name.end()) exit.back = std::max(successor->second->joined - at, Duration{0});
+  history.exited(std::move(exit));
 }
 
 LostWorker* Core::State::find_lost(const std::string& name) {

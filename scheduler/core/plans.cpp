@@ -48,7 +48,7 @@ void Core::State::on(PlanMeasured& event) {
   Plan* const plan = plans.find(event.plan);
   if (plan == nullptr) return;  // released with its last task
   if (!plan->owner.nodes.empty()) {
-    streams.measured(plan->owner.client, plan->owner.nodes, event.stages, worker->name, now);
+    streams.measured(plan->owner.client, plan->owner.nodes, event, worker->name, now);
   }
   for (std::size_t i = 0; i < std::min(plan->stages.size(), event.stages.size()); ++i) {
     plan->stages[i].figures.add(event.stages[i]);

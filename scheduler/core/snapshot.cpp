@@ -25,8 +25,47 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.free = worker.stock->free;
   shown.joined = worker.joined;
   shown.heard = worker.heard;
+  shown.output = worker.output;
   for (const Timeline& timeline : worker.timelines) shown.timeline.push_back(timeline.spans(now));
   return shown;
+}
+
+// Finds the stream that a node belongs to.
+class StreamIndex {
+ public:
+  explicit StreamIndex(const std::vector<StreamSnapshot>& streams) {
+    for (const StreamSnapshot& stream : streams) {
+      for (const StreamNode& node : stream.nodes) by_node_.emplace(std::pair(stream.client, node.id), &stream);
+    }
+  }
+  const StreamSnapshot* find(ClientId client, const std::vector<std::uint64_t>& nodes) const {
+    const auto found = nodes.empty() ? by_node_.end() : by_node_.find({client, nodes.front()});
+    return found != by_node_.end() ? found->second : nullptr;
+  }
+
+ private:
+  std::map<std::pair<ClientId, std::uint64_t>, const StreamSnapshot*> by_node_;
+};
+
+// Leaves out tasks that have finished since the report.
+std::vector<RunningSnapshot> running_on(const Worker& worker, const TaskTable& tasks, const StreamIndex& streams) {
+  std::vector<RunningSnapshot> running;
+  for (const WorkerReported::Task& reported : worker.running) {
+    const Task* const task = tasks.find(reported.task);
+    const Assigned* const assigned = task != nullptr ? task->assigned() : nullptr;
+    if (assigned == nullptr || assigned->worker != &worker || task->attempt != reported.attempt) continue;
+    const Client& client = *task->lane->client;
+    RunningSnapshot shown{*task->plan->label, client.name, client.id};
+    if (const StreamSnapshot* stream = streams.find(client.id, task->plan->owner.nodes)) {
+      shown.stream = stream->id;
+      shown.stream_name = stream->name;
+    }
+    shown.thread = reported.thread;
+    shown.begin = worker.reported - reported.run;
+    shown.usual = task->plan->mean_run;
+    running.push_back(std::move(shown));
+  }
+  return running;
 }
 
 ClientSnapshot show(const Client& client) {
@@ -61,8 +100,12 @@ Snapshot Core::snapshot(TimePoint now) const {
   Snapshot result;
   result.at = now;
   state_->statistics.fill(result, now);
+  result.streams = state_->streams.snapshot();
+  const StreamIndex streams(result.streams);
   state_->workers.for_each([&](const Worker& worker) {
     result.workers.push_back(show(worker, now));
+    result.workers.back().running = running_on(worker, state_->tasks, streams);
+    result.workers.back().memory_history = state_->history.memory_of(worker.name);
     result.assigned += worker.assigned.size();
     result.running += std::min<std::uint64_t>(worker.assigned.size() - worker.waiting, worker.threads);
   });
@@ -73,8 +116,7 @@ Snapshot Core::snapshot(TimePoint now) const {
   for (const Plan* plan : state_->plans.by_id()) result.plans.push_back(show(*plan));
   for (const auto& [sha256, program] : state_->programs) result.programs.push_back(show(*program, state_->hosts));
   result.hosts = state_->hosts.size();
-  result.streams = state_->streams.snapshot();
-  result.exits.assign(state_->exits.begin(), state_->exits.end());
+  result.exits.assign(state_->history.exits().begin(), state_->history.exits().end());
   return result;
 }
 

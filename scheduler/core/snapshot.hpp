@@ -23,6 +23,23 @@ struct Span {
   bool failed = false;      // at least one of them failed
 };
 
+struct MemorySample {
+  TimePoint at;
+  std::uint64_t bytes = 0;
+};
+
+// A task that has run for some time.
+struct RunningSnapshot {
+  std::string task;  // the label of its plan
+  std::string client_name;
+  ClientId client{};         // with `stream`: the stream that it belongs to
+  std::uint64_t stream = 0;  // 0: none, because a program submitted the task itself
+  std::string stream_name;
+  std::uint32_t thread = 0;
+  TimePoint begin;
+  Duration usual{};  // the mean run time of such tasks; 0: none has finished
+};
+
 struct WorkerSnapshot {
   WorkerId id{};
   std::string name;
@@ -39,7 +56,10 @@ struct WorkerSnapshot {
   Resources free;             // not taken by a task
   TimePoint joined;
   TimePoint heard;
-  std::vector<std::vector<Span>> timeline;  // for each thread the last 30 s, oldest first
+  std::vector<std::vector<Span>> timeline;   // for each thread the last 30 s, oldest first
+  std::vector<RunningSnapshot> running;      // the longest first
+  std::vector<MemorySample> memory_history;  // of the last 10 min, oldest first
+  std::string output;                        // the last lines
 };
 
 struct ClientSnapshot {
@@ -106,6 +126,19 @@ struct ErrorSample {
   TimePoint at;
   Failure failure;
   std::string client;  // its name
+
+  // An earlier attempt of the same task, whose worker died.
+  struct Death {
+    TimePoint at;
+    std::string worker;
+    std::string reason;
+  };
+  ClientId client_id{};
+  std::uint64_t position = 0;  // with `client_id`: the same for all attempts of a task
+  std::uint64_t input_bytes = 0;
+  TimePoint submitted;
+  Duration run{};
+  std::vector<Death> deaths = {};  // oldest first
 };
 
 // Counters since the scheduler started. "Dropped" messages came from outside and did no harm.
@@ -212,11 +245,19 @@ struct StreamSnapshot {
   TimePoint since;  // of the verdict
 };
 
+// A worker that was lost.
 struct WorkerExitSnapshot {
+  struct Running {
+    std::string task;
+    std::string client;
+    std::uint64_t number = 0;
+  };
   std::string worker;
   TimePoint at;
   std::string reason;
-  std::optional<Duration> back;  // the time until a worker with this name joined again
+  std::optional<Duration> back = {};  // the time until a worker with this name joined
+  std::vector<Running> running = {};  // the tasks that it ran
+  std::string output = {};            // the last lines
 };
 
 struct Snapshot {

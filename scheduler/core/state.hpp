@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -26,6 +25,7 @@
 #include "scheduler/core/streams.hpp"
 #include "scheduler/core/task_table.hpp"
 #include "scheduler/core/worker.hpp"
+#include "scheduler/core/worker_history.hpp"
 
 namespace penstock::scheduler {
 
@@ -71,6 +71,7 @@ struct Core::State {
   void call_back(Task& task);  // forget(), and its worker need not start it
   void fail(Task& task, FailureKind kind, std::string text, std::string worker = {});
   void send_outcome(Task& task, Result&& result, Duration run, bool kept = false);
+  void note_failure(const Task& task, const Failure& failure, Duration run);
 
   // ---- names.cpp
   void on(NamePublished& event);
@@ -118,7 +119,7 @@ struct Core::State {
   void settle(Task& task, bool was_running, std::string_view worker, const WorkerExited* report);
   void fail_lost(Task& task, bool was_running, std::string_view worker, const WorkerExited* report);
   LostWorker* find_lost(const std::string& name);
-  void note_exit(const std::string& worker, std::string reason);
+  void note_exit(const std::string& worker, TimePoint at, const WorkerExited* report);
 
   // ---- dispatch.cpp
   void dispatch_to(Pool& pool);
@@ -211,12 +212,13 @@ struct Core::State {
   Deadlines deadlines;
   Statistics statistics;
   Streams streams;
-  std::deque<WorkerExitSnapshot> exits;  // the newest first
-  std::uint64_t moment = 0;              // ascends with every dispatch and every placing in a ring
-  std::uint64_t threads = 0;             // of the workers in pools
-  bool dispatch_postponed = false;       // to the end of the tick
-  bool no_worker_logged = false;         // since the last worker left
-  std::string last_end;                  // of a worker: "'w' died: exit code 1"
+  WorkerHistory history;
+  std::unordered_map<TaskId, std::vector<ErrorSample::Death>> deaths;  // of workers, by the task that they ran
+  std::uint64_t moment = 0;         // ascends with every dispatch and every placing in a ring
+  std::uint64_t threads = 0;        // of the workers in pools
+  bool dispatch_postponed = false;  // to the end of the tick
+  bool no_worker_logged = false;    // since the last worker left
+  std::string last_end;             // of a worker: "'w' died: exit code 1"
 };
 
 }  // namespace penstock::scheduler

@@ -39,10 +39,10 @@ void Statistics::took(Duration latency) {
   slot(recent_, current_).histogram.add(latency);
 }
 
-void Statistics::failure(TimePoint now, const Failure& failure, std::string_view client) {
+ErrorSample& Statistics::failure(TimePoint now, const Failure& failure, std::string_view client) {
   if (errors_.size() < kErrors) errors_.emplace_back();
-  // Assigning to the old sample reuses its memory.
   ErrorSample& sample = errors_[errors_seen_ % kErrors];
+  sample = {};
   sample.id = ++errors_seen_;
   sample.at = now;
   sample.failure.kind = failure.kind;
@@ -52,6 +52,7 @@ void Statistics::failure(TimePoint now, const Failure& failure, std::string_view
   sample.failure.worker = failure.worker;
   sample.failure.attempt = failure.attempt;
   sample.client = shortened(client, kLongestErrorName);
+  return sample;
 }
 
 void Statistics::stage(const std::string& name, const StageFigures& figures) {

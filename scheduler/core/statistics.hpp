@@ -34,8 +34,8 @@ class Statistics {
   void took(Duration latency);
   // A worker ran the user's function for this time.
   void ran(Duration run) { run_time_.add(run); }
-  // Adds the failure to the list of recent ones, with long texts shortened.
-  void failure(TimePoint now, const Failure& failure, std::string_view client);
+  // Adds the failure to the list of recent ones, with long texts shortened. The caller can add details to the result.
+  ErrorSample& failure(TimePoint now, const Failure& failure, std::string_view client);
 
   // Adds to the figures of all stages with this name.
   void stage(const std::string& name, const StageFigures& figures);

@@ -17,9 +17,17 @@ constexpr std::size_t kMostEdges = 5000;   // of one stream
 constexpr std::size_t kMostWorkers = 100;  // listed for one node
 constexpr std::size_t kSamples = 4;
 constexpr std::size_t kHistory = 300;
+constexpr std::chrono::milliseconds kShortestStep{500};
 constexpr std::chrono::seconds kTellAfter{10};
 constexpr std::chrono::seconds kForgetAfter{60};  // figures of nodes that no stream has
 constexpr unsigned kSure = 3;                     // reports in a row with another verdict, so that it does not flicker
+
+constexpr std::size_t kMostRunTimes = 64;  // buckets
+
+void add(RunTimes& to, const RunTimes& more) {
+  to.resize(std::max(to.size(), std::min(more.size(), kMostRunTimes)));
+  for (std::size_t i = 0; i < std::min(to.size(), more.size()); ++i) to[i] += more[i];
+}
 
 double seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
 double per_second(std::uint64_t now, std::uint64_t before, double time) {
@@ -141,6 +149,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
         node.shown.failed = all.failed;
         node.shown.mean = all.mean;
         node.shown.run_time = all.time;
+        node.shown.run_times = found->second.run_times;
         for (const auto& [worker, figures] : found->second.workers) {
           node.shown.workers.emplace_back(worker, stage_snapshot(worker, figures));
         }
@@ -174,6 +183,12 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   shown.total_in = sample.in;
   shown.total_done = sample.done;
 
+  // Reports may arrive together after a pause. Two that are very close give no useful rate, so the later one replaces
+  // the earlier one.
+  if (watched.samples.size() > 1 && now - watched.samples.back().at < kShortestStep) {
+    watched.samples.pop_back();
+    if (!shown.history.empty()) shown.history.pop_back();
+  }
   watched.samples.push_back(std::move(sample));
   if (watched.samples.size() > kSamples) watched.samples.pop_front();
   const Sample& last = watched.samples.back();
@@ -200,14 +215,16 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   }
 }
 
-void Streams::measured(ClientId client, const std::vector<std::uint64_t>& nodes,
-                       const std::vector<StageFigures>& stages, const std::string& worker, TimePoint now) {
+void Streams::measured(ClientId client, const std::vector<std::uint64_t>& nodes, const PlanMeasured& figures,
+                       const std::string& worker, TimePoint now) {
   OfClient& own = clients_[client];
+  const std::vector<StageFigures>& stages = figures.stages;
   for (std::size_t i = 0; i < std::min(nodes.size(), stages.size()); ++i) {
     if (own.nodes.size() >= kMostNodes && !own.nodes.contains(nodes[i])) continue;
     OnWorkers& node = own.nodes[nodes[i]];
     node.at = now;
     node.all.add(stages[i]);
+    if (i < figures.run_times.size()) add(node.run_times, figures.run_times[i]);
     if (node.workers.size() < kMostWorkers || node.workers.contains(worker)) node.workers[worker].add(stages[i]);
   }
 }

@@ -36,7 +36,7 @@ class Streams {
   void report(ClientId client, const std::string& name, std::vector<StreamReport>&& reports, TimePoint now,
               std::uint64_t threads, const TasksOf& tasks, const Tell& tell);
   // A worker has run stages of a plan. `nodes` has the node of each stage.
-  void measured(ClientId client, const std::vector<std::uint64_t>& nodes, const std::vector<StageFigures>& stages,
+  void measured(ClientId client, const std::vector<std::uint64_t>& nodes, const PlanMeasured& figures,
                 const std::string& worker, TimePoint now);
   void forget(ClientId client) { clients_.erase(client); }
 
@@ -63,6 +63,7 @@ class Streams {
   };
   struct OnWorkers {
     StageFigures all;
+    RunTimes run_times;
     std::map<std::string, StageFigures> workers;  // by name
     TimePoint at;                                 // of the last figures
     bool is_shown = false;                        // a stream has the node

@@ -24,7 +24,7 @@ void TaskTable::release(Task& task) {
   --size_;
 }
 
-Task* TaskTable::find(TaskId id) {
+Task* TaskTable::find(TaskId id) const {
   const auto number = static_cast<std::uint64_t>(id);
   const std::size_t slot = number & 0xffffffffu;
   if (slot / kChunk >= chunks_.size()) return nullptr;

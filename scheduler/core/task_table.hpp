@@ -20,7 +20,7 @@ class TaskTable {
   void release(Task& task);
 
   // Returns null for an unknown or outdated id.
-  Task* find(TaskId id);
+  Task* find(TaskId id) const;
 
   std::size_t size() const { return size_; }
 

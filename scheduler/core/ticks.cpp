@@ -23,6 +23,7 @@ void Core::State::on_due(HeartbeatDue) {
   close_silent_peers();
   lose_silent_hosts();
   forget_retired();
+  history.expire(now);
 }
 
 void Core::State::on_due(ExitReportOverdue due) {

@@ -14,6 +14,7 @@
 #include "scheduler/core/task.hpp"
 #include "scheduler/core/timeline.hpp"
 #include "scheduler/core/types.hpp"
+#include "scheduler/core/worker_history.hpp"
 
 namespace penstock::scheduler {
 
@@ -54,6 +55,9 @@ struct Worker {
 
   std::uint64_t memory = 0;
   double cpu = 0;
+  std::vector<WorkerReported::Task> running;  // as of `reported`
+  TimePoint reported;
+  std::string output;  // the last lines
   std::uint64_t done = 0;
   std::uint64_t failed = 0;
 
@@ -67,7 +71,8 @@ using WorkerList = IntrusiveList<Worker, &Worker::hook>;
 // A worker with a supervisor whose connection has ended. Its tasks wait for the supervisor's report.
 struct LostWorker {
   std::string name;
-  std::uint64_t number = 0;      // ascends with every lost worker
+  std::uint64_t number = 0;  // ascends with every lost worker
+  TimePoint at;
   TaskList suspects;             // in the order of dispatch
   std::vector<TaskId> requeued;  // its other tasks, which were put back into their queues
   Deadlines::Key deadline;

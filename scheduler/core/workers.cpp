@@ -111,6 +111,10 @@ void Core::State::on(WorkerReported& event) {
   if (worker == nullptr) return;
   worker->memory = event.memory;
   worker->cpu = event.cpu;
+  worker->running = std::move(event.tasks);
+  worker->reported = now;
+  if (!event.output.empty()) worker->output = last_part(event.output);
+  history.used_memory(worker->name, event.memory, now);
 }
 
 Worker* Core::State::hear(WorkerId id) {
@@ -161,9 +165,7 @@ std::shared_ptr<Stock> Core::State::stock_of(const Worker& worker) {
 
 void Core::State::admit(Worker& worker, const std::vector<ModuleInfo>& modules) {
   workers_by_name.emplace(worker.name, &worker);
-  for (WorkerExitSnapshot& exit : exits) {
-    if (exit.worker == worker.name && !exit.back) exit.back = now - exit.at;
-  }
+  history.joined(worker.name, now);
   threads += worker.threads;
   no_worker_logged = false;
   log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " joined with " + counted(worker.threads, "thread") +

@@ -10,11 +10,9 @@ find_file(PENSTOCK_CHART_JS chart.min.js
 
 set(pages ${CMAKE_CURRENT_SOURCE_DIR}/pages)
 set(dashboard_files
-  ${pages}/status.html ${pages}/status.css ${pages}/status.js
-  ${pages}/charts.js ${pages}/stream.js ${pages}/tables.js ${pages}/icon.svg
-  ${pages}/index.html ${pages}/base.css ${pages}/graph.css ${pages}/pages.css
+  ${pages}/icon.svg ${pages}/index.html ${pages}/base.css ${pages}/graph.css ${pages}/pages.css
   ${pages}/app.js ${pages}/overview_page.js ${pages}/stream_page.js ${pages}/errors_page.js
-  ${pages}/graph.js ${pages}/layout.js
+  ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
   ${pages}/plots.js ${pages}/dom.js ${pages}/words.js
   ${PENSTOCK_CHART_JS})
 

@@ -1,8 +1,10 @@
 #include "scheduler/dashboard/errors_json.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <string>
 #include <string_view>
 
 #include "scheduler/core/wording.hpp"
@@ -34,22 +36,59 @@ std::string_view kind_name(FailureKind kind) {
   return "unknown";
 }
 
+double rounded(std::chrono::duration<double, std::milli> time) { return std::round(time.count() * 100) / 100; }
+
 }  // namespace
 
 nlohmann::json errors_json(const Snapshot& snapshot, std::size_t max_text) {
   nlohmann::json out = nlohmann::json::array();
   for (const ErrorSample& error : snapshot.errors) {
     const Failure& failure = error.failure;
-    const std::chrono::duration<double, std::milli> at = error.at - snapshot.started;
+    nlohmann::json deaths = nlohmann::json::array();
+    for (const ErrorSample::Death& death : error.deaths) {
+      deaths.push_back(
+          {{"at", rounded(death.at - snapshot.started)}, {"worker", death.worker}, {"reason", death.reason}});
+    }
     out.push_back({{"id", error.id},
-                   {"at", std::round(at.count() * 100) / 100},
+                   {"at", rounded(error.at - snapshot.started)},
                    {"client", error.client},
                    {"task", failure.task},
                    {"kind", kind_name(failure.kind)},
                    {"type", shortened(failure.type, max_text)},
                    {"text", shortened(failure.text, max_text)},
                    {"worker", failure.worker},
-                   {"attempt", failure.attempt}});
+                   {"attempt", failure.attempt},
+                   {"element",
+                    std::to_string(static_cast<std::uint64_t>(error.client_id)) + "-" + std::to_string(error.position)},
+                   {"input_bytes", error.input_bytes},
+                   {"submitted", rounded(error.submitted - snapshot.started)},
+                   {"run", rounded(error.run)},
+                   {"deaths", std::move(deaths)}});
+  }
+  return out;
+}
+
+std::size_t recent_errors(const Snapshot& snapshot) {
+  constexpr std::chrono::minutes kRecent{10};
+  return static_cast<std::size_t>(
+      std::count_if(snapshot.errors.begin(), snapshot.errors.end(),
+                    [&](const ErrorSample& error) { return snapshot.at - error.at < kRecent; }));
+}
+
+nlohmann::json exits_json(const Snapshot& snapshot, std::size_t max_output) {
+  nlohmann::json out = nlohmann::json::array();
+  for (const WorkerExitSnapshot& exit : snapshot.exits) {
+    nlohmann::json running = nlohmann::json::array();
+    for (const WorkerExitSnapshot::Running& each : exit.running) {
+      running.push_back({{"task", each.task}, {"client", each.client}, {"number", each.number}});
+    }
+    const std::string_view output = exit.output;
+    out.push_back({{"worker", exit.worker},
+                   {"at", rounded(exit.at - snapshot.started)},
+                   {"reason", exit.reason},
+                   {"running", std::move(running)},
+                   {"output", output.substr(output.size() - std::min(output.size(), max_output))},
+                   {"back", exit.back ? nlohmann::json(rounded(*exit.back)) : nlohmann::json()}});
   }
   return out;
 }

@@ -1,4 +1,4 @@
-// Failed tasks as JSON, for /api/v1/status and /api/v2/errors.
+// Failed tasks and lost workers as JSON, for all pages that show them.
 #pragma once
 
 #include <cstddef>
@@ -9,8 +9,19 @@
 namespace penstock::scheduler {
 
 // The last failed tasks, oldest first:
-//   [{"id": .., "at": .., "client": .., "task": .., "kind": "raised", "type": .., "text": .., "worker": .., "attempt": ..}]
-// `id` counts failed tasks since the scheduler started. `max_text` is in bytes.
+//   [{"id": .., "at": .., "client": .., "task": .., "kind": "raised", "type": .., "text": .., "worker": .., "attempt": ..,
+//     "element": "1-17", "input_bytes": .., "submitted": .., "run": ..,
+//     "deaths": [{"at": .., "worker": .., "reason": ..}]}]
+// `id` counts failed tasks since the scheduler started. `element` is the same for all attempts of a task. `deaths` are
+// earlier attempts whose worker died. `max_text` is in bytes.
 nlohmann::json errors_json(const Snapshot& snapshot, std::size_t max_text);
+
+// The number of tasks that failed in the last 10 min, of those that the scheduler remembers.
+std::size_t recent_errors(const Snapshot& snapshot);
+
+// The last workers that were lost, newest first:
+//   [{"worker": .., "at": .., "reason": .., "running": [{"task": .., "client": .., "number": ..}], "output": .., "back": ..}]
+// `output` has the last lines, at most `max_output` bytes. `back` is the time until the worker joined again, or null.
+nlohmann::json exits_json(const Snapshot& snapshot, std::size_t max_output);
 
 }  // namespace penstock::scheduler

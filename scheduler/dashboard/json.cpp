@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "scheduler/core/diagnosis.hpp"
 #include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
+#include "scheduler/dashboard/streams_json.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -45,6 +47,8 @@ class StatusWriter {
     json out = {{"version", 1},
                 {"unix_ms", std::round(unix_time.count())},
                 {"at", at(snapshot_.at)},
+                {"is_local", snapshot_.is_local},
+                {"errors_recent", recent_errors(snapshot_)},
                 {"throughput", finite(snapshot_.throughput)}};
     out["tasks"] = {{"waiting", snapshot_.waiting}, {"assigned", snapshot_.assigned}, {"running", snapshot_.running}};
     out["latency"] = {{"p50", rounded(snapshot_.latency_p50 * 1000)}, {"p99", rounded(snapshot_.latency_p99 * 1000)}};
@@ -58,6 +62,7 @@ class StatusWriter {
     out["hosts"] = snapshot_.hosts;
     out["programs"] = programs();
     out["errors"] = errors_json(snapshot_, query_.max_text);
+    out["exits"] = exits_json(snapshot_, query_.max_text);
     return out;
   }
 
@@ -116,7 +121,33 @@ class StatusWriter {
                      {"leaving", worker.leaving},
                      {"joined", at(worker.joined)},
                      {"heard", at(worker.heard)},
+                     {"running", running(worker)},
+                     {"memory_history", memory_history(worker)},
                      {"timeline", timelines(worker)}});
+      if (query_.output_of == static_cast<std::uint64_t>(worker.id)) out.back()["output"] = worker.output;
+    }
+    return out;
+  }
+
+  json running(const WorkerSnapshot& worker) const {
+    json out = json::array();
+    for (const RunningSnapshot& task : worker.running) {
+      out.push_back({{"task", task.task},
+                     {"client", task.client_name},
+                     {"stream", task.stream_name},
+                     {"stream_id", task.stream == 0 ? json() : json(stream_id(task.client, task.stream))},
+                     {"thread", task.thread},
+                     {"begin", at(task.begin)},
+                     {"usual", rounded(milliseconds(task.usual))},
+                     {"stuck", is_stuck(task, snapshot_.at)}});
+    }
+    return out;
+  }
+
+  json memory_history(const WorkerSnapshot& worker) const {
+    json out = json::array();
+    for (const MemorySample& sample : worker.memory_history) {
+      out.push_back(json::array({std::round(at(sample.at)), sample.bytes}));
     }
     return out;
   }

@@ -1,10 +1,10 @@
-// The status as JSON, for the page at /status and for other programs.
+// The status of the cluster as JSON, for the page of workers and for other programs.
 //
 // Times are milliseconds since the scheduler started, and durations are milliseconds too, with at most two decimals.
 // `unix_ms` is the wall clock at the time `at`, so a time `t` is `unix_ms - (at - t)` on the wall clock. If `at`
 // decreases between two answers, the scheduler was restarted.
 //
-//   {"version": 1, "unix_ms": 1700000000000, "at": 12034.5,
+//   {"version": 1, "unix_ms": 1700000000000, "at": 12034.5, "is_local": false, "errors_recent": 3,
 //    "tasks": {"waiting": .., "assigned": .., "running": ..},
 //    "counters": {"submitted": .., "done": .., ..},          as in struct Counters
 //    "throughput": 1250.0, "latency": {"p50": 0.31, "p99": 1.2},
@@ -12,14 +12,20 @@
 //    "histograms": {"latency": {"upper": [..], "counts": [..], "count": .., "sum": ..}, "run": ..},
 //    "labels": ["resize", ..],
 //    "workers": [{"id": .., "name": .., .., "timeline": [[[begin, length, label, tasks, failed],
-//                 ..] of one thread, ..]}, ..],              `label` is an index into `labels`
-//    "plans": [..], "clients": [..], "errors": [..]}         errors oldest first
+//                 ..] of one thread, ..],                   `label` is an index into `labels`
+//                 "running": [{"task": .., "begin": .., "usual": .., ..}],   the longest first
+//                 "memory_history": [[at, bytes], ..], "output": ".."}, ..],
+//    "plans": [..], "clients": [..],
+//    "errors": [{.., "element": "1-17", "deaths": [{"at": .., "worker": .., "reason": ..}]}],  oldest first
+//    "exits": [{"worker": .., "at": .., "reason": .., "running": [{"task": .., "client": .., "number": ..}], "output": "..",
+//               "back": ..}]}                                newest first; back: until it joined again, or null
 //
 // Bytes that are not UTF-8 become U+FFFD, and numbers that are not finite become 0.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -31,9 +37,10 @@ struct StatusQuery {
   // Returns only the parts of timelines that ended after this time, in milliseconds since the start. A page that passes
   // the `at` of the last answer minus one second receives almost every part once.
   std::optional<double> since;
-  std::size_t max_timelines = 256;  // threads; later workers get empty timelines
-  std::size_t max_spans = 1000;     // the newest ones of each thread
-  std::size_t max_text = 2000;      // bytes of each error text
+  std::optional<std::uint64_t> output_of;  // the id of a worker: adds its last lines of output
+  std::size_t max_timelines = 256;         // threads; later workers get empty timelines
+  std::size_t max_spans = 1000;            // the newest ones of each thread
+  std::size_t max_text = 2000;             // bytes of each error text
 };
 
 // `now` is the wall clock at the time of the snapshot.

@@ -3,8 +3,10 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <cstddef>
 #include <initializer_list>
 #include <map>
 #include <set>
@@ -12,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "scheduler/core/diagnosis.hpp"
 #include "scheduler/dashboard/utf8.hpp"
 
 namespace penstock::scheduler {
@@ -152,6 +155,13 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
     memory.push_back({labels[i], static_cast<double>(worker.memory)});
     cpu.push_back({labels[i], worker.cpu});
   }
+  std::ptrdiff_t stuck = 0;
+  for (const WorkerSnapshot& worker : snapshot.workers) {
+    stuck += std::count_if(worker.running.begin(), worker.running.end(),
+                           [&](const RunningSnapshot& task) { return is_stuck(task, snapshot.at); });
+  }
+  out.push_back(
+      gauge("penstock_stuck_tasks", "Running tasks that take much longer than usual.", static_cast<double>(stuck)));
   out.push_back(gauge("penstock_workers", "Connected workers.", static_cast<double>(snapshot.workers.size())));
   out.push_back(gauge("penstock_worker_threads", "Threads of all connected workers.", threads));
   out.push_back(gauge("penstock_clients", "Connected clients.", static_cast<double>(snapshot.clients.size())));

@@ -38,7 +38,7 @@ HttpResponse short_page(int status, const std::string& reason, const std::string
   std::string body =
       absl::StrCat("<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\"><title>", reason,
                    "</title><link rel=\"icon\" href=\"/assets/icon.svg\"><link rel=\"stylesheet\" "
-                   "href=\"/assets/status.css\"></head><body><main class=\"message\"><h1>",
+                   "href=\"/assets/base.css\"></head><body><main class=\"message\"><h1>",
                    reason, "</h1><p>", text, "</p><p><a href=\"/\">Go to the dashboard</a></p></main></body></html>\n");
   return response(status, reason, kHtml, std::move(body));
 }
@@ -60,6 +60,12 @@ HttpResponse short_json(int status, const std::string& reason, std::string_view 
 HttpResponse refusal(std::string_view path, int status, const std::string& reason, const std::string& text) {
   return absl::StartsWith(absl_view(path), "/api/") ? short_json(status, reason, text)
                                                     : short_page(status, reason, text);
+}
+
+HttpResponse moved(std::string to) {
+  HttpResponse out = response(302, "Found", kHtml, "");
+  out.fields.emplace_back("Location", std::move(to));
+  return out;
 }
 
 HttpResponse not_found() { return short_page(404, "Not Found", "There is no page at this path."); }
@@ -122,7 +128,7 @@ HttpResponse Router::respond(const HttpRequest& request) {
 
 HttpResponse Router::route(std::string_view path, std::string_view query, const HttpRequest& request) {
   if (path == "/") return asset("index.html", request.if_none_match);
-  if (path == "/status") return asset("status.html", request.if_none_match);
+  if (path == "/status") return moved("/#/workers");
   if (path == "/favicon.ico") return asset("icon.svg", request.if_none_match);
   if (path == "/health") return live(kJson, health_json(snapshot()));
   if (path == "/metrics") return live(kMetricsContentType, metrics_text(snapshot(), counters_()));
@@ -141,6 +147,8 @@ HttpResponse Router::route(std::string_view path, std::string_view query, const 
 HttpResponse Router::status_api(std::string_view query) {
   StatusQuery wanted;
   for (absl::string_view pair : absl::StrSplit(absl_view(query), '&')) {
+    std::uint64_t worker = 0;
+    if (absl::ConsumePrefix(&pair, "output_of=") && absl::SimpleAtoi(pair, &worker)) wanted.output_of = worker;
     if (!absl::ConsumePrefix(&pair, "since=")) continue;
     double since = 0;
     if (!absl::SimpleAtod(pair, &since) || !std::isfinite(since)) {

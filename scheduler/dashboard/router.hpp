@@ -1,9 +1,10 @@
 // Answers the dashboard's HTTP requests from a snapshot. Does not use the network.
 //
-//   GET /                 the pages about streams; their files are under /assets/
-//   GET /status           the page about the cluster
+//   GET /                 the pages; their files are under /assets/
+//   GET /status           leads to the page of workers, which had this address before
 //   GET /api/v2/...       streams_json.hpp
-//   GET /api/v1/status    json.hpp; ?since=<milliseconds> leaves older pieces of timelines out
+//   GET /api/v1/status    json.hpp; ?since=<milliseconds> leaves older pieces of timelines out, and
+//                         &output_of=<id of a worker> adds the last lines of its output
 //   GET /metrics          metrics.hpp
 //   GET /health           {"status": "ok", ...}
 //

@@ -8,6 +8,7 @@
 #include <numeric>
 #include <vector>
 
+#include "scheduler/core/diagnosis.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
 
 namespace penstock::scheduler {
@@ -16,15 +17,12 @@ namespace {
 using nlohmann::json;
 using State = StreamVerdict::State;
 
-constexpr std::chrono::minutes kRecent{10};
 constexpr std::size_t kLongestText = 2000;
 
 double ms(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
 double three_digits(double value) { return std::isfinite(value) ? std::round(value * 1000) / 1000 : 0; }
 
-std::string id_of(const StreamSnapshot& stream) {
-  return std::to_string(static_cast<std::uint64_t>(stream.client)) + "-" + std::to_string(stream.id);
-}
+std::string id_of(const StreamSnapshot& stream) { return stream_id(stream.client, stream.id); }
 
 const char* name_of(State state) {
   switch (state) {
@@ -69,21 +67,24 @@ class Writer {
     for (const StreamSnapshot& one : snapshot_.streams) streams.push_back(stream(one));
     json workers = json::array();
     for (const WorkerSnapshot& worker : snapshot_.workers) {
+      json longest;
+      if (!worker.running.empty()) {
+        const RunningSnapshot& task = worker.running.front();
+        longest = {{"task", task.task},
+                   {"stream_id", task.stream == 0 ? json() : json(stream_id(task.client, task.stream))},
+                   {"run", three_digits(ms(snapshot_.at - task.begin))},
+                   {"usual", three_digits(ms(task.usual))},
+                   {"stuck", is_stuck(task, snapshot_.at)}};
+      }
       workers.push_back({{"name", worker.name},
+                         {"longest", std::move(longest)},
                          {"threads", worker.threads},
                          {"running", std::min<std::uint64_t>(worker.assigned - worker.waiting, worker.threads)},
                          {"memory", worker.memory},
                          {"memory_limit", worker.memory_limit},
                          {"cpu", three_digits(worker.cpu)}});
     }
-    json exits = json::array();
-    for (const WorkerExitSnapshot& exit : snapshot_.exits) {
-      exits.push_back({{"worker", exit.worker},
-                       {"at", at(exit.at)},
-                       {"reason", exit.reason},
-                       {"back", exit.back ? json(three_digits(ms(*exit.back))) : json()}});
-    }
-    return {{"streams", std::move(streams)}, {"workers", std::move(workers)}, {"exits", std::move(exits)}};
+    return {{"streams", std::move(streams)}, {"workers", std::move(workers)}, {"exits", exits_json(snapshot_, 0)}};
   }
 
   json stream(const StreamSnapshot& one) const {
@@ -191,6 +192,10 @@ json find(const Snapshot& snapshot, std::string_view path) {
 
 }  // namespace
 
+std::string stream_id(ClientId client, std::uint64_t stream) {
+  return std::to_string(static_cast<std::uint64_t>(client)) + "-" + std::to_string(stream);
+}
+
 std::optional<std::string> streams_json(const Snapshot& snapshot, std::chrono::system_clock::time_point now,
                                         std::string_view path) {
   json out = find(snapshot, path);
@@ -198,8 +203,7 @@ std::optional<std::string> streams_json(const Snapshot& snapshot, std::chrono::s
   out["at"] = three_digits(ms(snapshot.at - snapshot.started));
   out["unix_ms"] = std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch()).count();
   out["is_local"] = snapshot.is_local;
-  out["errors_recent"] = std::count_if(snapshot.errors.begin(), snapshot.errors.end(),
-                                       [&](const ErrorSample& error) { return snapshot.at - error.at < kRecent; });
+  out["errors_recent"] = recent_errors(snapshot);
   // Names come from other processes, and may not be UTF-8.
   return out.dump(-1, ' ', false, json::error_handler_t::replace);
 }

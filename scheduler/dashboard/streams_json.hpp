@@ -11,8 +11,10 @@
 //                   "in": .., "done": .., "oldest": .., "failed": .., "joined": ..,
 //                   "in_flight": {"used": .., "limit": .., "waiting": .., "running": .., "held": .., "ready": ..},
 //                   "history": [[at, in, done], ..]}],
-//      "workers": [{"name": .., "threads": .., "running": .., "memory": .., "memory_limit": .., "cpu": ..}],
-//      "exits": [{"worker": .., "at": .., "reason": .., "back": ..}]}   back: until it joined again; null: not yet
+//      "workers": [{"name": .., "threads": .., "running": .., "memory": .., "memory_limit": .., "cpu": ..,
+//                   "longest": {"task": .., "stream_id": .., "run": .., "usual": .., "stuck": ..}}],
+//                                                          longest: the task that has run for the longest time, or null
+//      "exits": [..]}                                      as in json.hpp, without output
 //   GET /api/v2/streams/ID
 //     one stream as above, and "graph": {"nodes": [{"id": .., "name": .., "kind": .., "role": ..,
 //       "place": "here|workers", "after_gather": .., "rate": .., "busy": .., "threads": .., "waits": .., "mean": .., "failed": ..,
@@ -25,6 +27,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +35,9 @@
 #include "scheduler/core/snapshot.hpp"
 
 namespace penstock::scheduler {
+
+// Returns the id of a stream in these answers, such as "3-17".
+std::string stream_id(ClientId client, std::uint64_t stream);
 
 // `path` follows "/api/v2/". Returns nothing if there is no such page. `now` is the wall clock at the time of the
 // snapshot.

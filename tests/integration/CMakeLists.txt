@@ -93,10 +93,12 @@ penstock_cluster_test(reads_a_value_on_one_machine_and_from_others integration v
 set_tests_properties(cluster.reads_a_value_on_one_machine_and_from_others PROPERTIES SKIP_RETURN_CODE 77)
 penstock_cluster_test(shows_a_running_stream_in_a_browser browser)
 penstock_cluster_test(says_in_a_browser_what_holds_each_stream_up browser dashboard_test.py)
+penstock_cluster_test(shows_in_a_browser_which_task_kills_workers browser dashboard_test.py)
 penstock_cluster_test(answers_in_a_terminal integration dashboard_test.py)
 penstock_cluster_test(shows_any_error_in_a_terminal integration dashboard_test.py)
 penstock_cluster_test(shows_its_progress_in_a_terminal integration dashboard_test.py)
 set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in_a_browser_what_holds_each_stream_up
+                     cluster.shows_in_a_browser_which_task_kills_workers
                      PROPERTIES PROCESSORS 2)
 
 # Uses an installed Penstock. Not with a sanitizer, because programs that link the libraries would need it too.

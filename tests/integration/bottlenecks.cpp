@@ -5,6 +5,8 @@
 // Each stream has the same nodes "a" to "d", of which "b" and "c" run on workers. Its name is a letter that says
 // nothing either: the test finds the program by its KIND, which the client's name contains.
 #include <chrono>
+#include <cstdlib>
+#include <iostream>
 #include <penstock/penstock.hpp>
 #include <stdexcept>
 #include <string>
@@ -30,7 +32,14 @@ int fail_sometimes(int x) {
   return x;
 }
 
+int kill_worker_sometimes(int x) {
+  if (x % 20 != 3) return x;
+  std::cerr << "no memory for " << x << std::endl;
+  std::abort();
+}
+
 int (*function())(int) {
+  if (kind == "kills_workers") return kill_worker_sometimes;
   if (kind == "slow_function") return slow;
   if (kind == "one_stuck") return stuck_at_100;
   return kind == "throws" ? fail_sometimes : pass;
@@ -62,6 +71,6 @@ int main(int argc, char** argv) {
   for (int i = 0;; ++i) {
     source.emit(i);
     if (kind == "idle") std::this_thread::sleep_for(1h);
-    if (!is_fast) std::this_thread::sleep_for(5ms);
+    if (!is_fast) std::this_thread::sleep_for(kind == "kills_workers" ? 100ms : 5ms);
   }
 }

@@ -435,7 +435,7 @@ def shows_a_running_stream_in_a_browser(cluster):
     test = SOURCE / "tests/integration/dashboard_browser_test.py"
     demo = cluster.demo(words.path)
     cluster.wait_for_done(50)
-    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard + "/status"])
+    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard + "/"])
     end = time.monotonic() + 100
     while browser.process.poll() is None and time.monotonic() < end:
         # A stream may end before the browser has seen enough of it.

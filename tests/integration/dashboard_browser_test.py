@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Tests the dashboard's status page in a real browser.
+"""Tests the dashboard's page of workers in a real browser.
 
-  dashboard_browser_test.py http://127.0.0.1:8787/status [--screenshot FILE [--dark]]
+  dashboard_browser_test.py http://127.0.0.1:8787/ [--screenshot FILE [--dark]]
   dashboard_browser_test.py --serve ./dashboard_preview
 
 The page must show its figures and update them without a reload, draw its charts, fit into narrow
@@ -26,10 +26,10 @@ import tempfile
 import time
 import urllib.parse
 
-FIGURES = ["workers", "threads", "tasks-waiting", "tasks-running", "tasks-done", "tasks-failed",
+FIGURES = ["tasks-waiting", "tasks-running", "tasks-done", "tasks-failed",
            "throughput", "latency-p50", "latency-p99", "uptime"]
 CHANGING = ["tasks-done", "throughput", "uptime"]
-CANVASES = ["stream", "rates", "durations"]
+CANVASES = ["stream", "rates", "durations", "memory"]
 START_SECONDS = 30
 WATCH_SECONDS = 3
 # In a steady cluster, some figures may be equal for several seconds.
@@ -222,18 +222,21 @@ def check_tables(browser):
 
 def check_preview(browser):
     """Checks parts of the page that only the example data has."""
-    for table, texts in {"worker-table": ["gpu 1.5 of 2", "memory 0 B of 2.0 GiB", "3 (1 wait)"],
+    for table, texts in {"worker-table": ["gpu 1.5 of 2", "detect_edges runs for"],
                          "program-table": ["nightly-report", "5a5a5a5a", "running on 2"]}.items():
         shown = browser.evaluate(f"document.getElementById('{table}').innerText")
         for text in texts:
             if text not in shown:
                 raise Failure(f"#{table} does not show {text!r}: {shown!r}")
-    if not browser.evaluate("document.getElementById('host-count').textContent === '3 hosts'"):
-        raise Failure("the hosts of programs are not counted")
+    page = browser.evaluate("document.getElementById('main').innerText")
+    for text in ["3 hosts", "frames of camera-ingest", "signal 11 (SIGSEGV)", "running: detect_edges of camera-ingest, 2 × match_templates of camera-ingest",
+                 "uses the GPU 2"]:
+        if text not in page:
+            raise Failure(f"the page does not show {text!r}: {page!r}")
 
 
 def check_widths(browser):
-    for width in (600, 1280):
+    for width in (390, 820, 1280):
         browser.call("Emulation.setDeviceMetricsOverride", width=width, height=1400,
                      deviceScaleFactor=1, mobile=False)
         browser.collect(0.5)
@@ -321,7 +324,7 @@ def check_page(browser, url, arguments, server):
 
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
-    parser.add_argument("url", nargs="?", help="of the status page")
+    parser.add_argument("url", nargs="?", help="of the dashboard")
     parser.add_argument("--serve", metavar="PROGRAM", help="start this program and test its page")
     parser.add_argument("--chromium", metavar="PROGRAM", default=None)
     parser.add_argument("--screenshot", metavar="FILE", help="write a PNG of the page")
@@ -342,7 +345,7 @@ def main():
     try:
         server = Server(arguments.serve) if arguments.serve else None
         browser = Browser(program)
-        check_page(browser, server.url + "status" if server else arguments.url, arguments, server)
+        check_page(browser, (server.url if server else arguments.url) + "#/workers", arguments, server)
     except Failure as failure:
         print(f"FAILED: {failure}", file=sys.stderr)
         return 1
@@ -351,7 +354,7 @@ def main():
             browser.close()
         if server and server.process.poll() is None:
             server.stop()
-    print("the status page is alive")
+    print("the page of workers is alive")
     return 0
 
 

@@ -29,6 +29,16 @@ def says_in_a_browser_what_holds_each_stream_up(cluster):
     assert browser.wait(100) == 0, browser.out() + browser.log()
 
 
+def shows_in_a_browser_which_task_kills_workers(cluster):
+    cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
+    cluster.scheduler()
+    cluster.workers(3)
+    cluster.start("kills_workers", [cluster.demo_bin, cluster.address, "kills_workers"])
+    test = SOURCE / "tests/integration/lost_workers_browser_test.py"
+    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard, cluster.folder.name])
+    assert browser.wait(100) == 0, browser.out() + browser.log()
+
+
 def answers_in_a_terminal(cluster):
     cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
     cluster.scheduler()

@@ -336,6 +336,8 @@ TEST(StageMeter, CountsEachStageByItself) {
   EXPECT_EQ(figures[0].failures + figures[1].failures, 0u);
   EXPECT_EQ(figures[2].failures, 1u);
   EXPECT_GT(figures[0].timed, 0u);
+  const auto& run_times = figures[0].run_times.counts();
+  EXPECT_EQ(std::accumulate(run_times.begin(), run_times.end(), std::uint64_t{0}), figures[0].timed);
   EXPECT_FALSE(meter.move_to(figures)) << "nothing ran since";
 }
 
@@ -355,6 +357,8 @@ TEST(StageMeter, GivesTheTimeToTheStageThatTakesIt) {
   EXPECT_EQ(figures[1].timed, 5u) << "long ones are all timed";
   EXPECT_GE(figures[1].time, 10'000'000u);
   EXPECT_LT(figures[0].time, figures[1].time);
+  const auto& run_times = figures[1].run_times.counts();
+  EXPECT_EQ(std::accumulate(run_times.begin() + 21, run_times.end(), std::uint64_t{0}), 5u) << "at least 2^20 ns";
 }
 
 TEST_F(AccumulateTaskTest, IsMeteredByElement) {

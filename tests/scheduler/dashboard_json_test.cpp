@@ -29,6 +29,10 @@ TEST(StreamsJson, ShowsAllStreams) {
   EXPECT_EQ(out["errors_recent"], 1);
   EXPECT_EQ(out["exits"][0]["reason"], "signal 9 (SIGKILL)");
   EXPECT_EQ(out["exits"][0]["back"], 150.0);
+  EXPECT_EQ(out["exits"][0]["output"], "");
+  EXPECT_EQ(out["workers"][0]["longest"],
+            json::parse(R"({"task": "blur", "stream_id": "1-5", "run": 4000.0, "usual": 1.5, "stuck": false})"));
+  EXPECT_EQ(out["workers"][1]["longest"], json());
   ASSERT_EQ(out["streams"].size(), 1u);
   const json& stream = out["streams"][0];
   EXPECT_EQ(stream["id"], "1-5");
@@ -49,8 +53,9 @@ TEST(StreamsJson, ShowsTheGraphAndTheNodesOfAStream) {
 
 TEST(StreamsJson, ShowsTheLastErrors) {
   const json error = page("errors").value()["errors"][0];
-  EXPECT_EQ(error, json::parse(R"({"id": 7, "at": 9000.0, "client": "camera", "task": "blur", "kind": "raised",
-      "type": "std::runtime_error", "text": "too \"dark\"\n", "worker": "alpha", "attempt": 1})"));
+  EXPECT_EQ(error, json::parse(R"json({"id": 7, "at": 9000.0, "client": "camera", "task": "blur", "kind": "raised",
+      "type": "std::runtime_error", "text": "too \"dark\"\n", "worker": "alpha", "attempt": 1, "element": "1-17", "input_bytes": 300,
+      "submitted": 5000.0, "run": 20.0, "deaths": [{"at": 6000.0, "worker": "beta", "reason": "signal 9 (SIGKILL)"}]})json"));
 }
 
 TEST(StreamsJson, HasNoOtherPages) {
@@ -197,6 +202,23 @@ TEST(StatusJson, NamesEveryKindOfFailure) {
 TEST(HealthJson, ShowsWorkersAndUptime) {
   EXPECT_EQ(json::parse(health_json(sample_snapshot())),
             json::parse(R"({"status":"ok","workers":2,"uptime_seconds":10.0})"));
+}
+
+TEST(StatusJson, ShowsWhatWorkersRunAndWhyTheyWereLost) {
+  const json out = status(sample_snapshot());
+  const json& worker = out["workers"][0];
+  EXPECT_EQ(worker["running"][0], json::parse(R"({"task": "blur", "client": "camera", "stream": "orders",
+      "stream_id": "1-5", "thread": 1, "begin": 6000.0, "usual": 1.5, "stuck": false})"));
+  EXPECT_EQ(worker["memory_history"], json::parse("[[0.0, 4000]]"));
+  EXPECT_FALSE(worker.contains("output"));
+  EXPECT_EQ(out["exits"][0]["output"], "out of \uFFFD paper\n");
+  EXPECT_EQ(out["exits"][0]["running"], json::parse(R"([{"task": "blur", "client": "camera", "number": 2}])"));
+}
+
+TEST(StatusJson, ShowsTheOutputOfOneWorkerWhenAsked) {
+  const json out = status(sample_snapshot(), {.output_of = 1});
+  EXPECT_EQ(out["workers"][0]["output"], "ready\n");
+  EXPECT_FALSE(out["workers"][1].contains("output"));
 }
 
 }  // namespace

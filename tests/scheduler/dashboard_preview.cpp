@@ -30,6 +30,7 @@ constexpr Kind kKinds[] = {{"decode_frame", 35, 0.4},
                            {"write_thumbnail", 18, 0.1}};
 constexpr int kWorkers = 4;
 constexpr int kThreads = 2;
+constexpr int kStuckThread = 5;  // of the third worker
 
 // Simulates a cluster whose threads are always busy, up to the time of each snapshot.
 class MadeUpCluster {
@@ -45,6 +46,13 @@ class MadeUpCluster {
         {"nightly-report", std::string(32, '\x5a'), 8 << 20, 1, ProgramSnapshot::Place::kHere, 2, 0, ""}};
     for (std::size_t i = 0; i < std::size(free_at_); ++i) free_at_[i] = started_;
     snapshot_.latency = snapshot_.run_time = empty_histogram();
+    snapshot_.exits = {{"mill-2",
+                        started_ + seconds(50),
+                        "signal 11 (SIGSEGV)",
+                        milliseconds(840),
+                        {{"detect_edges", "camera-ingest", 1}, {"match_templates", "camera-ingest", 2}},
+                        "reading templates\nframe 48121 has 0 rows\n"},
+                       {"mill-1", started_ + seconds(20), "connection lost", milliseconds(120)}};
   }
 
   Snapshot snapshot() {
@@ -84,6 +92,7 @@ class MadeUpCluster {
     if (i < 2) worker.resources = worker.free = {{"gpu", 2000}, {"memory", (std::int64_t{2} << 30) * 1000}};
     if (i == 1) worker.free["gpu"] = 500;
     worker.joined = started_ + milliseconds(200 * i);
+    worker.output = "reading templates\nuses the GPU " + std::to_string(i) + "\n";
     worker.timeline.resize(kThreads);
     snapshot_.workers.push_back(worker);
   }
@@ -113,6 +122,7 @@ class MadeUpCluster {
   }
 
   void run_thread(int index) {
+    if (index == kStuckThread) return;
     auto& timeline = snapshot_.workers[index / kThreads].timeline[index % kThreads];
     TimePoint& free_at = free_at_[index];
     while (true) {
@@ -157,7 +167,14 @@ class MadeUpCluster {
     failure.task = kKinds[kind].label;
     failure.worker = worker;
     failure.attempt = 1;
-    snapshot_.errors.push_back({++errors_, at, failure, snapshot_.clients[kind == 3 ? 1 : 0].name});
+    ErrorSample error{++errors_, at, failure, snapshot_.clients[kind == 3 ? 1 : 0].name};
+    error.client_id = ClientId{1};
+    error.position = errors_ / 2;  // each task fails twice
+    error.input_bytes = 640 * 480;
+    error.submitted = at - milliseconds(300);
+    error.run = milliseconds(35);
+    if (errors_ % 4 == 0) error.deaths = {{at - milliseconds(200), "mill-2", "signal 11 (SIGSEGV)"}};
+    snapshot_.errors.push_back(std::move(error));
     if (snapshot_.errors.size() > 100) snapshot_.errors.erase(snapshot_.errors.begin());
   }
 
@@ -186,7 +203,18 @@ class MadeUpCluster {
       worker.cpu = kThreads * (0.72 + 0.2 * std::sin(t / 6 + i));
       worker.memory = static_cast<std::uint64_t>((300 + 480 * i + 60 * std::sin(t + i)) * (1 << 20));
       worker.assigned = 3 + i % 2;
+      worker.memory_history.clear();
+      for (int step = 60; step > 0; --step) {
+        const double bytes = static_cast<double>(worker.memory) * (0.8 + 0.2 * std::sin(step / 3.0 + i));
+        worker.memory_history.push_back({snapshot_.at - seconds(10 * step), static_cast<std::uint64_t>(bytes)});
+      }
+      worker.running = {{"match_templates", "camera-ingest", ClientId{1}, 17, "frames", 0,
+                         snapshot_.at - milliseconds(310), milliseconds(420)}};
       worker.waiting = i == 2 ? 1 : 0;
+      if (i == kStuckThread / kThreads) {
+        worker.running.insert(worker.running.begin(), {"detect_edges", "camera-ingest", ClientId{1}, 17, "frames",
+                                                       kStuckThread % kThreads, started_, milliseconds(140)});
+      }
       worker.heard = snapshot_.at - milliseconds(int(1000 * std::fmod(t + 0.23 * i, 1)));
     }
   }

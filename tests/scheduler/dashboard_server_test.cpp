@@ -150,8 +150,7 @@ class DashboardServer : public testing::Test {
 TEST_F(DashboardServer, AnswersEveryPath) {
   start();
   EXPECT_THAT(request("GET", "/"), AllOf(StartsWith("HTTP/1.1 200 "), HasSubstr("text/html")));
-  EXPECT_THAT(request("GET", "/status"),
-              AllOf(StartsWith("HTTP/1.1 200 "), HasSubstr("text/html"), HasSubstr("<title>Penstock")));
+  EXPECT_THAT(request("GET", "/status"), AllOf(StartsWith("HTTP/1.1 302 "), HasSubstr("Location: /#/workers\r\n")));
   EXPECT_THAT(request("GET", "/metrics"), HasSubstr("penstock_workers 2\n"));
   EXPECT_THAT(request("GET", "/favicon.ico"), HasSubstr("image/svg+xml"));
   const auto health = nlohmann::json::parse(body(request("GET", "/health")));
@@ -162,9 +161,9 @@ TEST_F(DashboardServer, AnswersEveryPath) {
 
 TEST_F(DashboardServer, ServesEveryFileThePageNames) {
   start();
-  for (const char* file : {"status.css", "status.js", "words.js", "charts.js", "stream.js", "tables.js", "icon.svg",
-                           "chart.min.js", "base.css", "graph.css", "pages.css", "app.js", "overview_page.js",
-                           "stream_page.js", "graph.js", "layout.js", "plots.js", "dom.js", "errors_page.js"}) {
+  for (const char* file : {"words.js", "tables.js", "timeline.js", "workers_page.js", "icon.svg", "chart.min.js",
+                           "base.css", "graph.css", "pages.css", "app.js", "overview_page.js", "stream_page.js",
+                           "graph.js", "layout.js", "plots.js", "dom.js", "errors_page.js"}) {
     const std::string response = request("GET", std::string("/assets/") + file);
     EXPECT_THAT(response, StartsWith("HTTP/1.1 200 ")) << file;
     EXPECT_THAT(response, Not(HasSubstr("octet-stream"))) << file;
@@ -174,10 +173,10 @@ TEST_F(DashboardServer, ServesEveryFileThePageNames) {
 
 TEST_F(DashboardServer, SendsNoFileThatTheBrowserHasCached) {
   start();
-  const std::string first = request("GET", "/assets/status.css");
+  const std::string first = request("GET", "/assets/base.css");
   const std::size_t begin = first.find("ETag: ") + 6;
   const std::string tag = first.substr(begin, first.find("\r\n", begin) - begin);
-  const std::string second = request("GET", "/assets/status.css", "If-None-Match: " + tag + "\r\n");
+  const std::string second = request("GET", "/assets/base.css", "If-None-Match: " + tag + "\r\n");
   EXPECT_THAT(second, StartsWith("HTTP/1.1 304 "));
   EXPECT_EQ(body(second), "");
 }
@@ -192,7 +191,7 @@ TEST_F(DashboardServer, LeavesOldTimelinesOutWhenAsked) {
 
 TEST_F(DashboardServer, AnswersHeadWithTheFieldsAlone) {
   start();
-  const std::string response = request("HEAD", "/status");
+  const std::string response = request("HEAD", "/");
   EXPECT_THAT(response, StartsWith("HTTP/1.1 200 "));
   EXPECT_THAT(response, Not(HasSubstr("Content-Length: 0\r\n")));
   EXPECT_EQ(body(response), "");
@@ -375,7 +374,7 @@ TEST_F(DashboardServer, AnswersFiveHundredAfterAnExceptionAndKeepsRunning) {
   ASSERT_TRUE(started.ok());
   dashboard_ = std::move(*started);
   EXPECT_THAT(request("GET", "/health"), StartsWith("HTTP/1.1 500 "));
-  EXPECT_THAT(request("GET", "/status"), StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(request("GET", "/"), StartsWith("HTTP/1.1 200 "));
   EXPECT_EQ(dashboard_->counters().server_errors, 1u);
 }
 

@@ -73,9 +73,27 @@ inline Snapshot sample_snapshot() {
   stream.verdict = {StreamVerdict::State::kWaitsForNode, 5, "waits for store", "orders waits for 'store'."};
   stream.since = stream.joined = out.at - seconds(3);
   out.streams = {stream};
-  out.exits = {{"beta", out.at - seconds(2), "signal 9 (SIGKILL)", milliseconds(150)}};
+  out.workers[0].running = {
+      {"blur", "camera", ClientId{1}, 5, "orders", 1, out.at - seconds(4), std::chrono::microseconds(1500)}};
+  out.workers[0].memory_history = {{out.started, 4000}};
+  out.workers[0].output = "ready\n";
+  out.exits = {{"beta",
+                out.at - seconds(2),
+                "signal 9 (SIGKILL)",
+                milliseconds(150),
+                {{"blur", "camera", 2}},
+                "out of \xff paper\n"}};
   const Failure failure{FailureKind::kRaised, "std::runtime_error", "too \"dark\"\n", "blur", "alpha", 1};
-  out.errors = {{7, out.started + seconds(9), failure, "camera"}};
+  out.errors = {{7,
+                 out.started + seconds(9),
+                 failure,
+                 "camera",
+                 ClientId{1},
+                 17,
+                 300,
+                 out.started + seconds(5),
+                 milliseconds(20),
+                 {{out.started + seconds(6), "beta", "signal 9 (SIGKILL)"}}}};
   return out;
 }
 

@@ -99,5 +99,17 @@ TEST(Diagnosis, ALocalNodeIsAtItsLimit) {
 
 TEST(Diagnosis, AStreamWithoutNodesIsIdle) { EXPECT_EQ(diagnose({}).state, State::kIdle); }
 
+TEST(StuckTask, RunsMuchLongerThanUsual) {
+  RunningSnapshot task;
+  task.begin = TimePoint{1h};
+  EXPECT_FALSE(is_stuck(task, TimePoint{2h})) << "nobody knows how long it takes";
+  task.usual = 1s;
+  EXPECT_FALSE(is_stuck(task, TimePoint{1h + 29s}));
+  EXPECT_TRUE(is_stuck(task, TimePoint{1h + 31s}));
+  task.usual = 1ms;
+  EXPECT_FALSE(is_stuck(task, TimePoint{1h + 9s}));
+  EXPECT_TRUE(is_stuck(task, TimePoint{1h + 11s}));
+}
+
 }  // namespace
 }  // namespace penstock::scheduler

@@ -343,5 +343,63 @@ TEST_F(Loss, OfTwoSilentClientsDispatchesNoTaskInBetween) {
   EXPECT_EQ(counters().dispatched, 1u);
 }
 
+TEST_F(Loss, IsShownWithItsReasonUntilTheWorkerIsBack) {
+  have_client(1);
+  have_worker(1, {.supervised = true, .name = "w"});
+  have_plan(1, 1);
+  submit(1, 1);
+  taken();
+  worker_left(1);
+  taken();
+  advance(10ms);
+  worker_exited("w", 11, {task_id(0)}, "segfault\n");
+  const WorkerExitSnapshot exit = snapshot().exits.at(0);
+  EXPECT_EQ(exit.worker, "w");
+  EXPECT_EQ(exit.reason, "signal 11 (SIGSEGV)");
+  EXPECT_EQ(exit.output, "segfault\n");
+  ASSERT_EQ(exit.running.size(), 1u);
+  EXPECT_EQ(exit.running[0].task, "square");
+  EXPECT_EQ(exit.running[0].client, "c1");
+  EXPECT_EQ(exit.running[0].number, 1u);
+  EXPECT_FALSE(exit.back.has_value());
+  advance(20ms);
+  have_worker(2, {.name = "w"});
+  taken();
+  EXPECT_EQ(snapshot().exits.at(0).back, 30ms);
+}
+
+TEST_F(Loss, WithoutASupervisorIsShownToo) {
+  have_worker(1, {.name = "w"});
+  worker_left(1);
+  EXPECT_EQ(snapshot().exits.at(0).reason, "connection lost");
+}
+
+TEST_F(Loss, IsPartOfTheStoryOfATaskThatFailsLater) {
+  have_client(1);
+  have_worker(1);
+  have_plan(1, 1);
+  submit(1, 1, "input");
+  taken();
+  worker_left(1);
+  taken();
+  have_worker(2);
+  taken();
+  advance(3s);
+  finish(2, task_id(0), 2, Failure{FailureKind::kRaised, "std::runtime_error", "no", "square"}, 2s);
+  taken();
+  const ErrorSample error = snapshot().errors.at(0);
+  ASSERT_EQ(error.deaths.size(), 1u);
+  EXPECT_EQ(error.deaths[0].worker, "w1");
+  EXPECT_EQ(error.deaths[0].reason, "connection lost");
+  EXPECT_EQ(error.input_bytes, 5u);
+  EXPECT_EQ(error.run, 2s);
+  EXPECT_EQ(error.at - error.submitted, 3s);
+  submit(1, 2);  // uses the same slot
+  taken();
+  finish(2, task_id(0, 2), 1, Failure{FailureKind::kRaised, "std::runtime_error", "no", "square"});
+  taken();
+  EXPECT_TRUE(snapshot().errors.at(1).deaths.empty());
+}
+
 }  // namespace
 }  // namespace penstock::scheduler::testing

@@ -15,6 +15,12 @@ class SnapshotOfCore : public SchedulerCoreTest {
     taken();
   }
 
+  void submit_second() {
+    taken();
+    submit(1, 2);
+    taken();
+  }
+
  private:
   std::uint64_t generation_ = 0;
 };
@@ -133,6 +139,49 @@ TEST_F(SnapshotOfCore, ShowsWhenThePeersJoinedAndWereHeard) {
   EXPECT_EQ(shown.workers.at(0).joined, TimePoint{100s});
   EXPECT_EQ(shown.workers.at(0).heard, TimePoint{103s});
   EXPECT_EQ(shown.clients.at(0).joined, TimePoint{100s});
+}
+
+TEST_F(SnapshotOfCore, ShowsTasksThatRunForLongUntilTheyFinish) {
+  have_client(1);
+  have_worker(1, {.threads = 2});
+  have_plan(1, 1, {.definition = "fit"});
+  submit(1, 1);
+  submit_second();
+  advance(4s);
+  handle(WorkerReported{WorkerId{1}, 5, 0.5, {{task_id(0), 1, 1, 3s}, {task_id(1), 7, 0, 1s}}, "line\n"});
+  advance(500ms);
+  const WorkerSnapshot worker = snapshot().workers.at(0);
+  EXPECT_EQ(worker.output, "line\n");
+  ASSERT_EQ(worker.running.size(), 1u) << "the second one is of another attempt";
+  EXPECT_EQ(worker.running[0].task, "fit");
+  EXPECT_EQ(worker.running[0].client_name, "c1");
+  EXPECT_EQ(worker.running[0].thread, 1u);
+  EXPECT_EQ(now_ - worker.running[0].begin, 3500ms);
+  finish(1, task_id(0));
+  taken();
+  EXPECT_TRUE(snapshot().workers.at(0).running.empty());
+  handle(WorkerReported{WorkerId{1}, 5, 0.5, {}, ""});
+  EXPECT_EQ(snapshot().workers.at(0).output, "line\n") << "an empty text means that nothing has changed";
+}
+
+TEST_F(SnapshotOfCore, ShowsTheMemoryOfTenMinutesAcrossRestarts) {
+  have_worker(1, {.name = "w"});
+  for (int second = 0; second < 25; ++second) {
+    handle(WorkerReported{WorkerId{1}, second == 12 ? 900u : 100u, 0});
+    advance(1s);
+  }
+  worker_left(1);
+  have_worker(2, {.name = "w"});
+  handle(WorkerReported{WorkerId{2}, 50, 0});
+  const auto bytes_of = [](const std::vector<MemorySample>& samples) {
+    std::vector<std::uint64_t> bytes;
+    for (const MemorySample& sample : samples) bytes.push_back(sample.bytes);
+    return bytes;
+  };
+  EXPECT_THAT(bytes_of(snapshot().workers.at(0).memory_history), ElementsAre(100, 900, 100)) << "with short peaks";
+  advance(11min);
+  handle(WorkerReported{WorkerId{2}, 60, 0});
+  EXPECT_THAT(bytes_of(snapshot().workers.at(0).memory_history), ElementsAre(60));
 }
 
 }  // namespace

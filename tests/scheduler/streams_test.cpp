@@ -64,7 +64,8 @@ class StreamFigures : public ::testing::Test {
 
 TEST_F(StreamFigures, FollowFromTheTotals) {
   for (std::uint64_t second = 1; second <= 5; ++second) {
-    streams_.measured(kClient, {3}, {{100, 1, 100, 200'000'000}}, "w1", start_);
+    const PlanMeasured figures{WorkerId{1}, PlanId{1}, {{100, 1, 100, 200'000'000}}, {{0, 90, 10}}};
+    streams_.measured(kClient, {3}, figures, "w1", start_);
     report(second);
   }
   const StreamSnapshot stream = shown();
@@ -80,12 +81,26 @@ TEST_F(StreamFigures, FollowFromTheTotals) {
   EXPECT_DOUBLE_EQ(stream.nodes[2].rate, 100);
   EXPECT_DOUBLE_EQ(stream.nodes[2].busy, 0.2);
   EXPECT_EQ(stream.nodes[2].mean, 2ms);
+  EXPECT_EQ(stream.nodes[2].run_times, (RunTimes{0, 450, 50}));
   EXPECT_EQ(stream.nodes[2].tasks, 3u);
   EXPECT_EQ(stream.nodes[2].workers.at(0).first, "w1");
   EXPECT_DOUBLE_EQ(stream.nodes[3].rate, 100);
   EXPECT_DOUBLE_EQ(stream.nodes[4].busy, 0.5);
   EXPECT_TRUE(stream.nodes[4].after_gather);
   EXPECT_FALSE(stream.nodes[0].after_gather);
+}
+
+TEST_F(StreamFigures, HaveNoPeakWhenReportsArriveTogether) {
+  report(1);
+  report(2);
+  for (const std::uint64_t late : {5, 6}) {  // both arrive after 6 s
+    streams_.report(
+        kClient, "shop", {after(late)}, start_ + 6s + std::chrono::milliseconds(late), 4,
+        [](std::uint64_t) { return NodeTasks{}; }, [](const StreamSnapshot&, bool) {});
+  }
+  const StreamSnapshot stream = shown();
+  ASSERT_THAT(stream.history, SizeIs(2));
+  EXPECT_NEAR(stream.history[1].in, 100, 1);
 }
 
 TEST_F(StreamFigures, EndWithTheStreamAndTheClient) {

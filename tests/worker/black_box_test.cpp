@@ -4,8 +4,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace penstock::worker {
@@ -43,6 +45,33 @@ TEST(BlackBox, IsEmptyAfterClear) {
   box->started(3, TaskId{1}, 1);
   box->clear();
   EXPECT_TRUE(box->running().empty());
+}
+
+TEST(BlackBox, ShowsTheWorkerItsLastLinesOfOutput) {
+  const auto supervisors = created();
+  const auto workers = *BlackBox::open(copied_fd(*supervisors));
+  EXPECT_EQ(workers->output(), "");
+  supervisors->note_output("one\n");
+  EXPECT_EQ(workers->output(), "one\n");
+  const std::string longer = std::string(5000, 'x') + "end";
+  supervisors->note_output(longer);
+  EXPECT_EQ(workers->output(), longer.substr(longer.size() - BlackBox::kMaxOutput));
+}
+
+TEST(BlackBox, NeverShowsAMixtureOfTwoOutputs) {
+  const auto supervisors = created();
+  const auto workers = *BlackBox::open(copied_fd(*supervisors));
+  std::atomic<bool> done{false};
+  std::thread writer([&] {
+    for (int i = 0; i < 20'000; ++i)
+      supervisors->note_output(std::string(1 + i % 300, static_cast<char>('a' + i % 26)));
+    done = true;
+  });
+  while (!done) {
+    const std::string& seen = workers->output();
+    EXPECT_EQ(seen.find_first_not_of(seen.substr(0, 1)), std::string::npos) << seen;
+  }
+  writer.join();
 }
 
 TEST(BlackBox, RefusesAMemoryThatIsTooSmall) {

@@ -235,6 +235,40 @@ TEST_F(WorkerDriver, SendsTheUsageWithTheStatus) {
   EXPECT_EQ(out.status->queued, 2u);
 }
 
+TEST_F(WorkerDriver, ReportsTasksThatRunForLong) {
+  arrive(tasks(1, 1));
+  const Job* const job = driver_->first(0);
+  driver_->report({});
+  EXPECT_TRUE(take().status->tasks.empty()) << "the thread has not started it";
+  const auto begun = std::chrono::steady_clock::now() - std::chrono::seconds(5);
+  job->begun = begun.time_since_epoch().count();
+  driver_->report({});
+  const std::vector<RunningTask> running = take().status->tasks;
+  ASSERT_EQ(running.size(), 1u);
+  EXPECT_EQ(running[0].task, TaskId{1});
+  EXPECT_GE(running[0].run, std::chrono::seconds(5));
+  arrive(tasks(2, 1));
+  driver_->next(0, std::string(), Duration(5));
+  driver_->report({});
+  EXPECT_TRUE(take().status->tasks.empty()) << "the next task is a new one";
+}
+
+TEST_F(WorkerDriver, SendsTheOutputOnceInEachSessionAndAfterChanges) {
+  const auto output_after = [this](const char* lines) {
+    driver_->report({}, lines);
+    return take().status->output;
+  };
+  EXPECT_EQ(output_after("one"), "one");
+  EXPECT_EQ(output_after("one"), "");
+  driver_->report({}, "two");  // this status is replaced before it is sent
+  EXPECT_EQ(output_after("two"), "two");
+  driver_->disconnected();
+  driver_->connected(outbox_);
+  Outbound out;
+  driver_->take(out, kNoLimit);
+  EXPECT_EQ(output_after("two"), "two");
+}
+
 TEST_F(WorkerDriver, FinishesTheSessionAfterTheLastOutcomeIsTaken) {
   arrive(tasks(1, 3));
   driver_->first(0);

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "worker/core/types.hpp"
 
@@ -54,8 +55,16 @@ struct SendReturned {
 struct SendLeaving {};
 
 struct SendStatus {
+  // A task on a thread whose outcome the scheduler needs.
+  struct Task {
+    std::uint32_t thread;
+    std::uint32_t run_slot;
+    TaskId task;
+    std::uint32_t attempt;
+  };
   std::uint32_t running;
   std::uint32_t queued;
+  std::vector<Task> tasks;
 };
 
 // No running task is needed any more, so the worker can exit. Sent once, after all other messages.

@@ -193,7 +193,13 @@ void Core::on(LeaveRequested&& event, Actions& out) {
 void Core::on(StatusDue&&, Actions& out) {
   if (!connected_) return;
   if (!std::exchange(threads_changed_, false)) return_queued(out, false);
-  out.emplace_back(SendStatus{running(), static_cast<std::uint32_t>(queue_.size())});
+  SendStatus status{running(), static_cast<std::uint32_t>(queue_.size()), {}};
+  for (std::uint32_t thread = 0; thread < threads_.size(); ++thread) {
+    const std::optional<Running>& running = threads_[thread];
+    if (!running || running->waits || !is_awaited(*running)) continue;
+    status.tasks.push_back({thread, running->run_slot, running->task, running->attempt});
+  }
+  out.emplace_back(std::move(status));
 }
 
 bool Core::is_awaited(const Running& running) const {

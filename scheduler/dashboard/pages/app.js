@@ -2,6 +2,7 @@
 //
 //   #/              all streams
 //   #/streams/3-17  one stream; a node can follow: #/streams/3-17/8
+//   #/workers       all workers; the name of one can follow: #/workers/mill-1
 //   #/errors        failed tasks; the id of one can follow: #/errors/12
 
 import {set, set_text} from "./dom.js";
@@ -9,9 +10,11 @@ import {age} from "./words.js";
 import {ErrorsPage} from "./errors_page.js";
 import {OverviewPage} from "./overview_page.js";
 import {StreamPage} from "./stream_page.js";
+import {WorkersPage} from "./workers_page.js";
 
 const kPeriod = 1000;
-const kPages = {overview: () => new OverviewPage(), streams: () => new StreamPage(), errors: () => new ErrorsPage()};
+const kPages = {overview: () => new OverviewPage(), streams: () => new StreamPage(), workers: () => new WorkersPage(),
+                errors: () => new ErrorsPage()};
 
 const at_id = (id) => document.getElementById(id);
 let page;
@@ -21,7 +24,7 @@ let turn = 0;
 
 // Returns null for something that does not exist any more.
 async function ask(path) {
-  const answer = await fetch("/api/v2" + path, {cache: "no-store"});
+  const answer = await fetch("/api" + path, {cache: "no-store"});
   if (answer.status === 404) return null;
   if (!answer.ok) throw new Error(answer.statusText);
   return answer.json();
@@ -48,7 +51,7 @@ async function poll() {
   if (data) {
     if (data[0]) {
       set_text(at_id("uptime"), age(data[0].at));
-      at_id("cluster").hidden = at_id("errors").hidden = data[0].is_local;
+      at_id("workers").hidden = at_id("errors").hidden = data[0].is_local;
       set_text(at_id("error-badge"), data[0].errors_recent);
       at_id("error-badge").hidden = data[0].errors_recent === 0;
     }
@@ -67,7 +70,7 @@ function open() {
     scrollTo(0, 0);
   }
   page.show(...rest);
-  const tab = name === "errors" ? "errors" : "streams";
+  const tab = name === "errors" || name === "workers" ? name : "streams";
   for (const link of at_id("pages").children) set(link, "aria-current", link.id === tab ? "page" : undefined);
   poll();
 }

@@ -2,7 +2,7 @@
 // must not hide the others.
 
 import {card, hint, keep_list, link, make, set, set_text} from "./dom.js";
-import {ago, clock} from "./words.js";
+import {ago, bytes, clock, duration} from "./words.js";
 
 const kAlike = 20;  // rows
 
@@ -52,6 +52,36 @@ function alike_row(error) {
   return out;
 }
 
+// What happened to the task, from submit to its end. `errors` are all attempts that failed, oldest first.
+function steps_of(errors, unix_ms, at) {
+  const [first] = errors;
+  const begin = first.submitted;
+  const size = first.input_bytes ? ` with ${bytes(first.input_bytes)} of input` : "";
+  const steps = [{when: clock(unix_ms - (at - begin)), title: "Submitted" + size}];
+  const step = (time, title, text) => steps.push({when: "+ " + (duration(time - begin)), kind: "failed", title, text});
+  for (const error of errors) {
+    for (const death of error.deaths) step(death.at, `Worker ${death.worker} was lost while running the task`, death.reason);
+    if (error.kind === "worker_lost" && error.deaths.length) continue;
+    const where = (error.worker ? ` on ${error.worker}` : "") + (error.run ? ` after ${duration(error.run)}` : "");
+    step(error.at, (error.attempt > 1 ? `Attempt ${error.attempt} failed` : "Failed") + where, type_of(error));
+  }
+  return steps;
+}
+
+function step_item() {
+  const when = make("span", "when");
+  const title = make("b");
+  const text = make("p", "quiet");
+  const out = make("li", "", when, make("div", "", title, text));
+  out.update = (step) => {
+    set(out, "class", step.kind);
+    set_text(when, step.when);
+    set_text(title, step.title);
+    set_text(text, step.text ?? "");
+  };
+  return out;
+}
+
 export class ErrorsPage {
   constructor() {
     this.title = "Errors";
@@ -67,7 +97,8 @@ export class ErrorsPage {
     const head = make("tr", "", make("th", "r", "When"), make("th", "", "Text"), make("th", "", "Worker"));
     this.alike_card = make("div", "alike", make("h2", "", "Errors of this kind"),
                            make("div", "scroll", make("table", "", make("thead", "", head), this.alike)));
-    this.story = make("section", "card story", back, this.type, this.text, this.place, this.alike_card);
+    this.steps = make("ol", "steps");
+    this.story = make("section", "card story", back, this.type, this.text, this.place, this.steps, this.alike_card);
     this.element = make("div", "columns master", this.list, this.story);
   }
 
@@ -78,7 +109,7 @@ export class ErrorsPage {
     this.element.classList.toggle("one", !!id);
   }
 
-  paths() { return ["/errors"]; }
+  paths() { return ["/v2/errors"]; }
 
   update({at, unix_ms, errors}) {
     errors = [...errors].reverse();
@@ -92,13 +123,15 @@ export class ErrorsPage {
     set_text(this.list.note, errors.length ? `the last ${errors.length}` : "");
     this.none.hidden = errors.length > 0;
     this.element.classList.toggle("without", errors.length === 0 && !shown);
-    this.place.hidden = this.alike_card.hidden = !shown;
+    this.place.hidden = this.steps.hidden = this.alike_card.hidden = !shown;
     set_text(this.type, shown ? type_of(shown) : "Error not found");
     set_text(this.text, shown ? shown.text : "The scheduler keeps the last 100 errors. This one is not among them.");
     if (!shown) return;
     const more = [`${shown.task} of ${shown.client}`, shown.worker && "on " + shown.worker,
                   "at " + clock(unix_ms - (at - shown.at)), shown.attempt > 1 && "attempt " + shown.attempt];
     set_text(this.place, more.filter(Boolean).join(", "));
+    const attempts = errors.filter((one) => one.element === shown.element && one.id < shown.id).reverse();
+    keep_list(this.steps, steps_of([...attempts, shown], unix_ms, at).map((step, i) => ({...step, i})), (step) => step.i, step_item);
     const alike = errors.filter((one) => group_of(one) === group_of(shown)).slice(0, kAlike);
     keep_list(this.alike, alike.map((one) => ({...one, now: at, shown: one.id === shown.id})), (one) => one.id, alike_row);
   }

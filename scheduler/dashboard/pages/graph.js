@@ -51,8 +51,10 @@ function node_button(graph, node) {
                     now.rate < 0.05 && now.total ? count(now.total) + " in all" : rate(now.rate) + " /s");
     time.update([["busy", now.busy], ["waits", now.waits]]);
     set_text(state, note(now));
-    set_text(queued, now.queued > 0 ? count(now.queued) + " queued" : "");
-    set_text(failed, now.failed > 0 ? count(now.failed) + (now.failed === 1 ? " error" : " errors") : "");
+    set_text(queued, now.queued > 0 ? short(now.queued) + " queued" : "");
+    // Beside the queue, there is no room for the word.
+    const word = now.queued > 0 ? "" : now.failed === 1 ? " error" : " errors";
+    set_text(failed, now.failed > 0 ? short(now.failed) + word : "");
     out.classList.toggle("slowest", is_slowest);
     out.classList.toggle("waiting", !is_slowest && now.waits >= kWaits);
     out.classList.toggle("has-errors", now.failed > 0);

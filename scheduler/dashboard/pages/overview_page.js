@@ -1,11 +1,12 @@
 // All streams and workers. Streams that are held up come first, in words.
 
 import {bar, card, hint, keep_list, link, make, set, set_text, spark} from "./dom.js";
-import {age, ago, bytes, count, duration, rate, share} from "./words.js";
+import {age, ago, by_name, bytes, count, duration, rate, share, tasks_text} from "./words.js";
 
 const kNews = 5;     // lines; always as many, so that the tables below do not move
 const kWorkers = 60;
 const kFilterFrom = 12;  // streams
+const kOften = 3;        // lost workers within a minute that are a problem
 
 function news_line() {
   const mark = make("span", "mark");
@@ -25,8 +26,32 @@ function news_line() {
 function good_news({streams, workers, exits, at}) {
   const out = [];
   if (streams.length > 0) out.push(streams.length === 1 ? "The only stream keeps up." : `All ${streams.length} streams keep up.`);
-  if (workers.length > 0 && exits.length === 0) out.push(`No worker has died since the scheduler started, ${ago(at)}.`);
+  if (workers.length > 0 && exits.length === 0) out.push(`No worker was lost since the scheduler started, ${ago(at)}.`);
   return out.map((text) => ({level: "good", text, when: ""}));
+}
+
+// The tasks that all of these workers ran: one of them is probably the cause.
+function common_tasks(exits) {
+  const ran = (exit, {task, client}) => exit.running.some((one) => one.task === task && one.client === client);
+  return exits[0].running.filter((one) => exits.every((exit) => ran(exit, one))).map((one) => ({...one, number: 1}));
+}
+
+// One line for all workers that were lost for the same reason: an element that kills its worker is sent to several.
+function lost_workers({exits, at}) {
+  const groups = new Map();
+  for (const exit of exits) groups.set(exit.reason, [...(groups.get(exit.reason) ?? []), exit]);
+  return [...groups.values()].map((group) => {
+    const [last] = group;
+    const tasks = tasks_text(common_tasks(group));
+    const names = new Set(group.map((one) => one.worker)).size;
+    const who = names > 1 ? `${names} workers were lost` : `Worker ${last.worker} was lost`;
+    const back = group.length > 1 || last.back === null ? "" : ` It was back after ${duration(last.back)}.`;
+    const is_often = group.length >= kOften && at - group[kOften - 1].at < 60000;
+    return {
+      level: is_often ? "warn" : "past", when: ago(at - last.at), href: "#/workers/" + encodeURIComponent(last.worker),
+      text: who + (group.length > names ? ` ${group.length} times` : "") + (tasks ? ` while running ${tasks}` : "") + `: ${last.reason}.` + back,
+    };
+  });
 }
 
 function cell(row, name = "", label = "") {
@@ -80,7 +105,8 @@ function worker_tile(worker) {
   const used = bar();
   const memory = make("span");
   const state = make("span", "quiet");
-  const out = make("div", "tile", make("span", "head", name, slots), used, make("span", "foot", memory, state));
+  const out = link("#/workers/" + encodeURIComponent(worker.name), make("span", "head", name, slots), used, make("span", "foot", memory, state));
+  out.className = "tile";
   out.update = (now) => {
     const shown = Math.min(now.threads, 16);
     while (slots.children.length < shown) slots.append(make("i"));
@@ -90,7 +116,7 @@ function worker_tile(worker) {
     used.hidden = !now.memory_limit;
     used.update([[part > 0.85 ? "busy" : "fill", part]]);
     set_text(memory, bytes(now.memory) + (now.memory_limit ? ` (${share(part)})` : ""));
-    set_text(state, now.died ? "died " + ago(now.at - now.died) : "");
+    set_text(state, now.lost ? "lost " + ago(now.at - now.lost) : "");
   };
   return out;
 }
@@ -127,18 +153,24 @@ export class OverviewPage {
 
   accepts() { return true; }
   show() {}
-  paths() { return ["/overview"]; }
+  paths() { return ["/v2/overview"]; }
 
   update(data) {
     const {streams, workers, exits, at} = data;
+    workers.sort(by_name);
     const held_up = streams.filter((one) => one.level !== "good")
         .sort((a, b) => (a.level === b.level ? b.since - a.since : a.level === "bad" ? -1 : 1))
         .map((one) => ({level: one.level, text: one.text, href: "#/streams/" + one.id, when: "for " + age(one.since)}));
-    const past = exits.map((one) => ({
-      level: "past", when: ago(at - one.at), href: undefined,
-      text: `Worker ${one.worker} died: ${one.reason}.` + (one.back === null ? "" : ` It was back after ${duration(one.back)}.`),
+    // A stream that is held up says so itself.
+    const says_so = ({stream_id}) => streams.some((one) => one.id === stream_id && one.level !== "good");
+    const stuck = workers.filter(({longest}) => longest?.stuck && !says_so(longest)).map(({name, longest}) => ({
+      level: "bad", when: "for " + age(longest.run), href: "#/workers/" + encodeURIComponent(name),
+      text: `A task hangs on ${name}: ${longest.task} usually takes ${duration(longest.usual)}.`,
     }));
-    const lines = [...(held_up.length ? held_up : good_news(data)), ...past].slice(0, kNews);
+    const lost = lost_workers(data);
+    const often = lost.filter((one) => one.level === "warn");
+    const past = lost.filter((one) => one.level === "past");
+    const lines = [...held_up, ...stuck, ...often, ...(held_up.length ? [] : good_news(data)), ...past].slice(0, kNews);
     this.news_card.hidden = streams.length + workers.length === 0;
     [...this.news.children].forEach((line, i) => line.update(lines[i]));
     set_text(this.news_card.note, held_up.length > kNews ? `and ${held_up.length - kNews} more` : "");
@@ -154,8 +186,8 @@ export class OverviewPage {
     const threads = workers.reduce((sum, one) => sum + one.threads, 0);
     const busy = workers.reduce((sum, one) => sum + one.running, 0);
     set_text(this.worker_card.note, workers.length === 0 ? "" : `${workers.length}, with ${busy} of ${threads} threads busy`);
-    const died = new Map([...exits].reverse().map((one) => [one.worker, one.at]));
-    keep_list(this.workers, workers.slice(0, kWorkers).map((one) => ({...one, at, died: died.get(one.name)})), (one) => one.name, worker_tile);
+    const lost_at = new Map([...exits].reverse().map((one) => [one.worker, one.at]));
+    keep_list(this.workers, workers.slice(0, kWorkers).map((one) => ({...one, at, lost: lost_at.get(one.name)})), (one) => one.name, worker_tile);
   }
 
   show_streams() {

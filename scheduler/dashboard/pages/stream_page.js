@@ -193,7 +193,7 @@ export class StreamPage {
   // The slowest one is known with the first answer.
   paths() {
     const node = this.node ?? (this.slowest || undefined);
-    return ["/streams/" + this.id, ...(node ? [`/streams/${this.id}/nodes/${node}`] : [])];
+    return ["/v2/streams/" + this.id, ...(node ? [`/v2/streams/${this.id}/nodes/${node}`] : [])];
   }
 
   choose(id) {

@@ -5,6 +5,9 @@
 // correct mean.
 #pragma once
 
+#include <algorithm>
+#include <array>
+#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,17 +16,45 @@
 
 namespace penstock::detail {
 
+// Counts elements by their run time. Bucket i counts those that took less than 2^i ns, and at least half of that. The
+// last bucket also counts all longer ones.
+class RunTimes {
+ public:
+  static constexpr std::size_t kBuckets = 40;
+
+  void add(std::uint64_t ns, std::uint64_t elements) {
+    const std::size_t bucket = std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1);
+    counts_[bucket] += elements;
+    used_ |= std::uint64_t{1} << bucket;
+  }
+  // Visits only the buckets that are not empty, because it is called after each task.
+  void move_to(RunTimes& to) {
+    to.used_ |= used_;
+    for (; used_ != 0; used_ &= used_ - 1) {
+      const auto bucket = static_cast<std::size_t>(std::countr_zero(used_));
+      to.counts_[bucket] += std::exchange(counts_[bucket], 0);
+    }
+  }
+  const std::array<std::uint64_t, kBuckets>& counts() const { return counts_; }
+
+ private:
+  std::array<std::uint64_t, kBuckets> counts_{};
+  std::uint64_t used_ = 0;  // bit i: bucket i is not empty
+};
+
 struct StageFigures {
   std::uint64_t calls = 0;     // elements that the stage received
   std::uint64_t failures = 0;  // elements that failed
   std::uint64_t timed = 0;     // the number of calls that `time` represents
   std::uint64_t time = 0;      // nanoseconds
+  RunTimes run_times = {};
 
-  void add(const StageFigures& other) {
-    calls += other.calls;
-    failures += other.failures;
-    timed += other.timed;
-    time += other.time;
+  void move_to(StageFigures& to) {
+    to.calls += std::exchange(calls, 0);
+    to.failures += std::exchange(failures, 0);
+    to.timed += std::exchange(timed, 0);
+    to.time += std::exchange(time, 0);
+    run_times.move_to(to.run_times);
   }
 };
 
@@ -67,16 +98,18 @@ class StageMeter {
   bool move_to(std::vector<StageFigures>& to) {
     if (figures_.empty() || figures_.front().calls == 0) return false;
     to.resize(figures_.size());
-    for (std::size_t i = 0; i < to.size(); ++i) to[i].add(std::exchange(figures_[i], {}));
+    for (std::size_t i = 0; i < to.size(); ++i) figures_[i].move_to(to[i]);
     return true;
   }
 
  private:
   void time(StageFigures& figures) {
     const Clock::time_point now = Clock::now();
-    figures.timed += stands_for_ * elements_;
-    figures.time += stands_for_ * static_cast<std::uint64_t>(std::chrono::nanoseconds(now - last_).count());
+    const auto ns = static_cast<std::uint64_t>(std::chrono::nanoseconds(now - last_).count());
     last_ = now;
+    figures.timed += stands_for_ * elements_;
+    figures.time += stands_for_ * ns;
+    figures.run_times.add(ns / std::max<std::size_t>(elements_, 1), stands_for_ * elements_);
   }
 
   std::vector<StageFigures> figures_;  // one for each stage

@@ -1,4 +1,5 @@
-// The task stream: a row for each worker thread, a bar for each piece of work, time flowing left.
+// What each worker thread ran: a row for each thread, and a bar for each piece of work. A task that still runs has an
+// open end, so a stuck task is a bar from edge to edge.
 
 import {age, count, duration} from "./words.js";
 
@@ -13,7 +14,7 @@ const kLag = 700;
 const kPalette = ["#4585d6", "#1f9d8f", "#d18f1e", "#8468cf", "#5c9b45", "#c763a1", "#2f9cc0",
                   "#a27a52", "#77869b", "#8f9a2c"];
 
-export class TaskStream {
+export class Timeline {
   constructor(canvas, tooltip, legend, more) {
     Object.assign(this, {canvas, tooltip, legend, more});
     this.rows = [];  // {id, worker, thread, top, spans: [[begin, length, label, tasks, failed]]}
@@ -24,17 +25,19 @@ export class TaskStream {
     canvas.addEventListener("pointermove", (event) => this.hover(event));
     canvas.addEventListener("pointerleave", () => this.leave());
     new ResizeObserver(() => this.draw()).observe(canvas);
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
-      this.draw_legend();
-      this.draw();
-    });
     this.schedule();
+  }
+
+  recolor() {
+    this.draw_legend();
+    this.draw();
   }
 
   schedule() {
     const calm = matchMedia("(prefers-reduced-motion: reduce)").matches;
     if (calm) return;
     requestAnimationFrame(() => {
+      if (this.at !== undefined && !this.canvas.isConnected) return;  // another page is open
       this.draw();
       this.schedule();
     });
@@ -53,11 +56,12 @@ export class TaskStream {
       if (threads > 0 && this.rows.length < kMaxRows) top += kGroupGap;
       for (let thread = 0; thread < worker.threads; ++thread, ++threads) {
         if (this.rows.length >= kMaxRows) continue;
-        const id = worker.id + "/" + thread;
+        const id = worker.name + "/" + thread;  // a restarted worker continues its rows
         const spans = this.merged(is_whole ? [] : this.known.get(id) || [],
                                   worker.timeline[thread] || [], status.labels);
         known.set(id, spans);
-        this.rows.push({id, worker: worker.name, thread, top, spans});
+        const running = worker.running.filter((task) => task.thread === thread);
+        this.rows.push({id, worker: worker.name, thread, top, spans, running});
         top += kRow;
       }
     }
@@ -159,6 +163,17 @@ export class TaskStream {
 
   draw_row(ctx, row, now) {
     const failed = this.style("--bad");
+    for (const task of row.running) {
+      const left = Math.max(this.gutter, this.x_of(task.begin, now));
+      ctx.fillStyle = task.stuck ? failed : this.color(task.task);
+      ctx.beginPath();
+      ctx.roundRect(left, row.top, Math.max(0, this.width - left), kBar, [2.5, 0, 0, 2.5]);
+      ctx.fill();
+      if (!task.stuck) continue;
+      ctx.fillStyle = this.style("--card");
+      ctx.textAlign = "left";
+      ctx.fillText(`${task.task}: ${age(this.at - task.begin)}`, left + 8, row.top + kBar / 2 + 0.5);
+    }
     for (const [begin, length, label, , has_failed] of row.spans) {
       const left = this.x_of(begin, now);
       const width = Math.max(1.5, this.x_of(begin + length, now) - left - 0.5);
@@ -214,8 +229,8 @@ export class TaskStream {
   span_at({x, y}, now) {
     const row = this.rows.find((one) => y >= one.top && y < one.top + kRow);
     if (!row || x < this.gutter) return [];
-    const hit = row.spans.findLast((one) => this.x_of(one[0], now) - 1 <= x &&
-                                            this.x_of(one[0] + one[1], now) + 2 >= x);
+    const running = row.running.map((task) => [task.begin, this.at - task.begin, task.task, 1, 0]);
+    const hit = [...row.spans, ...running].findLast((one) => this.x_of(one[0], now) - 1 <= x && this.x_of(one[0] + one[1], now) + 2 >= x);
     return [row, hit];
   }
 
