@@ -1,15 +1,17 @@
 # The protocol, and code that both ends of a connection share. Generated code is compiled without our warnings.
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
+set(protos cluster.proto launchers.proto streams.proto)
+set(generated cluster.grpc.pb.cc cluster.pb.cc launchers.pb.cc streams.pb.cc)
+list(TRANSFORM generated PREPEND ${out}/)
+list(TRANSFORM generated REPLACE "cc$" "h" OUTPUT_VARIABLE generated_headers)
 add_custom_command(
-  OUTPUT ${out}/cluster.pb.cc ${out}/cluster.pb.h ${out}/cluster.grpc.pb.cc ${out}/cluster.grpc.pb.h
-         ${out}/streams.pb.cc ${out}/streams.pb.h
+  OUTPUT ${generated} ${generated_headers}
   COMMAND protobuf::protoc --cpp_out=${out} --grpc_out=${out}
-          --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} -I ${CMAKE_CURRENT_SOURCE_DIR}
-          ${CMAKE_CURRENT_SOURCE_DIR}/cluster.proto ${CMAKE_CURRENT_SOURCE_DIR}/streams.proto
-  DEPENDS cluster.proto streams.proto
+          --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} -I ${CMAKE_CURRENT_SOURCE_DIR} ${protos}
+  DEPENDS ${protos}
   VERBATIM)
-add_library(penstock_proto STATIC ${out}/cluster.pb.cc ${out}/cluster.grpc.pb.cc ${out}/streams.pb.cc)
+add_library(penstock_proto STATIC ${generated})
 set_target_properties(penstock_proto PROPERTIES UNITY_BUILD OFF)  # generated names are equal
 target_include_directories(penstock_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(penstock_proto PUBLIC gRPC::grpc++ protobuf::libprotobuf)

@@ -3,11 +3,15 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <chrono>
 #include <cstdlib>
-#include <istream>
+#include <iostream>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
+
+#include "absl/strings/str_cat.h"
 
 namespace penstock::proto_config {
 
@@ -18,7 +22,7 @@ class AfterEnvironment final : public CLI::ConfigTOML {
   explicit AfterEnvironment(const CLI::App& app) : app_(app) {}
 
   std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
-    auto lines = CLI::ConfigTOML::from_config(input);
+    auto lines = CLI::ConfigTOML::from_config(reads_standard_input ? std::cin : input);
     std::erase_if(lines, [this](const CLI::ConfigItem& item) {
       const CLI::Option* option = app_.get_option_no_throw("--" + item.name);
       return option != nullptr && !option->get_envname().empty() &&
@@ -27,16 +31,26 @@ class AfterEnvironment final : public CLI::ConfigTOML {
     return lines;
   }
 
+  bool reads_standard_input = false;  // instead of the file
+
  private:
   const CLI::App& app_;
 };
 
 // Adds --config. The command line wins over the environment, and that over the file.
 inline void add_config_file(CLI::App& app) {
-  app.set_config("--config", "", "File with one line `name = value` for each option, without the dashes")
-      ->type_name("FILE");
+  const auto reader = std::make_shared<AfterEnvironment>(app);
+  app.set_config("--config", "",
+                 "File with one line `name = value` for each option, without the dashes.\n"
+                 "- means standard input")
+      ->type_name("FILE")
+      ->transform([reader](std::string file) -> std::string {
+        if (file != "-") return file;
+        reader->reads_standard_input = true;
+        return "/dev/null";  // CLI11 opens a file, and /dev/stdin cannot be opened if it is a socket
+      });
   app.allow_config_extras(CLI::config_extras_mode::error);  // reports misspelt names
-  app.config_formatter(std::make_shared<AfterEnvironment>(app));
+  app.config_formatter(reader);
 }
 
 // Prints the default and the environment variable of an option below its description. CLI11 prints them, the C++ type
@@ -67,6 +81,22 @@ inline CLI::Validator plain_number() {
         return fine ? std::string() : "must be a number and not negative, but is " + text;
       },
       "");
+}
+
+// Adds an option for a duration of up to a day: seconds, or a number with a unit, such as 60s or 1.5min.
+template <class Duration>
+void add_seconds(CLI::App& app, const char* flag, const char* variable, Duration& target, const char* text,
+                 double least = 0) {
+  using Seconds = std::chrono::duration<double>;
+  const std::map<std::string, double> units{{"ms", 0.001}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3600}};
+  app.add_option_function<double>(
+         flag, [&target](double seconds) { target = std::chrono::round<Duration>(Seconds(seconds)); }, text)
+      ->check(CLI::Range(least, 86'400.0))
+      ->transform(CLI::AsNumberWithUnit(units))
+      ->transform(plain_number())  // runs first
+      ->envname(variable)
+      ->type_name("SECONDS")
+      ->default_str(absl::StrCat(Seconds(target).count()));
 }
 
 }  // namespace penstock::proto_config

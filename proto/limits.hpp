@@ -9,7 +9,7 @@ namespace penstock::proto_limits {
 
 // Increased with every change that an older version would misunderstand. Clients and workers with another version are
 // refused.
-inline constexpr std::uint32_t kProtocolVersion = 6;
+inline constexpr std::uint32_t kProtocolVersion = 7;
 
 // The default ports of the scheduler and its dashboard.
 inline constexpr std::uint16_t kDefaultClusterPort = 8786;

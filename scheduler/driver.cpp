@@ -28,6 +28,11 @@ grpc::Status status_of(CloseKind kind, const std::string& reason) {
 
 grpc::Status stopping() { return {grpc::StatusCode::UNAVAILABLE, "the scheduler is stopping"}; }
 
+std::string other_protocol(const char* who, std::uint32_t protocol) {
+  return fmt::format("the {} speaks protocol {}, this scheduler {}. Build both from the same version", who, protocol,
+                     proto_limits::kProtocolVersion);
+}
+
 // The approximate size of an item without its payload. Counting it also limits batches of tiny tasks.
 constexpr std::size_t kItemBytes = 32;
 
@@ -59,9 +64,7 @@ void Driver::set_dashboard(std::string url) {
 template <class PeerType>
 std::string Driver::welcome(PeerType& peer, std::uint32_t protocol, const char* who) {
   if (protocol != proto_limits::kProtocolVersion) {
-    const std::string text =
-        fmt::format("the {} speaks protocol {}, this scheduler {}. Build both from the same version", who, protocol,
-                    proto_limits::kProtocolVersion);
+    const std::string text = other_protocol(who, protocol);
     log().warn("refused a connection: {}", text);
     return text;
   }
@@ -169,10 +172,7 @@ void Driver::exited(v1::WorkerExit&& exit) {
 
 void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
   if (report.protocol() != proto_limits::kProtocolVersion) {
-    return answer({grpc::StatusCode::FAILED_PRECONDITION,
-                   fmt::format("this host speaks protocol {}, this scheduler {}. Build both from the same version",
-                               report.protocol(), proto_limits::kProtocolVersion)},
-                  {});
+    return answer({grpc::StatusCode::FAILED_PRECONDITION, other_protocol("host", report.protocol())}, {});
   }
   Afterwards afterwards;
   {
@@ -187,6 +187,21 @@ void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
     afterwards = take_afterwards();
   }
   carry_out(std::move(afterwards));
+}
+
+grpc::Status Driver::reported(const v1::LauncherReport& report, v1::LauncherOrders& orders) {
+  if (report.protocol() != proto_limits::kProtocolVersion) {
+    return {grpc::StatusCode::FAILED_PRECONDITION, other_protocol("worker", report.protocol())};
+  }
+  Afterwards afterwards;
+  {
+    std::lock_guard lock(mutex_);
+    handle(wire::event_of(report));
+    afterwards = take_afterwards();
+  }
+  orders = wire::message_of(afterwards.launch);
+  carry_out(std::move(afterwards));
+  return grpc::Status::OK;
 }
 
 void Driver::handle_all(std::vector<Event>&& events) {
@@ -360,6 +375,8 @@ void Driver::answer_host(std::uint64_t report, grpc::Status status, v1::HostOrde
   afterwards_.host_answers.push_back([answer = std::move(found.mapped()), status = std::move(status),
                                       orders = std::move(orders)] { answer(status, orders); });
 }
+
+void Driver::perform(SendLaunch& action) { afterwards_.launch = std::move(action); }
 
 void Driver::perform(SendClusterState& action) {
   if (auto* peer = peer_of(action.client)) {

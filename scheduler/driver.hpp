@@ -56,6 +56,7 @@ class Driver {
   // Calls `answer` once: when the host's orders change, with the next heartbeat, or when the scheduler stops.
   using HostAnswer = std::function<void(const grpc::Status& status, const v1::HostOrders& orders)>;
   void reported(v1::HostReport&& report, HostAnswer answer);
+  grpc::Status reported(const v1::LauncherReport& report, v1::LauncherOrders& orders);
   // Returns the file of a client's program, if the scheduler has it.
   std::optional<absl::Cord> program(const std::string& sha256) const { return programs_.find(sha256); }
   // Counts a connection that did not speak the protocol.
@@ -80,6 +81,7 @@ class Driver {
     std::vector<std::shared_ptr<ClientPeer>> beating_clients;
     std::vector<std::shared_ptr<WorkerPeer>> beating_workers;
     std::vector<std::function<void()>> host_answers;
+    SendLaunch launch;  // the answer, if the event was the report of a launcher
   };
 
   template <class PeerType, class Batch>
@@ -113,6 +115,7 @@ class Driver {
   void perform(DropProgram& action);
   void perform(SendOrders& action);
   void perform(RefuseReport& action);
+  void perform(SendLaunch& action);
   void perform(SendClusterState& action);
   void perform(SendWait& action);
   void perform(SendHeartbeats& action);

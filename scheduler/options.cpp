@@ -4,30 +4,9 @@
 #include <cstdlib>
 #include <memory>
 
-#include "absl/strings/str_cat.h"
-
 #include "proto/config_file.hpp"
 
 namespace penstock::scheduler {
-namespace {
-
-// Adds an option for a duration in seconds. Fractions are allowed.
-void add_seconds(CLI::App& app, const std::string& flag, const char* variable, Duration& target, const char* text,
-                 double least = 0.001) {
-  app.add_option_function<double>(
-         flag,
-         [&target](double seconds) {
-           target = std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
-         },
-         text)
-      ->check(CLI::Range(least, 86'400.0))
-      ->check(proto_config::plain_number())
-      ->envname(variable)
-      ->type_name("SECONDS")
-      ->default_str(absl::StrCat(std::chrono::duration<double>(target).count()));
-}
-
-}  // namespace
 
 ProgramOptions parse_options(int argc, const char* const* argv) {
   ProgramOptions options;
@@ -64,14 +43,16 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
                "Listen on addresses that other machines can reach, even without a token")
       ->envname("PENSTOCK_ALLOW_INSECURE");
 
+  using proto_config::add_seconds;
+  constexpr double kLeast = 0.001;
   CoreOptions& core = server.core;
-  add_seconds(app, "--heartbeat", "PENSTOCK_HEARTBEAT", core.heartbeat, "Time between heartbeats");
+  add_seconds(app, "--heartbeat", "PENSTOCK_HEARTBEAT", core.heartbeat, "Time between heartbeats", kLeast);
   add_seconds(app, "--silence", "PENSTOCK_SILENCE", core.silence,
-              "Disconnect a client or worker that has sent nothing for this long");
+              "Disconnect a client or worker that has sent nothing for this long", kLeast);
   add_seconds(app, "--code-timeout", "PENSTOCK_CODE_TIMEOUT", core.code_timeout,
-              "Fail a task if none of the workers has had its code and resources for this long");
+              "Fail a task if none of the workers has had its code and resources for this long", kLeast);
   add_seconds(app, "--no-worker-timeout", "PENSTOCK_NO_WORKER_TIMEOUT", core.no_worker_timeout,
-              "Fail a task if no worker has been connected for this long. 0 means unlimited", 0);
+              "Fail a task if no worker has been connected for this long. 0 means unlimited");
   app.add_option("--max-lost-workers", core.max_lost_workers,
                  "Fail a task when this many workers have died while running it")
       ->type_name("N")

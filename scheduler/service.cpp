@@ -39,6 +39,20 @@ class HostCall final : public RequestCall<v1::HostReport> {
   Driver& driver_;
 };
 
+class LauncherCall final : public RequestCall<v1::LauncherReport> {
+ public:
+  explicit LauncherCall(Driver& driver) : driver_(driver) {}
+
+ private:
+  void requested(v1::LauncherReport&& report) override {
+    v1::LauncherOrders orders;
+    const grpc::Status status = driver_.reported(report, orders);
+    status.ok() ? answer(orders) : Finish(status);
+  }
+
+  Driver& driver_;
+};
+
 // Sends a program to a host. gRPC finishes each write when the host has room for more.
 class ProgramCall final : public RequestCall<v1::ProgramName> {
  public:
@@ -80,6 +94,7 @@ proto_service::GuardedService::Methods methods_of(Driver& driver) {
           {proto_channel::kWorkerSession, [&](Context& context) { return WorkerPeer::start(driver, context); }},
           {"/penstock.v1.Cluster/ReportExit", [&](Context&) { return new ExitCall(driver); }},
           {"/penstock.v1.Cluster/HostPrograms", [&](Context&) { return new HostCall(driver); }},
+          {"/penstock.v1.Cluster/LaunchWorkers", [&](Context&) { return new LauncherCall(driver); }},
           {"/penstock.v1.Cluster/ReadProgram", [&](Context&) { return new ProgramCall(driver); }}};
 }
 

@@ -27,6 +27,10 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   return event;
 }
 
+Duration duration_of(std::uint64_t ns) {
+  return Duration{static_cast<std::int64_t>(std::min<std::uint64_t>(ns, INT64_MAX / 4))};
+}
+
 WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   WorkerJoined event{
       worker, std::move(*hello.mutable_name()), hello.threads(), {}, hello.memory_limit(), hello.supervised()};
@@ -35,16 +39,14 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   }
   event.resources = resources_of(*hello.mutable_resources());
   event.resource_group = std::move(*hello.mutable_resource_group());
+  event.leave_when_idle = duration_of(hello.leave_when_idle_ns());
+  event.launcher = std::move(*hello.mutable_launcher());
   return event;
 }
 
 ProgramOffer offer_of(v1::ProgramOffer&& message) {
   return {std::move(*message.mutable_sha256()), message.size(), std::move(*message.mutable_build_id()),
           std::move(*message.mutable_name())};
-}
-
-Duration duration_of(std::uint64_t ns) {
-  return Duration{static_cast<std::int64_t>(std::min<std::uint64_t>(ns, INT64_MAX / 4))};
 }
 
 StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
@@ -194,7 +196,8 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
   }
   if (batch.has_status()) {
     v1::WorkerStatus& status = *batch.mutable_status();
-    WorkerReported event{worker, status.memory(), status.cpu(), {}, std::move(*status.mutable_output())};
+    WorkerReported event{worker,         status.memory(), status.cpu(), {}, std::move(*status.mutable_output()),
+                         status.values()};
     for (const v1::RunningTask& task : status.tasks()) {
       event.tasks.push_back({TaskId{task.task()}, task.attempt(), task.thread(), duration_of(task.run_ns())});
     }
@@ -224,6 +227,22 @@ Event event_of(std::uint64_t report, v1::HostReport&& message) {
         {offer_of(std::move(*program.mutable_program())), program.running(), std::move(*program.mutable_failure())});
   }
   return event;
+}
+
+Event event_of(const v1::LauncherReport& report) {
+  return LauncherReported{report.name(),
+                          {report.workers().begin(), report.workers().end()},
+                          report.scales(),
+                          report.room(),
+                          report.at_once()};
+}
+
+v1::LauncherOrders message_of(const SendLaunch& action) {
+  v1::LauncherOrders orders;
+  orders.mutable_connected()->Assign(action.connected.begin(), action.connected.end());
+  orders.mutable_retired()->Assign(action.retired.begin(), action.retired.end());
+  orders.set_start(action.start);
+  return orders;
 }
 
 v1::HostOrders message_of(SendOrders&& action) {
@@ -340,7 +359,10 @@ void add(WorkerInbox& inbox, const SendFree& action) {
   }
 }
 
-void add(WorkerInbox& inbox, const SendRetire&) { inbox.batch.set_retire(true); }
+void add(WorkerInbox& inbox, const SendRetire& action) {
+  inbox.batch.set_retire(true);
+  if (action.at_once) inbox.batch.set_retire_at_once(true);
+}
 
 void add(WorkerInbox& inbox, const SendGoneClient& action) {
   inbox.batch.add_gone_clients(static_cast<std::uint64_t>(action.client));

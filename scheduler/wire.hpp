@@ -23,6 +23,7 @@ Event event_of(v1::WorkerExit&& exit);
 ProgramPiece piece_of(ClientFrame& frame);
 // `report` identifies the report in the answer.
 Event event_of(std::uint64_t report, v1::HostReport&& message);
+Event event_of(const v1::LauncherReport& report);
 
 void add(ClientInbox& inbox, SendOutcome&& action);
 void add(ClientInbox& inbox, const SendClusterState& action);
@@ -39,5 +40,6 @@ void add(WorkerInbox& inbox, const SendRetire& action);
 void add(ClientInbox& inbox, SendWorkers&& action);
 void add(ClientInbox& inbox, SendProgramRequest&& action);
 v1::HostOrders message_of(SendOrders&& action);
+v1::LauncherOrders message_of(const SendLaunch& action);
 
 }  // namespace penstock::scheduler::wire

@@ -9,6 +9,8 @@ penstock_library(penstock_worker
   environment.cpp
   executor.cpp
   input_assembler.cpp
+  launched.cpp
+  launcher.cpp
   line_tail.cpp
   link.cpp
   local_address.cpp
@@ -20,6 +22,7 @@ penstock_library(penstock_worker
   process_stat.cpp
   program_file.cpp
   program_host.cpp
+  scheduler_address.cpp
   stop_requests.cpp
   stop_signals.cpp
   supervisor.cpp

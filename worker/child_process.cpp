@@ -9,9 +9,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <string_view>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 
@@ -57,8 +59,19 @@ struct Settings {
   posix_spawnattr_t attributes;
 };
 
-void settle(Settings& settings, const Spawn& spawn, int output_fd) {
-  posix_spawn_file_actions_addopen(&settings.files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+// Returns a descriptor from which `bytes` can be read, or -1.
+int open_input(const std::string& bytes) {
+  if (bytes.empty()) return open("/dev/null", O_RDONLY | O_CLOEXEC);
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return -1;
+  fcntl(ends[1], F_SETFL, O_NONBLOCK);
+  [[maybe_unused]] const ssize_t written = write(ends[1], bytes.data(), bytes.size());
+  close(ends[1]);
+  return ends[0];
+}
+
+void settle(Settings& settings, const Spawn& spawn, int input_fd, int output_fd) {
+  posix_spawn_file_actions_adddup2(&settings.files, input_fd, STDIN_FILENO);
   posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDERR_FILENO);
   if (spawn.inherited_fd >= 0) {  // duplicating it onto itself clears close-on-exec in the child only
@@ -86,6 +99,9 @@ std::string Death::in_words() const {
 }
 
 absl::StatusOr<ChildProcess> ChildProcess::spawn(const Spawn& spawn) {
+  const int input_fd = open_input(spawn.input);
+  if (input_fd < 0) return absl::ErrnoToStatus(errno, "pipe");
+  const absl::Cleanup close_input = [input_fd] { close(input_fd); };
   int pipe_fds[2];
   if (pipe2(pipe_fds, O_CLOEXEC) != 0) return absl::ErrnoToStatus(errno, "pipe");
   const std::string& title = spawn.title.empty() ? spawn.program : spawn.title;
@@ -94,7 +110,7 @@ absl::StatusOr<ChildProcess> ChildProcess::spawn(const Spawn& spawn) {
   std::vector<std::string> environment = merged_environment(spawn);
 
   Settings settings;
-  settle(settings, spawn, pipe_fds[1]);
+  settle(settings, spawn, input_fd, pipe_fds[1]);
   pid_t pid = 0;
   const int error = posix_spawn(&pid, spawn.program.c_str(), &settings.files, &settings.attributes,
                                 pointers(arguments).data(), pointers(environment).data());
@@ -126,6 +142,24 @@ ChildProcess::~ChildProcess() {
   if (output_fd_ >= 0) close(output_fd_);
 }
 
+bool ChildProcess::read_output(LineTail& tail) {
+  std::array<char, 16 * 1024> buffer;
+  constexpr int kMaxReads = 64;  // a child that writes without a pause must not block the caller
+  bool has_read = false;
+  for (int reads = 0; output_fd_ >= 0 && reads < kMaxReads; ++reads) {
+    const ssize_t size = read(output_fd_, buffer.data(), buffer.size());
+    if (size > 0) {
+      tail.feed({buffer.data(), static_cast<std::size_t>(size)});
+      has_read = true;
+    } else if (size == 0) {
+      close(std::exchange(output_fd_, -1));
+    } else if (errno != EINTR) {
+      break;
+    }
+  }
+  return has_read;
+}
+
 std::optional<Death> ChildProcess::try_wait() {
   if (death_) return death_;
   const auto id = static_cast<id_t>(pid_);
@@ -147,8 +181,8 @@ void ChildProcess::send(int signal) const {
   if (!death_) kill(pid_, signal);
 }
 
-void ChildProcess::kill_group() const {
-  if (!death_) kill(-pid_, SIGKILL);
+void ChildProcess::kill_group(int signal) const {
+  if (!death_) kill(-pid_, signal);
 }
 
 }  // namespace penstock::worker

@@ -3,12 +3,15 @@
 
 #include <sys/types.h>
 
+#include <csignal>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+
+#include "worker/line_tail.hpp"
 
 namespace penstock::worker {
 
@@ -18,6 +21,7 @@ struct Spawn {
   std::vector<std::string> args;                               // without the name of the program
   std::vector<std::pair<std::string, std::string>> variables;  // environment variables that are added or replaced
   int inherited_fd = -1;  // the child inherits this descriptor, with the same number
+  std::string input{};    // its standard input; must fit into a pipe
 };
 
 // How a process ended.
@@ -30,7 +34,7 @@ struct Death {
 };
 
 // The child has its own process group, so Ctrl-C in a terminal reaches only the parent, which then decides. Its
-// standard input is empty. Its standard output and standard error go into one pipe.
+// standard output and standard error go into one pipe.
 //
 // The thread that calls spawn() must live as long as the child, because the child asks the kernel to be killed when
 // that thread ends.
@@ -46,14 +50,17 @@ class ChildProcess {
   pid_t pid() const { return pid_; }
   // Returns a descriptor that becomes readable when the child ends, or -1 if the kernel does not support this.
   int pidfd() const { return pidfd_; }
-  // Returns the reading end of the pipe, which does not block.
+  // Returns the reading end of the pipe, which does not block, or -1 after the end of the output.
   int output_fd() const { return output_fd_; }
+  // Passes the output that is available to `tail`, and returns whether there was any. Does not wait for its end,
+  // because a process that the child started may keep the pipe open.
+  bool read_output(LineTail& tail);
 
   // Returns nothing while the child runs. After its end, reaps it and kills the other processes of its group.
   std::optional<Death> try_wait();
-  // Sends a signal to the child, or kills the child and its group. Does nothing after the child was reaped.
+  // Sends a signal to the child, or to the child and its group. Does nothing after the child was reaped.
   void send(int signal) const;
-  void kill_group() const;
+  void kill_group(int signal = SIGKILL) const;
 
  private:
   ChildProcess(pid_t pid, int output_fd);

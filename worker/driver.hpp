@@ -68,6 +68,7 @@ struct Inbound {
 struct Usage {
   std::uint64_t memory = 0;  // resident bytes
   double cpu = 0;            // CPU cores in use
+  std::uint64_t values = 0;  // how many it stores
 };
 
 struct RunningTask {

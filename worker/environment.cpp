@@ -21,6 +21,8 @@ constexpr const char* kMaxValueBytes = "PENSTOCK_WORKER_MAX_VALUE_BYTES";
 constexpr const char* kLoad = "PENSTOCK_LOAD";
 constexpr const char* kGrace = "PENSTOCK_GRACE_MS";
 constexpr const char* kReconnectTimeout = "PENSTOCK_RECONNECT_TIMEOUT_MS";
+constexpr const char* kLeaveWhenIdle = "PENSTOCK_LEAVE_WHEN_IDLE_MS";
+constexpr const char* kLauncher = "PENSTOCK_LAUNCHER";
 constexpr const char* kBlackBox = "PENSTOCK_BLACK_BOX_FD";
 constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
 
@@ -42,6 +44,13 @@ absl::Status read_number(const Lookup& lookup, const char* name, std::optional<s
   return read_number(lookup, name, number.emplace());
 }
 
+absl::Status read_number(const Lookup& lookup, const char* name, std::chrono::milliseconds& time) {
+  auto count = static_cast<std::uint32_t>(time.count());
+  const absl::Status status = read_number(lookup, name, count);
+  time = std::chrono::milliseconds(count);
+  return status;
+}
+
 }  // namespace
 
 Variables to_variables(const Environment& environment) {
@@ -56,31 +65,31 @@ Variables to_variables(const Environment& environment) {
           {kLoad, absl::StrJoin(environment.load, ":")},
           {kGrace, absl::StrCat(environment.grace.count())},
           {kReconnectTimeout, absl::StrCat(environment.reconnect_timeout.count())},
+          {kLeaveWhenIdle, absl::StrCat(environment.leave_when_idle.count())},
+          {kLauncher, environment.launcher},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
           {kSupervisor, absl::StrCat(environment.supervisor)}};
 }
 
 absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   Environment out;
-  std::uint32_t grace_ms = static_cast<std::uint32_t>(out.grace.count());
-  std::uint32_t reconnect_timeout_ms = 0;
   absl::Status status;
   status.Update(read_number(lookup, kThreads, out.threads));
   status.Update(read_number(lookup, kMemoryLimit, out.memory_limit));
   status.Update(read_number(lookup, kMaxValueBytes, out.max_value_bytes));
-  status.Update(read_number(lookup, kGrace, grace_ms));
-  status.Update(read_number(lookup, kReconnectTimeout, reconnect_timeout_ms));
+  status.Update(read_number(lookup, kGrace, out.grace));
+  status.Update(read_number(lookup, kReconnectTimeout, out.reconnect_timeout));
+  status.Update(read_number(lookup, kLeaveWhenIdle, out.leave_when_idle));
   status.Update(read_number(lookup, kBlackBox, out.black_box_fd));
   status.Update(read_number(lookup, kSupervisor, out.supervisor));
   if (!status.ok()) return status;
-  out.grace = std::chrono::milliseconds(grace_ms);
-  out.reconnect_timeout = std::chrono::milliseconds(reconnect_timeout_ms);
   if (const auto scheduler = lookup(kScheduler); scheduler && !scheduler->empty()) {
     out.scheduler = *scheduler;
   }
   out.name = lookup(kName).value_or("");
   out.resources = lookup(kResources).value_or("");
   out.resource_group = lookup(kResourceGroup).value_or("");
+  out.launcher = lookup(kLauncher).value_or("");
   out.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
   return out;
 }

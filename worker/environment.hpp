@@ -18,6 +18,8 @@ namespace penstock::worker {
 // With PENSTOCK_ROLE=worker, penstock::init() runs a worker instead of returning.
 inline constexpr const char* kRoleVariable = "PENSTOCK_ROLE";
 inline constexpr const char* kWorkerRole = "worker";
+// With PENSTOCK_ROLE=supervisor, it runs a supervisor, whose worker is the same program. See launched.hpp.
+inline constexpr const char* kSupervisorRole = "supervisor";
 
 struct Environment {
   std::string scheduler = "127.0.0.1:8786";  // PENSTOCK_SCHEDULER
@@ -31,6 +33,8 @@ struct Environment {
   std::vector<std::string> load;                   // PENSTOCK_LOAD: paths, separated by colons
   std::chrono::milliseconds grace{1500};           // PENSTOCK_GRACE_MS: the time for running tasks to finish
   std::chrono::milliseconds reconnect_timeout{0};  // PENSTOCK_RECONNECT_TIMEOUT_MS; 0: unlimited
+  std::chrono::milliseconds leave_when_idle{0};    // PENSTOCK_LEAVE_WHEN_IDLE_MS; 0: never
+  std::string launcher{};                          // PENSTOCK_LAUNCHER; empty: none
   int black_box_fd = -1;                           // PENSTOCK_BLACK_BOX_FD
   pid_t supervisor = 0;                            // PENSTOCK_SUPERVISOR_PID
 };

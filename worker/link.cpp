@@ -160,6 +160,11 @@ void Link::received(SchedulerLink::Inbox& inbox) {
   driver_->arrived(inbound_);
   if (inbox.batch.leave()) link_.hang_up("the scheduler is stopping");
   if (!inbox.batch.retire()) return;
+  if (inbox.batch.retire_at_once()) {
+    leave_because(LinkEnd::Reason::kRetired);
+    left_because_ = LinkEnd::Reason::kRetired;
+    return link_.request_stop();
+  }
   retired_ = true;
   link_.wake(Clock::now());
 }
@@ -174,7 +179,8 @@ void Link::beat() {
     options_.black_box->note_shared(shared_bytes);
     output = options_.black_box->output();
   }
-  driver_->report(Usage{resident_bytes(getpid()) + shared_bytes, cpu_.sample()}, std::move(output));
+  driver_->report(Usage{resident_bytes(getpid()) + shared_bytes, cpu_.sample(), driver_->values()->count()},
+                  std::move(output));
 }
 
 void Link::down() {
@@ -223,7 +229,7 @@ void Link::over(const proto_link::Over& over) {
 Link::TimePoint Link::tick(TimePoint now) {
   const TimePoint next_check = driver_->check_time(now);
   if (retired_ && leave_because(LinkEnd::Reason::kRetired)) {
-    log().info("{} was retired by a client and finishes its running tasks", options_.identity.name);
+    log().info("{} was retired and finishes its running tasks", options_.identity.name);
     driver_->leave();
   }
   if (driver_->has_lost_a_thread()) stuck();

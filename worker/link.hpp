@@ -35,7 +35,7 @@ struct LinkOptions {
 struct LinkEnd {
   enum class Reason {
     kLeft,       // everything that ran was delivered, or is not needed any more
-    kRetired,    // the same, because a client wanted it to leave without a restart
+    kRetired,    // the same, because the scheduler told it to leave without a restart
     kStuck,      // the same, but a task did not stop and still has its thread
     kRefused,    // the scheduler does not accept this worker, so reconnecting does not help
     kAbandoned,  // there was no scheduler for the time of Policy::reconnect_timeout
@@ -85,7 +85,7 @@ class Link final : private SchedulerLink::Owner {
   const std::shared_ptr<Driver> driver_;
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> leaving_{false};
-  std::atomic<bool> retired_{false};  // a client has asked for that
+  std::atomic<bool> retired_{false};  // the scheduler has asked for that
   std::atomic<LinkEnd::Reason> left_because_{LinkEnd::Reason::kLeft};
   Inbound inbound_;  // reused by each message
 

@@ -16,6 +16,7 @@
 #include <spdlog/common.h>
 
 #include "proto/log.hpp"
+#include "worker/launcher.hpp"
 #include "worker/log.hpp"
 #include "worker/options.hpp"
 #include "worker/orphans.hpp"
@@ -40,20 +41,29 @@ SupervisorOptions worker_options(const ProgramOptions& program) {
   options.threads = program.threads;
   options.memory_limit = program.memory_limit;
   options.resources = program.resources;
-  options.max_value_bytes =
-      program.max_value_bytes.value_or(default_value_bytes(program.memory_limit, program.workers));
+  options.max_value_bytes = program.max_value_bytes;
+  if (!options.max_value_bytes && program.through.empty()) {
+    options.max_value_bytes = default_value_bytes(program.memory_limit, program.max_workers);
+  }
   options.load = program.load;
   options.token = program.token;
   options.grace = program.grace;
   options.reconnect_timeout = program.reconnect_timeout;
+  options.leave_when_idle = program.leave_when_idle;
   return options;
 }
 
-SupervisorOptions supervisor_options(const ProgramOptions& program, unsigned index, std::function<void()> on_end) {
+// Returns the options of the workers for --app and --load.
+SupervisorOptions app_options(const ProgramOptions& program) {
   SupervisorOptions options = worker_options(program);
   // Without --app, the workers run penstock-worker itself, which loads the libraries.
   options.program = program.app.empty() ? kThisProgram : program.app;
   options.args = program.app_args;
+  return options;
+}
+
+SupervisorOptions supervisor_options(const ProgramOptions& program, unsigned index, std::function<void()> on_end) {
+  SupervisorOptions options = app_options(program);
   if (program.workers > 1) options.name += "-" + std::to_string(index + 1);
   options.on_end = std::move(on_end);
   return options;
@@ -117,6 +127,19 @@ int run(const ProgramOptions& program) {
   return host && !host->refusal().empty() ? kExitRefused : exit_code(supervisors);
 }
 
+// The same for workers that an engine places, or whose number follows the load.
+int launch(const ProgramOptions& program) {
+  Launcher launcher(
+      {app_options(program), program.through, program.workers, program.max_workers, program.reconnect_timeout});
+  bool stopping = false;
+  while (true) {
+    if (const auto end = launcher.wait_for(std::chrono::milliseconds(100))) {
+      return end->reason == SupervisorEnd::Reason::kStopped ? kExitLeft : kExitRefused;
+    }
+    if (wait_for_stop_signal(std::chrono::milliseconds(0))) launcher.request_stop(std::exchange(stopping, true));
+  }
+}
+
 }  // namespace
 }  // namespace penstock::worker
 
@@ -133,5 +156,5 @@ int main(int argc, char** argv) {
   setenv(penstock::proto_log::kEnvironment, level.c_str(), 1);  // for the worker processes
   log().set_level(spdlog::level::from_str(level));
   stop_signal_fd();
-  return run(*parsed.options);
+  return parsed.options->needs_launcher() ? launch(*parsed.options) : run(*parsed.options);
 }

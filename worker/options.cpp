@@ -4,12 +4,12 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
-#include <cmath>
 #include <memory>
 #include <sstream>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
@@ -25,17 +25,19 @@ namespace {
 constexpr unsigned kMaxWorkers = 1024;
 constexpr unsigned kMaxThreads = 1024;
 constexpr unsigned kMaxPrograms = 64;
+constexpr std::chrono::seconds kIdleInRange{60};
 
-// Adds an option for a duration in seconds. Fractions are allowed.
-void add_seconds(CLI::App& app, const char* flag, const char* variable, std::chrono::milliseconds& target,
-                 const char* text) {
-  app.add_option_function<double>(
-         flag, [&target](double seconds) { target = std::chrono::milliseconds(std::llround(seconds * 1000)); }, text)
-      ->check(CLI::Range(0.0, 86'400.0))
-      ->check(proto_config::plain_number())
-      ->envname(variable)
-      ->type_name("SECONDS")
-      ->default_str(absl::StrCat(std::chrono::duration<double>(target).count()));
+using proto_config::add_seconds;
+
+// Reads "4" or "2..32".
+void read_workers(const std::string& text, ProgramOptions& options) {
+  const std::vector<std::string> ends = absl::StrSplit(text, "..");
+  if (ends.size() > 2 || !absl::SimpleAtoi(ends.front(), &options.workers) ||
+      !absl::SimpleAtoi(ends.back(), &options.max_workers) || options.max_workers < std::max(options.workers, 1U) ||
+      options.max_workers > kMaxWorkers) {
+    throw CLI::ValidationError("--workers", absl::StrCat("must be a number from 1 to ", kMaxWorkers,
+                                                         " or a range such as 2..32, but is ", text));
+  }
 }
 
 void declare(CLI::App& app, ProgramOptions& options) {
@@ -97,11 +99,20 @@ void declare(CLI::App& app, ProgramOptions& options) {
               "Time for running tasks to finish after SIGTERM or SIGINT. After that they run again on other workers");
   add_seconds(app, "--reconnect-timeout", "PENSTOCK_RECONNECT_TIMEOUT", options.reconnect_timeout,
               "Exit if the scheduler has been unreachable for this long. 0 means unlimited");
-  app.add_option("--workers", options.workers, "Number of worker processes")
+  app.add_option_function<std::string>(
+         "--workers", [&options](const std::string& text) { read_workers(text, options); },
+         "Number of worker processes. With a range such as 2..32, the number follows the load")
       ->type_name("N")
-      ->capture_default_str()
-      ->envname("PENSTOCK_WORKERS")
-      ->check(CLI::Range(1u, kMaxWorkers));
+      ->default_str("1")
+      ->envname("PENSTOCK_WORKERS");
+  app.add_option("--through", options.through,
+                 "Start each worker with this command before its own, such as \"srun -n1 -c8\" or \"ssh HOST\".\n"
+                 "The program must have the same path on the other machine")
+      ->type_name("COMMAND")
+      ->envname("PENSTOCK_THROUGH");
+  add_seconds(app, "--leave-when-idle", "PENSTOCK_LEAVE_WHEN_IDLE", options.leave_when_idle,
+              "A worker exits after this time without tasks and stored values, such as 60s. 0 means never.\n"
+              "With a range for --workers, the minimum stays, and 0 means 60s for the others");
   app.add_flag("--accept-uploads", options.accept_uploads,
                "Run programs that clients upload. Anyone who can submit tasks can then run any program here")
       ->envname("PENSTOCK_ACCEPT_UPLOADS");
@@ -149,12 +160,21 @@ absl::Status check(ProgramOptions& options) {
     return absl::InvalidArgumentError(
         absl::StrCat("\"", options.app_args.front(), "\" is an argument for a program, but there is no --app"));
   }
+  if (options.accept_uploads && (options.needs_launcher() || options.leave_when_idle.count() > 0)) {
+    return absl::InvalidArgumentError(
+        "--accept-uploads works only with a fixed number of workers on this machine. Remove --through, "
+        "--leave-when-idle and the range of --workers, or use --app");
+  }
+  if (options.workers < options.max_workers && options.leave_when_idle.count() == 0)
+    options.leave_when_idle = kIdleInRange;
+  // A file with an absolute path may exist only where the engine places the workers, for example in an image.
+  const auto is_here = [&](const std::string& path) { return options.through.empty() || !path.starts_with('/'); };
   for (const std::string& library : options.load) {
-    if (absl::StrContains(library, '/') && access(library.c_str(), R_OK) != 0) {
+    if (is_here(library) && absl::StrContains(library, '/') && access(library.c_str(), R_OK) != 0) {
       return absl::NotFoundError(absl::StrCat("there is no library ", library));
     }
   }
-  return options.app.empty() ? absl::OkStatus() : check_program(options.app);
+  return options.app.empty() || !is_here(options.app) ? absl::OkStatus() : check_program(options.app);
 }
 
 }  // namespace

@@ -25,10 +25,15 @@ struct ProgramOptions {
   std::string token;                               // the scheduler's token
   std::chrono::milliseconds grace{8000};           // for running tasks to finish after a signal
   std::chrono::milliseconds reconnect_timeout{0};  // exit after this time without a scheduler; 0: unlimited
-  unsigned workers = 1;
-  bool accept_uploads = false;  // run programs that clients upload
-  unsigned max_programs = 4;    // how many of them run at the same time
+  std::chrono::milliseconds leave_when_idle{0};    // 0: never
+  unsigned workers = 1;                            // the minimum
+  unsigned max_workers = 1;                        // if it is larger, the number follows the load
+  std::string through;                             // the command of an engine; empty: the workers run on this machine
+  bool accept_uploads = false;                     // run programs that clients upload
+  unsigned max_programs = 4;                       // how many of them run at the same time
   std::string log_level = "info";
+
+  bool needs_launcher() const { return !through.empty() || workers < max_workers; }
 };
 
 struct ParsedOptions {

@@ -19,6 +19,7 @@
 
 #include "proto/descriptors.hpp"
 #include "worker/environment.hpp"
+#include "worker/launched.hpp"
 #include "worker/log.hpp"
 #include "worker/stop_signals.hpp"
 #include "worker/worker_parts.hpp"
@@ -34,6 +35,7 @@ void die_with(pid_t supervisor) {
 
 WorkerParts parts_of(const Environment& environment) {
   WorkerParts parts;
+  parts.launcher = environment.launcher;
   if (environment.black_box_fd < 0) return parts;
   auto box = BlackBox::open(environment.black_box_fd);
   if (!box.ok()) {
@@ -70,10 +72,12 @@ void obey_signals(Worker& worker, std::chrono::milliseconds grace, bool supervis
 
 bool started_as_worker() {
   const char* role = std::getenv(kRoleVariable);
-  return role != nullptr && std::string_view(role) == kWorkerRole;
+  return role != nullptr && (std::string_view(role) == kWorkerRole || std::string_view(role) == kSupervisorRole);
 }
 
 void run_worker_process() {
+  const char* role = std::getenv(kRoleVariable);
+  if (role != nullptr && std::string_view(role) == kSupervisorRole) _exit(supervise_launched_worker());
   // The kernel may have taken the name from a path such as /proc/self/fd/7; see pinned_file.hpp.
   prctl(PR_SET_NAME, program_invocation_short_name);
   std::setvbuf(stdout, nullptr, _IOLBF, 0);  // shows each printed line at once, although this is a pipe
@@ -94,7 +98,8 @@ void run_worker_process() {
                                           .resource_group = environment->resource_group,
                                           .max_value_bytes = environment->max_value_bytes,
                                           .supervised = environment->supervisor != 0,
-                                          .reconnect_timeout = environment->reconnect_timeout},
+                                          .reconnect_timeout = environment->reconnect_timeout,
+                                          .leave_when_idle = environment->leave_when_idle},
                             parts_of(*environment));
   std::thread([worker, grace = environment->grace, supervised = environment->supervisor != 0] {
     obey_signals(*worker, grace, supervised);

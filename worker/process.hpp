@@ -12,7 +12,7 @@ namespace penstock::worker {
 inline constexpr int kExitLeft = 0;  // it was told to stop, and stopped
 inline constexpr int kExitCut = 1;   // it was told to stop twice, and stopped at once
 // Programs do not use these codes, so they cannot be confused with an exit() in a task.
-inline constexpr int kExitRetired = 217;    // a client retired it, so it is not restarted
+inline constexpr int kExitRetired = 217;    // it was retired, so it is not restarted
 inline constexpr int kExitStuck = 218;      // a task did not stop, so it must be restarted
 inline constexpr int kExitAbandoned = 219;  // it could not reach its scheduler for too long
 inline constexpr int kExitRefused = 2;      // it cannot run tasks, and restarting it does not help
@@ -23,6 +23,8 @@ bool started_as_worker();
 // the grace period, and exits. A second signal ends the process at once, except with a supervisor: it may forward a
 // signal that the system has already sent to both. Exits when its supervisor dies. Runs no static destructors on exit,
 // because users' functions may still be running.
+//
+// If a launcher has started this process, it supervises such a worker instead.
 [[noreturn]] void run_worker_process();
 
 // Loads libraries with tasks. Errors name the library and say what to do.

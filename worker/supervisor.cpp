@@ -53,6 +53,21 @@ constexpr double kMemoryTolerance = 1.2;
 
 }  // namespace
 
+Environment environment_of(const SupervisorOptions& options) {
+  return {.scheduler = options.scheduler,
+          .name = options.name,
+          .threads = options.threads,
+          .memory_limit = options.memory_limit,
+          .resources = options.resources,
+          .resource_group = options.resource_group,
+          .max_value_bytes = options.max_value_bytes,
+          .load = options.load,
+          .grace = options.grace,
+          .reconnect_timeout = options.reconnect_timeout,
+          .leave_when_idle = options.leave_when_idle,
+          .launcher = options.launcher};
+}
+
 // The current child and its state.
 struct Supervisor::Life {
   Life(ChildProcess spawned, BlackBox& recorder, const std::string& name)
@@ -66,7 +81,6 @@ struct Supervisor::Life {
   Clock::time_point born = Clock::now();
   Clock::time_point next_memory_check = born + kTick;
   std::optional<Clock::time_point> kill_at;  // after SIGTERM
-  bool log_ended = false;
   std::optional<Death> death;
   std::chrono::milliseconds lived{0};
 };
@@ -165,20 +179,13 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   if (!black_box.ok()) {
     return SupervisorEnd{Reason::kCannotStart, std::string(black_box.status().message())};
   }
-  std::vector<std::string> libraries;
-  for (const PinnedFile& library : libraries_) libraries.push_back(library.path_for_others());
-  Environment environment{.scheduler = options_.scheduler,
-                          .name = options_.name,
-                          .threads = options_.threads,
-                          .memory_limit = options_.memory_limit,
-                          .resources = options_.resources,
-                          .resource_group = options_.resource_group.empty() ? options_.name : options_.resource_group,
-                          .max_value_bytes = options_.max_value_bytes,
-                          .load = std::move(libraries),
-                          .grace = std::max(options_.grace - kChildMargin, options_.grace / 2),
-                          .reconnect_timeout = options_.reconnect_timeout,
-                          .black_box_fd = (*black_box)->fd(),
-                          .supervisor = getpid()};
+  Environment environment = environment_of(options_);
+  environment.load.clear();
+  for (const PinnedFile& library : libraries_) environment.load.push_back(library.path_for_others());
+  if (environment.resource_group.empty()) environment.resource_group = options_.name;
+  environment.grace = std::max(options_.grace - kChildMargin, options_.grace / 2);
+  environment.black_box_fd = (*black_box)->fd();
+  environment.supervisor = getpid();
   Variables variables = to_variables(environment);
   if (!options_.token.empty()) variables.emplace_back(proto_token::kEnvironment, options_.token);
   if (std::getenv(kTunables) == nullptr) variables.emplace_back(kTunables, kForLargeValues);
@@ -209,12 +216,11 @@ void Supervisor::watch(Life& life) {
     Clock::time_point next = std::min(life.next_memory_check, Clock::now() + tick);
     if (life.kill_at) next = std::min(next, *life.kill_at);
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - Clock::now());
-    std::array<pollfd, 3> wanted{{{life.process.pidfd(), POLLIN, 0},
-                                  {life.log_ended ? -1 : life.process.output_fd(), POLLIN, 0},
-                                  {stop_fd_, POLLIN, 0}}};
+    std::array<pollfd, 3> wanted{
+        {{life.process.pidfd(), POLLIN, 0}, {life.process.output_fd(), POLLIN, 0}, {stop_fd_, POLLIN, 0}}};
     poll(wanted.data(), wanted.size(), static_cast<int>(std::max<std::int64_t>(wait.count(), 0)));
     life.death = life.process.try_wait();
-    listen(life);
+    if (life.process.read_output(life.log_tail)) life.black_box.note_output(life.log_tail.last_lines());
     if (life.death) break;
     obey(life);
     check_memory(life);
@@ -222,26 +228,6 @@ void Supervisor::watch(Life& life) {
   }
   life.log_tail.finish();
   life.lived = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - life.born);
-}
-
-// Reads the output that is available. Does not wait for its end, because a process that the child started may keep the
-// pipe open.
-void Supervisor::listen(Life& life) {
-  std::array<char, 16 * 1024> buffer;
-  constexpr int kMaxReads = 64;  // a child that writes without a pause must not block this loop
-  bool has_read = false;
-  for (int reads = 0; !life.log_ended && reads < kMaxReads; ++reads) {
-    const ssize_t size = read(life.process.output_fd(), buffer.data(), buffer.size());
-    if (size > 0) {
-      life.log_tail.feed({buffer.data(), static_cast<std::size_t>(size)});
-      has_read = true;
-    } else if (size == 0) {
-      life.log_ended = true;
-    } else if (errno != EINTR) {
-      break;
-    }
-  }
-  if (has_read) life.black_box.note_output(life.log_tail.last_lines());
 }
 
 void Supervisor::obey(Life& life) {

@@ -17,6 +17,7 @@
 #include <thread>
 #include <vector>
 
+#include "worker/environment.hpp"
 #include "worker/pinned_file.hpp"
 
 namespace penstock::worker {
@@ -38,6 +39,8 @@ struct SupervisorOptions {
 
   std::chrono::milliseconds grace{1700};           // from SIGTERM to SIGKILL
   std::chrono::milliseconds reconnect_timeout{0};  // as in WorkerOptions
+  std::chrono::milliseconds leave_when_idle{0};    // as in WorkerOptions
+  std::string launcher{};                          // as in WorkerParts
   std::chrono::milliseconds first_pause{100};      // before a restart; doubles each time
   std::chrono::milliseconds longest_pause{500};  // longer ones would keep a cluster down whose workers are often killed
   std::chrono::milliseconds long_life{1000};     // a child that lived this long resets the pause
@@ -53,13 +56,16 @@ struct SupervisorOptions {
 
 struct SupervisorEnd {
   enum class Reason {
-    kStopped,  // by request_stop(), or because a client retired the worker
+    kStopped,  // by request_stop(), or because the worker was retired
     kRefused,  // the worker cannot run tasks, and its log says why
     kGaveUp,   // the worker exits again and again, or cannot reach its scheduler
     kCannotStart,
   } reason = Reason::kStopped;
   std::string text;  // for people
 };
+
+// Returns the settings of the worker process.
+Environment environment_of(const SupervisorOptions& options);
 
 class Supervisor {
  public:
@@ -91,7 +97,6 @@ class Supervisor {
   void run();
   std::optional<SupervisorEnd> supervise_one();
   void watch(Life& life);
-  void listen(Life& life);
   void check_memory(Life& life);
   void check_init(Life& life);
   bool is_no_worker(const Life& life) const;

@@ -188,6 +188,8 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
   hello.set_supervised(identity.supervised);
   proto_resources::encode(identity.resources, *hello.mutable_resources());
   hello.set_resource_group(identity.resource_group);
+  hello.set_leave_when_idle_ns(static_cast<std::uint64_t>(identity.leave_when_idle.count()));
+  hello.set_launcher(identity.launcher);
   for (detail::Module& module : detail::task_modules()) {
     v1::Module& out = *hello.add_modules();
     out.set_build_id(std::move(module.build_id));
@@ -226,6 +228,7 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
   v1::WorkerStatus& status = *to.batch.mutable_status();
   status.set_memory(from.status->usage.memory);
   status.set_cpu(from.status->usage.cpu);
+  status.set_values(from.status->usage.values);
   status.set_running(from.status->running);
   status.set_queued(from.status->queued);
   status.set_output(std::move(from.status->output));

@@ -25,6 +25,8 @@ struct Identity {
   proto_resources::Resources resources;  // that its tasks can take
   std::string resource_group;            // workers with the same group share their resources; empty: not shared
   std::string values_address;            // of its ValueServer
+  Duration leave_when_idle{0};           // as in WorkerOptions
+  std::string launcher = {};             // as in WorkerParts
 };
 
 // Turns the stages of a plan into a function. If they cannot run, the function returns the reason.

@@ -65,6 +65,8 @@ worker::LinkOptions link_options(const WorkerOptions& options, worker::WorkerPar
                    options.memory_limit,  options.supervised,
                    options.token,         resources_of(options),
                    options.resource_group};
+  link.identity.leave_when_idle = options.leave_when_idle.not_negative("WorkerOptions::leave_when_idle");
+  link.identity.launcher = std::move(parts.launcher);
   link.bind = std::move(parts.bind);
   link.policy.first_timeout = link.policy.reconnect_timeout =
       options.reconnect_timeout.not_negative("WorkerOptions::reconnect_timeout");

@@ -14,6 +14,7 @@ struct WorkerParts {
   std::shared_ptr<grpc::Channel> channel;  // can be null; then the worker connects to the address
   std::shared_ptr<BlackBox> black_box;     // can be null
   Binder bind = bind_stages;
+  std::string launcher = {};  // the name of the launcher that has started this worker, if any
 };
 
 // Returns a unique name of host name, process id and random letters.

@@ -11,6 +11,7 @@
 #include "proto/token.hpp"
 #include "scheduler/server.hpp"
 #include "worker/control_groups.hpp"
+#include "worker/launcher.hpp"
 #include "worker/process_stat.hpp"
 #include "worker/supervisor.hpp"
 #include "worker/worker_parts.hpp"
@@ -22,6 +23,7 @@ struct LocalCluster {
   std::unique_ptr<scheduler::Server> server;
   std::vector<std::unique_ptr<Worker>> workers;
   std::vector<std::unique_ptr<worker::Supervisor>> supervisors;
+  std::unique_ptr<worker::Launcher> launcher;
 
   // Tells all workers to stop before it waits for the first, so that they stop at the same time.
   ~LocalCluster() {
@@ -30,6 +32,7 @@ struct LocalCluster {
     for (auto& each : supervisors) each->request_stop();
     workers.clear();
     supervisors.clear();
+    launcher.reset();
     server.reset();
   }
 };
@@ -40,13 +43,16 @@ constexpr std::chrono::seconds kPatience{10};
 // Users do not start workers for a local cluster, so waiting longer for one would not help the tasks.
 constexpr std::chrono::seconds kNoWorkerTimeout{60};
 
+// Workers on other machines exit after this time if this program was killed.
+constexpr std::chrono::seconds kOrphanTimeout{10};
+
 std::string worker_name(unsigned number) { return "local-" + std::to_string(getpid()) + "-" + std::to_string(number); }
 
 void add_thread_worker(LocalCluster& cluster, const LocalOptions& options, const std::string& token, unsigned number) {
   WorkerOptions with;
   with.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
   with.name = worker_name(number);
-  with.threads = options.threads;
+  with.threads = *options.threads;
   with.resources = options.resources;
   with.max_value_bytes = worker::default_value_bytes(0, options.workers);
   with.token = token;
@@ -56,17 +62,31 @@ void add_thread_worker(LocalCluster& cluster, const LocalOptions& options, const
   cluster.workers.back()->start();
 }
 
-void add_process_worker(LocalCluster& cluster, const LocalOptions& options, const std::string& token, unsigned number) {
+worker::SupervisorOptions process_options(const LocalCluster& cluster, const LocalOptions& options,
+                                          const std::string& token) {
   worker::SupervisorOptions with;
   with.program = worker::kThisProgram;
   with.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
-  with.name = worker_name(number);
-  with.threads = options.threads;
+  with.threads = *options.threads;
   with.resources = options.resources;
-  with.max_value_bytes = worker::default_value_bytes(0, options.workers);
   with.token = token;
+  return with;
+}
+
+void add_process_worker(LocalCluster& cluster, const LocalOptions& options, const std::string& token, unsigned number) {
+  worker::SupervisorOptions with = process_options(cluster, options, token);
+  with.name = worker_name(number);
+  with.max_value_bytes = worker::default_value_bytes(0, options.workers);
   cluster.supervisors.push_back(std::make_unique<worker::Supervisor>(std::move(with)));
   cluster.supervisors.back()->start();
+}
+
+void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std::string& token) {
+  worker::LauncherOptions with{process_options(cluster, options, token), options.through};
+  with.worker.name = "worker";
+  with.worker.reconnect_timeout = kOrphanTimeout;
+  with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
+  cluster.launcher = std::make_unique<worker::Launcher>(std::move(with));
 }
 
 std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token) {
@@ -83,6 +103,11 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, con
                        : "The workers of this client are threads of this program: see the log for why they stopped",
       .no_code = "Load libraries with tasks before you call penstock::init(), so that the workers load them too",
       .no_resources = "Give the workers resources with LocalOptions::resources"};
+  if (!options.through.empty()) {
+    server.address = "0.0.0.0";
+    server.core.no_worker_timeout = {};  // the next worker may wait in the engine's queue for any time
+    server.core.advice.no_worker = "The workers start through `" + options.through + "`: see the log for its output";
+  }
   auto started = scheduler::Server::start(std::move(server));
   if (!started.ok()) throw Error("Client::local(): " + std::string(started.status().message()));
   return *std::move(started);
@@ -101,7 +126,12 @@ Client Client::local(LocalOptions options) {
     throw Error(
         "ClientOptions::upload is for Client::connect() only: the workers of Client::local() already run this program");
   }
-  options.threads.at_least(0, "LocalOptions::threads");
+  const bool has_engine = !options.through.empty();
+  if (has_engine && (!processes || options.workers == 0)) {
+    throw Error("LocalOptions::through needs worker processes and their number: set `workers`, and do not set `mode`");
+  }
+  if (!options.threads) options.threads = has_engine ? 0 : 1;
+  options.threads->at_least(0, "LocalOptions::threads");
   if (options.workers.at_least(0, "LocalOptions::workers") == 0) options.workers = worker::usable_cpus();
   auto connection = detail::driver_options(options.client);
   if (connection.token.empty())
@@ -111,7 +141,8 @@ Client Client::local(LocalOptions options) {
   }
   auto cluster = std::make_shared<LocalCluster>();
   cluster->server = start_server(options, connection.token);
-  for (unsigned number = 1; number <= options.workers; ++number) {
+  if (has_engine) add_launcher(*cluster, options, connection.token);
+  for (unsigned number = 1; !has_engine && number <= options.workers; ++number) {
     processes ? add_process_worker(*cluster, options, connection.token, number)
               : add_thread_worker(*cluster, options, connection.token, number);
   }
@@ -119,6 +150,10 @@ Client Client::local(LocalOptions options) {
   connection.channel = cluster->server->in_process_channel();
   connection.has_own_workers = true;
   auto client = detail::connect_client(std::move(connection), cluster);
+  while (has_engine && client.workers() == 0) {
+    const auto end = cluster->launcher->wait_for(std::chrono::milliseconds(20));
+    if (end) throw Error("Client::local(): " + end->text);
+  }
   // If some workers do not start in time, the log says why, and the others are used.
   try {
     client.wait_for_workers(options.workers, kPatience);

@@ -16,6 +16,7 @@ penstock_library(penstock_scheduler_core
   pools.cpp
   programs.cpp
   resources.cpp
+  scaling.cpp
   snapshot.cpp
   statistics.cpp
   streams.cpp

@@ -89,6 +89,7 @@ struct SendNameAsked {
 
 struct SendRetire {
   WorkerId worker;
+  bool at_once = false;  // it does not wait for its running tasks
 };
 
 // The worker can free these stored values.
@@ -142,6 +143,13 @@ struct RefuseReport {
   std::string reason;
 };
 
+// Answers a LauncherReported.
+struct SendLaunch {
+  std::vector<std::string> connected = {};  // all of its workers that are connected
+  std::vector<std::string> retired = {};    // workers that it should not replace, since the previous answer
+  std::uint32_t start = 0;                  // how many more it should start
+};
+
 // A heartbeat is due: sends an empty batch to each peer, unless another batch is being sent to it.
 struct SendHeartbeats {};
 
@@ -173,6 +181,6 @@ struct Log {
 using Action =
     std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
                  SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
-                 SendClusterState, SendWait, SendHeartbeats, CloseClient, CloseWorker, Log>;
+                 SendLaunch, SendClusterState, SendWait, SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

@@ -17,6 +17,7 @@ struct LostWorker;
 struct Program;
 
 struct HeartbeatDue {};
+struct LoadSampleDue {};
 struct LaneWaitOver {  // no worker has run the tasks of this lane in time
   Lane* lane;
 };
@@ -32,8 +33,8 @@ struct ProgramOverdue {  // the client has not sent its program in time
 struct ProgramIdle {  // no client with this program has returned
   Program* program;
 };
-using Deadline =
-    std::variant<HeartbeatDue, LaneWaitOver, LaneWaitUntold, ExitReportOverdue, ProgramOverdue, ProgramIdle>;
+using Deadline = std::variant<HeartbeatDue, LoadSampleDue, LaneWaitOver, LaneWaitUntold, ExitReportOverdue,
+                              ProgramOverdue, ProgramIdle>;
 
 class Deadlines {
  public:

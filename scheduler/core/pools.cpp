@@ -1,12 +1,14 @@
 #include "scheduler/core/pools.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace penstock::scheduler {
 namespace {
 
-WorkerList* list_of(Pool& pool, Credit credit) {
-  if (credit == Credit::kIdle) return &pool.idle;
+WorkerList* list_of(const Worker& worker, Credit credit) {
+  Pool& pool = *worker.pool;
+  if (credit == Credit::kIdle) return worker.is_temporary() ? &pool.temporary : &pool.idle;
   if (credit == Credit::kSpare) return &pool.spare;
   return nullptr;
 }
@@ -22,10 +24,12 @@ Worker* first_of(const WorkerList& list, const Requirement& requirement) {
 
 Worker* Pool::after(const Worker& worker) const {
   Worker* const next = WorkerList::next(worker);
-  return next != nullptr || worker.credit == Credit::kSpare ? next : spare.front();
+  if (next != nullptr || worker.credit == Credit::kSpare) return next;
+  return worker.is_temporary() ? spare.front() : after_idle();
 }
 
 Worker* Requirement::choose_worker() {
+  Worker* temporary = nullptr;
   Worker* spare = nullptr;
   for (std::size_t i = 0; i < pools.size(); ++i) {
     const std::size_t at = (next_pool + i) % pools.size();
@@ -33,10 +37,17 @@ Worker* Requirement::choose_worker() {
       next_pool = at + 1;
       return idle;
     }
+    if (temporary == nullptr) temporary = first_of(pools[at]->temporary, *this);
     if (spare == nullptr) spare = first_of(pools[at]->spare, *this);
   }
   ++next_pool;
-  return spare;
+  return temporary != nullptr ? temporary : spare;
+}
+
+bool Requirement::has_idle_worker() const {
+  return std::any_of(pools.begin(), pools.end(), [this](const Pool* pool) {
+    return first_of(pool->idle, *this) != nullptr || first_of(pool->temporary, *this) != nullptr;
+  });
 }
 
 Requirement& Pools::require(const Kit& kit) {
@@ -102,13 +113,10 @@ bool Pools::withdraw(Worker& worker) {
 }
 
 void set_credit(Worker& worker, Credit credit) {
-  WorkerList* const to = list_of(*worker.pool, credit);
-  if (credit == worker.credit) {
-    if (to != nullptr) to->move_to_back(worker);
-    return;
+  if (WorkerList* from = list_of(worker, worker.credit)) from->erase(worker);
+  if (WorkerList* to = list_of(worker, credit)) {
+    to == &worker.pool->temporary ? to->push_front(worker) : to->push_back(worker);
   }
-  if (WorkerList* from = list_of(*worker.pool, worker.credit)) from->erase(worker);
-  if (to != nullptr) to->push_back(worker);
   worker.credit = credit;
 }
 

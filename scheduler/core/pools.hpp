@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "scheduler/core/kit.hpp"
@@ -20,16 +21,20 @@ struct Requirement;
 
 struct Pool {
   Kit kit;
-  std::vector<ModuleInfo> infos;           // as the first worker of the pool announced them
-  std::size_t workers = 0;                 // that take tasks
-  WorkerList idle;                         // workers with Credit::kIdle; the one that has waited longest is first
+  std::vector<ModuleInfo> infos;  // as the first worker of the pool announced them
+  std::size_t workers = 0;        // that take tasks
+  WorkerList idle;                // workers with Credit::kIdle; the one that has waited longest is first
+  // The same for temporary workers, which get a task only if no other worker is idle. The one that was used last is
+  // first. Otherwise they would share a light load, and none of them would ever leave.
+  WorkerList temporary;
   WorkerList spare;                        // workers with Credit::kSpare
   std::vector<Requirement*> requirements;  // that this pool meets
 
   std::size_t picky = 0;  // how many of them need resources
 
   // Returns a worker with room, preferably an idle one, or null.
-  Worker* first() const { return idle.empty() ? spare.front() : idle.front(); }
+  Worker* first() const { return idle.empty() ? after_idle() : idle.front(); }
+  Worker* after_idle() const { return temporary.empty() ? spare.front() : temporary.front(); }
   // Returns the worker with room that follows this one, or null.
   Worker* after(const Worker& worker) const;
 };
@@ -41,8 +46,14 @@ struct Requirement {
   std::vector<Pool*> pools;      // that meet this requirement
   std::size_t next_pool = 0;     // where the next search begins
 
+  // As of the last sample of the load; see scaling.cpp.
+  std::uint64_t backlog = 0;               // tasks that wait, here or on a worker, while no thread is free for them
+  std::optional<TimePoint> backlog_since;  // without an interruption, and without a new worker
+  bool is_scalable = true;                 // the workers that are started on demand meet it, as far as is known
+
   // Returns a worker with room that fits, preferably an idle one, or null. Pools take turns.
   Worker* choose_worker();
+  bool has_idle_worker() const;
   // Returns whether the worker has enough free resources.
   bool fits(const Worker& worker) const { return kit.resources.empty() || covers(worker.stock->free, kit.resources); }
 };
@@ -83,7 +94,7 @@ class Pools {
   std::size_t workers_ = 0;
 };
 
-// Moves the worker to the end of the list for this credit.
+// Moves the worker to the list for this credit.
 void set_credit(Worker& worker, Credit credit);
 
 ModuleSet build_ids_of(const std::vector<ModuleInfo>& modules);

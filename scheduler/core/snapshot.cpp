@@ -115,6 +115,7 @@ Snapshot Core::snapshot(TimePoint now) const {
   });
   for (const Plan* plan : state_->plans.by_id()) result.plans.push_back(show(*plan));
   for (const auto& [sha256, program] : state_->programs) result.programs.push_back(show(*program, state_->hosts));
+  result.workers_wanted = state_->workers_wanted();
   result.hosts = state_->hosts.size();
   result.exits.assign(state_->history.exits().begin(), state_->history.exits().end());
   return result;

@@ -264,9 +264,10 @@ struct Snapshot {
   bool is_local = false;  // of a program without a cluster
   TimePoint at;
   TimePoint started;
-  std::uint64_t waiting = 0;   // in queues
-  std::uint64_t running = 0;   // on a thread; an estimate, at most the number of threads of each worker
-  std::uint64_t assigned = 0;  // on workers: running or sent in advance
+  std::uint64_t waiting = 0;         // in queues
+  std::uint64_t running = 0;         // on a thread; an estimate, at most the number of threads of each worker
+  std::uint64_t assigned = 0;        // on workers: running or sent in advance
+  std::uint64_t workers_wanted = 0;  // for the present load
   Counters counters;
   double throughput = 0;   // tasks that finished in the last full second
   double latency_p50 = 0;  // seconds from submission to outcome, over the last 10 s; 0 without tasks

@@ -21,6 +21,7 @@
 #include "scheduler/core/pools.hpp"
 #include "scheduler/core/program.hpp"
 #include "scheduler/core/published.hpp"
+#include "scheduler/core/scaling.hpp"
 #include "scheduler/core/statistics.hpp"
 #include "scheduler/core/streams.hpp"
 #include "scheduler/core/task_table.hpp"
@@ -93,8 +94,8 @@ struct Core::State {
   void on(WorkerReported& event);
   void on(WorkersAsked& event);
   void on(WorkersRetired& event);
-  void leave(Worker& worker);   // it takes no more tasks, and finishes what runs
-  void retire(Worker& worker);  // leave(), and it is told so
+  void leave(Worker& worker);                         // it takes no more tasks, and finishes what runs
+  void retire(Worker& worker, bool at_once = false);  // leave(), and it is told so
   void remember_retired(const std::string& name);
   void forget_retired();  // those that did not come back
   Worker* hear(WorkerId id);
@@ -174,6 +175,21 @@ struct Core::State {
   void lose_host(Host& host, std::string_view why);
   void lose_silent_hosts();
 
+  // ---- scaling.cpp
+  void on(LauncherReported& event);
+  void on_due(LoadSampleDue);
+  void sample_load_later();
+  void measure_backlogs();
+  void find_scalable_requirements();
+  bool has_lasting_backlog(const Requirement& requirement) const;
+  std::uint64_t workers_wanted() const;
+  bool is_idle_for(const Worker& worker, Duration time) const;
+  void retire_if_idle(Worker& worker);
+  void retire_for_good(Worker& worker);  // retire(), and its launcher does not replace it
+  std::uint64_t share_of(const Launcher& launcher, bool has_no_worker) const;
+  Launcher* launcher_of(const Worker& worker);
+  void lose_silent_launchers();
+
   // ---- ticks.cpp
   void on(Tick& event);
   void on_due(HeartbeatDue);
@@ -209,6 +225,8 @@ struct Core::State {
   std::vector<Asked> asked;                                  // in the order in which they came
   std::map<std::string, std::unique_ptr<Program>> programs;  // by SHA-256
   std::map<std::string, Host> hosts;                         // by name
+  std::map<std::string, Launcher> launchers;                 // by name
+  Demand demand;
   Deadlines deadlines;
   Statistics statistics;
   Streams streams;

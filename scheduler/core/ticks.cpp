@@ -22,6 +22,7 @@ void Core::State::on_due(HeartbeatDue) {
   answer_hosts();
   close_silent_peers();
   lose_silent_hosts();
+  lose_silent_launchers();
   forget_retired();
   history.expire(now);
 }

@@ -69,6 +69,8 @@ struct CoreOptions {
   Advice advice = {};
   Duration exit_report_timeout = std::chrono::seconds{1};  // how long to wait for a supervisor's report
   Duration prefetch = std::chrono::milliseconds{20};       // how much work to send to each worker thread in advance
+  Duration scale_up_after = std::chrono::seconds{1};     // more workers are wanted if no thread was free for this long
+  Duration launcher_timeout = std::chrono::seconds{30};  // the workers of a launcher that is silent for longer retire
   std::uint32_t max_lost_workers = 3;  // a task fails when this many workers have died while running it
   std::size_t max_prefetch = 4096;     // maximum number of tasks for each worker thread, however short they are
   std::size_t max_workers = 10'000;    // further workers are refused
@@ -79,6 +81,7 @@ struct CoreOptions {
   std::size_t max_published = 10'000;   // values that clients publish under a name
   std::size_t max_asked = 10'000;       // requests for published values that have no answer yet
   std::size_t max_hosts = 10'000;       // supervisors that accept programs
+  std::size_t max_launchers = 10'000;   // processes that start workers through an engine
   std::size_t max_programs = 4;         // maximum number of programs whose files the scheduler stores
   std::uint64_t max_program_bytes = std::uint64_t{256} << 20;  // of each program
   Duration upload_timeout = std::chrono::seconds{120};  // from the first waiting task to a worker that runs its program

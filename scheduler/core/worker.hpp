@@ -42,6 +42,9 @@ struct Worker {
   bool answered = false;  // and has confirmed that
   TimePoint joined;
   TimePoint heard;
+  TimePoint needed;             // when it last had a task or a stored value
+  Duration leave_when_idle{0};  // 0: never
+  std::string launcher;         // empty: none
 
   Pool* pool = nullptr;  // null while it is leaving
   Hook<Worker> hook;     // in the pool's list for its credit
@@ -64,6 +67,8 @@ struct Worker {
   // The supervisor's report of the process's end, if it arrives before the connection ends.
   std::optional<WorkerExited> exit_report;
   TimePoint exit_reported;
+
+  bool is_temporary() const { return leave_when_idle > Duration{0}; }
 };
 
 using WorkerList = IntrusiveList<Worker, &Worker::hook>;

@@ -44,7 +44,9 @@ void Core::State::on(WorkerJoined& event) {
   worker->resources = std::move(event.resources);
   worker->resource_group = std::move(event.resource_group);
   worker->stock = stock_of(*worker);
-  worker->joined = worker->heard = now;
+  worker->leave_when_idle = event.leave_when_idle;
+  worker->launcher = std::move(event.launcher);
+  worker->joined = worker->heard = worker->needed = now;
   worker->timelines.resize(event.threads);
   admit(workers.add(std::move(worker)), event.modules);
 }
@@ -82,16 +84,16 @@ void Core::State::on(WorkersRetired& event) {
     const auto found = workers_by_name.find(name);
     if (found == workers_by_name.end()) continue;
     Worker& worker = *found->second;
-    retire(worker);
+    retire_for_good(worker);
     answer.workers.push_back(info_of(worker));
   }
   emit(std::move(answer));
 }
 
-void Core::State::retire(Worker& worker) {
+void Core::State::retire(Worker& worker, bool at_once) {
   if (!worker.leaving) leave(worker);
   worker.retired = true;
-  emit(SendRetire{worker.id});
+  emit(SendRetire{worker.id, at_once});
 }
 
 // The worker died or was disconnected before it confirmed that it leaves. It is told again when it reconnects.
@@ -115,6 +117,8 @@ void Core::State::on(WorkerReported& event) {
   worker->reported = now;
   if (!event.output.empty()) worker->output = last_part(event.output);
   history.used_memory(worker->name, event.memory, now);
+  if (event.values > 0) worker->needed = now;
+  retire_if_idle(*worker);
 }
 
 Worker* Core::State::hear(WorkerId id) {
@@ -173,6 +177,7 @@ void Core::State::admit(Worker& worker, const std::vector<ModuleInfo>& modules) 
                              (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)));
   if (pools.admit(worker, modules)) consider_all_waits();
   refresh_credit(worker);
+  for (Requirement* requirement : worker.pool->requirements) requirement->backlog_since.reset();
   tell_cluster_state();
   if (retired.erase(worker.name) > 0) {
     log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " was retired before: telling it again to leave");

@@ -163,6 +163,8 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   out.push_back(
       gauge("penstock_stuck_tasks", "Running tasks that take much longer than usual.", static_cast<double>(stuck)));
   out.push_back(gauge("penstock_workers", "Connected workers.", static_cast<double>(snapshot.workers.size())));
+  out.push_back(gauge("penstock_workers_wanted", "Workers that the present load needs.",
+                      static_cast<double>(snapshot.workers_wanted)));
   out.push_back(gauge("penstock_worker_threads", "Threads of all connected workers.", threads));
   out.push_back(gauge("penstock_clients", "Connected clients.", static_cast<double>(snapshot.clients.size())));
   if (!labels.empty()) {

@@ -4,6 +4,7 @@
 //   penstock_tasks_total{state="done|failed|cancelled|input_lost"}  finished since the start
 //   penstock_task_latency_seconds, penstock_task_run_seconds      histograms since the start
 //   penstock_workers, penstock_worker_threads, penstock_clients   now
+//   penstock_workers_wanted                                       for the present load
 //   penstock_stuck_tasks                   now; tasks that have run for much longer than usual
 //   penstock_worker_memory_bytes{worker}, penstock_worker_cpu_cores{worker}
 //   penstock_dropped_messages_total{kind="outcome|submit|other"}, penstock_http_..., and a few more

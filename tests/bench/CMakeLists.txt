@@ -5,6 +5,8 @@ if(PENSTOCK_BUILD_CLUSTER)
   target_link_libraries(penstock_bench PRIVATE penstock::penstock fmt::fmt)
   target_compile_definitions(penstock_bench PRIVATE
     PENSTOCK_BENCH_VERSION="${PROJECT_VERSION}" PENSTOCK_BENCH_COMPILER="${CMAKE_CXX_COMPILER_ID}")
+  penstock_program(workers_bench workers_bench.cpp)
+  target_link_libraries(workers_bench PRIVATE penstock::penstock penstock_worker fmt::fmt)
 endif()
 
 penstock_program(idle_bench idle_bench.cpp)

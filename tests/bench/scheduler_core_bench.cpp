@@ -67,6 +67,16 @@ class Load {
     submit();
   }
 
+  // One second in which no task finishes: the heartbeats of all workers, and the samples of the load.
+  void pass_second(std::uint64_t workers) {
+    handle(ClientHeard{ClientId{1}});
+    for (std::uint64_t id = 1; id <= workers; ++id) handle(WorkerReported{WorkerId{id}, 1 << 20});
+    for (int i = 0; i < 10; ++i) {
+      now_ += 100ms;
+      handle(Tick{});
+    }
+  }
+
  private:
   void submit() { handle(TaskSubmitted{ClientId{1}, ++submitted_, 1, absl::Cord("8 bytes!")}); }
 
@@ -108,6 +118,14 @@ void LongTasks(benchmark::State& state) {
   state.SetItemsProcessed(state.iterations());
 }
 BENCHMARK(LongTasks)->ArgNames({"workers", "in_flight"})->ArgsProduct({{2, 10'000}, {1'000'000}});
+
+// The cost of each second, apart from tasks.
+void Heartbeats(benchmark::State& state) {
+  const auto workers = static_cast<std::uint64_t>(state.range(0));
+  Load load(workers, 10 * workers, 100ms);
+  for (auto _ : state) load.pass_second(workers);
+}
+BENCHMARK(Heartbeats)->ArgName("workers")->Arg(10'000)->Unit(benchmark::kMillisecond);
 
 // The same as Throughput, with as many cache misses as possible.
 void AnyOrder(benchmark::State& state) {

@@ -15,7 +15,8 @@ set_tests_properties(docs PROPERTIES LABELS unit)
 # The examples on pages about connectors need all of these libraries.
 set(pages 1-streams 2-time-and-back-pressure 3-windows 4-errors-and-drain 5-metadata-and-commits
           6-testing-with-virtual-time 7-your-own-node 8-loops 10-distributed-streams
-          11-futures-and-the-client 12-recipes 13-long-running-programs 14-images-and-arrays 15-dashboard)
+          11-futures-and-the-client 12-recipes 13-long-running-programs 14-images-and-arrays 15-dashboard
+          16-more-machines)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)

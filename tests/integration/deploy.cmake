@@ -1,5 +1,4 @@
-# Tests the images and the Compose file with the Docker engine of this machine. Skipped without one. The first part runs
-# beside other tests, because it waits most of the time.
+# Tests the images and the Compose file with the Docker engine of this machine. Skipped without one.
 set(deploy_test ${PROJECT_SOURCE_DIR}/tests/integration/deploy_test.sh)
 add_test(NAME deploy_base COMMAND ${deploy_test} --base)
 set_tests_properties(deploy_base PROPERTIES
@@ -11,4 +10,4 @@ add_test(NAME packages
 set_tests_properties(packages PROPERTIES
   LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED deploy_base)
 set_tests_properties(deploy_test PROPERTIES
-  LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 1500 RUN_SERIAL ON FIXTURES_REQUIRED deploy_base)
+  LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 1500 PROCESSORS 2 COST 100 FIXTURES_REQUIRED deploy_base FIXTURES_SETUP images)

@@ -17,7 +17,7 @@ suite=bookworm
 base_image=penstock-test-base:$suite
 workers=3
 export PENSTOCK_TAG=test
-export PENSTOCK_PRESET=demo  # takes half of the time
+export PENSTOCK_PRESET=dev  # see copy_sources
 export PENSTOCK_DASHBOARD_PORT=0  # any free port
 export PENSTOCK_WORKER_THREADS=1
 PENSTOCK_TOKEN=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
@@ -39,7 +39,7 @@ fi
 
 scratch=$(mktemp -d)
 project=penstock-test-$$
-compose+=(-p "$project" -f "$root/deploy/compose.yaml")
+compose+=(-p "$project" -f "$scratch/sources/deploy/compose.yaml")
 as_root=()
 [ "$(id -u)" = 0 ] || as_root=(sudo -n)
 
@@ -104,14 +104,14 @@ mirror() {
 make_base() {
   local stamp mirror
   mirror=$(mirror || true)
-  stamp="slim $suite ${mirror:-default}"
+  stamp="slim ccache $suite ${mirror:-default}"
   [ "$(docker image inspect -f '{{index .Config.Labels "penstock.base"}}' "$base_image" \
     2>/dev/null)" != "$stamp" ] || return 0
   [ -x /usr/sbin/debootstrap ] || skip "debootstrap is not installed"
   "${as_root[@]}" true 2>/dev/null || skip "debootstrap needs root"
   say "building the base image"
   # shellcheck disable=SC2086 # an empty $mirror must not become an argument
-  quietly 600 "${as_root[@]}" /usr/sbin/debootstrap --variant=minbase \
+  quietly 600 "${as_root[@]}" /usr/sbin/debootstrap --variant=minbase --include=ccache \
     "$suite" "$scratch/base" $mirror
   "${as_root[@]}" rm -rf "$scratch"/base/var/{cache/apt,lib/apt/lists,log}/* \
     "$scratch"/base/usr/share/{doc,man,locale}/*
@@ -126,18 +126,31 @@ make_base() {
 
 our_images() { docker images -q --no-trunc --filter 'reference=penstock-*:test' | sort -u; }
 
+# The images are compiled at the same path and with the same options as in test.sh. So the compiler cache of that build
+# saves several minutes.
+copy_sources() {
+  local cache sources=$scratch/sources
+  mkdir -p "$sources/build"
+  { sed -n 's/^!//p' "$root/.dockerignore"; echo deploy/compose.yaml; } | tar -C "$root" -c -T - | tar -C "$sources" -x
+  sed "s|^WORKDIR /usr/src/penstock|WORKDIR $root|" "$root/deploy/Dockerfile" >"$sources/deploy/Dockerfile"
+  cache=$(ccache --get-config cache_dir 2>/dev/null) && [ -z "${PENSTOCK_BASE:-}" ] && [ "$1" != --base ] &&
+    [ -d "$cache" ] && [ "$(du -sm "$cache" 2>/dev/null | cut -f1)" -lt 2000 ] || return 0
+  cp -r "$cache" "$sources/build/cache" 2>/dev/null || true  # other tests change it meanwhile
+  sed -i "/ AS sdk$/a ENV CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"" "$sources/deploy/Dockerfile"
+}
+
 build_base() {
   local target
   for target in tools runtime; do
-    quietly 600 docker build --force-rm -f "$root/deploy/Dockerfile" --target "$target" \
-      --build-arg "BASE=$PENSTOCK_BASE" -t "penstock-$target:test" "$root"
+    quietly 600 docker build --force-rm -f "$scratch/sources/deploy/Dockerfile" --target "$target" \
+      --build-arg "BASE=$PENSTOCK_BASE" -t "penstock-$target:test" "$scratch/sources"
   done
 }
 
 build_images() {
   # With a tag, the compiled stage stays in the cache of builders that keep only images.
-  quietly 900 docker build --force-rm -f "$root/deploy/Dockerfile" --target sdk \
-    --build-arg "BASE=$PENSTOCK_BASE" --build-arg "PRESET=$PENSTOCK_PRESET" -t penstock-sdk:test "$root"
+  quietly 900 docker build --force-rm -f "$scratch/sources/deploy/Dockerfile" --target sdk \
+    --build-arg "BASE=$PENSTOCK_BASE" --build-arg "PRESET=$PENSTOCK_PRESET" -t penstock-sdk:test "$scratch/sources"
   quietly 300 "${compose[@]}" build --force-rm
 }
 # Removes images of earlier sources, which have lost their tags.
@@ -181,6 +194,7 @@ kill_from_host() {
     -c "kill -KILL $pid"
 }
 
+copy_sources "${1:-}"
 if [ -z "${PENSTOCK_BASE:-}" ]; then
   make_base
   PENSTOCK_BASE=$base_image

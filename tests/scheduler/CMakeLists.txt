@@ -9,6 +9,7 @@ penstock_test(scheduler_core_test LABEL unit BUSY
     plans_test.cpp
     random_events_test.cpp
     resources_test.cpp
+    scaling_test.cpp
     scenario_test.cpp
     snapshot_test.cpp
     streams_test.cpp

@@ -182,9 +182,11 @@ TEST_F(Loss, IgnoresAReportThatIsTooOld) {
   worker_left(1);
   taken();
   EXPECT_EQ(snapshot().waiting, 3u);
-  EXPECT_EQ(*core_->next_deadline(), now_ + 1s);
-  advance(1s);
+  advance(999ms);
+  EXPECT_THAT(snapshot().exits, IsEmpty());  // it still waits for a report
+  advance(1ms);
   EXPECT_THAT(taken(), ElementsAre(HasSubstr("wait c1")));
+  EXPECT_EQ(snapshot().exits.at(0).reason, "connection lost");
 }
 
 TEST_F(Loss, BlamesAllSuspectsWhenNoReportComes) {

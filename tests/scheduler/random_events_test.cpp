@@ -265,6 +265,7 @@ class Chaos {
   void watch(const SendGoneClient&) {}
   void watch(const SendWorkers&) {}
   void watch(const SendRetire&) {}
+  void watch(const SendLaunch&) {}
   void watch(const SendProgramRequest&) {}
   void watch(const DropProgram&) {}
   void watch(const SendOrders& a) { EXPECT_EQ(unanswered_.erase(a.report), 1u) << "a report has one answer"; }

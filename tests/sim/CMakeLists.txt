@@ -5,11 +5,13 @@ set(simulation ${PROJECT_SOURCE_DIR}/tests/support/simulation)
 penstock_test(cluster_simulation_test LABEL sim BUSY
   SOURCES
     cluster_simulation_test.cpp
+    scaling_test.cpp
     ${simulation}/client_process.cpp
     ${simulation}/event_queue.cpp
     ${simulation}/faults.cpp
     ${simulation}/function.cpp
     ${simulation}/judge.cpp
+    ${simulation}/launcher_process.cpp
     ${simulation}/messages.cpp
     ${simulation}/minimise.cpp
     ${simulation}/report.cpp

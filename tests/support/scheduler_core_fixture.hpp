@@ -39,6 +39,8 @@ struct WorkerSpec {
   std::uint64_t memory_limit = 0;
   Resources resources = {};
   std::string resource_group = {};
+  Duration leave_when_idle{0};
+  std::string launcher = {};
 };
 
 struct PlanSpec {
@@ -110,6 +112,8 @@ class SchedulerCoreTest : public ::testing::Test {
     event.memory_limit = spec.memory_limit;
     event.resources = std::move(spec.resources);
     event.resource_group = std::move(spec.resource_group);
+    event.leave_when_idle = spec.leave_when_idle;
+    event.launcher = std::move(spec.launcher);
     for (const std::string& module : spec.modules) event.modules.push_back({module, module, 3});
     handle(std::move(event));
     workers_.push_back(id);

@@ -109,7 +109,15 @@ struct ActionText {
     }
     return text;
   }
-  std::string operator()(const SendRetire& a) const { return "retire w" + number(a.worker); }
+  std::string operator()(const SendRetire& a) const {
+    return "retire w" + number(a.worker) + (a.at_once ? " at once" : "");
+  }
+  std::string operator()(const SendLaunch& a) const {
+    std::string text = "launch " + std::to_string(a.start);
+    for (const std::string& worker : a.connected) text += " +" + worker;
+    for (const std::string& worker : a.retired) text += " -" + worker;
+    return text;
+  }
   std::string operator()(const SendGoneClient& a) const {
     return "gone w" + number(a.worker) + " c" + number(a.client);
   }

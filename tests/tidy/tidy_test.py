@@ -110,8 +110,9 @@ def check_only_wire_and_driver_see_both_vocabularies():
     for room in ("client", "scheduler", "worker"):
         for path in sources(room):
             # The last three read messages that the core only forwards, and name values by the core's ids.
-            if path.parent.name == "core" or path.stem in ("wire", "driver", "link", "worker", "worker_parts",
-                                                           "input_assembler", "published", "value_server"):
+            if path.parent.name == "core" or path.stem in ("wire", "driver", "link", "launcher", "worker",
+                                                           "worker_parts", "input_assembler", "published",
+                                                           "value_server"):
                 continue
             found = includes(path)
             sees_core = any(h.startswith(f"{room}/core/") for h in found)

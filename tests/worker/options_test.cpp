@@ -38,6 +38,31 @@ TEST(WorkerOptions, DistinguishesAValueLimitOfZeroFromNone) {
   EXPECT_EQ(parse({"--app", "/bin/true", "--max-value-bytes", "0"}).options->max_value_bytes, 0u);
 }
 
+TEST(WorkerOptions, TakesARangeOfWorkersAndAProgramThatOnlyTheEngineHas) {
+  const auto parsed = parse({"--app", "/only/there", "--workers", "0..32", "--through", "srun -n1"});
+  ASSERT_TRUE(parsed.options) << parsed.text;
+  EXPECT_EQ(parsed.options->workers, 0u);
+  EXPECT_EQ(parsed.options->max_workers, 32u);
+  EXPECT_EQ(parsed.options->leave_when_idle.count(), 60'000);
+}
+
+TEST(WorkerOptions, RefusesInvalidNumbersOfWorkers) {
+  for (const char* text : {"0", "0..0", "3..2", "..2", "2..", "1..2..3", "-1..2", "1..1025", "1...3", "many"}) {
+    EXPECT_NE(parse({"--app", "/bin/true", "--workers", text}).text.find("a range such as 2..32"), std::string::npos)
+        << text;
+  }
+}
+
+TEST(WorkerOptions, TakesTimesWithUnits) {
+  for (const char* text : {"90", "90s", "1.5min", "90000ms"}) {
+    EXPECT_EQ(parse({"--app", "/bin/true", "--leave-when-idle", text}).options->leave_when_idle.count(), 90'000)
+        << text;
+  }
+  for (const char* text : {"s", "-1s", "25h", "1e999", "inf", "3 days"}) {
+    EXPECT_FALSE(parse({"--app", "/bin/true", "--leave-when-idle", text}).options) << text;
+  }
+}
+
 TEST(WorkerOptions, RefusesATimeThatIsNoNumber) {
   const auto wrong = parse({"--app", "/bin/true", "--grace", "nan"});
   EXPECT_FALSE(wrong.options);

@@ -91,9 +91,13 @@ struct LocalOptions {
     kThreads,    // run in this process and need no preparation, but a crash in a task ends the program
   };
   Workers mode = Workers::kProcesses;
-  Size workers = 0;            // 0 starts one for each CPU that this process may use
-  Size threads = 1;            // of each worker
-  std::string resources = {};  // of each worker, for TaskOptions::resources: "gpu=1, memory=4GiB"
+  Size workers = 0;                  // 0 starts one for each CPU that this process may use
+  std::optional<Size> threads = {};  // of each worker; default: 1, but with `through` one for each CPU that it may use
+  std::string resources = {};        // of each worker, for TaskOptions::resources: "gpu=1, memory=4GiB"
+  // Starts each worker with this shell command before its own, such as "srun -n1 -c8" or "ssh HOST". This program must
+  // have the same path there, and `workers` must be set. The scheduler then accepts other machines that have its token.
+  // local() blocks until the first worker has connected, and throws Error if the command fails repeatedly.
+  std::string through = {};
   bool dashboard = true;
   std::optional<std::uint16_t> dashboard_port = {};  // default: 8787 or the next free port; 0 takes any free port
   ClientOptions client = {};

@@ -73,6 +73,7 @@ void World::judge_peers(const scheduler::Snapshot& snapshot) {
   for (const auto* worker : living_workers()) {
     const auto state = worker->core().snapshot();
     if (state.running != 0 || state.waiting != 0 || state.queued != 0) report.fail("a worker is not idle");
+    if (worker->spec().leave_when_idle > Duration{0}) report.fail("an idle worker has not left");
     if (state.connected) ++connected;
     if (state.connected && state.plans != 0) report.fail("a worker keeps plans");
     if (worker->values() != 0) report.fail("a worker keeps values that nobody needs");

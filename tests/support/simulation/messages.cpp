@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "tests/support/simulation/values.hpp"
+
 namespace penstock::simulation {
 namespace {
 
@@ -71,7 +73,7 @@ std::vector<scheduler::Event> events_of(scheduler::WorkerId worker, FromWorker&&
   for (const auto task : batch.returned) {
     events.emplace_back(scheduler::TaskReturned{worker, scheduler::TaskId(static_cast<std::uint64_t>(task))});
   }
-  if (batch.status) events.emplace_back(scheduler::WorkerReported{worker, 1 << 20, 0.5});
+  if (batch.status) events.emplace_back(scheduler::WorkerReported{worker, 1 << 20, 0.5, {}, {}, batch.values});
   return events;
 }
 

@@ -41,6 +41,7 @@ struct FromWorker {
   std::vector<worker::SendWaits> waits;
   std::vector<worker::TaskId> returned;
   std::optional<worker::SendStatus> status;
+  std::uint64_t values = 0;  // part of the status
   bool leaving = false;
 
   bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving; }
@@ -58,6 +59,7 @@ struct ToWorker {
   std::vector<worker::PlanId> forgotten;
   std::vector<worker::ValueName> freed;
   std::vector<worker::ClientId> gone_clients;
+  bool retire = false;
 };
 
 // The outcome of one task of a batch, as text.

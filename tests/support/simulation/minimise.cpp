@@ -121,6 +121,9 @@ std::string text_of(const Scenario& scenario) {
           << (stream.cancel_percent > 0 ? ", cancels" : "") << '\n';
     }
   }
+  if (const LauncherSpec& launcher = scenario.launcher; launcher.max_workers > 0) {
+    out << "  launcher: " << launcher.min_workers << ".." << launcher.max_workers << " workers\n";
+  }
   std::map<std::string, int> faults;
   for (const Fault fault : scenario.faults) ++faults[name_of(fault)];
   for (const auto& [name, count] : faults) out << "  fault " << name << ": " << count << '\n';

@@ -132,6 +132,11 @@ Scenario draw_scenario(Random& random) {
       specs.push_back(draw_stream(random, ++streams, scenario.fault_time, scenario.honest));
     }
   }
+  if (random.chance(20)) {
+    scenario.launcher = {static_cast<std::uint32_t>(random.below(2)), 4, random.between(milliseconds(1), seconds(2)),
+                         seconds(1)};
+    scenario.terms.scale_up_after = milliseconds(100);
+  }
   scenario.faults = draw_faults(random, scenario.honest);
   return scenario;
 }

@@ -29,11 +29,19 @@ enum class Fault : std::uint8_t {
   kKillClient,     // it does not come back
 };
 
+struct LauncherSpec {
+  std::uint32_t min_workers = 0;
+  std::uint32_t max_workers = 0;  // 0: there is no launcher
+  Duration leave_when_idle{};
+  Duration queue_time{};  // the longest time until a worker starts
+};
+
 struct Scenario {
   scheduler::CoreOptions terms;
   Duration typical_latency{};
   std::size_t batch_limit = 0;
   std::vector<WorkerSpec> workers;
+  LauncherSpec launcher;
   std::vector<std::vector<StreamSpec>> clients;
   // Supervisors send correct reports in time, and workers are lost only if they die. So it is known which task killed a
   // worker, and some tasks do.

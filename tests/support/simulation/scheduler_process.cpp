@@ -123,6 +123,13 @@ void SchedulerProcess::exited(scheduler::WorkerExited report) {
   });
 }
 
+std::optional<scheduler::SendLaunch> SchedulerProcess::reported(scheduler::LauncherReported report) {
+  if (life_->frozen_until > environment_.queue.now()) return std::nullopt;
+  handle(std::move(report));
+  flush_all();
+  return std::move(launch_);
+}
+
 template <class PeerType>
 void SchedulerProcess::abandon(Peers<PeerType>& peers, bool tells_them) {
   for (auto& [id, peer] : peers) {
@@ -253,6 +260,10 @@ void SchedulerProcess::perform(scheduler::SendCancel& action) {
   if (auto* peer = peer_of(action.worker)) {
     append(*peer).cancels.push_back(worker::TaskId{number(action.task)});
   }
+}
+
+void SchedulerProcess::perform(scheduler::SendRetire& action) {
+  if (auto* peer = peer_of(action.worker)) append(*peer).retire = true;
 }
 
 void SchedulerProcess::perform(scheduler::SendOutcome& action) {

@@ -20,6 +20,8 @@ class SchedulerProcess final : public Listener {
   void accept(std::shared_ptr<ClientConnection> connection) override;
   void accept(std::shared_ptr<WorkerConnection> connection) override;
   void exited(scheduler::WorkerExited report);
+  // Returns nothing while the process is frozen.
+  std::optional<scheduler::SendLaunch> reported(scheduler::LauncherReported report);
 
   void freeze(Duration time) { life_->frozen_until = environment_.queue.now() + time; }
   // Closes every connection. The process must then be destroyed.
@@ -80,7 +82,8 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::SendWait&) {}
   void perform(scheduler::SendNameAsked&) {}
   void perform(scheduler::SendWorkers&) {}
-  void perform(scheduler::SendRetire&) {}
+  void perform(scheduler::SendRetire& action);
+  void perform(scheduler::SendLaunch& action) { launch_ = std::move(action); }
   void perform(scheduler::SendProgramRequest&) {}
   void perform(scheduler::DropProgram&) {}
   void perform(scheduler::SendOrders&) {}
@@ -98,6 +101,7 @@ class SchedulerProcess final : public Listener {
   std::vector<scheduler::Action> actions_;
   std::vector<std::pair<std::shared_ptr<ClientPeer>, Ending>> to_close_clients_;
   std::vector<std::pair<std::shared_ptr<WorkerPeer>, Ending>> to_close_workers_;
+  scheduler::SendLaunch launch_;
   bool heartbeat_due_ = false;
   TimePoint timer_at_ = TimePoint::max();
 };

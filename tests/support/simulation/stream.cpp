@@ -13,7 +13,8 @@ Stream::Stream(Environment& environment, ClientProcess& client, StreamSpec spec)
       spec_(std::move(spec)),
       function_(spec_.function),
       second_(spec_.second),
-      in_flight_(std::make_shared<client::InFlight>(spec_.window)) {
+      in_flight_(std::make_shared<client::InFlight>(spec_.window)),
+      next_emit_(environment.queue.now() + spec_.begin) {
   renew_plans();
   queue_ = std::make_shared<detail::OrderedQueue>([this] { after(Duration(1'000), [this] { pump(); }); });
 }

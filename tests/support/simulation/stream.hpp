@@ -25,6 +25,7 @@ enum class Shape : std::uint8_t {
 struct StreamSpec {
   std::uint64_t number = 0;
   std::uint64_t elements = 0;
+  Duration begin{};   // the time of the first element
   Duration period{};  // the minimum time between two elements
   client::InFlightLimits window;
   Function function;

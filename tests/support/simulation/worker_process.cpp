@@ -29,6 +29,8 @@ WorkerProcess::WorkerProcess(Environment& environment, Network& network, WorkerS
 FromWorker WorkerProcess::hello() {
   scheduler::WorkerJoined joined{{}, spec_.name, spec_.threads, {}, 0, spec_.supervised};
   for (const auto& module : spec_.modules) joined.modules.push_back({module, module + ".so", 1});
+  joined.leave_when_idle = spec_.leave_when_idle;
+  joined.launcher = spec_.launcher;
   FromWorker batch;
   batch.hello = std::move(joined);
   return batch;
@@ -63,6 +65,7 @@ void WorkerProcess::received(ToWorker&& batch) {
   for (const auto plan : batch.forgotten) handle(worker::PlanForgotten{plan});
   free(batch.freed);
   for (const auto client : batch.gone_clients) store_.drop(client);
+  if (batch.retire) leave();
 }
 
 void WorkerProcess::free(const std::vector<worker::ValueName>& names) {
@@ -103,6 +106,7 @@ bool WorkerProcess::fill(FromWorker& batch) {
   batch.waits = std::move(outbound_.waits);
   batch.returned = std::move(outbound_.returned);
   batch.status = outbound_.status;
+  batch.values = store_.count();
   batch.leaving = outbound_.leaving;
   outbound_ = {};
   outbound_.done = std::move(rest);

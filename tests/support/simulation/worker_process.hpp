@@ -23,6 +23,8 @@ struct WorkerSpec {
   std::vector<std::string> modules;
   bool supervised = false;
   unsigned slowness = 1;  // a factor for the run time of every task
+  Duration leave_when_idle{0};
+  std::string launcher = {};
 };
 
 class WorkerProcess final : public Dialler<FromWorker, ToWorker> {

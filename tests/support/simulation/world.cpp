@@ -29,9 +29,16 @@ World::World(std::uint64_t seed, WorldOptions options)
 
 World::~World() = default;
 
+void World::look_at(Duration time, std::function<void(const scheduler::Snapshot&)> look) {
+  environment_.queue.after(time, nullptr, [this, look = std::move(look)] {
+    if (scheduler_) look(scheduler_->core().snapshot(environment_.queue.now()));
+  });
+}
+
 void World::run() {
   start_scheduler();
   for (const auto& spec : scenario_.workers) start_worker(spec);
+  if (scenario_.launcher.max_workers > 0) launcher_.emplace(*this, scenario_.launcher);
   std::uint64_t number = 0;
   for (const auto& streams : scenario_.clients) start_client(++number, streams);
   Faults faults(*this);
@@ -77,6 +84,7 @@ void World::start_worker(WorkerSpec spec) {
 }
 
 void World::start_worker_later(WorkerSpec spec, Duration pause) {
+  if (!spec.launcher.empty()) return;  // its launcher replaces it
   environment_.queue.after(pause, nullptr, [this, spec = std::move(spec)] { start_worker(spec); });
 }
 

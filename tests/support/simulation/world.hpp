@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tests/support/simulation/client_process.hpp"
+#include "tests/support/simulation/launcher_process.hpp"
 #include "tests/support/simulation/scenario.hpp"
 #include "tests/support/simulation/scheduler_process.hpp"
 #include "tests/support/simulation/stream.hpp"
@@ -34,6 +35,8 @@ class World {
   World(const World&) = delete;
   World& operator=(const World&) = delete;
 
+  // Before run(): calls `look` at this virtual time, if there is a scheduler then.
+  void look_at(Duration time, std::function<void(const scheduler::Snapshot&)> look);
   void run();
 
   const Report& report() const { return environment_.report; }
@@ -42,11 +45,13 @@ class World {
   const ValueCounts& values() const { return environment_.values; }
   std::uint64_t asked() const { return environment_.asked; }      // tasks that were submitted by other tasks
   std::uint64_t batches() const { return environment_.batches; }  // of tasks
+  std::uint64_t launched() const { return launcher_ ? launcher_->starts() : 0; }  // workers
   std::uint64_t stuck() const { return environment_.stuck; }
   std::uint64_t missed() const { return environment_.missed; }  // broadcast values, on workers
 
  private:
   friend class Faults;
+  friend class LauncherProcess;
 
   struct Client {
     std::unique_ptr<ClientProcess> process;
@@ -84,6 +89,7 @@ class World {
   std::unique_ptr<SchedulerProcess> scheduler_;
   std::vector<std::unique_ptr<SchedulerProcess>> old_schedulers_;
   std::vector<std::unique_ptr<WorkerProcess>> workers_;  // including dead ones
+  std::optional<LauncherProcess> launcher_;
   std::vector<Client> clients_;
   std::uint64_t started_workers_ = 0;
   std::uint64_t new_names_ = 0;

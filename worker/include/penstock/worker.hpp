@@ -62,13 +62,15 @@ struct WorkerOptions {
   // The worker ends if it cannot reach its scheduler for this long, at the start or later. Default: 0, which means
   // unlimited.
   Interval reconnect_timeout = {};
+  // The scheduler retires the worker after this time without tasks and stored values. Default: 0, which means never.
+  Interval leave_when_idle = {};
 };
 
 // The reason why a worker ended.
 struct WorkerEnd {
   enum class Reason {
     kStopped,    // stop() or leave() was called
-    kRetired,    // a client retired the worker
+    kRetired,    // a client retired the worker, or it was idle for WorkerOptions::leave_when_idle
     kStuck,      // tasks did not stop in time and still occupy threads: one of a supervised worker, or all
     kRefused,    // the scheduler refused the worker, for example because its name is taken
     kAbandoned,  // the worker could not reach the scheduler within WorkerOptions::reconnect_timeout

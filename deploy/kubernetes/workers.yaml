@@ -1,0 +1,44 @@
+# The workers that always run. They need no probes: no Service leads to them, penstock-worker restarts a process that
+# dies, and the scheduler takes the tasks from one that is silent.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: penstock-worker
+spec:
+  replicas: 2 # also in scaled-workers.yaml
+  minReadySeconds: 5
+  selector:
+    matchLabels: {app: penstock-worker}
+  template:
+    metadata:
+      labels: {app: penstock-worker}
+    spec:
+      enableServiceLinks: false # their variables could be taken for options
+      automountServiceAccountToken: false
+      containers:
+        - name: worker
+          image: penstock-worker
+          env:
+            - name: PENSTOCK_TOKEN
+              valueFrom:
+                secretKeyRef: {name: penstock, key: token}
+            - {name: PENSTOCK_SCHEDULER, value: "penstock-scheduler:8786"}
+            - {name: PENSTOCK_GRACE, value: 25s} # Kubernetes waits for 30 s
+            - {name: PENSTOCK_WORKER_MEMORY_LIMIT, value: 1600MiB} # restarts before the limit below is reached
+          resources:
+            limits: {cpu: "2", memory: 2Gi} # the worker has one thread for each CPU
+          securityContext:
+            runAsNonRoot: true
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: penstock-worker
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: penstock-worker}

@@ -1,0 +1,49 @@
+# A cluster on Docker Swarm. See docs/guide/16-more-machines.md.
+#
+#   echo "token = '$(openssl rand -hex 16)'" | docker secret create penstock -
+#   PENSTOCK_WORKER_IMAGE=myapp docker stack deploy -c deploy/swarm.yaml penstock
+version: "3.8"
+
+x-base: &base
+  command: [--config, /run/secrets/penstock]
+  secrets: [penstock]
+  read_only: true
+  cap_drop: [ALL]
+
+services:
+  scheduler:
+    <<: *base
+    image: ${PENSTOCK_SCHEDULER_IMAGE:-penstock-scheduler}
+    healthcheck: # the image defines the test
+      interval: 2s
+    deploy:
+      endpoint_mode: dnsrr # needs no IPVS in the kernel
+      update_config:
+        order: stop-first # two schedulers would be two clusters
+      restart_policy:
+        delay: 1s
+
+  worker:
+    <<: *base
+    image: ${PENSTOCK_WORKER_IMAGE:-penstock-demo}
+    environment:
+      PENSTOCK_WORKER_THREADS: ${PENSTOCK_WORKER_THREADS:-1}
+    stop_grace_period: 10s # two seconds more than PENSTOCK_GRACE
+    deploy:
+      replicas: ${PENSTOCK_REPLICAS:-3}
+      endpoint_mode: dnsrr
+      update_config:
+        parallelism: 1
+        order: start-first
+        failure_action: rollback
+      restart_policy:
+        delay: 1s
+
+networks:
+  default:
+    attachable: true # for clients: docker run --network penstock_default
+
+secrets:
+  penstock:
+    external: true
+    name: ${PENSTOCK_SECRET:-penstock}

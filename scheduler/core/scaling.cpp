@@ -1,0 +1,182 @@
+// Decides how many workers the cluster should have.
+//
+// The amount of queued work says nothing about that, because the in-flight limit of a stream adapts to the threads that
+// there are. So the core only asks whether tasks wait all the time, and then doubles the workers.
+#include <algorithm>
+#include <set>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// In each CoreOptions::scale_up_after. The load is sampled, because a worker with short tasks looks idle for a moment
+// whenever a batch of its outcomes arrives.
+constexpr int kLoadSamples = 10;
+
+// Tasks that were sent in advance wait, too. The last one stands for all of them.
+void count_queued_tasks(const Worker& worker) {
+  const std::size_t active = worker.assigned.size() - worker.waiting;
+  if (active <= worker.threads || worker.assigned.back()->is_pinned()) return;
+  worker.assigned.back()->lane->requirement->backlog += active - worker.threads;
+}
+
+}  // namespace
+
+// ---- more workers -------------------------------------------------------------------------------
+
+void Core::State::sample_load_later() {
+  demand.is_sampled = true;
+  deadlines.add(now + options.scale_up_after / kLoadSamples, LoadSampleDue{});
+}
+
+void Core::State::on_due(LoadSampleDue) {
+  demand.is_sampled = false;
+  if (tasks.size() > 0) sample_load_later();
+  measure_backlogs();
+  find_scalable_requirements();
+  const std::uint64_t present = pools.workers();
+  std::uint64_t waiting = 0;
+  pools.for_each_requirement([&](const Requirement& requirement) {
+    // Without any worker, it is unknown what the first one can run.
+    const bool would_help = present == 0 || (requirement.is_scalable && !requirement.pools.empty());
+    if (would_help && has_lasting_backlog(requirement)) waiting += requirement.backlog;
+  });
+  if (waiting == 0) return;
+  const std::uint64_t more = std::min(std::max<std::uint64_t>(present, 1), waiting);
+  demand.workers = std::min<std::uint64_t>(present + more, options.max_workers);
+  demand.until = now + 2 * options.scale_up_after;  // covers the time until a new worker has shown its effect
+}
+
+void Core::State::measure_backlogs() {
+  pools.for_each_requirement([](Requirement& requirement) {
+    requirement.backlog = 0;
+    for (const Lane* lane = requirement.ring.front(); lane != nullptr; lane = LaneRing::next(*lane)) {
+      requirement.backlog += lane->waiting.size();
+    }
+  });
+  workers.for_each(count_queued_tasks);
+  pools.for_each_requirement([this](Requirement& requirement) {
+    if (requirement.backlog == 0 || requirement.has_idle_worker()) {
+      requirement.backlog = 0;
+      requirement.backlog_since.reset();
+    } else if (!requirement.backlog_since) {
+      requirement.backlog_since = now;
+    }
+  });
+}
+
+// The answers stay when the last temporary worker has left. Otherwise another useless one would be started.
+void Core::State::find_scalable_requirements() {
+  std::set<const Pool*> scalable;
+  workers.for_each([&](const Worker& worker) {
+    const Launcher* const launcher = launcher_of(worker);
+    const bool scales = worker.is_temporary() || (launcher != nullptr && launcher->scales);
+    if (scales && worker.pool != nullptr) scalable.insert(worker.pool);
+  });
+  if (scalable.empty()) return;
+  pools.for_each_requirement([&](Requirement& requirement) {
+    requirement.is_scalable = std::any_of(requirement.pools.begin(), requirement.pools.end(),
+                                          [&](const Pool* pool) { return scalable.contains(pool); });
+  });
+}
+
+bool Core::State::has_lasting_backlog(const Requirement& requirement) const {
+  return requirement.backlog_since && now - *requirement.backlog_since >= options.scale_up_after;
+}
+
+// Unused temporary workers do not count. Otherwise an engine that follows this number would replace them.
+std::uint64_t Core::State::workers_wanted() const {
+  std::uint64_t wanted = pools.workers();
+  if (now < demand.until && demand.workers >= wanted) return demand.workers;
+  workers.for_each([&](const Worker& worker) {
+    if (worker.is_temporary() && is_idle_for(worker, 2 * options.heartbeat)) --wanted;
+  });
+  return wanted;
+}
+
+// ---- fewer workers ------------------------------------------------------------------------------
+
+bool Core::State::is_idle_for(const Worker& worker, Duration time) const {
+  return !worker.leaving && worker.assigned.empty() && now - worker.needed >= time;
+}
+
+void Core::State::retire_if_idle(Worker& worker) {
+  if (!worker.is_temporary() || !is_idle_for(worker, worker.leave_when_idle)) return;
+  log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " is retired because it is idle");
+  retire_for_good(worker);
+}
+
+void Core::State::retire_for_good(Worker& worker) {
+  Launcher* const launcher = launcher_of(worker);
+  if (launcher != nullptr && !worker.retired) launcher->retired.push_back(worker.name);
+  retire(worker);
+}
+
+// ---- launchers ----------------------------------------------------------------------------------
+
+void Core::State::on(LauncherReported& event) {
+  if (event.name.empty() || (launchers.size() >= options.max_launchers && !launchers.contains(event.name))) {
+    ++statistics.counters.dropped_other;
+    return emit(SendLaunch{});
+  }
+  Launcher& launcher = launchers[event.name];
+  launcher.heard = now;
+  launcher.scales = event.scales;
+  launcher.starting = event.workers.size();
+  std::sort(event.workers.begin(), event.workers.end());
+  SendLaunch answer{.retired = std::exchange(launcher.retired, {})};
+  const Pool* newest = nullptr;
+  workers.for_each([&](Worker& worker) {
+    if (worker.launcher != event.name) return;
+    answer.connected.push_back(worker.name);
+    if (std::binary_search(event.workers.begin(), event.workers.end(), worker.name)) {
+      --launcher.starting;
+    } else if (!worker.retired || event.at_once) {
+      retire(worker, event.at_once);
+    }
+    if (worker.pool != nullptr) newest = worker.pool;
+  });
+  if (newest != nullptr) launcher.kit = newest->kit;
+  if (event.room > 0) {
+    answer.start =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(share_of(launcher, newest == nullptr), event.room));
+  }
+  launcher.starting += answer.start;
+  emit(std::move(answer));
+}
+
+// Returns how many more workers this launcher should start.
+std::uint64_t Core::State::share_of(const Launcher& launcher, bool has_no_worker) const {
+  bool would_help = false;
+  pools.for_each_requirement([&](const Requirement& requirement) {
+    if (!has_lasting_backlog(requirement)) return;
+    would_help = would_help || !launcher.kit || pools.workers() == 0 || meets(*launcher.kit, requirement.kit);
+  });
+  if (!would_help) return 0;
+  std::uint64_t expected = pools.workers();
+  for (const auto& [name, each] : launchers) expected += each.starting;
+  // Its first worker may run tasks that none of the present workers can run.
+  const std::uint64_t wanted = std::max<std::uint64_t>(workers_wanted(), has_no_worker ? pools.workers() + 1 : 0);
+  return wanted - std::min(wanted, expected);
+}
+
+Launcher* Core::State::launcher_of(const Worker& worker) {
+  const auto found = launchers.find(worker.launcher);
+  return found != launchers.end() ? &found->second : nullptr;
+}
+
+// Nothing else would ever stop the workers of a launcher that was killed.
+void Core::State::lose_silent_launchers() {
+  std::erase_if(launchers, [this](const auto& each) { return now - each.second.heard > options.launcher_timeout; });
+  workers.for_each([this](Worker& worker) {
+    if (worker.launcher.empty() || worker.retired || launcher_of(worker) != nullptr) return;
+    if (now - worker.joined <= options.launcher_timeout) return;
+    log(Log::Level::kWarning,
+        "worker " + in_quotes(worker.name) + " is retired because the process that started it is gone");
+    retire(worker);
+  });
+}
+
+}  // namespace penstock::scheduler

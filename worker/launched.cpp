@@ -1,0 +1,137 @@
+#include "worker/launched.hpp"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+#include <fstream>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+
+#include "proto/log.hpp"
+#include "proto/token.hpp"
+#include "worker/log.hpp"
+#include "worker/process.hpp"
+#include "worker/scheduler_address.hpp"
+#include "worker/stop_signals.hpp"
+
+namespace penstock::worker {
+namespace {
+
+// The whole process group is killed when the shell ends. So the shell must wait while the engine cancels its job.
+constexpr const char* kOutliveSigterm = "trap : TERM; ";
+
+constexpr std::string_view kTokenLine = "token=";
+constexpr std::size_t kMaxTokenLine = 64 << 10;
+constexpr int kInputTimeoutMs = 5000;  // for an engine that neither forwards nor closes standard input
+
+std::string percent_encoded(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool is_plain = absl::ascii_isalnum(byte) || std::string_view("-_.,:/=").find(c) != std::string_view::npos;
+    out += is_plain ? std::string(1, c) : absl::StrCat("%", absl::Hex(byte, absl::kZeroPad2));
+  }
+  return out;
+}
+
+std::string percent_decoded(std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto byte = static_cast<unsigned char>(text[i]);
+    if (byte == '%' && i + 2 < text.size()) {
+      std::from_chars(text.data() + i + 1, text.data() + i + 3, byte, 16);
+      i += 2;
+    }
+    out += static_cast<char>(byte);
+  }
+  return out;
+}
+
+// Returns an empty string if the engine does not forward standard input.
+std::string token_from_input() {
+  std::string line;
+  pollfd input{STDIN_FILENO, POLLIN, 0};
+  char c = 0;
+  while (line.size() < kMaxTokenLine && poll(&input, 1, kInputTimeoutMs) > 0 && read(input.fd, &c, 1) == 1 &&
+         c != '\n') {
+    line += c;
+  }
+  return line.starts_with(kTokenLine) ? percent_decoded(line.substr(kTokenLine.size())) : "";
+}
+
+std::vector<std::string> own_arguments() {
+  std::vector<std::string> arguments;
+  std::ifstream file("/proc/self/cmdline");
+  std::string argument;
+  std::getline(file, argument, '\0');  // the program
+  while (std::getline(file, argument, '\0')) arguments.push_back(argument);
+  return arguments;
+}
+
+absl::StatusOr<SupervisorOptions> launched_options() {
+  std::string token = token_from_input();  // first: if standard input is closed, another file would get its number
+  const auto settings = read_environment([](const char* name) -> std::optional<std::string> {
+    const char* value = std::getenv(name);
+    if (value == nullptr) return std::nullopt;
+    return percent_decoded(value);
+  });
+  if (!settings.ok()) return settings.status();
+  const auto scheduler = choose_address(settings->scheduler);
+  if (!scheduler.ok()) return scheduler.status();
+  return SupervisorOptions{.program = kThisProgram,
+                           .args = own_arguments(),
+                           .scheduler = *scheduler,
+                           .name = settings->name,
+                           .threads = settings->threads,
+                           .memory_limit = settings->memory_limit,
+                           .max_value_bytes = settings->max_value_bytes,
+                           .resources = settings->resources,
+                           .load = settings->load,
+                           .token = std::move(token),
+                           .grace = settings->grace,
+                           .reconnect_timeout = settings->reconnect_timeout,
+                           .leave_when_idle = settings->leave_when_idle,
+                           .launcher = settings->launcher};
+}
+
+}  // namespace
+
+Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker) {
+  Spawn spawn{.program = "/bin/sh",
+              .args = {"-c", absl::StrCat(kOutliveSigterm, absl::StripAsciiWhitespace(prefix), " \"$@\""), "sh", "env",
+                       absl::StrCat(kRoleVariable, "=", kSupervisorRole)},
+              .input = std::string(kTokenLine) + percent_encoded(worker.token) + "\n"};
+  Variables settings = to_variables(environment_of(worker));
+  if (const char* level = std::getenv(proto_log::kEnvironment)) settings.emplace_back(proto_log::kEnvironment, level);
+  const Variables defaults = to_variables({.scheduler = ""});
+  for (const auto& setting : settings) {
+    if (std::find(defaults.begin(), defaults.end(), setting) != defaults.end()) continue;
+    spawn.args.push_back(setting.first + "=" + percent_encoded(setting.second));
+  }
+  spawn.args.push_back(worker.program);
+  spawn.args.insert(spawn.args.end(), worker.args.begin(), worker.args.end());
+  if (!worker.token.empty()) spawn.variables.emplace_back(proto_token::kEnvironment, worker.token);
+  return spawn;
+}
+
+int supervise_launched_worker() {
+  std::signal(SIGPIPE, SIG_IGN);  // if the launcher dies, the worker still leaves in good order
+  absl::StatusOr<SupervisorOptions> options = launched_options();
+  if (!options.ok()) {
+    log().error("{}", std::string(options.status().message()));
+    return kExitRefused;
+  }
+  stop_signal_fd();
+  options->on_end = [] { kill(getpid(), SIGTERM); };
+  Supervisor supervisor(*std::move(options));
+  supervisor.start();
+  wait_for_stop_signal(std::chrono::milliseconds(-1));
+  return supervisor.stop().reason == SupervisorEnd::Reason::kStopped ? kExitLeft : kExitRefused;
+}
+
+}  // namespace penstock::worker

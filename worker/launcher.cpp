@@ -1,0 +1,237 @@
+#include "worker/launcher.hpp"
+
+#include <poll.h>
+
+#include <filesystem>
+#include <map>
+#include <utility>
+
+#include <spdlog/fmt/fmt.h>
+
+#include <penstock/log.hpp>
+
+#include "cluster.grpc.pb.h"
+#include "proto/channel.hpp"
+#include "proto/descriptors.hpp"
+#include "proto/token.hpp"
+#include "worker/core/fleet.hpp"
+#include "worker/launched.hpp"
+#include "worker/log.hpp"
+#include "worker/scheduler_address.hpp"
+
+namespace penstock::worker {
+namespace {
+
+constexpr std::chrono::milliseconds kRound{200};
+constexpr std::chrono::seconds kReportTimeout{2};
+
+// Returns the options in the form that another machine needs.
+SupervisorOptions portable(SupervisorOptions worker) {
+  const auto absolute = [](const std::string& path) {
+    std::error_code error;
+    const std::filesystem::path here = std::filesystem::current_path(error);
+    return (here / (path.starts_with("./") ? path.substr(2) : path)).string();
+  };
+  worker.program = absolute(PinnedFile(worker.program).name());
+  for (std::string& library : worker.load) {
+    if (library.find('/') != std::string::npos) library = absolute(library);
+  }
+  worker.token = proto_token::given_or_from_environment(std::move(worker.token));
+  worker.launcher = worker.name;
+  // Without a scheduler, nothing else could stop the worker.
+  if (worker.reconnect_timeout.count() == 0) worker.reconnect_timeout = std::chrono::seconds(60);
+  return worker;
+}
+
+// Begins each line with the name of the worker, unless its supervisor has done that.
+LineTail forwarding_tail(const std::string& worker) {
+  return LineTail([worker, prefix = "[" + worker + "] "](std::string_view line) {
+    detail::forward_log(worker, line.substr(line.starts_with(prefix) ? prefix.size() : 0));
+  });
+}
+
+}  // namespace
+
+class Launcher::Thread {
+ public:
+  explicit Thread(LauncherOptions options)
+      : options_(std::move(options)),
+        worker_(portable(options_.worker)),
+        fleet_({worker_.name, options_.min_workers, options_.max_workers, worker_.grace, worker_.reconnect_timeout}) {}
+
+  SupervisorEnd run(const Launcher& owner) {
+    proto_descriptors::allow_many();
+    if (worker_.program.find('=') != std::string::npos) {  // env would take it for a variable
+      stop_because(fmt::format("cannot start {}, because its path contains \"=\". Move the program", worker_.program));
+    }
+    while (true) {
+      if (owner.stop_requested_) handle(fleet::Stop{owner.at_once_});
+      reap();
+      handle(report());
+      if (fleet_.is_over()) return end_;
+      forward_output_until(Clock::now() + kRound);
+    }
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Command {
+    ChildProcess process;
+    LineTail tail;
+  };
+
+  // ---- the scheduler
+
+  fleet::Event report() {
+    const fleet::Report state = fleet_.report(Clock::now());
+    v1::LauncherReport message;
+    message.set_protocol(proto_limits::kProtocolVersion);
+    message.set_name(worker_.launcher);
+    message.mutable_workers()->Assign(state.workers.begin(), state.workers.end());
+    message.set_scales(state.scales);
+    message.set_room(state.room);
+    message.set_at_once(state.at_once);
+
+    if (!stub_) stub_ = v1::Cluster::NewStub(proto_channel::connect(worker_.scheduler));
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + kReportTimeout);
+    proto_token::show(context, worker_.token);
+    v1::LauncherOrders orders;
+    if (const grpc::Status status = stub_->LaunchWorkers(&context, message, &orders); !status.ok()) {
+      unanswered(status);
+      return fleet::Unanswered{};
+    }
+    alone_since_.reset();
+    if (addresses_.empty()) find_addresses();
+    return fleet::Answered{{orders.connected().begin(), orders.connected().end()},
+                           {orders.retired().begin(), orders.retired().end()},
+                           orders.start()};
+  }
+
+  void unanswered(const grpc::Status& status) {
+    stub_.reset();  // gRPC would delay a reconnect on the old channel
+    const std::chrono::duration<double> timeout = options_.reconnect_timeout;
+    if (proto_channel::is_final(status.error_code())) {
+      stop_because(
+          fmt::format("the scheduler at {} refused the workers: {}", worker_.scheduler, status.error_message()));
+    } else if (!alone_since_) {
+      alone_since_ = Clock::now();
+      log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers", worker_.scheduler,
+                 status.error_message());
+    } else if (timeout.count() > 0 && Clock::now() - *alone_since_ >= timeout) {
+      stop_because(fmt::format("could not reach the scheduler at {} for {} s", worker_.scheduler, timeout.count()));
+    }
+  }
+
+  void find_addresses() {
+    const auto found = options_.through.empty() ? worker_.scheduler : addresses_for_other_machines(worker_.scheduler);
+    if (!found.ok()) return stop_because(std::string(found.status().message()));
+    addresses_ = *found;
+  }
+
+  void stop_because(std::string why) {
+    fail(std::move(why));
+    handle(fleet::Stop{.at_once = true});
+  }
+
+  void fail(std::string why) {
+    if (why != end_.text) log().error("{}", why);
+    end_ = {SupervisorEnd::Reason::kGaveUp, std::move(why)};
+  }
+
+  // ---- the commands
+
+  void forward_output_until(Clock::time_point end) {
+    std::vector<pollfd> outputs;
+    for (auto now = Clock::now(); now < end; now = Clock::now()) {
+      outputs.clear();
+      for (const auto& [name, command] : commands_) outputs.push_back({command.process.output_fd(), POLLIN, 0});
+      poll(outputs.data(), outputs.size(),
+           static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(end - now).count()));
+      auto output = outputs.begin();
+      for (auto& [name, command] : commands_) {
+        if ((output++)->revents != 0) command.process.read_output(command.tail);
+      }
+    }
+  }
+
+  void reap() {
+    for (auto next = commands_.begin(); next != commands_.end();) {
+      const auto each = next++;
+      auto& [name, command] = *each;
+      const std::optional<Death> death = command.process.try_wait();
+      if (!death) continue;
+      command.process.read_output(command.tail);
+      command.tail.finish();
+      std::string how = death->in_words();
+      log().log(death->exit_code == 0 ? spdlog::level::info : spdlog::level::warn, "the command of {} ended with {}",
+                name, how);
+      if (death->exit_code == 0) {
+        how += ". The command must run as long as its worker, and main() must begin with penstock::init()";
+      }
+      if (const std::string lines = command.tail.last_lines(); !lines.empty()) how += ". Its last lines:\n" + lines;
+      handle(fleet::Ended{name, std::move(how)});
+      commands_.erase(each);
+    }
+  }
+
+  // ---- the core
+
+  void handle(fleet::Event event) {
+    std::vector<fleet::Action> actions;
+    fleet_.handle(std::move(event), Clock::now(), actions);
+    for (const fleet::Action& action : actions) std::visit([this](const auto& specific) { perform(specific); }, action);
+  }
+
+  void perform(const fleet::Start& action) {
+    SupervisorOptions worker = worker_;
+    worker.name = action.worker;
+    worker.scheduler = addresses_;
+    if (!action.is_extra && options_.min_workers < options_.max_workers) worker.leave_when_idle = {};
+    auto process = ChildProcess::spawn(launch_command(options_.through, worker));
+    if (!process.ok()) return handle(fleet::Ended{action.worker, std::string(process.status().message())});
+    log().info("starting {}{}", action.worker, action.is_extra ? ", because tasks wait" : "");
+    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker)});
+  }
+
+  void perform(const fleet::Terminate& action) {
+    log().warn("{} cannot be stopped through the scheduler, so its command gets {}", action.worker,
+               action.kill ? "SIGKILL" : "SIGTERM");
+    commands_.at(action.worker).process.kill_group(action.kill ? SIGKILL : SIGTERM);
+  }
+
+  void perform(const fleet::GiveUp& action) {
+    fail(fmt::format("no more workers are started, because `{}{}{}` failed {} times in a row, last with {}",
+                     options_.through, options_.through.empty() ? "" : " ", worker_.program, fleet::kMaxFailures,
+                     action.how));
+  }
+
+  const LauncherOptions options_;
+  const SupervisorOptions worker_;
+  fleet::Fleet fleet_;
+  std::map<std::string, Command> commands_;  // by worker
+  std::unique_ptr<v1::Cluster::Stub> stub_;
+  std::optional<Clock::time_point> alone_since_;  // without an answer of the scheduler
+  std::string addresses_;                         // of the scheduler, for workers; known after its first answer
+  SupervisorEnd end_;
+};
+
+Launcher::Launcher(LauncherOptions options)
+    : end_(std::async(std::launch::async, [this, with = std::move(options)] { return Thread(with).run(*this); })) {}
+
+Launcher::~Launcher() {
+  request_stop();
+  end_.wait();
+}
+
+void Launcher::request_stop(bool at_once) {
+  if (at_once) at_once_ = true;
+  stop_requested_ = true;
+}
+
+std::optional<SupervisorEnd> Launcher::wait_for(std::chrono::milliseconds timeout) const {
+  if (end_.wait_for(timeout) != std::future_status::ready) return std::nullopt;
+  return end_.get();
+}
+
+}  // namespace penstock::worker
