@@ -72,7 +72,7 @@ void Cell::settle(Outcome outcome) {
   Watch* last = watches_.exchange(settled_mark());
   // A waiting thread makes this before it checks whether the cell is settled, so that it cannot miss the notification.
   if (Rare* const rare = rare_.load()) {
-    const std::lock_guard lock(rare->mutex);
+    const MutexLock lock(rare->mutex);
     rare->settled.notify_all();
   }
   if (last == nullptr) return;
@@ -115,14 +115,14 @@ Cell::Rare& Cell::rare() const {
 }
 
 void Cell::follow(const std::shared_ptr<Cell>& other) {
-  const std::lock_guard lock(rare().mutex);
+  const MutexLock lock(rare().mutex);
   rare().followed = other;
 }
 
 std::shared_ptr<Cell> Cell::followed() const {
   Rare* const rare = rare_.load();
   if (rare == nullptr) return nullptr;
-  const std::lock_guard lock(rare->mutex);
+  const MutexLock lock(rare->mutex);
   return rare->followed.lock();
 }
 

@@ -4,9 +4,9 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
-#include <mutex>
 #include <optional>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_host.hpp"
 
 namespace penstock::client {
@@ -30,13 +30,13 @@ class ChangeSignal {
   // Something has changed that ready() looks at. Costs nothing while no thread waits.
   void notify() {
     if (waiters_ == 0) return;
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     changed_.notify_all();
   }
 
  private:
   std::atomic<int> waiters_{0};
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable changed_;
 };
 

@@ -25,14 +25,14 @@ namespace penstock {
 namespace detail {
 namespace {
 
-std::mutex current_mutex;
-std::vector<std::weak_ptr<ClientState>>& current_clients() {
+Mutex current_mutex;
+std::vector<std::weak_ptr<ClientState>>& current_clients() ABSL_EXCLUSIVE_LOCKS_REQUIRED(current_mutex) {
   static auto* clients = new std::vector<std::weak_ptr<ClientState>>;
   return *clients;
 }
 
 void make_current(const std::shared_ptr<ClientState>& state) {
-  std::lock_guard lock(current_mutex);
+  const MutexLock lock(current_mutex);
   auto& clients = current_clients();
   std::erase_if(clients, [](const auto& client) { return client.expired(); });
   clients.push_back(state);
@@ -49,7 +49,7 @@ std::string token_of_client_at(const std::string& address) {
   std::vector<std::shared_ptr<ClientState>>
       clients;  // the last reference to a client may go here, which must happen without the lock
   {
-    std::lock_guard lock(current_mutex);
+    const MutexLock lock(current_mutex);
     for (const auto& client : current_clients()) clients.push_back(client.lock());
   }
   for (const auto& client : clients) {
@@ -151,8 +151,10 @@ namespace {
 constexpr unsigned kWeightOfTasks = 1000;
 
 Client client_of_tasks(detail::TaskCluster& cluster) {
-  const std::lock_guard lock(cluster.mutex);
-  const auto client = [&] { return std::static_pointer_cast<Client>(cluster.client); };
+  const detail::MutexLock lock(cluster.mutex);
+  const auto client = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(cluster.mutex) {
+    return std::static_pointer_cast<Client>(cluster.client);
+  };
   if (!cluster.client || client()->has_ended()) {  // a task may have closed it
     ClientOptions options;
     options.name = "tasks of " + cluster.worker;
@@ -172,7 +174,7 @@ Client client_of_tasks(detail::TaskCluster& cluster) {
 
 Client Client::current() {
   if (detail::TaskHost* const host = detail::task_context().host) return client_of_tasks(host->cluster());
-  std::lock_guard lock(detail::current_mutex);
+  const detail::MutexLock lock(detail::current_mutex);
   auto& clients = detail::current_clients();
   for (auto it = clients.rbegin(); it != clients.rend(); ++it) {
     if (auto state = it->lock()) return Client(std::move(state));
@@ -370,23 +372,28 @@ void Client::start_getting(const std::string& name, const std::string& signature
 std::string Client::wait_for_published(const std::string& name, const std::string& signature, Interval timeout) const {
   timeout.not_negative("get(): the timeout");
   struct Waiting {
-    std::mutex mutex;
+    detail::Mutex mutex;
     std::condition_variable changed;
-    std::optional<absl::StatusOr<proto_values::Bytes>> answer;
+    std::optional<absl::StatusOr<proto_values::Bytes>> answer ABSL_GUARDED_BY(mutex);
   };
   const auto waiting = std::make_shared<Waiting>();
   const auto query = std::make_shared<client::Published::Query>();
   driver().published().get(name, signature, query, [waiting](absl::StatusOr<proto_values::Bytes> answer) {
-    std::lock_guard lock(waiting->mutex);
+    const detail::MutexLock lock(waiting->mutex);
     waiting->answer = std::move(answer);
     waiting->changed.notify_all();
   });
   const auto end = detail::end_after(timeout);
-  if (!detail::wait_in_task(waiting->mutex, waiting->changed, end, [&] { return waiting->answer.has_value(); })) {
+  const auto answered = [&] {
+    waiting->mutex.assume_held();
+    return waiting->answer.has_value();
+  };
+  if (!detail::wait_in_task(waiting->mutex, waiting->changed, end, answered)) {
     driver().published().drop(*query);
     if (std::chrono::steady_clock::now() < end) detail::throw_stopped();
     throw nothing_came(name, timeout);
   }
+  const detail::MutexLock lock(waiting->mutex);
   if (!waiting->answer->ok()) throw Error(std::string(waiting->answer->status().message()));
   return std::string((*waiting->answer)->view);
 }

@@ -67,7 +67,7 @@ void Driver::with_core(absl::FunctionRef<void(Core&, TimePoint, std::vector<Acti
   std::shared_ptr<Connection> connection;
   TimePoint due;
   {
-    const proto_mutex::MutexLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     const TimePoint now = Clock::now();
     if (dropped_->any()) {
       for (Event& event : dropped_->take()) state_.core.handle(std::move(event), now, actions);
@@ -262,7 +262,7 @@ void Driver::down() {
 void Driver::lost(const proto_link::Lost& lost) {
   std::size_t unfinished = 0;
   {
-    const proto_mutex::MutexLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (state_.ready) return;  // connect() reports it
     state_.lost = true;
     unfinished = state_.core.load().tasks;
@@ -293,7 +293,7 @@ void Driver::over(const proto_link::Over& over) {
 TimePoint Driver::tick(TimePoint now) {
   TimePoint due;
   {
-    const proto_mutex::MutexLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     due = state_.core.next_deadline().value_or(TimePoint::max());
   }
   if (due > now && !dropped_->any()) return due;
@@ -307,7 +307,7 @@ TimePoint Driver::tick(TimePoint now) {
 void Driver::ask(const QuestionPtr& question, std::string publishes) { handle(Asked{question, std::move(publishes)}); }
 
 bool Driver::has_ended() const {
-  const proto_mutex::MutexLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return state_.core.is_closed();
 }
 
@@ -317,7 +317,7 @@ bool Driver::wait_for_workers(unsigned count, Interval timeout) {
 }
 
 std::string Driver::dashboard() const {
-  const proto_mutex::MutexLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return state_.dashboard;
 }
 

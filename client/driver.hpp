@@ -25,9 +25,9 @@
 #include "client/stream_reports.hpp"
 #include "client/wait_log.hpp"
 #include "client/wire.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "proto/link/link.hpp"
-#include "proto/mutex.hpp"
 
 namespace penstock::client {
 
@@ -160,7 +160,7 @@ class Driver final : public detail::TaskPort, public ClientLink::Owner, public s
 
   const DriverOptions options_;
   const DroppedHandlesPtr dropped_;
-  mutable proto_mutex::Mutex mutex_;
+  mutable detail::Mutex mutex_;
   State state_ ABSL_GUARDED_BY(mutex_);
   Cluster cluster_;
   Expected expected_;

@@ -159,7 +159,7 @@ std::shared_ptr<void> Driver::expect_task(std::size_t bytes) {
 
 void Driver::wait_for_room() {
   const auto has_room = [this] {
-    const proto_mutex::MutexLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     const Load load = state_.core.load();
     return state_.core.is_closed() || (load.tasks + expected_.tasks < options_.max_tasks &&
                                        load.bytes + expected_.bytes < options_.max_bytes && load.plans < kMaxPlans);
@@ -169,7 +169,7 @@ void Driver::wait_for_room() {
 
 void Driver::wait_until_settled() {
   const auto is_done = [this] {
-    const proto_mutex::MutexLock lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return state_.core.is_closed() || state_.core.load().tasks + expected_.tasks == 0;
   };
   if (!changes_.wait(std::nullopt, is_done)) detail::throw_stopped();
@@ -204,7 +204,7 @@ detail::CellPtr Driver::read(ValueId value) {
 LocationPtr Driver::location_of(const detail::KeptValue& value) {
   const auto& stored = static_cast<const StoredValue&>(value);
   if (!stored.belongs_to(dropped_)) return nullptr;
-  const proto_mutex::MutexLock lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return state_.core.location_of(stored.id);
 }
 

@@ -12,7 +12,7 @@ void Fetcher::read(v1::KeptValue value, Done done) {
     if (auto here = proto_values::read_here(value); here.ok()) return done(std::move(here));
   }
   {
-    std::lock_guard lock(shared_->mutex);
+    const detail::MutexLock lock(shared_->mutex);
     if (!shared_->stopped) {
       shared_->jobs.push_back({std::move(value), std::move(done)});
       if (shared_->idle < shared_->jobs.size() && threads_.size() < kThreads) {
@@ -27,10 +27,12 @@ void Fetcher::read(v1::KeptValue value, Done done) {
 
 void Fetcher::run(Shared& shared) {
   const proto_link::CallbackThread scope;  // a callback may drop the last reference to the client
-  std::unique_lock lock(shared.mutex);
+  detail::UniqueLock lock(shared.mutex);
   while (true) {
     ++shared.idle;
-    shared.changed.wait(lock, [&] { return shared.stopped || !shared.jobs.empty(); });
+    shared.changed.wait(lock.native(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shared.mutex) {
+      return shared.stopped || !shared.jobs.empty();
+    });
     --shared.idle;
     if (shared.jobs.empty()) return;
     std::optional<Job> job = std::move(shared.jobs.front());
@@ -46,7 +48,7 @@ void Fetcher::run(Shared& shared) {
 void Fetcher::stop() {
   std::vector<std::thread> threads;
   {
-    std::lock_guard lock(shared_->mutex);
+    const detail::MutexLock lock(shared_->mutex);
     shared_->stopped = true;
     threads.swap(threads_);
   }

@@ -5,11 +5,11 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/value_reader.hpp"
 
 namespace penstock::client {
@@ -40,17 +40,17 @@ class Fetcher {
   struct Shared {
     explicit Shared(std::string token) : reader(std::move(token)) {}
     proto_values::ValueReader reader;
-    std::mutex mutex;
+    detail::Mutex mutex;
     std::condition_variable changed;
-    std::deque<Job> jobs;
-    std::size_t idle = 0;  // threads
-    bool stopped = false;
+    std::deque<Job> jobs ABSL_GUARDED_BY(mutex);
+    std::size_t idle ABSL_GUARDED_BY(mutex) = 0;  // threads
+    bool stopped ABSL_GUARDED_BY(mutex) = false;
   };
 
   static void run(Shared& shared);
 
   const std::shared_ptr<Shared> shared_;
-  std::vector<std::thread> threads_;  // with the lock
+  std::vector<std::thread> threads_ ABSL_GUARDED_BY(shared_->mutex);
 };
 
 }  // namespace penstock::client

@@ -4,7 +4,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +11,7 @@
 #include "client/core/event.hpp"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_port.hpp"
 
 namespace penstock::client {
@@ -25,27 +25,27 @@ class DroppedHandles {
   // Calls `wake` for the first event after each take(). Does not call it after end().
   explicit DroppedHandles(std::function<void()> wake) : wake_(std::move(wake)) {}
   void end() {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     wake_ = nullptr;
   }
 
   void add(Event event) {
     if (detail::cluster_stayed_in_parent()) return;  // the parent still needs what the handle refers to
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     events_.push_back(std::move(event));
     if (!any_.exchange(true) && wake_) wake_();
   }
   bool any() const { return any_.load(std::memory_order_acquire); }
   std::vector<Event> take() {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     any_ = false;
     return std::exchange(events_, {});
   }
 
  private:
-  std::mutex mutex_;
-  std::function<void()> wake_;
-  std::vector<Event> events_;
+  detail::Mutex mutex_;
+  std::function<void()> wake_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Event> events_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> any_{false};
 };
 using DroppedHandlesPtr = std::shared_ptr<DroppedHandles>;

@@ -8,7 +8,7 @@ namespace penstock::detail {
 
 void OrderedQueue::push(TicketPtr ticket, CellPtr cell, std::uint64_t key) {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (abandoned_) return;
     Item item{std::move(ticket), cell, {}};
     if (order_ == Order::kArrival) {
@@ -29,7 +29,7 @@ void OrderedQueue::push(TicketPtr ticket, CellPtr cell, std::uint64_t key) {
 // The cell of an element with this key has settled.
 void OrderedQueue::completed(std::uint64_t key) {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     // The end of the stream follows all elements.
     const bool ended = !items_.empty() && items_.back().cell == nullptr;
     auto first = pending_.lower_bound({key, 0});
@@ -43,7 +43,7 @@ void OrderedQueue::completed(std::uint64_t key) {
 
 void OrderedQueue::push_mark(std::string value) {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (abandoned_) return;
     items_.push_back({nullptr, std::make_shared<Cell>(Outcome{std::move(value), nullptr, {}}), {}, true});
   }
@@ -52,14 +52,13 @@ void OrderedQueue::push_mark(std::string value) {
 
 void OrderedQueue::push_end(Delivery delivery) {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (abandoned_) return;
     items_.push_back({nullptr, nullptr, std::move(delivery)});
   }
   look();
 }
 
-// With the lock held.
 bool OrderedQueue::first_is_settled() const {
   if (items_.empty()) return false;
   const auto& first = items_.front();
@@ -68,7 +67,7 @@ bool OrderedQueue::first_is_settled() const {
 
 void OrderedQueue::look() {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (announced_ || !first_is_settled()) return;
     announced_ = true;
   }
@@ -76,7 +75,7 @@ void OrderedQueue::look() {
 }
 
 std::optional<OrderedQueue::Item> OrderedQueue::pop() {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!first_is_settled()) {
     announced_ = false;
     return std::nullopt;
@@ -87,13 +86,13 @@ std::optional<OrderedQueue::Item> OrderedQueue::pop() {
 }
 
 std::size_t OrderedQueue::size() const {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto is_element = [](const Item& item) { return item.cell != nullptr; };
   return pending_.size() + static_cast<std::size_t>(std::count_if(items_.begin(), items_.end(), is_element));
 }
 
 OrderedQueue::Settled OrderedQueue::settled() const {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto is_settled = [](const Item& item) { return item.cell != nullptr && item.cell->settled(); };
   const auto ready = std::count_if(items_.begin(), items_.end(), is_settled);
   const auto held =
@@ -105,7 +104,7 @@ std::vector<CellPtr> OrderedQueue::abandon() {
   std::deque<Item> items;  // destroyed without the lock, because tickets and deliveries call back
   std::vector<CellPtr> cells;
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     abandoned_ = true;
     items.swap(items_);
     for (auto& [key, item] : pending_) items.push_back(std::move(item));

@@ -7,13 +7,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "penstock/detail/delivery.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
 
@@ -55,18 +55,18 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
  private:
   void completed(std::uint64_t key);
   void look();
-  bool first_is_settled() const;
+  bool first_is_settled() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   std::function<void()> ready_;
   const Order order_;
-  mutable std::mutex mutex_;
-  std::deque<Item> items_;
+  mutable Mutex mutex_;
+  std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
   // Elements that wait for their cell or for an earlier element, by key and number. With Order::kCompletion, each has a
   // different key.
-  std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_;
-  std::uint64_t last_number_ = 0;
-  bool announced_ = false;
-  bool abandoned_ = false;
+  std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t last_number_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool announced_ ABSL_GUARDED_BY(mutex_) = false;
+  bool abandoned_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace penstock::detail

@@ -69,14 +69,14 @@ absl::Status OwnProgram::look() {
 
 bool OwnProgram::send(const std::string& sha256) {
   if (sha256 != offer_.sha256()) return false;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   sending_ = true;
   offset_ = 0;
   return true;
 }
 
 bool OwnProgram::fill(v1::ProgramPiece& piece) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (!sending_) return false;
   const std::uint64_t left = offer_.size() - offset_;
   absl::StatusOr<std::string> bytes =

@@ -3,12 +3,12 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cluster.pb.h"
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::client {
 
@@ -33,9 +33,9 @@ class OwnProgram {
 
   const int fd_;  // refers to the running program, even if its file was replaced
   v1::ProgramOffer offer_;
-  std::mutex mutex_;  // of the rest
-  bool sending_ = false;
-  std::uint64_t offset_ = 0;
+  detail::Mutex mutex_;
+  bool sending_ ABSL_GUARDED_BY(mutex_) = false;
+  std::uint64_t offset_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace penstock::client

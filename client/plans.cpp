@@ -26,7 +26,7 @@ detail::PlanPtr CallPlans::find(const Call& call, Make make) {
 
 detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
   detail::PlanPtr oldest;  // destroyed after the lock is released
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   auto known = plans_.find(call);
   detail::PlanPtr plan = known != plans_.end() ? known->second.plan.lock() : nullptr;
   if (!plan) {

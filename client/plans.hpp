@@ -6,12 +6,12 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <tuple>
 
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_port.hpp"
 
 namespace penstock::client {
@@ -58,10 +58,10 @@ class CallPlans {
 
   detail::PlanPtr find_exactly(const Call& call, Make make);
 
-  std::mutex mutex_;
-  Plans plans_;
-  std::size_t sweep_at_ = 1024;
-  std::list<Plans::iterator> recent_;  // the one that was used last comes last
+  detail::Mutex mutex_;
+  Plans plans_ ABSL_GUARDED_BY(mutex_);
+  std::size_t sweep_at_ ABSL_GUARDED_BY(mutex_) = 1024;
+  std::list<Plans::iterator> recent_ ABSL_GUARDED_BY(mutex_);  // the one that was used last comes last
 };
 
 }  // namespace penstock::client

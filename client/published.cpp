@@ -33,7 +33,7 @@ void Published::publish(const std::string& name, std::string signature, detail::
                         std::function<void(absl::Status)> done) {
   detail::CellPtr before;  // destroyed after the lock is released
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     before = std::exchange(values_[name], value);
   }
   const auto question = std::make_shared<Question>();
@@ -50,7 +50,7 @@ void Published::publish(const std::string& name, std::string signature, detail::
 
 void Published::answered(const std::string& name, const detail::CellPtr& value, bool is_published) {
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     const auto found = values_.find(name);
     if (!is_published && found != values_.end() && found->second == value) values_.erase(found);
     if (values_.contains(name)) return;
@@ -61,7 +61,7 @@ void Published::answered(const std::string& name, const detail::CellPtr& value, 
 void Published::withdraw(const std::string& name) {
   std::map<std::string, detail::CellPtr>::node_type withdrawn;  // destroyed after the lock is released
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     withdrawn = values_.extract(name);
   }
   if (!withdrawn.empty()) driver_.handle(NameWithdrawn{name});
@@ -73,7 +73,7 @@ void Published::asked(v1::AskedValue&& asked) {
   given.set_request(asked.request());
   detail::CellPtr value;
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (const auto found = values_.find(asked.name()); found != values_.end()) value = found->second;
   }
   if (!value) {
@@ -123,14 +123,14 @@ void Published::ask(v1::ClusterRequest request, const QueryPtr& query,
                     std::function<void(absl::StatusOr<v1::ClusterAnswer>)> answer) {
   const auto question = std::make_shared<Question>(Question{std::move(request), std::move(answer)});
   {
-    const std::lock_guard lock(query->mutex);
+    const detail::MutexLock lock(query->mutex);
     if (query->dropped) return;
     query->question = question;
   }
   driver_.ask(question);
   bool dropped = false;  // before the core knew the question
   {
-    const std::lock_guard lock(query->mutex);
+    const detail::MutexLock lock(query->mutex);
     dropped = query->dropped;
   }
   if (dropped) driver_.handle(QuestionDropped{question});
@@ -139,7 +139,7 @@ void Published::ask(v1::ClusterRequest request, const QueryPtr& query,
 void Published::drop(Query& query) {
   QuestionPtr question;
   {
-    const std::lock_guard lock(query.mutex);
+    const detail::MutexLock lock(query.mutex);
     query.dropped = true;
     question = query.question.lock();
   }

@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
@@ -14,6 +13,7 @@
 #include "client/core/event.hpp"
 #include "cluster.pb.h"
 #include "penstock/detail/cell.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "proto/shared_bytes.hpp"
 
 namespace penstock::client {
@@ -32,9 +32,9 @@ class Published {
 
   // A request for the value of another client.
   struct Query {
-    std::mutex mutex;
-    std::weak_ptr<Question> question = {};  // without an answer
-    bool dropped = false;
+    detail::Mutex mutex;
+    std::weak_ptr<Question> question ABSL_GUARDED_BY(mutex) = {};  // without an answer
+    bool dropped ABSL_GUARDED_BY(mutex) = false;
   };
   using QueryPtr = std::shared_ptr<Query>;
   // `got` is called at most once, on any thread, with the encoded value.
@@ -53,8 +53,8 @@ class Published {
   void give(v1::GivenValue given, const detail::CellPtr& value, bool lost);
 
   Driver& driver_;
-  std::mutex mutex_;
-  std::map<std::string, detail::CellPtr> values_;
+  detail::Mutex mutex_;
+  std::map<std::string, detail::CellPtr> values_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::client

@@ -52,7 +52,7 @@ CellPtr settle_later(const PortPtr& port, RemoteElement element, Want want) {
 // ---- map ----------------------------------------------------------------------------------------
 
 PlanPtr RemoteMapNode::extended(const PlanPtr& plan) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (last_out_ && last_in_ == plan) return last_out_;
   auto stages = plan ? plan->stages() : std::vector<Stage>{};
   stages.push_back(stage_);
@@ -63,14 +63,14 @@ PlanPtr RemoteMapNode::extended(const PlanPtr& plan) {
 
 void RemoteMapNode::set_options(TaskOptions options) {
   check_options(options);
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   options_ = options;
   last_in_ = last_out_ = nullptr;
 }
 
 void RemoteMapNode::set_name(std::string name) {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stage_.name = name;
     last_in_ = last_out_ = nullptr;
   }
@@ -85,7 +85,7 @@ void RemoteMapNode::report(NodeReport& report) const {
 // Whether this stage can run in one task with the others. That needs the same worker and resources, and a timeout for
 // both or for none.
 bool RemoteMapNode::belongs_to(const Plan& plan) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const TaskOptions& others = plan.options();
   return (others.timeout > Duration::zero()) == (options_.timeout > Duration::zero()) &&
          others.worker == options_.worker && others.resources == options_.resources;

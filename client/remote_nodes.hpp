@@ -4,7 +4,6 @@
 
 #include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -15,6 +14,7 @@
 #include "client/scatter_gate.hpp"
 #include "penstock/detail/decoupled.hpp"
 #include "penstock/detail/in_order.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_join.hpp"
 #include "penstock/task.hpp"
 
@@ -47,11 +47,11 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
 
   const PortPtr port_;
   const std::string function_;  // its name
-  std::mutex mutex_;
-  Stage stage_;
-  TaskOptions options_;
-  PlanPtr last_in_;  // a cache: the plan of the last element before and after this node
-  PlanPtr last_out_;
+  Mutex mutex_;
+  Stage stage_ ABSL_GUARDED_BY(mutex_);
+  TaskOptions options_ ABSL_GUARDED_BY(mutex_);
+  PlanPtr last_in_ ABSL_GUARDED_BY(mutex_);  // a cache: the plan of the last element before and after this node
+  PlanPtr last_out_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Submits the element's task and passes the element on, in order, on the client's loop. Stands before timing nodes.

@@ -45,7 +45,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   void enter(Payload bytes, Origin origin, Delivery& delivery) override {
     {
-      std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (passing_ || !waiting_.empty() || !in_flight_.has_room(bytes.size())) {
         if (!passing_) full_ = true;
         if (waiting_.empty()) blocked_since_ = Clock::now();
@@ -63,7 +63,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   void end(Delivery& delivery) override {
     {
-      std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (passing_ || !waiting_.empty()) {
         if (waiting_.empty()) blocked_since_ = Clock::now();
         waiting_.push_back({{}, {}, delivery.hold(), true});
@@ -75,35 +75,35 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   TicketPtr admit(Token token, Origin origin) override {
     {
-      std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       take(0);
     }
     return std::make_shared<Ticket>(shared_from_this(), 0, std::move(origin), std::move(token));
   }
 
   void set_max_in_flight(std::size_t elements) override {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     in_flight_.set_elements(elements);
   }
 
   void fit_one_worker() override {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     in_flight_.set_most(kMostOfOneWorker);
   }
 
   std::size_t in_flight() const override {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return in_flight_.elements();
   }
 
   std::size_t capacity() const override {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return in_flight_.capacity();
   }
 
   InFlightReport report() override {
     const Clock::time_point now = Clock::now();
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const std::uint64_t finished = entered_ - in_flight_.elements();
     while (!marks_.empty() && marks_.front().entered <= finished) marks_.pop_front();
     const auto ns = [now](Clock::time_point since) {
@@ -121,7 +121,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   void leave(std::size_t bytes) {
     Flight landed;  // after the lock
     {
-      std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       in_flight_.release(bytes);
       landed = flight_if_over();
       if (passing_ || waiting_.empty() || !may_pass()) return;
@@ -135,7 +135,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   void observe(Duration run, std::size_t result_bytes) {
     const unsigned threads = port_->threads();
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     in_flight_.observe(run, result_bytes, threads);
   }
 
@@ -147,9 +147,9 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     bool end;
   };
 
-  // With the lock held. Whether this emit may wait for a slot. If an outcome brings its own scatter more elements, it
+  // Whether this emit may wait for a slot. If an outcome brings its own scatter more elements, it
   // cannot wait, because it holds a slot itself. The same is true if a function that handles the outcome emits them.
-  bool may_wait(const Delivery& delivery) const {
+  bool may_wait(const Delivery& delivery) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const Delivery* const outcome = OutcomeDelivery::in_progress();
     if (outcome == nullptr) return !delivery.came_round() || !in_cycle_();
     return outcome->id() == delivery.id() && !in_cycle_();
@@ -157,12 +157,12 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   // After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many
   // elements and not once for each.
-  bool may_pass() const {
+  bool may_pass() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4) return false;
     return waiting_.front().end || in_flight_.has_room(waiting_.front().bytes.size());
   }
 
-  void take(std::size_t bytes) {
+  void take(std::size_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     // Makes the new Flight before the old one ends, so that drain() does not return in between.
     if (in_flight_.elements() == 0) flight_ = Flight(graph_);
     in_flight_.take(bytes);
@@ -174,8 +174,8 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     push_({std::move(ticket), std::move(bytes), nullptr, nullptr}, delivery);
   }
 
-  // With the lock held. Waiting elements count as in flight for drain().
-  Flight flight_if_over() {
+  // Waiting elements count as in flight for drain().
+  Flight flight_if_over() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return in_flight_.elements() == 0 && waiting_.empty() && !passing_ ? std::move(flight_) : Flight();
   }
 
@@ -185,7 +185,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     while (true) {
       Waiting next;
       {
-        std::lock_guard lock(mutex_);
+        const MutexLock lock(mutex_);
         if (waiting_.empty() || !may_pass()) {
           passing_ = false;
           landed = flight_if_over();
@@ -214,12 +214,12 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   const End end_;
   const InCycle in_cycle_;
 
-  mutable std::mutex mutex_;
-  client::InFlight in_flight_;
-  std::deque<Waiting> waiting_;  // at most one for each emit() in progress, except in cycles
-  bool passing_ = false;         // a thread is letting elements in
-  bool full_ = false;            // the limit was reached; cleared when a quarter of it is free
-  Flight flight_;                // while elements are in flight or wait
+  mutable Mutex mutex_;
+  client::InFlight in_flight_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mutex_);  // at most one for each emit() in progress, except in cycles
+  bool passing_ ABSL_GUARDED_BY(mutex_) = false;         // a thread is letting elements in
+  bool full_ ABSL_GUARDED_BY(mutex_) = false;            // the limit was reached; cleared when a quarter of it is free
+  Flight flight_ ABSL_GUARDED_BY(mutex_);                // while elements are in flight or wait
 
   // For report():
   using Clock = std::chrono::steady_clock;
@@ -227,10 +227,11 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     Clock::time_point at;
     std::uint64_t entered;  // by then
   };
-  std::uint64_t entered_ = 0;  // elements
-  std::deque<Mark> marks_;     // of earlier calls, if elements that had entered by then are still in flight
-  Clock::time_point blocked_since_;
-  std::uint64_t blocked_ns_ = 0;
+  std::uint64_t entered_ ABSL_GUARDED_BY(mutex_) = 0;  // elements
+  // Of earlier calls, if elements that had entered by then are still in flight.
+  std::deque<Mark> marks_ ABSL_GUARDED_BY(mutex_);
+  Clock::time_point blocked_since_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t blocked_ns_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace
@@ -266,7 +267,7 @@ std::shared_ptr<ScatterGate> ScatterGate::create(GateLimits limits, PortPtr port
 
 TicketPtr Room::admit(Token token, Origin origin) {
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ++made_;
   }
   TicketPtr ticket = gate_->admit(std::move(token), std::move(origin));
@@ -278,14 +279,14 @@ TicketPtr Room::admit(Token token, Origin origin) {
 }
 
 void Room::wait(Delivery& delivery) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (made_ > gate_->capacity()) waiting_.push_back(delivery.hold());
 }
 
 void Room::leave() {
   std::vector<Delivery> over;
   {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     --made_;
     if (waiting_.empty() || made_ > gate_->capacity()) return;
     over = std::exchange(waiting_, {});

@@ -5,7 +5,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +13,7 @@
 #include "penstock/detail/export.hpp"
 #include "penstock/detail/graph.hpp"
 #include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 
 namespace penstock::detail {
@@ -85,9 +85,9 @@ class Room : public std::enable_shared_from_this<Room> {
   void leave();
 
   const std::shared_ptr<ScatterGate> gate_;
-  std::mutex mutex_;
-  std::size_t made_ = 0;  // results in flight
-  std::vector<Delivery> waiting_;
+  Mutex mutex_;
+  std::size_t made_ ABSL_GUARDED_BY(mutex_) = 0;  // results in flight
+  std::vector<Delivery> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::detail

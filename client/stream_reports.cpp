@@ -68,14 +68,14 @@ v1::StreamReport encode(const detail::GraphReport& from) {
 }  // namespace
 
 void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   graphs_.push_back(graph);
 }
 
 void StreamReports::renew() {
   std::vector<detail::Shared<detail::Graph>> graphs;
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (graphs_.empty() && !had_streams_) return;
     std::set<std::uint64_t> seen{0};  // 0: it was destroyed. Several scatters can belong to one graph.
     std::erase_if(graphs_, [&](const auto& graph) { return !seen.insert(detail::id_of(*graph)).second; });
@@ -87,14 +87,14 @@ void StreamReports::renew() {
     const detail::GraphReport report = detail::report(*graphs[i]);
     if (!report.nodes.empty()) *reports.add_streams() = encode(report);
   }
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   reports_ = std::move(reports);
   ready_ = true;
 }
 
 void StreamReports::add_to(v1::ClientBatch& batch) {
   if (!ready_.load(std::memory_order_relaxed)) return;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (!ready_.exchange(false)) return;
   *batch.mutable_streams() = std::exchange(reports_, {});
 }

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <atomic>
-#include <mutex>
 #include <vector>
 
 #include "cluster.pb.h"
 #include "penstock/detail/graph.hpp"
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::client {
 
@@ -20,11 +20,11 @@ class StreamReports {
   void add_to(v1::ClientBatch& batch);
 
  private:
-  std::mutex mutex_;
-  std::vector<detail::Shared<detail::Graph>> graphs_;
-  v1::StreamReports reports_;
-  bool had_streams_ = false;        // in the last reports
-  std::atomic<bool> ready_{false};  // there are reports to send
+  detail::Mutex mutex_;
+  std::vector<detail::Shared<detail::Graph>> graphs_ ABSL_GUARDED_BY(mutex_);
+  v1::StreamReports reports_ ABSL_GUARDED_BY(mutex_);
+  bool had_streams_ ABSL_GUARDED_BY(mutex_) = false;  // in the last reports
+  std::atomic<bool> ready_{false};                    // there are reports to send
 };
 
 }  // namespace penstock::client

@@ -22,7 +22,7 @@ target_link_libraries(penstock_values PUBLIC penstock_proto penstock_runtime abs
 penstock_library(penstock_listener listener.cpp)
 target_link_libraries(penstock_listener
   PUBLIC gRPC::grpc++ absl::statusor spdlog::spdlog
-  PRIVATE penstock_asio fmt::fmt absl::strings)
+  PRIVATE penstock_runtime_headers penstock_asio fmt::fmt absl::strings)
 penstock_library(penstock_sha256 sha256.cpp)
 target_link_libraries(penstock_sha256 PRIVATE OpenSSL::Crypto)
 if(PENSTOCK_SANITIZE)

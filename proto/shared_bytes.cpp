@@ -16,13 +16,13 @@
 #include <fstream>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <random>
 #include <thread>
 #include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
 #include "proto/segment.hpp"
 
@@ -117,7 +117,7 @@ class IdleSegments {
   // Returns null if none has a suitable size.
   std::unique_ptr<Segment> take(std::size_t capacity) {
     constexpr int kMostTries = 8;  // others may be read by somebody
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     auto found = idle_.lower_bound(capacity);
     for (int i = 0; i < kMostTries && found != idle_.end() && found->first <= 2 * capacity; ++i, ++found) {
       if (!found->second.segment->is_free()) continue;
@@ -130,7 +130,7 @@ class IdleSegments {
 
   void add(std::unique_ptr<Segment> segment) {
     std::vector<std::unique_ptr<Segment>> gone;  // unmapped after the lock is released
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     const std::size_t capacity = segment->capacity();
     bytes_ += capacity;
     // Before others of this size, because recently used memory is in the caches.
@@ -141,13 +141,13 @@ class IdleSegments {
 
   void trim(std::size_t bytes) {
     std::vector<std::unique_ptr<Segment>> gone;
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     while (bytes_ > bytes) gone.push_back(remove_oldest());
   }
   // Returns whether any are left.
   bool trim(Clock::time_point since) {
     std::vector<std::unique_ptr<Segment>> gone;
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     for (auto it = idle_.begin(); it != idle_.end();) {
       const auto next = std::next(it);
       if (it->second.since < since) gone.push_back(remove(it));
@@ -157,12 +157,12 @@ class IdleSegments {
   }
 
   void limit(const IdleLimits& limits) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     limits_ = limits;
     limits_.bytes = std::min(limits.bytes, machine_bytes() / 8);
   }
   void count(SharedUsage& usage) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     usage.idle = idle_.size();
     usage.idle_bytes = bytes_;
   }
@@ -174,21 +174,21 @@ class IdleSegments {
   };
   using All = std::multimap<std::size_t, Idle>;  // by capacity
 
-  std::unique_ptr<Segment> remove(All::iterator at) {
+  std::unique_ptr<Segment> remove(All::iterator at) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     auto segment = std::move(at->second.segment);
     bytes_ -= at->first;
     idle_.erase(at);
     return segment;
   }
-  std::unique_ptr<Segment> remove_oldest() {
+  std::unique_ptr<Segment> remove_oldest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return remove(std::min_element(idle_.begin(), idle_.end(),
                                    [](const auto& a, const auto& b) { return a.second.since < b.second.since; }));
   }
 
-  std::mutex mutex_;
-  All idle_;
-  std::size_t bytes_ = 0;
-  IdleLimits limits_;
+  detail::Mutex mutex_;
+  All idle_ ABSL_GUARDED_BY(mutex_);
+  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  IdleLimits limits_ ABSL_GUARDED_BY(mutex_);
 };
 
 // The segments of other processes that this one has mapped.
@@ -198,7 +198,7 @@ class ForeignSegments {
 
   absl::StatusOr<Bytes> read(const std::string& path, const std::string& name, std::uint64_t use, std::size_t size) {
     std::vector<Mapping> gone;  // unmapped after the lock is released
-    std::unique_lock lock(mutex_);
+    detail::UniqueLock lock(mutex_);
     const absl::StatusOr<All::iterator> found = open_segment(path, name);
     if (!found.ok()) return found.status();
     Mapped& mapped = (*found)->second;
@@ -222,7 +222,7 @@ class ForeignSegments {
   // Returns whether any idle ones are left.
   bool trim(Clock::time_point since) {
     std::vector<Mapping> gone;
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     for (auto it = mapped_.begin(); it != mapped_.end();) {
       const auto next = std::next(it);
       if (it->second.readers == 0 && it->second.since < since) remove(it, gone);
@@ -232,11 +232,11 @@ class ForeignSegments {
   }
 
   void limit(const IdleLimits& limits) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     limits_ = limits;
   }
   std::size_t count() {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return mapped_.size();
   }
 
@@ -253,8 +253,9 @@ class ForeignSegments {
     return absl::NotFoundError(absl::StrCat("no shared bytes ", name, " in ", path));
   }
 
-  // With the lock held. Returns a segment with a reader's lock.
-  absl::StatusOr<All::iterator> open_segment(const std::string& path, const std::string& name) {
+  // Returns a segment with a reader's lock.
+  absl::StatusOr<All::iterator> open_segment(const std::string& path, const std::string& name)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     auto found = mapped_.find(name);
     if (found != mapped_.end() && found->second.readers > 0) return found;
     Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -281,7 +282,7 @@ class ForeignSegments {
   }
 
   void release(All::iterator mapped);
-  void becomes_idle(All::iterator mapped, std::vector<Mapping>& gone) {
+  void becomes_idle(All::iterator mapped, std::vector<Mapping>& gone) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     mapped->second.lock = Descriptor();
     mapped->second.since = Clock::now();
     idle_bytes_ += mapped->second.memory.size();
@@ -294,18 +295,18 @@ class ForeignSegments {
       remove(oldest, gone);
     }
   }
-  void remove(All::iterator mapped, std::vector<Mapping>& gone) {
+  void remove(All::iterator mapped, std::vector<Mapping>& gone) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     idle_bytes_ -= mapped->second.memory.size();
     gone.push_back(std::move(mapped->second.memory));
     mapped_.erase(mapped);
   }
 
   const std::function<void()> trim_later_;
-  std::mutex mutex_;
-  All mapped_;
-  std::size_t read_ = 0;  // those with readers
-  std::size_t idle_bytes_ = 0;
-  IdleLimits limits_;
+  detail::Mutex mutex_;
+  All mapped_ ABSL_GUARDED_BY(mutex_);
+  std::size_t read_ ABSL_GUARDED_BY(mutex_) = 0;  // those with readers
+  std::size_t idle_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  IdleLimits limits_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
@@ -361,7 +362,7 @@ void ForeignSegments::release(All::iterator mapped) {
   if (this != &Sharing::current().foreign) return;
   {
     std::vector<Mapping> gone;
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (--mapped->second.readers > 0) return;
     --read_;
     becomes_idle(mapped, gone);

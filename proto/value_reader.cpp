@@ -70,12 +70,12 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
  public:
   // `to` has room for `size` bytes.
   Reading(ValueReader& reader, char* to, std::size_t size) : reader_(reader), to_(to), left_(size) {
-    std::lock_guard lock(reader_.mutex_);
+    const detail::MutexLock lock(reader_.mutex_);
     reader_.reading_.insert(&context);
     if (reader_.cancelled_) context.TryCancel();
   }
   ~Reading() override {
-    std::lock_guard lock(reader_.mutex_);
+    const detail::MutexLock lock(reader_.mutex_);
     reader_.reading_.erase(&context);
   }
 
@@ -88,8 +88,8 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
     StartWriteLast(&request_, {});
     StartRead(&piece_);
     StartCall();
-    std::unique_lock lock(mutex_);
-    ended_.wait(lock, [this] { return status_.has_value(); });
+    detail::UniqueLock lock(mutex_);
+    ended_.wait(lock.native(), [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return status_.has_value(); });
     return *status_;
   }
   // Whether all bytes have arrived, and no others.
@@ -106,7 +106,7 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
     StartRead(&piece_);
   }
   void OnDone(const grpc::Status& status) override {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     status_ = status;
     ended_.notify_all();  // with the lock, because the object is destroyed after it is released
   }
@@ -143,19 +143,19 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
   bool too_many_ = false;
   grpc::ByteBuffer request_;
   grpc::ByteBuffer piece_;
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable ended_;
-  std::optional<grpc::Status> status_;
+  std::optional<grpc::Status> status_ ABSL_GUARDED_BY(mutex_);
 };
 
 void ValueReader::cancel() {
-  std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   cancelled_ = true;
   for (grpc::ClientContext* context : reading_) context->TryCancel();
 }
 
 bool ValueReader::is_cancelled() {
-  std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return cancelled_;
 }
 
@@ -207,7 +207,7 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) 
 
 std::shared_ptr<grpc::Channel> ValueReader::channel_to(const std::string& address) {
   std::map<std::string, Peer> old;  // destroyed after the lock is released
-  std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   if (channels_.size() >= kMaxChannels) old = std::exchange(channels_, {});
   Peer& peer = channels_[address];
   if (std::chrono::steady_clock::now() < peer.unreachable_until) return nullptr;
@@ -218,7 +218,7 @@ std::shared_ptr<grpc::Channel> ValueReader::channel_to(const std::string& addres
 // Uses a new channel for the next attempt, because gRPC would delay a reconnect on the old one.
 void ValueReader::note_unreachable(const std::string& address) {
   Peer old;  // destroyed after the lock is released
-  std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   old = std::exchange(channels_[address], {nullptr, std::chrono::steady_clock::now() + kUnreachable});
 }
 

@@ -6,12 +6,12 @@
 #include <chrono>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "cluster.grpc.pb.h"
+#include "penstock/detail/mutex.hpp"
 #include "proto/shared_bytes.hpp"
 
 namespace penstock::proto_values {
@@ -49,10 +49,10 @@ class ValueReader {
   bool is_cancelled();
 
   const std::string token_;
-  std::mutex mutex_;
-  std::map<std::string, Peer> channels_;  // at most kMaxChannels
-  std::set<grpc::ClientContext*> reading_;
-  bool cancelled_ = false;
+  detail::Mutex mutex_;
+  std::map<std::string, Peer> channels_ ABSL_GUARDED_BY(mutex_);  // at most kMaxChannels
+  std::set<grpc::ClientContext*> reading_ ABSL_GUARDED_BY(mutex_);
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace penstock::proto_values

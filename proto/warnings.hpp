@@ -5,10 +5,11 @@
 
 #include <chrono>
 #include <cstdint>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::proto_service {
 
@@ -22,7 +23,7 @@ class Warnings {
 
   // `now` must never decrease.
   void warn(std::string_view what, Clock::time_point now) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (now < next_) {
       ++unlogged_;
       return;
@@ -39,9 +40,9 @@ class Warnings {
  private:
   spdlog::logger& log_;
   const std::string who_;
-  std::mutex mutex_;
-  Clock::time_point next_;
-  std::uint64_t unlogged_ = 0;
+  detail::Mutex mutex_;
+  Clock::time_point next_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t unlogged_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace penstock::proto_service

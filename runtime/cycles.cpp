@@ -1,11 +1,11 @@
 #include "penstock/detail/cycles.hpp"
 
 #include <algorithm>
-#include <mutex>
 #include <optional>
 #include <unordered_set>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "runtime/source_node.hpp"
 
@@ -18,7 +18,7 @@ struct Edge {
   bool errors;  // leads to a dead-letter stream
 };
 
-std::vector<Edge> edges_of(NodeBase& node) {
+std::vector<Edge> edges_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   std::vector<Edge> edges;
   if (auto* const outlet = dynamic_cast<OutletBase*>(&node)) {
     for (Upstreams* inlet : outlet->downstreams().inlets()) edges.push_back({&node, &inlet->node(), false});
@@ -29,7 +29,8 @@ std::vector<Edge> edges_of(NodeBase& node) {
 
 // Returns the given nodes and all nodes reachable from them along edges for which `follow` returns true.
 template <class Follow>
-std::unordered_set<const NodeBase*> reached(std::vector<NodeBase*> from, Follow follow) {
+std::unordered_set<const NodeBase*> reached(std::vector<NodeBase*> from, Follow follow)
+    ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   std::unordered_set<const NodeBase*> seen(from.begin(), from.end());
   while (!from.empty()) {
     NodeBase& node = *from.back();
@@ -44,7 +45,7 @@ std::unordered_set<const NodeBase*> reached(std::vector<NodeBase*> from, Follow 
 bool any_edge(const Edge&) { return true; }
 
 // Searches upstream from `to`. Returns nothing if it finds too many nodes to be quick.
-std::optional<bool> is_among_few_before(NodeBase& from, NodeBase& to) {
+std::optional<bool> is_among_few_before(NodeBase& from, NodeBase& to) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   constexpr std::size_t kFew = 64;
   std::vector<NodeBase*> before{&to};
   const auto add = [&](NodeBase& node) {
@@ -74,7 +75,9 @@ bool leads_to(NodeBase& from, NodeBase& to) {
   auto* const outlet = dynamic_cast<OutletBase*>(&from);
   if ((outlet == nullptr || outlet->downstreams().count() == 0) && from.dead_letter() == nullptr) return false;
   const auto inlets = to.inlets();
-  if (std::none_of(inlets.begin(), inlets.end(), [](const Upstreams* inlet) { return inlet->is_fed(); })) return false;
+  if (std::none_of(inlets.begin(), inlets.end(),
+                   [](const Upstreams* inlet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { return inlet->is_fed(); }))
+    return false;
   // Searches upstream first, because `from` may be a hub with very many nodes downstream.
   if (const auto known = is_among_few_before(from, to)) return *known;
   return reached({&from}, any_edge).contains(&to);
@@ -82,7 +85,7 @@ bool leads_to(NodeBase& from, NodeBase& to) {
 
 bool CycleWatch::is_in_cycle(NodeBase& node) {
   if (version_ == shape_version()) return in_cycle_;
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   version_ = shape_version();
   std::vector<NodeBase*> next;
   for (const Edge& edge : edges_of(node)) next.push_back(edge.to);
@@ -95,11 +98,11 @@ bool CycleWatch::is_in_cycle(NodeBase& node) {
 // nodes are allowed, because they can repair elements.
 bool fails_into_itself(NodeBase& node, NodeBase& errors) {
   {
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     if (!leads_to(errors, node)) return false;  // the usual case; needs no walk through the graph
   }
   const auto nodes = node.graph()->nodes();
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   std::vector<NodeBase*> sources;
   for (const auto& one : nodes) {
     if (is_source(*one) && !takes_failures(*one)) sources.push_back(one.get());

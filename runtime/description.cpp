@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <mutex>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/source_control.hpp"
 #include "penstock/detail/utf8.hpp"
@@ -73,8 +73,7 @@ constexpr Look look(Role role) {
   return {"map", "box"};
 }
 
-// Requires shape_mutex().
-Role role_of(NodeBase& node) {
+Role role_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   const std::string_view kind = node.kind();
   const auto* known =
       std::find_if(std::begin(kRoles), std::end(kRoles), [&](const RoleOfKind& entry) { return entry.kind == kind; });
@@ -130,7 +129,7 @@ class Collector {
  public:
   explicit Collector(const std::vector<NodeBase*>& nodes) : nodes_(nodes) {}
 
-  Description collect() {
+  Description collect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
     for (const auto& node : nodes_) ids_.insert(node->life()->id());
     for (const auto& node : nodes_) {
       description_.nodes.push_back(
@@ -141,7 +140,7 @@ class Collector {
   }
 
  private:
-  void add_edges(NodeBase& node) {
+  void add_edges(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
     std::size_t order = 0;
     if (auto* outlet = dynamic_cast<OutletBase*>(&node)) {
       for (Upstreams* inlet : outlet->downstreams().inlets()) add_edge(node, *inlet, order++, false);
@@ -166,7 +165,7 @@ class Collector {
 }  // namespace
 
 Description describe(Graph& graph) {
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   return describe(graph.borrowed_nodes());
 }
 Description describe(const std::vector<NodeBase*>& nodes) { return Collector(nodes).collect(); }

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <limits>
 #include <memory>
-#include <mutex>
 #include <unordered_set>
 
 #include "penstock/detail/decoupled.hpp"
 #include "penstock/detail/graph.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/node_meter.hpp"
 #include "runtime/attempts.hpp"
@@ -42,18 +42,18 @@ struct Downstreams::Several {
   ~Several();
   const List& make_list();
   void drop_replaced();
-  void add(Upstreams* inlet, bool counted);  // requires the lock; call changed() afterwards
-  void changed();                            // requires the lock
-  void drop_all_replaced();                  // requires the lock
-  Upstreams* only() const;                   // requires the lock
+  void add(Upstreams* inlet, bool counted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());  // call changed() afterwards
+  void changed() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void drop_all_replaced() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  Upstreams* only() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
 
   std::atomic<std::size_t> count{0};
   std::atomic<List*> current{nullptr};  // owned; null until the next element needs it
   std::atomic<int> walkers{0};
   std::atomic<bool> any_replaced{false};
-  std::unique_ptr<List> replaced;
-  const std::unique_ptr<Edges> edges;
-  bool watched = false;
+  std::unique_ptr<List> replaced ABSL_GUARDED_BY(shape_mutex());
+  const std::unique_ptr<Edges> edges ABSL_PT_GUARDED_BY(shape_mutex());
+  bool watched ABSL_GUARDED_BY(shape_mutex()) = false;
 };
 
 // Reads the current list, and keeps it alive while it is replaced.
@@ -100,7 +100,7 @@ Downstreams::~Downstreams() { delete several_.load(); }
 
 void Downstreams::connect(Upstreams* inlet, OutletBase& outlet) {
   {
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     check_not_destroyed(*outlet.node().life());
     check_not_destroyed(*inlet->node().life());
     const bool counted = !ended_;  // an inlet that is connected after the end never sees it
@@ -145,7 +145,7 @@ void Downstreams::watch() {
 
 bool Downstreams::disconnect(Upstreams* inlet, OutletBase& outlet) {
   {
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     if (!remove(inlet, outlet)) return false;
   }
   if (inlet->deserted()) inlet->tell_deserted();
@@ -234,17 +234,18 @@ Upstreams* Downstreams::Several::only() const {
 }
 
 const Downstreams::List& Downstreams::Several::make_list() {
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   if (const List* made = current.load()) return *made;
   auto list = std::make_unique<List>();
   list->edges.reserve(count);
-  edges->inlets.each([&](Upstreams* inlet) { list->edges.push_back({inlet, edges->closing_cycles.contains(inlet)}); });
+  const auto& closing = edges->closing_cycles;
+  edges->inlets.each([&](Upstreams* inlet) { list->edges.push_back({inlet, closing.contains(inlet)}); });
   current.store(list.get());
   return *list.release();
 }
 
 void Downstreams::Several::drop_replaced() {
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   if (walkers == 0) drop_all_replaced();  // otherwise the last walker comes here
 }
 
@@ -324,7 +325,7 @@ void Upstreams::remove_upstream(OutletBase& from, bool counted, bool had_ended) 
 }
 
 bool Upstreams::deserted_by(std::uint64_t id) const {
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   return deserted_ && more_->deserted_by == id;
 }
 

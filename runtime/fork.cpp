@@ -20,12 +20,13 @@ constinit std::uint64_t survivor = 0;
 
 constinit std::atomic<std::uint64_t> cluster{0};  // the thread number at first use; 0: never used
 
-constexpr std::mutex& (*kLocks[])() = {shape_mutex, domains_mutex, names_mutex, log_mutex, links_mutex};
+constexpr Mutex& (*kLocks[])() = {shape_mutex, domains_mutex, names_mutex, log_mutex, links_mutex};
 
-void lock_all() {
+// The analysis cannot follow locks in a loop.
+void lock_all() ABSL_NO_THREAD_SAFETY_ANALYSIS {
   for (const auto mutex : kLocks) mutex().lock();
 }
-void unlock_all() {
+void unlock_all() ABSL_NO_THREAD_SAFETY_ANALYSIS {
   for (const auto mutex : kLocks) mutex().unlock();
 }
 void begin_child() {

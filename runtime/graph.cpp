@@ -2,19 +2,19 @@
 
 #include <algorithm>
 #include <atomic>
-#include <mutex>
 #include <vector>
 
 #include "absl/container/btree_set.h"
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 
 namespace penstock::detail {
 
-std::mutex& shape_mutex() {
-  static auto* mutex = new std::mutex;
+Mutex& shape_mutex() {
+  static auto* mutex = new Mutex;
   return *mutex;
 }
 
@@ -69,19 +69,19 @@ Graph::Errors& Graph::errors() {
 }
 
 void Graph::add_node(const NodePtr& node) {
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   root().nodes_->insert(node);
 }
 
 NodePtr Graph::remove_node(NodeBase& node) {
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   Nodes& nodes = *root().nodes_;
   const auto found = nodes.find(node.life()->id());
   return found != nodes.end() ? std::move(nodes.extract(found).value()) : nullptr;
 }
 
 std::vector<NodePtr> Graph::nodes() {
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   const Nodes& nodes = *root().nodes_;
   return {nodes.begin(), nodes.end()};
 }
@@ -97,7 +97,7 @@ std::vector<NodeBase*> Graph::borrowed_nodes() {
 void Graph::join(Graph& other) {
   std::unique_ptr<Nodes> nodes;  // declared before the lock, so that both are freed after it is released
   std::unique_ptr<Errors> errors;
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   if (&root() == &other.root()) return;
   const bool grows = root().weight_ >= other.root().weight_;
   Graph& to = grows ? root() : other.root();
@@ -130,7 +130,7 @@ bool Graph::take_up(Count Graph::*count) {
 
 bool Graph::acquire(bool only_if_alive) {
   if (holds_.add_to_some()) return true;
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   if (only_if_alive && !root().holds_.any()) return false;
   add_up(&Graph::holds_);
   return true;
@@ -141,7 +141,7 @@ void Graph::release() {
   std::vector<NodePtr> freed;  // freed without the lock, because nodes may hold graphs
   std::exception_ptr unseen;
   {
-    std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::holds_)) return;
     Graph& whole = root();
     freed.assign(whole.nodes_->begin(), whole.nodes_->end());
@@ -166,7 +166,7 @@ void Graph::check_after_fork() {
 
 void Graph::begin_flight() {
   if (in_flight_.add_to_some()) return;
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   add_up(&Graph::in_flight_);
 }
 
@@ -175,7 +175,7 @@ void Graph::end_flight() {
   std::vector<Waiter> waiters;
   std::exception_ptr error;
   {
-    std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::in_flight_)) return;
     auto& errors = root().errors_;
     if (!errors || errors->waiters.empty()) return;
@@ -189,7 +189,7 @@ void Graph::end_flight() {
 void Graph::report(std::exception_ptr error) {
   ErrorHandler handler;
   {
-    std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     Errors& errors = this->errors();
     if (!errors.first) errors.first = error;
     handler = errors.handler;
@@ -198,12 +198,12 @@ void Graph::report(std::exception_ptr error) {
 }
 
 void Graph::set_error_handler(ErrorHandler handler) {
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   errors().handler = std::move(handler);
 }
 
 std::exception_ptr Graph::take_error() {
-  std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   const auto& errors = root().errors_;
   return errors ? std::exchange(errors->first, nullptr) : nullptr;
 }
@@ -215,13 +215,13 @@ void Graph::when_drained(Waiter waiter, Loop* loop) {
     return waiter(std::current_exception());
   }
   const auto is_busy = [this] {
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     return root().in_flight_.any();
   };
   if (loop != nullptr && is_busy()) waiter = loop->while_lasts(std::move(waiter));
   std::exception_ptr error;
   {
-    std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     Graph& whole = root();
     if (whole.in_flight_.any()) {
       errors().waiters.push_back(std::move(waiter));

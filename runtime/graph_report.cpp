@@ -1,16 +1,16 @@
 #include "penstock/detail/graph_report.hpp"
 
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 
 namespace penstock::detail {
 namespace {
 
-// Workers measure the functions behind a scatter(). Requires shape_mutex().
-const NodeMeter& watch(NodeBase& node, bool is_scatter) {
+// Workers measure the functions behind a scatter().
+const NodeMeter& watch(NodeBase& node, bool is_scatter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   const NodeMeter& meter = node.need_meter();
   auto* const outlet = is_scatter ? nullptr : dynamic_cast<OutletBase*>(&node);
   if (outlet != nullptr) outlet->downstreams().watch();
@@ -33,7 +33,7 @@ GraphReport report(Graph& graph) {
   GraphReport report;
   {
     // With the lock, nobody can destroy the nodes. So they are destroyed where the program wants it.
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     std::vector<NodeBase*> nodes = graph.borrowed_nodes();
     if (nodes.size() > kMostNodes) {
       report.left_out = nodes.size() - kMostNodes;
@@ -56,7 +56,7 @@ GraphReport report(Graph& graph) {
 }
 
 std::uint64_t id_of(Graph& graph) {
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   const std::vector<NodeBase*> nodes = graph.borrowed_nodes();
   return nodes.empty() ? 0 : nodes.front()->life()->id();
 }

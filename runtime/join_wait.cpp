@@ -1,11 +1,11 @@
 #include "penstock/detail/join_wait.hpp"
 
 #include <algorithm>
-#include <mutex>
 #include <string>
 #include <unordered_set>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/waiter.hpp"
 #include "penstock/error.hpp"
@@ -18,9 +18,8 @@ std::string ahead(std::size_t maxsize) {
   return "one input of a join is " + std::to_string(maxsize) + " elements ahead of another, and ";
 }
 
-// Whether a single source feeds the whole join, through nodes that pass elements on immediately. Requires
-// shape_mutex().
-bool is_fed_by_one_source(NodeBase& join) {
+// Whether a single source feeds the whole join, through nodes that pass elements on immediately.
+bool is_fed_by_one_source(NodeBase& join) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   std::size_t sources = 0;
   std::unordered_set<const NodeBase*> seen{&join};
   std::vector<NodeBase*> left{&join};
@@ -74,11 +73,12 @@ void JoinWait::refuse_later(NodeBase& join) {
 
 bool JoinWait::fed_by_one_source(NodeBase& join) {
   if (version_ == shape_version()) return one_source_;
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   version_ = shape_version();
   const auto inlets = join.inlets();
   const bool all_fed =
-      std::all_of(inlets.begin(), inlets.end(), [](const Upstreams* inlet) { return inlet->is_fed(); });
+      std::all_of(inlets.begin(), inlets.end(),
+                  [](const Upstreams* inlet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { return inlet->is_fed(); });
   return one_source_ = all_fed && is_fed_by_one_source(join);
 }
 

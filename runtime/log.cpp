@@ -7,10 +7,10 @@
 #include <cstdlib>
 #include <ctime>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "runtime/process_locks.hpp"
 
 namespace penstock {
@@ -19,7 +19,7 @@ namespace {
 constexpr std::array<std::string_view, 5> kLevels{"debug", "info", "warning", "error", "off"};
 
 // Never destroyed, because threads may log while the process exits.
-std::shared_ptr<const LogHandler>& current_handler() {
+std::shared_ptr<const LogHandler>& current_handler() ABSL_EXCLUSIVE_LOCKS_REQUIRED(detail::log_mutex()) {
   static auto* handler = new std::shared_ptr<const LogHandler>;
   return *handler;
 }
@@ -42,7 +42,7 @@ void write_to_stderr(std::string_view line) {
 }
 
 std::shared_ptr<const LogHandler> handler_now() {
-  const std::lock_guard lock(detail::log_mutex());
+  const detail::MutexLock lock(detail::log_mutex());
   return current_handler();
 }
 
@@ -63,14 +63,14 @@ LogLevel level_from_environment() {
 
 void set_log_handler(LogHandler handler) {
   auto next = handler ? std::make_shared<const LogHandler>(std::move(handler)) : nullptr;
-  const std::lock_guard lock(detail::log_mutex());
+  const detail::MutexLock lock(detail::log_mutex());
   current_handler().swap(next);
 }
 
 namespace detail {
 
-std::mutex& log_mutex() {
-  static auto* mutex = new std::mutex;
+Mutex& log_mutex() {
+  static auto* mutex = new Mutex;
   return *mutex;
 }
 

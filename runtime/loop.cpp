@@ -17,6 +17,7 @@
 
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/loop_executor.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/spin.hpp"
 #include "penstock/detail/waiter.hpp"
 #include "penstock/error.hpp"
@@ -71,7 +72,7 @@ class Posted {
 
   // Thread-safe. Returns true if the loop must be woken up.
   bool push(Callback callback) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (closed_) return false;
     waiting_.push_back(std::move(callback));
     any_.store(true, std::memory_order_relaxed);
@@ -88,7 +89,7 @@ class Posted {
       taken_.clear();
       if (taken_.capacity() > kRetained) taken_.shrink_to_fit();
       next_ = 0;
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       taken_.swap(waiting_);
       any_.store(false, std::memory_order_relaxed);
       if (taken_.empty()) return std::nullopt;
@@ -99,7 +100,7 @@ class Posted {
   // Makes the next push() ask for a wake-up. Returns false if callbacks are waiting already.
   bool fall_asleep() {
     if (next_ < taken_.size()) return false;
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (!waiting_.empty()) return false;
     asleep_ = true;
     return true;
@@ -109,7 +110,7 @@ class Posted {
   void close() {
     std::vector<Callback> dropped;  // destroyed without the lock, because callbacks may post when they are destroyed
     {
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       closed_ = true;
       dropped.swap(waiting_);
     }
@@ -120,10 +121,10 @@ class Posted {
  private:
   static constexpr std::size_t kRetained = 4096;  // the capacity that is kept after a burst
 
-  std::mutex mutex_;
-  bool closed_ = false;
-  std::vector<Callback> waiting_;
-  bool asleep_ = true;
+  detail::Mutex mutex_;
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<Callback> waiting_ ABSL_GUARDED_BY(mutex_);
+  bool asleep_ ABSL_GUARDED_BY(mutex_) = true;
   std::atomic<bool> any_{false};
   std::vector<Callback> taken_;  // this and next_ are used only on the loop's thread
   std::size_t next_ = 0;
@@ -156,8 +157,8 @@ class AsioLoop;
 
 // The loops of one execution context. They may outlive the context, but then nothing runs on them.
 struct LoopsOfContext {
-  std::mutex mutex;
-  std::vector<std::pair<AsioLoop*, std::weak_ptr<AsioLoop>>> loops;
+  detail::Mutex mutex;
+  std::vector<std::pair<AsioLoop*, std::weak_ptr<AsioLoop>>> loops ABSL_GUARDED_BY(mutex);
 };
 
 // A service, because an execution context tells its services when it shuts down.
@@ -180,7 +181,7 @@ class AsioLoop : public Loop {
   AsioLoop(asio::any_io_executor executor, std::shared_ptr<LoopsOfContext> others)
       : executor_(std::move(executor)), others_(std::move(others)), timer_(std::in_place, executor_) {}
   ~AsioLoop() override {
-    std::lock_guard lock(others_->mutex);
+    const detail::MutexLock lock(others_->mutex);
     std::erase_if(others_->loops, [this](const auto& entry) { return entry.first == this; });
     timer_.reset();
   }
@@ -250,7 +251,7 @@ class AsioLoop : public Loop {
 void LoopService::shutdown() {
   std::vector<std::shared_ptr<AsioLoop>> ended;  // keeps the loops alive during drop_all()
   {
-    std::lock_guard lock(loops_->mutex);
+    const detail::MutexLock lock(loops_->mutex);
     for (const auto& [loop, weak] : loops_->loops) {
       loop->context_ends();
       if (auto alive = weak.lock()) ended.push_back(std::move(alive));
@@ -340,7 +341,7 @@ std::shared_ptr<Loop> loop_of(const asio::any_io_executor& executor) {
   check_one_at_a_time(executor);
   auto& context = asio::query(executor, asio::execution::context);
   const auto known = asio::use_service<LoopService>(context).loops();
-  std::lock_guard lock(known->mutex);
+  const detail::MutexLock lock(known->mutex);
   for (const auto& [raw, weak] : known->loops) {
     if (raw->executor() != executor) continue;
     if (auto loop = weak.lock()) return loop;

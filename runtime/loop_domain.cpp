@@ -1,14 +1,13 @@
 #include "penstock/detail/loop_domain.hpp"
 
-#include <mutex>
-
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "runtime/process_locks.hpp"
 
 namespace penstock::detail {
 
-std::mutex& domains_mutex() {
-  static auto* mutex = new std::mutex;
+Mutex& domains_mutex() {
+  static auto* mutex = new Mutex;
   return *mutex;
 }
 
@@ -24,12 +23,12 @@ LoopDomain::LoopDomain() = default;
 LoopDomain::~LoopDomain() { Shared<LoopDomain>::adopt(forward_.load(std::memory_order_relaxed)); }
 
 std::shared_ptr<Loop> LoopDomain::shared_loop() const {
-  std::lock_guard lock(domains_mutex());
+  const MutexLock lock(domains_mutex());
   return root()->loop_owner_;
 }
 
 void LoopDomain::set(const std::shared_ptr<Loop>& loop) {
-  std::lock_guard lock(domains_mutex());
+  const MutexLock lock(domains_mutex());
   LoopDomain& domain = *root();
   if (domain.loop_owner_ == loop) return;
   if (domain.loop_owner_) two_loops();
@@ -45,7 +44,7 @@ void LoopDomain::join(const Shared<LoopDomain>& a, const Shared<LoopDomain>& b) 
 // The smaller domain forwards to the larger one. So chains stay short, and a long-lived graph stays the root and keeps
 // none of those that join it and go away.
 void LoopDomain::join(std::span<const Shared<LoopDomain>> domains) {
-  std::lock_guard lock(domains_mutex());
+  const MutexLock lock(domains_mutex());
   std::shared_ptr<Loop> loop;
   for (const auto& domain : domains) {
     const auto& other = domain->root()->loop_owner_;

@@ -3,9 +3,9 @@
 
 #include <list>
 #include <memory>
-#include <mutex>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock {
@@ -15,7 +15,7 @@ class Loop::Waits : public std::enable_shared_from_this<Waits> {
  public:
   Done add(Done done) {
     {
-      const std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       if (!ended_) {
         const auto position = waiting_.insert(waiting_.end(), std::move(done));
         return Call(shared_from_this(), position);
@@ -26,13 +26,13 @@ class Loop::Waits : public std::enable_shared_from_this<Waits> {
 
   void end() {
     std::list<Done> dropped;  // destroyed without the lock
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     ended_ = true;
     dropped.swap(waiting_);
   }
 
   bool ended() const {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return ended_;
   }
 
@@ -58,16 +58,16 @@ class Loop::Waits : public std::enable_shared_from_this<Waits> {
 
   // Returns nothing if the loop has ended.
   Done take(std::list<Done>::iterator position) {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (ended_) return nullptr;
     Done done = std::move(*position);
     waiting_.erase(position);
     return done;
   }
 
-  mutable std::mutex mutex_;
-  bool ended_ = false;
-  std::list<Done> waiting_;
+  mutable detail::Mutex mutex_;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  std::list<Done> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock

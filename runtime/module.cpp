@@ -6,10 +6,11 @@
 
 #include <cstring>
 #include <map>
-#include <mutex>
 #include <stdexcept>
 #include <unordered_map>
 #include <utility>
+
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
 
@@ -118,21 +119,21 @@ class Cache {
   Found get(const Key& key, Find find) {
     const std::uint64_t now = generation();
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (now != generation_ || found_.size() >= kMaxCached) found_.clear();
       generation_ = now;
       if (const auto it = found_.find(key); it != found_.end()) return it->second;
     }
     Found found = find(key);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (now == generation_) found_.emplace(key, found);
     return found;
   }
 
  private:
-  std::mutex mutex_;
-  std::uint64_t generation_ = 0;
-  Map found_;
+  Mutex mutex_;
+  std::uint64_t generation_ ABSL_GUARDED_BY(mutex_) = 0;
+  Map found_ ABSL_GUARDED_BY(mutex_);
 };
 
 CodeReference find_reference(const void* address) {

@@ -1,9 +1,9 @@
 #include "penstock/detail/node.hpp"
 
 #include <algorithm>
-#include <mutex>
 #include <optional>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node_meter.hpp"
 #include "penstock/detail/source_control.hpp"
 #include "penstock/error.hpp"
@@ -85,7 +85,7 @@ void OutletBase::check_can_connect() const {
 
 void NodeBase::set_dead_letter(Inlet<Failure>* inlet) {
   {
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     check_not_destroyed(*life_);
     check_not_destroyed(*inlet->node().life());
     replace_dead_letter(inlet);

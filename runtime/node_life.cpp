@@ -1,7 +1,6 @@
 #include "penstock/detail/node_life.hpp"
 
-#include <mutex>
-
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/error.hpp"
 #include "runtime/process_locks.hpp"
@@ -21,8 +20,8 @@ void cancel_and_dismantle(NodePtr node) {
 
 }  // namespace
 
-std::mutex& names_mutex() {
-  static auto* mutex = new std::mutex;
+Mutex& names_mutex() {
+  static auto* mutex = new Mutex;
   return *mutex;
 }
 
@@ -55,13 +54,13 @@ NodePtr NodeLife::pin() const {
 }
 
 std::string NodeLife::name() const {
-  std::lock_guard lock(names_mutex());
+  const MutexLock lock(names_mutex());
   return name_ ? *name_ : kind_;
 }
 
 void NodeLife::set_name(std::string name) {
   auto own = std::make_unique<const std::string>(std::move(name));
-  std::lock_guard lock(names_mutex());
+  const MutexLock lock(names_mutex());
   name_.swap(own);
 }
 

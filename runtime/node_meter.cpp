@@ -44,8 +44,8 @@ void NodeMeter::failed(const std::exception_ptr& error) {
   }
   add(failed_, 1);
   // In a forked child, a thread of the parent may have the lock forever.
-  const std::unique_lock lock(mutex_, std::try_to_lock);
-  if (!lock) return;
+  if (!mutex_.try_lock()) return;
+  const MutexLock lock(mutex_, std::adopt_lock);
   errors_.push_back({Clock::now(), std::move(what.type), std::move(what.text)});
   if (errors_.size() > kMostErrors) errors_.pop_front();
 }
@@ -53,7 +53,7 @@ void NodeMeter::failed(const std::exception_ptr& error) {
 NodeMeter::Figures NodeMeter::figures() const {
   Figures figures{taken_, emitted_, failed_, busy_ns_};
   for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   figures.errors = errors_;
   return figures;
 }

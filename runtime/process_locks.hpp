@@ -2,16 +2,15 @@
 // so that they are free in the child.
 #pragma once
 
-#include <mutex>
-
 #include "penstock/detail/graph.hpp"
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
 
-std::mutex& shape_mutex();    // the edges and the lifetime of all graphs
-std::mutex& domains_mutex();  // the event loops of graphs
-std::mutex& names_mutex();    // the names of nodes
-std::mutex& log_mutex();      // the log handler
-std::mutex& links_mutex();    // which loops wait for one another
+Mutex& shape_mutex();    // the edges and the lifetime of all graphs
+Mutex& domains_mutex();  // the event loops of graphs
+Mutex& names_mutex();    // the names of nodes
+Mutex& log_mutex();      // the log handler
+Mutex& links_mutex();    // which loops wait for one another
 
 }  // namespace penstock::detail

@@ -6,11 +6,11 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdio>
-#include <mutex>
 #include <thread>
 #include <utility>
 
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock {
 
@@ -22,7 +22,7 @@ class Progress::Line {
       : total_(total), what_(std::move(what)), begin_(Clock::now()), thread_([this] { run(); }) {}
   ~Line() {
     {
-      const std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       ended_ = true;
     }
     end_.notify_one();
@@ -33,8 +33,10 @@ class Progress::Line {
 
  private:
   void run() {
-    std::unique_lock lock(mutex_);
-    while (!end_.wait_for(lock, std::chrono::milliseconds(200), [this] { return ended_; })) print("\r\033[K", "");
+    detail::UniqueLock lock(mutex_);
+    while (!end_.wait_for(lock.native(), std::chrono::milliseconds(200),
+                          [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return ended_; }))
+      print("\r\033[K", "");
     print("\r\033[K", "\n");
   }
 
@@ -61,9 +63,9 @@ class Progress::Line {
   const Clock::time_point begin_;
   const std::uint64_t maker_ = detail::this_thread_number();
   std::atomic<std::uint64_t> done_{0};
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable end_;
-  bool ended_ = false;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

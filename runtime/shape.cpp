@@ -1,7 +1,7 @@
 // Finds the neighbours of nodes, and removes nodes from their graph.
-#include <mutex>
 #include <unordered_set>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/source_control.hpp"
 #include "penstock/error.hpp"
@@ -12,8 +12,8 @@ namespace {
 using Nodes = std::vector<NodePtr>;
 
 // Updates, from these outlets towards the sources, whether any node still needs elements. Returns the sources whose
-// elements are not needed any more. Requires shape_mutex().
-Nodes unheard_sources(std::vector<OutletBase*> changed) {
+// elements are not needed any more.
+Nodes unheard_sources(std::vector<OutletBase*> changed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
   Nodes unheard;
   while (!changed.empty()) {
     OutletBase& outlet = *changed.back();
@@ -46,7 +46,7 @@ struct Detached {
 };
 
 Detached detach(NodeBase& node) {
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   Detached detached;
   std::vector<OutletBase*> before;
   for (Upstreams* inlet : node.inlets()) {
@@ -102,7 +102,7 @@ void destroy(NodeBase& node) {
 
 void tell_sources(OutletBase& outlet) {
   const Nodes unheard = [&] {
-    const std::lock_guard lock(shape_mutex());
+    const MutexLock lock(shape_mutex());
     return unheard_sources({&outlet});
   }();
   stop_all(unheard);
@@ -110,7 +110,7 @@ void tell_sources(OutletBase& outlet) {
 
 Nodes upstreams_of(NodeBase& node) {
   Neighbours upstreams;
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   for (Upstreams* inlet : node.inlets()) {
     for (OutletBase* from : inlet->from()) upstreams.add(from->node());
   }
@@ -119,7 +119,7 @@ Nodes upstreams_of(NodeBase& node) {
 
 Nodes downstreams_of(NodeBase& node) {
   Neighbours downstreams;
-  const std::lock_guard lock(shape_mutex());
+  const MutexLock lock(shape_mutex());
   if (auto* outlet = dynamic_cast<OutletBase*>(&node)) {
     for (Upstreams* inlet : outlet->downstreams().inlets()) downstreams.add(inlet->node());
   }

@@ -2,9 +2,9 @@
 
 #include <limits>
 #include <map>
-#include <mutex>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -14,17 +14,17 @@ struct Entry {
   std::uint64_t size = 0;  // of the encoded value
   std::uint64_t used = 0;  // value of Table::moment_ at the last use
 
-  std::mutex decoding;  // guards the members below
-  std::string_view bytes;
-  std::shared_ptr<const void> owner;            // of `bytes`; null after they were decoded
-  std::map<const void*, DecodedValue> decoded;  // by type tag
+  Mutex decoding;
+  std::string_view bytes ABSL_GUARDED_BY(decoding);
+  std::shared_ptr<const void> owner ABSL_GUARDED_BY(decoding);            // of `bytes`; null after they were decoded
+  std::map<const void*, DecodedValue> decoded ABSL_GUARDED_BY(decoding);  // by type tag
 };
 using EntryPtr = std::shared_ptr<Entry>;
 
 class Table {
  public:
   EntryPtr find(const std::string& name) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = entries_.find(name);
     if (found == entries_.end()) return nullptr;
     found->second->used = ++moment_;
@@ -33,14 +33,17 @@ class Table {
 
   void put(const std::string& name, EntryPtr entry) {
     std::vector<EntryPtr> gone;  // destroyed without the lock
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     entry->used = ++moment_;
     bytes_ += entry->size;
     if (auto& slot = entries_[name]; slot) {
       bytes_ -= slot->size;
       // The value is the same, so decoded objects stay valid.
-      const std::unique_lock its_lock(slot->decoding, std::try_to_lock);
-      if (its_lock) entry->decoded = slot->decoded;
+      if (slot->decoding.try_lock()) {
+        const MutexLock its_lock(slot->decoding, std::adopt_lock);
+        entry->decoding.assume_held();  // no other thread has the new entry yet
+        entry->decoded = slot->decoded;
+      }
       gone.push_back(std::exchange(slot, std::move(entry)));
     } else {
       slot = std::move(entry);
@@ -50,42 +53,42 @@ class Table {
 
   void drop(const std::string& name) {
     EntryPtr gone;  // destroyed without the lock
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (const auto found = entries_.find(name); found != entries_.end()) gone = remove(found);
   }
 
   void limit(std::uint64_t bytes) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     most_ = bytes;
   }
 
   std::size_t count() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return entries_.size();
   }
 
  private:
   using Entries = std::map<std::string, EntryPtr>;
 
-  Entries::iterator least_used() {
+  Entries::iterator least_used() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     auto least = entries_.begin();
     for (auto it = entries_.begin(); it != entries_.end(); ++it) {
       if (it->second->used < least->second->used) least = it;
     }
     return least;
   }
-  EntryPtr remove(Entries::iterator at) {
+  EntryPtr remove(Entries::iterator at) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     EntryPtr entry = std::move(at->second);
     bytes_ -= entry->size;
     entries_.erase(at);
     return entry;
   }
 
-  std::mutex mutex_;
-  Entries entries_;
-  std::uint64_t bytes_ = 0;
-  std::uint64_t most_ = std::numeric_limits<std::uint64_t>::max();
-  std::uint64_t moment_ = 0;
+  Mutex mutex_;
+  Entries entries_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::uint64_t most_ ABSL_GUARDED_BY(mutex_) = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t moment_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 // Never destroyed, because detached threads may use it while the process exits.
@@ -101,7 +104,7 @@ DecodedValue shared_value(const std::string& name, const void* tag,
   if (name.empty()) throw Error("this Broadcast is empty: assign the result of client.broadcast() to it");
   const EntryPtr entry = shared_table().find(name);
   if (!entry) throw MissingSharedValue(name);
-  const std::lock_guard lock(entry->decoding);
+  const MutexLock lock(entry->decoding);
   auto& value = entry->decoded[tag];
   if (!value) {
     if (!entry->owner) throw MissingSharedValue(name);
@@ -118,6 +121,7 @@ void SharedValue::put(std::string_view bytes, std::shared_ptr<const void> owner)
     bytes = *copy;
     owner = std::move(copy);
   }
+  entry->decoding.assume_held();  // no other thread has the entry yet
   entry->size = bytes.size();
   entry->bytes = bytes;
   entry->owner = std::move(owner);

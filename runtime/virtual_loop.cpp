@@ -10,21 +10,21 @@ class VirtualLoop::Impl : public Loop {
   static constexpr TimePoint kEndOfTime{Duration::max() / 2};
 
   TimePoint now() const override {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return now_;
   }
 
   std::chrono::system_clock::time_point wall_time() const override {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return wall_time_at_start_ + now_.time_since_epoch();
   }
   void set_wall_time(std::chrono::system_clock::time_point time) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     wall_time_at_start_ = time - now_.time_since_epoch();
   }
 
   void post(Callback callback) override {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (!dropped_) posted_.push_back(std::move(callback));
   }
 
@@ -48,7 +48,7 @@ class VirtualLoop::Impl : public Loop {
   void drop() {
     std::deque<Callback> posted;  // destroyed without the lock, because callbacks may post again
     {
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       dropped_ = true;
       posted.swap(posted_);
     }
@@ -80,7 +80,7 @@ class VirtualLoop::Impl : public Loop {
   bool run_one_posted() {
     Callback callback;
     {
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       if (posted_.empty()) return false;
       callback = std::move(posted_.front());
       posted_.pop_front();
@@ -95,15 +95,15 @@ class VirtualLoop::Impl : public Loop {
   }
 
   void set_now(TimePoint to) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (to > now_) now_ = to;
   }
 
-  mutable std::mutex mutex_;
-  std::deque<Callback> posted_;
-  bool dropped_ = false;  // after drop(), nothing runs any more
-  TimePoint now_{};
-  std::chrono::system_clock::time_point wall_time_at_start_{};
+  mutable detail::Mutex mutex_;
+  std::deque<Callback> posted_ ABSL_GUARDED_BY(mutex_);
+  bool dropped_ ABSL_GUARDED_BY(mutex_) = false;  // after drop(), nothing runs any more
+  TimePoint now_ ABSL_GUARDED_BY(mutex_){};
+  std::chrono::system_clock::time_point wall_time_at_start_ ABSL_GUARDED_BY(mutex_){};
 };
 
 VirtualLoop::VirtualLoop() : impl_(std::make_shared<Impl>()), last_(nullptr, [impl = impl_](void*) { impl->drop(); }) {}

@@ -30,13 +30,12 @@ struct Link {
   std::uint64_t thread;
 };
 
-std::vector<Link>& links() {
+std::vector<Link>& links() ABSL_EXCLUSIVE_LOCKS_REQUIRED(links_mutex()) {
   static auto* links = new std::vector<Link>;
   return *links;
 }
 
-// Requires links_mutex().
-bool waits_for(const Loop* loop, const Loop* other) {
+bool waits_for(const Loop* loop, const Loop* other) ABSL_EXCLUSIVE_LOCKS_REQUIRED(links_mutex()) {
   while (loop != other) {
     const auto link = std::find_if(links().rbegin(), links().rend(), [&](const Link& l) { return l.blocked == loop; });
     if (link == links().rend() || stayed_in_parent(link->thread)) return false;
@@ -79,8 +78,8 @@ bool refuse_vain_waits(Loop& loop, const Shared<Graph>& graph) {
 
 }  // namespace
 
-std::mutex& links_mutex() {
-  static auto* mutex = new std::mutex;
+Mutex& links_mutex() {
+  static auto* mutex = new Mutex;
   return *mutex;
 }
 
@@ -100,7 +99,7 @@ LoopWait::LoopWait(Loop* loop, const char* call, const char* instead, const Wait
   if (blocked_ == nullptr) return;
   check_stack();  // virtual loops run nested in one another
   const bool runs_here = runs_in_calls(*loop);
-  const std::lock_guard lock(links_mutex());
+  const MutexLock lock(links_mutex());
   if (!runs_here && waits_for(loop, blocked_)) {
     throw LoopError(std::string(call) +
                     " would never return: it waits for another event loop, which waits for this one. Use " + instead +
@@ -111,7 +110,7 @@ LoopWait::LoopWait(Loop* loop, const char* call, const char* instead, const Wait
 
 LoopWait::~LoopWait() {
   if (blocked_ == nullptr) return;
-  const std::lock_guard lock(links_mutex());
+  const MutexLock lock(links_mutex());
   const auto own =
       std::find_if(links().rbegin(), links().rend(), [this](const Link& l) { return l.blocked == blocked_; });
   links().erase(std::next(own).base());
@@ -134,13 +133,13 @@ void Waiter::wait(Loop* loop, const char* call, const NodeLife& life) {
     if (now - *began >= patience.in_vain.load() && refuse_vain_waits(*loop, life.graph())) continue;
     if (now - *began >= patience.until_log.load()) log_what_blocks(loop, call, life);
   }
-  const std::lock_guard lock(mutex_);  // the other thread may still be in complete()
+  const MutexLock lock(mutex_);  // the other thread may still be in complete()
   if (error_) std::rethrow_exception(error_);
 }
 
 bool Waiter::wait_for(milliseconds time) {
-  std::unique_lock lock(mutex_);
-  return condition_.wait_for(lock, time, [this] { return done(); });
+  UniqueLock lock(mutex_);
+  return condition_.wait_for(lock.native(), time, [this] { return done(); });
 }
 
 void Waiter::wait_for_thread(Loop* loop, const char* call, const NodeLife& life) {

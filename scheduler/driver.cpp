@@ -49,7 +49,7 @@ Driver::Driver(DriverOptions options)
 
 Driver::~Driver() {
   {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     stopping_ = true;
   }
   timer_changed_.notify_one();
@@ -57,7 +57,7 @@ Driver::~Driver() {
 }
 
 void Driver::set_dashboard(std::string url) {
-  std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   options_.dashboard = std::move(url);
 }
 
@@ -90,7 +90,7 @@ bool Driver::admit(PeerType& peer, const Batch& first, const char* who) {
   }
   std::string refusal;
   {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     refusal = welcome(peer, first.hello().protocol(), who);
     if (refusal.empty()) {
       peers_of(peer).emplace(peer.id, peer.shared_from_this());
@@ -144,20 +144,20 @@ void Driver::stopped_reading(std::uint64_t peer, std::size_t bytes) {
 
 void Driver::gone(ClientPeer& peer) {
   if (peer.id == 0) return;
-  leave(clients_, peer.id, ClientLeft{ClientId{peer.id}});
+  leave(peer, ClientLeft{ClientId{peer.id}});
 }
 
 void Driver::gone(WorkerPeer& peer) {
   if (peer.id == 0) return;
-  leave(workers_, peer.id, WorkerLeft{WorkerId{peer.id}});
+  leave(peer, WorkerLeft{WorkerId{peer.id}});
 }
 
-template <class Peers>
-void Driver::leave(Peers& peers, std::uint64_t id, Event&& event) {
+template <class PeerType>
+void Driver::leave(const PeerType& peer, Event&& event) {
   Afterwards afterwards;
   {
-    std::lock_guard lock(mutex_);
-    peers.erase(id);
+    const detail::MutexLock lock(mutex_);
+    peers_of(peer).erase(peer.id);
     handle(std::move(event));
     afterwards = take_afterwards();
   }
@@ -176,7 +176,7 @@ void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
   }
   Afterwards afterwards;
   {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     const std::uint64_t number = ++last_id_;
     reports_.emplace(number, std::move(answer));
     if (ending_) {
@@ -195,7 +195,7 @@ grpc::Status Driver::reported(const v1::LauncherReport& report, v1::LauncherOrde
   }
   Afterwards afterwards;
   {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     handle(wire::event_of(report));
     afterwards = take_afterwards();
   }
@@ -207,7 +207,7 @@ grpc::Status Driver::reported(const v1::LauncherReport& report, v1::LauncherOrde
 void Driver::handle_all(std::vector<Event>&& events) {
   Afterwards afterwards;
   {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     for (auto& event : events) handle(std::move(event));
     afterwards = take_afterwards();
   }
@@ -221,7 +221,7 @@ void Driver::handle(Event&& event) {
 
 void Driver::execute() {
   for (Action& action : actions_) {
-    std::visit([this](auto& concrete) { perform(concrete); }, action);
+    std::visit([this](auto& concrete) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { perform(concrete); }, action);
   }
   actions_.clear();
   const auto deadline = core_.next_deadline().value_or(TimePoint::max());
@@ -250,12 +250,12 @@ void Driver::carry_out(Afterwards afterwards) {
 }
 
 void Driver::run_timer() {
-  std::unique_lock lock(mutex_);
+  detail::UniqueLock lock(mutex_);
   while (!stopping_) {
     timer_at_ = core_.next_deadline().value_or(TimePoint::max());
     if (timer_at_ > now()) {
       // Waits for a finite time, because waiting until max() overflows in the standard library.
-      timer_changed_.wait_until(lock, std::min(timer_at_, now() + std::chrono::hours(1)));
+      timer_changed_.wait_until(lock.native(), std::min(timer_at_, now() + std::chrono::hours(1)));
       continue;
     }
     handle(Tick{});
@@ -368,7 +368,7 @@ void Driver::perform(RefuseReport& action) {
   answer_host(action.report, {grpc::StatusCode::UNAVAILABLE, action.reason}, {});
 }
 
-// The caller holds the lock. shut_down() may have answered the report already.
+// shut_down() may have answered the report already.
 void Driver::answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) {
   auto found = reports_.extract(report);
   if (found.empty()) return;
@@ -413,18 +413,18 @@ void Driver::shut_down() {
   const grpc::Status bye = stopping();
   Afterwards afterwards;
   {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     for (auto& [id, peer] : clients_) afterwards.closed_clients.emplace_back(peer, bye);
     for (auto& [id, peer] : workers_) afterwards.closed_workers.emplace_back(peer, bye);
     for (auto& [number, answer] : std::exchange(reports_, {})) {
-      afterwards.host_answers.push_back([answer, bye] { answer(bye, {}); });
+      afterwards.host_answers.push_back([answer = answer, bye] { answer(bye, {}); });
     }
   }
   carry_out(std::move(afterwards));
 }
 
 Snapshot Driver::snapshot() {
-  std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   Snapshot snapshot = core_.snapshot(now());
   snapshot.counters.dropped_connections = dropped_connections_;
   return snapshot;

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "cluster.pb.h"
+#include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
 #include "proto/warnings.hpp"
 #include "scheduler/core/core.hpp"
@@ -88,63 +88,65 @@ class Driver {
   bool admit(PeerType& peer, const Batch& first, const char* who);
   // Assigns an id to the peer and welcomes it. Returns why it was refused, or an empty string.
   template <class PeerType>
-  std::string welcome(PeerType& peer, std::uint32_t protocol, const char* who);
-  template <class Peers>
-  void leave(Peers& peers, std::uint64_t id, Event&& event);
-  auto& peers_of(const ClientPeer&) { return clients_; }
-  auto& peers_of(const WorkerPeer&) { return workers_; }
-  Afterwards take_afterwards();
+  std::string welcome(PeerType& peer, std::uint32_t protocol, const char* who) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  template <class PeerType>
+  void leave(const PeerType& peer, Event&& event);
+  auto& peers_of(const ClientPeer&) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return clients_; }
+  auto& peers_of(const WorkerPeer&) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return workers_; }
+  Afterwards take_afterwards() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   static void carry_out(Afterwards afterwards);
   void handle_all(std::vector<Event>&& events);
-  void handle(Event&& event);
-  void execute();
+  void handle(Event&& event) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void execute() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void run_timer();
 
-  void perform(SendPlan& action);
-  void perform(SendForgetPlan& action);
-  void perform(SendTask& action);
-  void perform(SendCancel& action);
-  void perform(SendOutcome& action);
-  void perform(SendFree& action);
-  void perform(SendAnswer& action);
-  void perform(SendNameAsked& action);
-  void perform(SendGoneClient& action);
-  void perform(SendWorkers& action);
-  void perform(SendRetire& action);
-  void perform(SendProgramRequest& action);
-  void perform(DropProgram& action);
-  void perform(SendOrders& action);
-  void perform(RefuseReport& action);
-  void perform(SendLaunch& action);
-  void perform(SendClusterState& action);
-  void perform(SendWait& action);
-  void perform(SendHeartbeats& action);
-  void perform(CloseClient& action);
-  void perform(CloseWorker& action);
-  void perform(Log& action);
-  void answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders);
+  void perform(SendPlan& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendForgetPlan& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendTask& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendCancel& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendOutcome& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendFree& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendAnswer& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendNameAsked& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendGoneClient& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendWorkers& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendRetire& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendProgramRequest& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(DropProgram& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendOrders& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(RefuseReport& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendLaunch& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendClusterState& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendWait& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendHeartbeats& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(CloseClient& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(CloseWorker& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(Log& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  ClientPeer* peer_of(ClientId id);
-  WorkerPeer* peer_of(WorkerId id);
+  ClientPeer* peer_of(ClientId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  WorkerPeer* peer_of(WorkerId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   DriverOptions options_;
-  std::mutex mutex_;
-  Core core_;
-  std::uint64_t last_id_ = 0;
-  std::unordered_map<std::uint64_t, std::shared_ptr<ClientPeer>> clients_;
-  std::unordered_map<std::uint64_t, std::shared_ptr<WorkerPeer>> workers_;
-  std::unordered_map<std::uint64_t, HostAnswer> reports_;  // reports of hosts that have no answer yet
+  detail::Mutex mutex_;
+  Core core_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::unordered_map<std::uint64_t, std::shared_ptr<ClientPeer>> clients_ ABSL_GUARDED_BY(mutex_);
+  std::unordered_map<std::uint64_t, std::shared_ptr<WorkerPeer>> workers_ ABSL_GUARDED_BY(mutex_);
+  // Reports of hosts that have no answer yet.
+  std::unordered_map<std::uint64_t, HostAnswer> reports_ ABSL_GUARDED_BY(mutex_);
   ProgramStore programs_;
-  std::vector<Action> actions_;  // a member, to reuse its memory
-  Afterwards afterwards_;
-  bool heartbeat_due_ = false;
+  std::vector<Action> actions_ ABSL_GUARDED_BY(mutex_);  // a member, to reuse its memory
+  Afterwards afterwards_ ABSL_GUARDED_BY(mutex_);
+  bool heartbeat_due_ ABSL_GUARDED_BY(mutex_) = false;
   std::atomic<bool> ending_ = false;
   std::atomic<std::uint64_t> dropped_connections_ = 0;
   proto_service::Warnings warnings_{log(), "peers"};
 
   std::condition_variable timer_changed_;
-  TimePoint timer_at_ = TimePoint::max();
-  bool stopping_ = false;
+  TimePoint timer_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread timer_;
 };
 

@@ -6,10 +6,10 @@
 
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/frame.hpp"
 #include "proto/limits.hpp"
 
@@ -42,7 +42,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   // Calls build(frame) on the next outgoing batch. flush() sends it.
   template <class Build>
   void append(std::size_t bytes, Build build) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (closed_) return;
     if (batches_.empty() || batches_.back().bytes + bytes > proto_limits::kBatchBytes) begin_batch();
     batches_.back().bytes += bytes;
@@ -65,7 +65,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   // Sends an empty batch, unless a batch is being sent.
   void heartbeat() {
     {
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       if (closed_ || writing_) return;
       if (batches_.empty()) begin_batch();
     }
@@ -76,7 +76,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   void close(grpc::Status status) {
     bool finish_later = false;
     {
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       if (closed_) return;
       closed_ = true;
       batches_.clear();
@@ -118,7 +118,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   void OnWriteDone(bool ok) override {
     bool finish = false;
     {
-      std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       writing_ = false;
       finish = closed_;
     }
@@ -134,20 +134,20 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
     self_.reset();
   }
 
-  // The caller holds the lock. Reuses the memory of an earlier batch.
-  void begin_batch() {
+  // Reuses the memory of an earlier batch.
+  void begin_batch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     batches_.emplace_back();
     std::swap(batches_.back(), spare_);
   }
 
   // Returns how many bytes wait to be sent if there are too many, else 0.
   std::size_t too_much() {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return bytes_ > handler_.max_waiting_bytes() ? bytes_ : 0;
   }
 
   bool take_next_batch() {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (writing_ || closed_ || batches_.empty()) return false;
     out_.frame.clear();  // it has been sent
     out_.bytes = 0;
@@ -163,14 +163,14 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   grpc::CallbackServerContext& context_;
   grpc::ByteBuffer read_;  // used by the pending read
   proto_frame::Frame<In> in_;
-  std::mutex mutex_;
-  std::deque<Batch> batches_;
-  std::size_t bytes_ = 0;  // in batches_
-  Batch out_;              // used by the pending write
+  detail::Mutex mutex_;
+  std::deque<Batch> batches_ ABSL_GUARDED_BY(mutex_);
+  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // in batches_
+  Batch out_;                                      // used by the pending write
   grpc::ByteBuffer written_;
-  Batch spare_;  // empty, with the memory of an earlier batch
-  bool writing_ = false;
-  bool closed_ = false;
+  Batch spare_ ABSL_GUARDED_BY(mutex_);  // empty, with the memory of an earlier batch
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   grpc::Status status_;  // sent after the pending write
   std::shared_ptr<Peer> self_;
 };

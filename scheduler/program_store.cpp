@@ -7,7 +7,7 @@
 namespace penstock::scheduler {
 
 void ProgramStore::expect(const SendProgramRequest& request) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   Program program;
   program.from = request.client;
   program.size = request.size;
@@ -15,7 +15,7 @@ void ProgramStore::expect(const SendProgramRequest& request) {
 }
 
 std::optional<Event> ProgramStore::add(ClientId client, ProgramPiece&& piece) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const auto found = programs_.find(piece.sha256);
   if (found == programs_.end() || found->second.from != client || found->second.complete) return std::nullopt;
   std::string sha256 = piece.sha256;
@@ -45,12 +45,12 @@ std::optional<std::string> ProgramStore::take(Program& program, ProgramPiece&& p
 }
 
 void ProgramStore::drop(const std::string& sha256) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   programs_.erase(sha256);
 }
 
 std::optional<absl::Cord> ProgramStore::find(const std::string& sha256) const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const auto found = programs_.find(sha256);
   if (found == programs_.end() || !found->second.complete) return std::nullopt;
   return found->second.bytes;

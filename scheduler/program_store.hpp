@@ -4,11 +4,11 @@
 
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 
 #include "absl/strings/cord.h"
+#include "penstock/detail/mutex.hpp"
 #include "proto/sha256.hpp"
 #include "scheduler/core/action.hpp"
 #include "scheduler/core/event.hpp"
@@ -43,10 +43,10 @@ class ProgramStore {
     bool complete = false;
   };
   // Returns why the upload has failed, or nothing.
-  std::optional<std::string> take(Program& program, ProgramPiece&& piece);
+  std::optional<std::string> take(Program& program, ProgramPiece&& piece) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  mutable std::mutex mutex_;
-  std::map<std::string, Program> programs_;  // by SHA-256
+  mutable detail::Mutex mutex_;
+  std::map<std::string, Program> programs_ ABSL_GUARDED_BY(mutex_);  // by SHA-256
 };
 
 }  // namespace penstock::scheduler

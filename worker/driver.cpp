@@ -53,21 +53,24 @@ void Outbound::clear() {
   leaving = false;
 }
 
-class Driver::Round {
+class ABSL_SCOPED_LOCKABLE Driver::Round {
  public:
-  explicit Round(Driver& driver) : driver_(driver), lock_(driver.mutex_) {}
+  explicit Round(Driver& driver) ABSL_EXCLUSIVE_LOCK_FUNCTION(driver.mutex_) : driver_(driver), lock_(driver.mutex_) {}
   Round(const Round&) = delete;
   Round& operator=(const Round&) = delete;
-  ~Round() {
+  ~Round() ABSL_UNLOCK_FUNCTION() {
     claim();
-    if (lock_.owns_lock()) lock_.unlock();
+    if (lock_.native().owns_lock()) lock_.unlock();
     after();
   }
 
   void handle(Event&& event) {
+    driver_.mutex_.assume_held();
     driver_.core_.handle(std::move(event), driver_.actions_);
     for (Action& action : driver_.actions_) {
-      std::visit([this](auto& specific) { driver_.apply(*this, specific); }, action);
+      std::visit([this](auto& specific)
+                     ABSL_EXCLUSIVE_LOCKS_REQUIRED(driver_.mutex_) { driver_.apply(*this, specific); },
+                 action);
     }
     driver_.actions_.clear();
   }
@@ -75,7 +78,8 @@ class Driver::Round {
   void wake(Slot& slot) { to_wake_.push_back(&slot); }
 
   // Unlocks the mutex to wake threads and send messages, if there is anything to do.
-  void settle() {
+  // The analysis cannot follow a lock that is a member.
+  void settle() ABSL_NO_THREAD_SAFETY_ANALYSIS {
     claim();
     if (!outbox_ && to_wake_.empty()) return;
     lock_.unlock();
@@ -89,10 +93,10 @@ class Driver::Round {
   // Does not send yet, so that more outcomes can join.
   void hold() { holding_ = true; }
 
-  std::unique_lock<std::mutex>& lock() { return lock_; }
+  detail::UniqueLock& lock() { return lock_; }
 
  private:
-  void claim() {
+  void claim() ABSL_EXCLUSIVE_LOCKS_REQUIRED(driver_.mutex_) {
     if (holding_) return;
     const bool due = !driver_.outbound_.empty() || driver_.left_;
     if (!due || driver_.writing_ || !driver_.outbox_) return;
@@ -108,7 +112,7 @@ class Driver::Round {
 
   Driver& driver_;
   std::vector<std::shared_ptr<const RunnablePlan>> dropped_;
-  std::unique_lock<std::mutex> lock_;
+  detail::UniqueLock lock_;
   std::vector<Slot*> to_wake_;  // allocates nothing if no thread has to be woken
   std::shared_ptr<Outbox> outbox_;
   bool holding_ = false;
@@ -187,7 +191,7 @@ void Driver::arrived(Inbound& inbound) {
 }
 
 Take Driver::take(Outbound& out, std::size_t max_bytes) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   PENSTOCK_CHECK(out.empty());
   if (outbound_.empty()) {
     if (left_) return Take::kFinished;
@@ -234,7 +238,7 @@ void Driver::report(const Usage& usage, std::string output) {
 }
 
 const Job* Driver::first(std::uint32_t thread) {
-  std::unique_lock lock(mutex_);
+  detail::UniqueLock lock(mutex_);
   return await(thread, lock);
 }
 
@@ -288,24 +292,28 @@ void Driver::waits(std::uint32_t thread, absl::FunctionRef<void(std::uint32_t)> 
 void Driver::wants_on(std::uint32_t thread) {
   Round round(*this);
   Slot& slot = slots_[thread];
-  const auto may_go_on = [&] { return !slot.waits || slot.stopping || stopped_; };
+  const auto may_go_on = [&] {
+    mutex_.assume_held();
+    return !slot.waits || slot.stopping || stopped_;
+  };
   if (!may_go_on()) round.handle(ThreadWantsOn{thread});
   if (!may_go_on()) {
     round.settle();
-    slot.wake.wait(round.lock(), may_go_on);
+    slot.wake.wait(round.lock().native(), may_go_on);
   }
   if (slot.waits) round.handle(ThreadGoesOn{thread});
 }
 
 void Driver::leave(bool is_stuck) {
   leaving_ = true;
-  Round(*this).handle(LeaveRequested{is_stuck});
+  Round round(*this);
+  round.handle(LeaveRequested{is_stuck});
 }
 
 void Driver::stop() {
   std::vector<std::stop_source> to_stop;
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     stopped_ = true;
     for (Slot& slot : slots_) {
       slot.wake.notify_one();
@@ -316,7 +324,7 @@ void Driver::stop() {
 }
 
 Snapshot Driver::snapshot() const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return core_.snapshot();
 }
 
@@ -356,17 +364,17 @@ void Driver::watch_time(Slot& slot) {
 }
 
 void Driver::begins(std::uint32_t thread) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   watch_time(slots_[thread]);
 }
 
 bool Driver::has_lost_a_thread() const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return lost_threads_ > 0;
 }
 
 bool Driver::has_lost_all_threads() const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const auto has_lost_run_slot = [](const Slot& slot) { return slot.lost && !slot.waits; };
   return static_cast<std::size_t>(std::count_if(slots_.begin(), slots_.end(), has_lost_run_slot)) >= run_slots_;
 }
@@ -455,7 +463,7 @@ bool Driver::may_hold(Duration run) const {
          !outbound_.status && !outbound_.leaving;
 }
 
-const Job* Driver::await(std::uint32_t thread, std::unique_lock<std::mutex>& lock) {
+const Job* Driver::await(std::uint32_t thread, detail::UniqueLock& lock) {
   Slot& slot = slots_[thread];
   if (!slot.assigned && core_.has_spare_thread()) {
     core_.remove_thread(thread);
@@ -463,7 +471,7 @@ const Job* Driver::await(std::uint32_t thread, std::unique_lock<std::mutex>& loc
   }
   if (!slot.assigned) slot.job.plan.reset();  // it may own a broadcast value
   slot.asleep = true;
-  slot.wake.wait(lock, [&] { return slot.assigned || stopped_; });
+  slot.wake.wait(lock.native(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return slot.assigned || stopped_; });
   slot.asleep = false;
   return stopped_ ? nullptr : &slot.job;
 }

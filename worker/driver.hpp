@@ -19,7 +19,6 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -28,6 +27,7 @@
 
 #include "absl/functional/function_ref.h"
 
+#include "penstock/detail/mutex.hpp"
 #include "worker/core/core.hpp"
 #include "worker/plan.hpp"
 #include "worker/stop_requests.hpp"
@@ -201,45 +201,46 @@ class Driver {
   // A critical section: handles events, then unlocks the mutex, wakes threads and sends messages.
   class Round;
 
-  void apply(Round& round, Execute& action);
-  void apply(Round& round, GoOn& action);
-  void apply(Round& round, DropPlan& action);
-  void apply(Round& round, SendDone& action);
-  void apply(Round& round, SendWaits& action);
-  void apply(Round& round, SendReturned& action);
-  void apply(Round& round, SendLeaving& action);
-  void apply(Round& round, SendStatus& action);
-  void apply(Round& round, Left& action);
-  void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop);
+  void apply(Round& round, Execute& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, GoOn& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, DropPlan& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, SendDone& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, SendWaits& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, SendReturned& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, SendLeaving& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, SendStatus& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, Left& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   static void disown(Slot& slot, std::vector<std::stop_source>& to_stop);
-  void watch_time(Slot& slot);
-  bool may_hold(Duration run) const;
-  void measured(const Job& job);
-  void add_figures(Outbound& out);
-  std::vector<RunningTask> long_tasks(const std::vector<SendStatus::Task>& running) const;
-  const Job* await(std::uint32_t thread, std::unique_lock<std::mutex>& lock);
+  void watch_time(Slot& slot) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool may_hold(Duration run) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void measured(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void add_figures(Outbound& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::vector<RunningTask> long_tasks(const std::vector<SendStatus::Task>& running) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  const Job* await(std::uint32_t thread, detail::UniqueLock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::shared_ptr<ValueStore> values_;
-  mutable std::mutex mutex_;
-  Core core_;
-  std::vector<Action> actions_;  // empty between rounds
-  const std::size_t run_slots_;  // tasks that run at the same time
-  std::deque<Slot> slots_;       // by thread; a deque, so that slots do not move
-  std::unordered_map<PlanId, std::shared_ptr<const RunnablePlan>> plans_;
-  Outbound outbound_;
-  std::size_t outbound_bytes_ = 0;
-  Usage usage_;
-  std::string output_;                                         // the last lines
-  bool output_is_sent_ = true;                                 // in this session
-  std::vector<std::shared_ptr<const RunnablePlan>> measured_;  // plans with unsent figures
-  TimePoint figures_sent_{};
-  std::shared_ptr<Outbox> outbox_;  // of the current session
-  bool writing_ = false;            // a batch is being written, or the session cannot write yet
-  bool held_ = false;               // outcomes wait for more of them since the last flush()
-  bool left_ = false;
-  bool stopped_ = false;
-  TimePoint next_check_ = TimePoint::max();
-  std::size_t lost_threads_ = 0;
+  mutable detail::Mutex mutex_;
+  Core core_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Action> actions_ ABSL_GUARDED_BY(mutex_);  // empty between rounds
+  const std::size_t run_slots_;                          // tasks that run at the same time
+  std::deque<Slot> slots_ ABSL_GUARDED_BY(mutex_);       // by thread; a deque, so that slots do not move
+  std::unordered_map<PlanId, std::shared_ptr<const RunnablePlan>> plans_ ABSL_GUARDED_BY(mutex_);
+  Outbound outbound_ ABSL_GUARDED_BY(mutex_);
+  std::size_t outbound_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  Usage usage_ ABSL_GUARDED_BY(mutex_);
+  std::string output_ ABSL_GUARDED_BY(mutex_);                                         // the last lines
+  bool output_is_sent_ ABSL_GUARDED_BY(mutex_) = true;                                 // in this session
+  std::vector<std::shared_ptr<const RunnablePlan>> measured_ ABSL_GUARDED_BY(mutex_);  // plans with unsent figures
+  TimePoint figures_sent_ ABSL_GUARDED_BY(mutex_){};
+  std::shared_ptr<Outbox> outbox_ ABSL_GUARDED_BY(mutex_);  // of the current session
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;            // a batch is being written, or the session cannot write yet
+  bool held_ ABSL_GUARDED_BY(mutex_) = false;               // outcomes wait for more of them since the last flush()
+  bool left_ ABSL_GUARDED_BY(mutex_) = false;
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  TimePoint next_check_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
+  std::size_t lost_threads_ ABSL_GUARDED_BY(mutex_) = 0;
   StopRequests stop_requests_;
   std::atomic<bool> leaving_{false};
 };

@@ -2,12 +2,12 @@
 
 #include <condition_variable>
 #include <exception>
-#include <mutex>
 #include <thread>
 #include <utility>
 
 #include <penstock/detail/task_host.hpp>
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
 #include "worker/input_assembler.hpp"
 
@@ -94,9 +94,9 @@ struct Executor::Threads : std::enable_shared_from_this<Threads> {
   const std::shared_ptr<BlackBox> black_box;  // can be null
   detail::TaskCluster cluster;
 
-  std::mutex mutex;
+  detail::Mutex mutex;
   std::condition_variable one_ended;
-  std::uint32_t alive = 0;
+  std::uint32_t alive ABSL_GUARDED_BY(mutex) = 0;
 };
 
 // One of these threads.
@@ -157,7 +157,7 @@ void Executor::Thread::end_wait() {
 
 void Executor::Threads::start(std::uint32_t thread) {
   {
-    const std::lock_guard lock(mutex);
+    const detail::MutexLock lock(mutex);
     ++alive;
   }
   try {
@@ -174,14 +174,14 @@ void Executor::Threads::start(std::uint32_t thread) {
 void Executor::Threads::ended() {
   std::shared_ptr<void> client;
   {
-    const std::lock_guard lock(mutex);
+    const detail::MutexLock lock(mutex);
     if (alive == 1) {
-      const std::lock_guard none_uses_it(cluster.mutex);
+      const detail::MutexLock none_uses_it(cluster.mutex);
       client = std::move(cluster.client);
     }
   }
   client.reset();  // before the destructor of the Executor can return
-  const std::lock_guard lock(mutex);
+  const detail::MutexLock lock(mutex);
   --alive;
   one_ended.notify_all();
 }
@@ -201,8 +201,10 @@ Executor::~Executor() { stop(Clock::now()); }
 
 bool Executor::stop(Clock::time_point deadline) {
   threads_->driver->stop();
-  std::unique_lock lock(threads_->mutex);
-  return threads_->one_ended.wait_until(lock, deadline, [this] { return threads_->alive == 0; });
+  detail::UniqueLock lock(threads_->mutex);
+  return threads_->one_ended.wait_until(
+      lock.native(), deadline,
+      [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(threads_->mutex) { return threads_->alive == 0; });
 }
 
 }  // namespace penstock::worker

@@ -39,7 +39,7 @@ class Link::Session final : public Outbox {
 
   void pump() override {
     // The lock and the check before take() guarantee that this session sends only what belongs to it.
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (has_ended_) return;
     outbound_.clear();
     switch (driver_->take(outbound_, proto_limits::kBatchBytes)) {
@@ -81,7 +81,7 @@ class Link::Session final : public Outbox {
   }
 
   void end() {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     has_ended_ = true;
   }
 
@@ -93,9 +93,9 @@ class Link::Session final : public Outbox {
   std::atomic<TimePoint> flush_at_{TimePoint::max()};
   std::atomic<TimePoint> hang_up_at_{TimePoint::max()};
 
-  std::mutex mutex_;
-  Outbound outbound_;
-  bool has_ended_ = false;
+  detail::Mutex mutex_;
+  Outbound outbound_ ABSL_GUARDED_BY(mutex_);
+  bool has_ended_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 Link::Link(LinkOptions options, std::shared_ptr<Driver> driver)
@@ -112,8 +112,9 @@ void Link::cancel() {
 }
 
 std::optional<LinkEnd> Link::wait_until(Clock::time_point deadline) {
-  std::unique_lock lock(mutex_);
-  ended_.wait_until(lock, deadline, [this] { return end_.has_value(); });
+  detail::UniqueLock lock(mutex_);
+  ended_.wait_until(lock.native(), deadline,
+                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return end_.has_value(); });
   return end_;
 }
 
@@ -143,7 +144,7 @@ void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&)
              options_.identity.threads, options_.identity.threads == 1 ? "" : "s");
   const auto session = std::make_shared<Session>(*this, connection);
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     session_ = session;
   }
   driver_->connected(session);
@@ -151,7 +152,7 @@ void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&)
 }
 
 std::shared_ptr<Link::Session> Link::session() {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return session_;
 }
 
@@ -186,7 +187,7 @@ void Link::beat() {
 void Link::down() {
   std::shared_ptr<Session> session;
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     session.swap(session_);
   }
   session->end();
@@ -219,7 +220,7 @@ void Link::over(const proto_link::Over& over) {
     case proto_link::Ending::kStopped:
       end.reason = cancelled_ ? LinkEnd::Reason::kCancelled : left_because_.load();
   }
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   end_ = std::move(end);
   ended_.notify_all();
 }

@@ -10,10 +10,10 @@
 #include <chrono>
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/link/link.hpp"
 #include "worker/black_box.hpp"
 #include "worker/driver.hpp"
@@ -96,10 +96,10 @@ class Link final : private SchedulerLink::Owner {
   bool said_stuck_ = false;
   bool stuck_ = false;  // and therefore leaves
 
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable ended_;
-  std::shared_ptr<Session> session_;  // the current one
-  std::optional<LinkEnd> end_;
+  std::shared_ptr<Session> session_ ABSL_GUARDED_BY(mutex_);  // the current one
+  std::optional<LinkEnd> end_ ABSL_GUARDED_BY(mutex_);
   SchedulerLink link_;  // destroyed first
 };
 

@@ -69,7 +69,7 @@ void ProgramHost::start() {
 }
 
 void ProgramHost::request_stop(bool at_once) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   stopping_ = true;
   at_once_ = at_once_ || at_once;
   if (reporting_ != nullptr) reporting_->TryCancel();
@@ -78,17 +78,17 @@ void ProgramHost::request_stop(bool at_once) {
 }
 
 bool ProgramHost::has_ended() const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return ended_;
 }
 
 std::string ProgramHost::refusal() const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return refusal_;
 }
 
-void ProgramHost::pause(std::unique_lock<std::mutex>& lock, Milliseconds time) {
-  changed_.wait_for(lock, time, [this] { return stopping_; });
+void ProgramHost::pause(detail::UniqueLock& lock, Milliseconds time) {
+  changed_.wait_for(lock.native(), time, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; });
 }
 
 // ---- the thread that reports to the scheduler ---------------------------------------------------
@@ -98,7 +98,7 @@ void ProgramHost::report() {
   std::unique_ptr<v1::Cluster::Stub> stub;
   bool complained = false;
   auto answered = std::chrono::steady_clock::now();
-  std::unique_lock lock(mutex_);
+  detail::UniqueLock lock(mutex_);
   while (!stopping_) {
     v1::HostReport report;
     fill(report);
@@ -189,27 +189,27 @@ void ProgramHost::obey(const v1::HostOrders& orders) {
 // ---- the thread that starts and stops programs --------------------------------------------------
 
 void ProgramHost::perform() {
-  std::unique_lock lock(mutex_);
+  detail::UniqueLock lock(mutex_);
   while (!stopping_) {
-    if (!do_next(lock)) changed_.wait(lock);
+    if (!do_next(lock)) changed_.wait(lock.native());
   }
   for (auto& [sha256, program] : std::exchange(programs_, {})) unwanted_.push_back(program);
   for (const ProgramPtr& program : unwanted_) {
     for (auto& supervisor : program->supervisors) supervisor->request_stop(at_once_);
   }
-  for (const ProgramPtr& program : std::exchange(unwanted_, {})) end(*program, lock);
+  for (const ProgramPtr& program : std::exchange(unwanted_, {})) end(*program);
   ended_ = true;
   lock.unlock();
   if (options_.on_end) options_.on_end();
 }
 
 // Returns false if there is nothing to do.
-bool ProgramHost::do_next(std::unique_lock<std::mutex>& lock) {
+bool ProgramHost::do_next(detail::UniqueLock& lock) {
   if (!unwanted_.empty()) {
     const ProgramPtr program = unwanted_.back();
     unwanted_.pop_back();
     log().info("stopping program {}", program->offer.name());
-    end(*program, lock);
+    end(*program);
     return true;
   }
   if (std::exchange(look_, false)) {
@@ -220,9 +220,9 @@ bool ProgramHost::do_next(std::unique_lock<std::mutex>& lock) {
     if (each->running || !each->failure.empty()) continue;
     const ProgramPtr program = each;  // the map may change while the lock is released
     read_ = program;
-    lock.unlock();
+    mutex_.unlock();
     const absl::Status status = bring(*program);
-    lock.lock();
+    mutex_.lock();
     read_.reset();
     if (status.ok()) {
       program->running = true;
@@ -255,7 +255,7 @@ absl::Status ProgramHost::read(Program& program) {
                        std::chrono::microseconds(program.offer.size()));
   proto_token::show(context, options_.worker.token);
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     const auto wanted = programs_.find(program.offer.sha256());
     if (stopping_ || wanted == programs_.end() || wanted->second.get() != &program) return absl::CancelledError("");
     reading_ = &context;
@@ -277,7 +277,7 @@ absl::Status ProgramHost::read(Program& program) {
   if (!kept.ok() || is_other) context.TryCancel();
   const grpc::Status status = reader->Finish();
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     reading_ = nullptr;
   }
   if (!kept.ok()) return kept;
@@ -307,7 +307,7 @@ void ProgramHost::start(Program& program) {
     }
     worker.init_timeout = options_.init_timeout;
     worker.on_end = [this] {
-      const std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       look_ = true;
       changed_.notify_all();
     };
@@ -316,7 +316,7 @@ void ProgramHost::start(Program& program) {
   }
 }
 
-// The caller holds the lock. If one of the program's workers ends for good, the program has failed.
+// If one of the program's workers ends for good, the program has failed.
 void ProgramHost::look_after(Program& program) {
   if (!program.running || !program.failure.empty()) return;
   for (const auto& supervisor : program.supervisors) {
@@ -328,15 +328,15 @@ void ProgramHost::look_after(Program& program) {
   }
 }
 
-void ProgramHost::end(Program& program, std::unique_lock<std::mutex>& lock) {
+void ProgramHost::end(Program& program) {
   for (auto& supervisor : program.supervisors) supervisor->request_stop(at_once_);
   bool told = at_once_;
   const auto patience_ends = std::chrono::steady_clock::now() + kUnneededGrace;
   for (auto& supervisor : program.supervisors) {
     while (true) {
-      lock.unlock();
+      mutex_.unlock();
       const bool ended = supervisor->wait_for(Milliseconds(50)).has_value();
-      lock.lock();
+      mutex_.lock();
       if (ended) break;
       const bool is_over = at_once_ || (!stopping_ && std::chrono::steady_clock::now() >= patience_ends);
       if (is_over && !std::exchange(told, true)) {
@@ -345,9 +345,9 @@ void ProgramHost::end(Program& program, std::unique_lock<std::mutex>& lock) {
     }
   }
   auto supervisors = std::exchange(program.supervisors, {});
-  lock.unlock();
+  mutex_.unlock();
   supervisors.clear();  // without the lock, because their threads may need it to end
-  lock.lock();
+  mutex_.lock();
 }
 
 }  // namespace penstock::worker

@@ -12,13 +12,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "penstock/detail/mutex.hpp"
 #include "worker/supervisor.hpp"
 
 namespace grpc {
@@ -65,33 +65,33 @@ class ProgramHost {
   using Programs = std::map<std::string, ProgramPtr>;  // by SHA-256
 
   void report();
-  void fill(v1::HostReport& report);
-  void obey(const v1::HostOrders& orders);
+  void fill(v1::HostReport& report) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void obey(const v1::HostOrders& orders) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // These functions release the lock while they work.
   void perform();
-  bool do_next(std::unique_lock<std::mutex>& lock);
+  bool do_next(detail::UniqueLock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status bring(Program& program);
   absl::Status read(Program& program);
   void start(Program& program);
-  void look_after(Program& program);
-  void end(Program& program, std::unique_lock<std::mutex>& lock);
-  void pause(std::unique_lock<std::mutex>& lock, std::chrono::milliseconds time);
+  void look_after(Program& program) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void end(Program& program) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void pause(detail::UniqueLock& lock, std::chrono::milliseconds time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const ProgramHostOptions options_;
   const std::uint64_t instance_;
 
-  mutable std::mutex mutex_;
+  mutable detail::Mutex mutex_;
   std::condition_variable changed_;
-  Programs programs_;
-  std::vector<ProgramPtr> unwanted_;
-  bool stopping_ = false;
-  bool at_once_ = false;
-  bool ended_ = false;
-  bool look_ = false;  // a supervisor has ended
-  std::string refusal_;
-  grpc::ClientContext* reporting_ = nullptr;  // so that request_stop() can cancel the call
-  grpc::ClientContext* reading_ = nullptr;
-  ProgramPtr read_;  // the program that is being read
+  Programs programs_ ABSL_GUARDED_BY(mutex_);
+  std::vector<ProgramPtr> unwanted_ ABSL_GUARDED_BY(mutex_);
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool at_once_ ABSL_GUARDED_BY(mutex_) = false;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  bool look_ ABSL_GUARDED_BY(mutex_) = false;  // a supervisor has ended
+  std::string refusal_ ABSL_GUARDED_BY(mutex_);
+  grpc::ClientContext* reporting_ ABSL_GUARDED_BY(mutex_) = nullptr;  // so that request_stop() can cancel the call
+  grpc::ClientContext* reading_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  ProgramPtr read_ ABSL_GUARDED_BY(mutex_);  // the program that is being read
 
   std::thread reporter_;
   std::thread performer_;

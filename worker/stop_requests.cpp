@@ -6,14 +6,14 @@
 namespace penstock::worker {
 
 StopRequests::~StopRequests() {
-  const std::lock_guard lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   shared_->over = true;
   shared_->changed.notify_all();
 }
 
 void StopRequests::add(std::vector<std::stop_source> sources) {
   if (sources.empty()) return;
-  const std::lock_guard lock(shared_->mutex);
+  const detail::MutexLock lock(shared_->mutex);
   std::move(sources.begin(), sources.end(), std::back_inserter(shared_->waiting));
   shared_->changed.notify_all();
   if (std::exchange(shared_->started, true)) return;
@@ -21,9 +21,11 @@ void StopRequests::add(std::vector<std::stop_source> sources) {
 }
 
 void StopRequests::run(Shared& shared) {
-  std::unique_lock lock(shared.mutex);
+  detail::UniqueLock lock(shared.mutex);
   while (true) {
-    shared.changed.wait(lock, [&] { return shared.over || !shared.waiting.empty(); });
+    shared.changed.wait(lock.native(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shared.mutex) {
+      return shared.over || !shared.waiting.empty();
+    });
     auto sources = std::exchange(shared.waiting, {});
     if (sources.empty()) return;
     lock.unlock();

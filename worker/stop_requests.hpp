@@ -3,10 +3,11 @@
 
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <utility>
 #include <vector>
+
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::worker {
 
@@ -22,11 +23,11 @@ class StopRequests {
 
  private:
   struct Shared {
-    std::mutex mutex;
+    detail::Mutex mutex;
     std::condition_variable changed;
-    std::vector<std::stop_source> waiting;
-    bool started = false;
-    bool over = false;
+    std::vector<std::stop_source> waiting ABSL_GUARDED_BY(mutex);
+    bool started ABSL_GUARDED_BY(mutex) = false;
+    bool over ABSL_GUARDED_BY(mutex) = false;
   };
   static void run(Shared& shared);
 

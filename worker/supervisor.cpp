@@ -142,14 +142,14 @@ SupervisorEnd Supervisor::stop() {
 }
 
 SupervisorEnd Supervisor::wait() {
-  std::unique_lock lock(mutex_);
-  ended_.wait(lock, [this] { return end_.has_value(); });
+  detail::UniqueLock lock(mutex_);
+  ended_.wait(lock.native(), [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return end_.has_value(); });
   return *end_;
 }
 
 std::optional<SupervisorEnd> Supervisor::wait_for(std::chrono::milliseconds timeout) {
-  std::unique_lock lock(mutex_);
-  ended_.wait_for(lock, timeout, [this] { return end_.has_value(); });
+  detail::UniqueLock lock(mutex_);
+  ended_.wait_for(lock.native(), timeout, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return end_.has_value(); });
   return end_;
 }
 
@@ -165,7 +165,7 @@ void Supervisor::run() {
   }
   if (end->reason != SupervisorEnd::Reason::kStopped) log().error("{}", end->text);
   {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     end_ = std::move(end);
     ended_.notify_all();
   }

@@ -11,12 +11,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "worker/environment.hpp"
 #include "worker/pinned_file.hpp"
 
@@ -123,9 +123,9 @@ class Supervisor {
   std::chrono::milliseconds next_pause_;
   int quick_exits_ = 0;
 
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable ended_;
-  std::optional<SupervisorEnd> end_;
+  std::optional<SupervisorEnd> end_ ABSL_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

@@ -62,21 +62,21 @@ ValueStore::Value ValueStore::admit(std::string& bytes) {
 }
 
 void ValueStore::hold(ClientId client, ValueName name, Value value) {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   Held& held = held_[name];
   held.client = client;
   std::swap(held.value, value);  // the old value is destroyed after the lock is released
 }
 
 ValueStore::Value ValueStore::find(ValueName name) const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   const auto found = held_.find(name);
   return found == held_.end() ? nullptr : found->second.value;
 }
 
 void ValueStore::free(std::span<const ValueName> names) {
   std::vector<Value> gone;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   for (const ValueName& name : names) {
     const auto found = held_.find(name);
     if (found == held_.end()) continue;
@@ -87,7 +87,7 @@ void ValueStore::free(std::span<const ValueName> names) {
 
 void ValueStore::drop(ClientId client) {
   std::vector<Value> gone;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   std::erase_if(held_, [&](auto& entry) {
     if (entry.second.client != client) return false;
     gone.push_back(std::move(entry.second.value));
@@ -97,7 +97,7 @@ void ValueStore::drop(ClientId client) {
 
 std::vector<ValueStore::Value> ValueStore::clear() {
   std::vector<Value> gone;
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   gone.reserve(held_.size());
   for (auto& [name, held] : held_) gone.push_back(std::move(held.value));
   held_.clear();
@@ -105,7 +105,7 @@ std::vector<ValueStore::Value> ValueStore::clear() {
 }
 
 std::size_t ValueStore::count() const {
-  const std::lock_guard lock(mutex_);
+  const detail::MutexLock lock(mutex_);
   return held_.size();
 }
 

@@ -11,7 +11,6 @@
 #include <limits>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -20,6 +19,7 @@
 
 #include "absl/status/statusor.h"
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/shared_bytes.hpp"
 #include "worker/core/types.hpp"
 
@@ -121,8 +121,8 @@ class ValueStore {
   const ValueStoreLimits limits_;
   const std::shared_ptr<Room> room_ = std::make_shared<Room>();
   std::atomic<bool> open_{false};
-  mutable std::mutex mutex_;
-  std::map<ValueName, Held> held_;
+  mutable detail::Mutex mutex_;
+  std::map<ValueName, Held> held_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::worker

@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <array>
-#include <mutex>
 #include <utility>
 
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/shared_values.hpp"
 #include "penstock/error.hpp"
 #include "proto/random.hpp"
@@ -114,8 +114,8 @@ struct Worker::State {
   const std::shared_ptr<grpc::Channel> channel;  // to a scheduler in this process, or null
   const std::shared_ptr<worker::BlackBox> black_box;
   worker::Link link;
-  std::mutex mutex;  // protects `executor`
-  std::unique_ptr<worker::Executor> executor;
+  detail::Mutex mutex;
+  std::unique_ptr<worker::Executor> executor ABSL_GUARDED_BY(mutex);
 };
 
 Worker::Worker(WorkerOptions options) : Worker(std::move(options), worker::WorkerParts{}) {}
@@ -132,7 +132,7 @@ Worker::~Worker() {
 }
 
 void Worker::start() {
-  const std::lock_guard lock(state_->mutex);
+  const detail::MutexLock lock(state_->mutex);
   if (state_->executor) return;
   const WorkerOptions& options = state_->options;
   if (*options.max_value_bytes > 0) detail::limit_shared_values(*options.max_value_bytes);
@@ -149,7 +149,7 @@ void Worker::leave() {
 }
 
 bool Worker::stop(Interval grace) {
-  const std::lock_guard lock(state_->mutex);
+  const detail::MutexLock lock(state_->mutex);
   if (!state_->executor) return true;
   const Clock::time_point deadline = Clock::now() + grace;
   leave();

@@ -1,13 +1,13 @@
 // The dashboard of a program without a cluster.
 #include <chrono>
 #include <condition_variable>
-#include <mutex>
 #include <thread>
 #include <utility>
 
 #include "penstock/dashboard.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "scheduler/core/streams.hpp"
 #include "scheduler/dashboard/server.hpp"
@@ -62,7 +62,7 @@ class Dashboard::State {
   }
   ~State() {
     {
-      const std::lock_guard lock(mutex_);
+      const detail::MutexLock lock(mutex_);
       ended_ = true;
     }
     end_.notify_one();
@@ -75,8 +75,8 @@ class Dashboard::State {
 
  private:
   void run() {
-    std::unique_lock lock(mutex_);
-    while (!end_.wait_for(lock, kPeriod, [this] { return ended_; })) {
+    detail::UniqueLock lock(mutex_);
+    while (!end_.wait_for(lock.native(), kPeriod, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return ended_; })) {
       lock.unlock();
       look();
       lock.lock();
@@ -86,7 +86,7 @@ class Dashboard::State {
   void look() {
     std::vector<scheduler::StreamReport> reports;
     reports.push_back(report_of(graph_.report()));
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     streams_.report(
         kThisProgram, "this program", std::move(reports), now(), 0,
         [](std::uint64_t) { return scheduler::NodeTasks{}; }, [](const scheduler::StreamSnapshot&, bool) {});
@@ -97,7 +97,7 @@ class Dashboard::State {
     shown.is_local = true;
     shown.started = started_;
     shown.at = now();
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     shown.streams = streams_.snapshot();
     return shown;
   }
@@ -105,10 +105,10 @@ class Dashboard::State {
   const std::uint64_t maker_ = detail::this_thread_number();
   const WholeGraph graph_;
   const scheduler::TimePoint started_;
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable end_;
-  bool ended_ = false;
-  scheduler::Streams streams_;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  scheduler::Streams streams_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<scheduler::Dashboard> server_;
   std::thread thread_;
 };

@@ -8,10 +8,10 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/frame.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/token.hpp"
@@ -58,13 +58,13 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   // Sends the message and clears it. Wait for written() before the next call. Sends nothing if the connection has ended.
   void send(proto_frame::Frame<Up>& frame) {
     written_ = proto_frame::encode(frame);
-    frame.clear();                       // inputs are not kept until the next message
-    const std::lock_guard lock(mutex_);  // keeps the hold until the write has started
+    frame.clear();                         // inputs are not kept until the next message
+    const detail::MutexLock lock(mutex_);  // keeps the hold until the write has started
     if (!closed_) StartWrite(&written_);
   }
   // No more messages will be sent. The scheduler then closes the connection.
   void finish() {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (!closed_) StartWritesDone();
   }
   // The connection ends soon.
@@ -88,7 +88,7 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
     read_.Clear();
     if (!ok) {
       {
-        const std::lock_guard lock(mutex_);
+        const detail::MutexLock lock(mutex_);
         closed_ = true;
       }
       RemoveHold();
@@ -139,8 +139,8 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   std::atomic<int> open_conditions_{2};
   bool is_up_ = false;          // for the reading thread
   bool hello_written_ = false;  // for the writing thread
-  std::mutex mutex_;
-  bool closed_ = false;  // start no more writes
+  detail::Mutex mutex_;
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;  // start no more writes
 };
 
 }  // namespace penstock::proto_link

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "proto/channel.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/callback_thread.hpp"
@@ -104,7 +105,7 @@ class Link final : private Connection<Up, Down>::Owner {
   // Calls the owner's tick() at this time, or earlier.
   void wake(TimePoint at) {
     if (at.time_since_epoch().count() >= sleeps_until_.load()) return;
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     woken_ = true;
     changed_.notify_one();
   }
@@ -120,9 +121,10 @@ class Link final : private Connection<Up, Down>::Owner {
       if (const auto deadline = dialler_.next_deadline()) next = std::min(next, *deadline);
       std::vector<Event> events;
       {
-        std::unique_lock lock(mutex_);
+        detail::UniqueLock lock(mutex_);
         sleeps_until_ = next.time_since_epoch().count();
-        changed_.wait_until(lock, next, [this] { return woken_ || !events_.empty(); });
+        changed_.wait_until(lock.native(), next,
+                            [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return woken_ || !events_.empty(); });
         woken_ = false;
         events.swap(events_);
       }
@@ -160,7 +162,7 @@ class Link final : private Connection<Up, Down>::Owner {
   }
 
   void post(Event event) {
-    const std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     events_.push_back(std::move(event));
     changed_.notify_one();
   }
@@ -195,10 +197,10 @@ class Link final : private Connection<Up, Down>::Owner {
   std::minstd_rand random_{std::random_device{}()};
   std::atomic<TimePoint::rep> sleeps_until_{0};
 
-  std::mutex mutex_;
+  detail::Mutex mutex_;
   std::condition_variable changed_;
-  std::vector<Event> events_;
-  bool woken_ = false;
+  std::vector<Event> events_ ABSL_GUARDED_BY(mutex_);
+  bool woken_ ABSL_GUARDED_BY(mutex_) = false;
   std::mutex join_mutex_;
   std::thread thread_;
 };

@@ -21,8 +21,10 @@ find_program(clang_program clang++)
 if(clang_program)
   add_test(NAME locks COMMAND ${clang_program} -std=c++20 -fsyntax-only -Wno-everything -Werror=thread-safety
     -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION -DASIO_DISABLE_STD_ALIGNED_ALLOC
+    -DASIO_HAS_CO_AWAIT -DBOOST_ASIO_HAS_CO_AWAIT -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL
     -I${PROJECT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}/runtime/include -I${PROJECT_SOURCE_DIR}/client/include
+    -I${PROJECT_SOURCE_DIR}/worker/include -I${PROJECT_SOURCE_DIR}/runtime/connectors/include
     -isystem ${PROJECT_BINARY_DIR}/proto
-    ${PROJECT_SOURCE_DIR}/client/driver.cpp ${PROJECT_SOURCE_DIR}/client/driver_tasks.cpp)
+    ${PROJECT_SOURCE_DIR}/tests/locks/runtime.cpp ${PROJECT_SOURCE_DIR}/tests/locks/cluster.cpp)
   set_tests_properties(locks PROPERTIES LABELS unit)
 endif()

@@ -67,10 +67,10 @@ def check_include_graph():
                     breach(path, f"{room} must not include {header}")
 
 
-def check_scheduler_sees_only_the_check_header():
+def check_scheduler_sees_only_checks_and_locks():
     for path in sources("scheduler"):
         for header in includes(path):
-            if room_of(header) == "runtime" and header != "penstock/detail/check.hpp":
+            if room_of(header) == "runtime" and header not in ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp"):
                 breach(path, f"the scheduler must not include {header}")
 
 

@@ -30,11 +30,11 @@
 #include <exception>
 #include <initializer_list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/future.hpp"
 
 namespace penstock {
@@ -63,7 +63,7 @@ class AsCompleted {
   void add(Future<T> future) {
     const detail::CellPtr cell = future.cell_pointer();
     {
-      std::lock_guard lock(state_->mutex);
+      const detail::MutexLock lock(state_->mutex);
       ++state_->left;
     }
     cell->watch([state = state_, future = std::move(future)] { state->settled(future); });
@@ -77,10 +77,13 @@ class AsCompleted {
   // Waits for the next task that finishes and returns its future, or std::nullopt if all have been returned. Throws
   // TimeoutError.
   std::optional<Future<T>> next() {
-    const auto over = [this] { return state_->left == 0 || !state_->ready.empty(); };
+    const auto over = [this] {
+      state_->mutex.assume_held();
+      return state_->left == 0 || !state_->ready.empty();
+    };
     const bool ready = detail::wait_in_task(state_->mutex, state_->changed, state_->deadline, over);
     if (!ready && std::chrono::steady_clock::now() < state_->deadline) detail::throw_stopped();
-    std::lock_guard lock(state_->mutex);
+    const detail::MutexLock lock(state_->mutex);
     if (state_->left == 0) return std::nullopt;
     if (state_->ready.empty()) throw detail::not_completed(state_->timeout, state_->left);
     return state_->take();
@@ -123,15 +126,15 @@ class AsCompleted {
 
     const Duration timeout;
     const std::chrono::steady_clock::time_point deadline;
-    std::mutex mutex;
+    detail::Mutex mutex;
     std::condition_variable changed;
-    std::deque<Future<T>> ready;
-    std::size_t left = 0;         // futures that next() has not returned
-    Told waiter;                  // the handler of async_next()
-    std::shared_ptr<void> alarm;  // calls it at the deadline
+    std::deque<Future<T>> ready ABSL_GUARDED_BY(mutex);
+    std::size_t left ABSL_GUARDED_BY(mutex) = 0;         // futures that next() has not returned
+    Told waiter ABSL_GUARDED_BY(mutex);                  // the handler of async_next()
+    std::shared_ptr<void> alarm ABSL_GUARDED_BY(mutex);  // calls it at the deadline
 
     void settled(const Future<T>& future) {
-      std::unique_lock lock(mutex);
+      detail::UniqueLock lock(mutex);
       ready.push_back(future);
       if (!waiter) return changed.notify_one();
       const Told told = std::exchange(waiter, nullptr);
@@ -139,7 +142,7 @@ class AsCompleted {
       lock.unlock();
       told(nullptr, std::move(next));
     }
-    Future<T> take() {
+    Future<T> take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
       Future<T> next = std::move(ready.front());
       ready.pop_front();
       --left;
@@ -148,7 +151,7 @@ class AsCompleted {
 
     // Calls told() when a task has finished, at the deadline, or at once if no future is left.
     static void tell_next(const std::shared_ptr<State>& state, Told told) {
-      std::unique_lock lock(state->mutex);
+      detail::UniqueLock lock(state->mutex);
       std::optional<Future<T>> next;
       if (!state->ready.empty()) {
         next = state->take();
@@ -164,7 +167,7 @@ class AsCompleted {
       told(nullptr, std::move(next));
     }
     void give_up() {
-      std::unique_lock lock(mutex);
+      detail::UniqueLock lock(mutex);
       const Told told = std::exchange(waiter, nullptr);
       const auto error = std::make_exception_ptr(detail::not_completed(timeout, left));
       lock.unlock();

@@ -29,7 +29,6 @@
 #include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -217,19 +216,22 @@ void when_all(const std::vector<Future<T>>& futures, std::function<void()> then)
 template <class T>
 std::size_t wait_first(const std::vector<Future<T>>& futures) {
   struct First {
-    std::mutex mutex;
+    detail::Mutex mutex;
     std::condition_variable changed;
-    std::optional<std::size_t> index;
+    std::optional<std::size_t> index ABSL_GUARDED_BY(mutex);
   };
   const auto first = std::make_shared<First>();
   detail::when_first(futures, [first](std::size_t index) {
-    std::lock_guard lock(first->mutex);
+    const detail::MutexLock lock(first->mutex);
     first->index = index;
     first->changed.notify_all();
   });
-  const auto is_there = [&] { return first->index.has_value(); };
+  const auto is_there = [&] {
+    first->mutex.assume_held();
+    return first->index.has_value();
+  };
   if (!detail::wait_in_task(first->mutex, first->changed, std::nullopt, is_there)) detail::throw_stopped();
-  std::lock_guard lock(first->mutex);
+  const detail::MutexLock lock(first->mutex);
   return *first->index;
 }
 
@@ -300,3 +302,4 @@ auto async_gather(std::vector<Future<T>> futures, Token&& token = {}) {
 }  // namespace penstock
 
 #include "penstock/as_completed.hpp"
+#include "penstock/detail/mutex.hpp"

@@ -3,9 +3,9 @@
 
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
 #include "runtime/connectors/kafka/offset_tracker.hpp"
 
@@ -22,14 +22,14 @@ class TrackedOffsets {
 
   template <class F>
   auto with(F function) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return function(tracker_);
   }
 
  private:
-  std::mutex mutex_;
-  OffsetTracker tracker_;
-  bool full_ = false;  // whether `room` must be notified
+  detail::Mutex mutex_;
+  OffsetTracker tracker_ ABSL_GUARDED_BY(mutex_);
+  bool full_ ABSL_GUARDED_BY(mutex_) = false;  // whether `room` must be notified
   const std::shared_ptr<EventFd> room_;
 };
 

@@ -3,8 +3,9 @@
 #include <asio/execution_context.hpp>
 #include <asio/query.hpp>
 #include <boost/asio/execution_context.hpp>
-#include <mutex>
 #include <utility>
+
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::net {
 namespace {
@@ -20,8 +21,8 @@ boost::asio::execution_context& reactor() {
 // Knows whether the execution context of a loop still exists. Sockets of the other reactor can outlive the context, and
 // their handlers must not use it then.
 struct End {
-  std::mutex mutex;
-  bool reached = false;
+  detail::Mutex mutex;
+  bool reached ABSL_GUARDED_BY(mutex) = false;
 };
 
 class EndService : public asio::execution_context::service {
@@ -34,7 +35,7 @@ class EndService : public asio::execution_context::service {
 
  private:
   void shutdown() override {
-    std::lock_guard lock(end_->mutex);
+    const detail::MutexLock lock(end_->mutex);
     end_->reached = true;
   }
 
@@ -57,7 +58,7 @@ class LoopExecutor {
   template <class Function>
   void execute(Function function) const {
     Loop::Callback callback(std::move(function));  // destroyed outside of the lock if the context has ended
-    std::lock_guard lock(end_->mutex);
+    const detail::MutexLock lock(end_->mutex);
     if (!end_->reached && !loop_->ended()) loop_->post(std::move(callback));
   }
 

@@ -27,11 +27,11 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "penstock/detail/encoding.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/shared_values.hpp"
 
 namespace penstock {
@@ -46,7 +46,7 @@ class Broadcast {
   // The value. Throws Error if the handle is empty. If this worker does not have the value yet, the task ends here and
   // runs again when the value has arrived.
   const T& operator*() const {
-    const std::lock_guard lock(state_->mutex);
+    const detail::MutexLock lock(state_->mutex);
     if (!state_->value) state_->value = detail::shared_value<T>(state_->name);
     return *state_->value;
   }
@@ -76,8 +76,8 @@ class Broadcast {
   friend struct Codec<Broadcast<T>>;
   struct State {
     std::string name;
-    std::mutex mutex;
-    std::shared_ptr<const T> value;  // on a worker, null until the first use
+    detail::Mutex mutex;
+    std::shared_ptr<const T> value ABSL_GUARDED_BY(mutex);  // on a worker, null until the first use
     std::shared_ptr<const void> uses;
   };
   std::shared_ptr<State> state_;

@@ -20,11 +20,11 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 #include "penstock/token.hpp"
@@ -47,22 +47,26 @@ class Queue {
   // Adds an element. Blocks while the queue is full. Throws ClosedError after close(), or if nothing will empty the
   // full queue because all streams downstream of its source have ended.
   void push(T value, Token token = {}) {
-    std::unique_lock lock(mutex_);
-    not_full_.wait(lock, [this] { return closed_ || given_up_ || items_.size() < capacity_; });
+    detail::UniqueLock lock(mutex_);
+    while (!closed_ && !given_up_ && items_.size() >= capacity_) not_full_.wait(lock.native());
     if (closed_) throw ClosedError("push() on a closed queue");
     if (items_.size() >= capacity_) {
       throw ClosedError("push() on a full queue whose source has stopped: all streams downstream have ended");
     }
-    put(std::move(lock), std::move(value), std::move(token));
+    auto listener = put(std::move(value), std::move(token));
+    lock.unlock();
+    if (listener) listener();
   }
 
   // Adds an element and returns true, or returns false if the queue is full; `value` is then unchanged. Does not block.
   // Throws ClosedError after close().
   bool try_push(T& value, Token token = {}) {
-    std::unique_lock lock(mutex_);
+    detail::UniqueLock lock(mutex_);
     if (closed_) throw ClosedError("try_push() on a closed queue");
     if (items_.size() >= capacity_) return false;
-    put(std::move(lock), std::move(value), std::move(token));
+    auto listener = put(std::move(value), std::move(token));
+    lock.unlock();
+    if (listener) listener();
     return true;
   }
   // The same for a temporary value or std::move(x). x is moved only if true is returned.
@@ -70,21 +74,23 @@ class Queue {
 
   // Ends the stream after the elements that are still in the queue.
   void close() {
-    std::unique_lock lock(mutex_);
+    detail::UniqueLock lock(mutex_);
     closed_ = true;
     not_full_.notify_all();
-    tell(std::move(lock));
+    auto listener = std::exchange(listener_, nullptr);
+    lock.unlock();
+    if (listener) listener();
   }
 
   // The number of elements in the queue.
   std::size_t size() const {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return items_.size();
   }
 
   // ---- for from_queue() ----
   std::optional<Item> try_pop() {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     if (items_.empty()) return std::nullopt;
     std::optional<Item> item(std::move(items_.front()));
     items_.pop_front();
@@ -93,41 +99,40 @@ class Queue {
   }
   // Whether all streams downstream have ended, so that nothing empties the queue.
   void set_given_up(bool given_up) {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     given_up_ = given_up;
     not_full_.notify_all();
   }
   // Whether the queue is closed and empty.
   bool at_end() const {
-    std::lock_guard lock(mutex_);
+    const detail::MutexLock lock(mutex_);
     return closed_ && items_.empty();
   }
   // Calls `listener` once, on any thread, as soon as the queue has an element or is closed. That may be during this
   // call. Replaces an earlier listener.
   void when_ready(absl::AnyInvocable<void()> listener) {
-    std::unique_lock lock(mutex_);
+    detail::UniqueLock lock(mutex_);
     listener_ = std::move(listener);
-    if (closed_ || !items_.empty()) tell(std::move(lock));
+    if (!closed_ && items_.empty()) return;
+    auto due = std::exchange(listener_, nullptr);
+    lock.unlock();
+    if (due) due();
   }
 
  private:
-  void put(std::unique_lock<std::mutex> lock, T&& value, Token token) {
+  // Returns the listener, which must be called without the lock.
+  absl::AnyInvocable<void()> put(T&& value, Token token) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     items_.push_back({std::move(value), std::move(token)});
-    tell(std::move(lock));
-  }
-  void tell(std::unique_lock<std::mutex> lock) {
-    auto listener = std::exchange(listener_, nullptr);
-    lock.unlock();
-    if (listener) listener();
+    return std::exchange(listener_, nullptr);
   }
 
   const std::size_t capacity_;
-  mutable std::mutex mutex_;
+  mutable detail::Mutex mutex_;
   std::condition_variable not_full_;
-  std::deque<Item> items_;
-  bool closed_ = false;
-  bool given_up_ = false;
-  absl::AnyInvocable<void()> listener_;
+  std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+  bool given_up_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::AnyInvocable<void()> listener_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock

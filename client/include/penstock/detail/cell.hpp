@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <exception>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +16,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/few.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {
@@ -104,9 +104,9 @@ class Cell {
     Watch* next;
   };
   struct Rare {
-    std::mutex mutex;
+    Mutex mutex;
     std::condition_variable settled;
-    std::weak_ptr<Cell> followed;
+    std::weak_ptr<Cell> followed ABSL_GUARDED_BY(mutex);
   };
   class DueWatches;
   // The value of watches_ in a settled cell.

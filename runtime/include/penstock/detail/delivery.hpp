@@ -5,10 +5,10 @@
 #include <deque>
 #include <exception>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/token.hpp"
 
 namespace penstock::detail {
@@ -55,7 +55,7 @@ class Delivery {
   // Stores the error for the emit() to throw. Only the first error counts.
   void fail(std::exception_ptr error) {
     if (state_ == nullptr) state_ = new State;
-    std::lock_guard lock(state_->mutex);
+    const MutexLock lock(state_->mutex);
     if (!state_->error) state_->error = std::move(error);
   }
 
@@ -69,8 +69,10 @@ class Delivery {
     return state_ == nullptr || (!state_->held.load(std::memory_order_relaxed) && !state_->rounds);
   }
   [[gnu::always_inline]] bool immediate_success() const { return state_ == nullptr; }
-  // Requires immediate().
-  std::exception_ptr take_error() { return state_ == nullptr ? nullptr : std::exchange(state_->error, nullptr); }
+  // Requires immediate(), so no other thread has the state and no lock is needed.
+  std::exception_ptr take_error() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    return state_ == nullptr ? nullptr : std::exchange(state_->error, nullptr);
+  }
 
   // Ends this delivery and calls done(error) when all holds have ended: either immediately, or later on the thread that
   // ends the last one. `error` is the first error or null. An immediate call does not convert `done` to Done, which may
@@ -114,16 +116,16 @@ class Delivery {
     std::atomic<int> holders{1};
     std::atomic<bool> held{false};  // whether any node has ever held it
     std::atomic<bool> came_round{false};
-    std::mutex mutex;
-    std::exception_ptr error;
+    Mutex mutex;
+    std::exception_ptr error ABSL_GUARDED_BY(mutex);
     Done done;
     std::unique_ptr<std::deque<Round>> rounds;  // used on the emitting thread only; usually null
   };
 
   void run_all_rounds();
 
-  // Releases the token first, so that it is released when the emit() returns.
-  [[gnu::noinline]] void release() {
+  // Releases the token first, so that it is released when the emit() returns. The last holder needs no lock.
+  [[gnu::noinline]] void release() ABSL_NO_THREAD_SAFETY_ANALYSIS {
     token_ = {};
     State* state = std::exchange(state_, nullptr);
     if (state == nullptr) return;

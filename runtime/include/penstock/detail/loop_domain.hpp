@@ -7,10 +7,13 @@
 #include <span>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/shared.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {
+
+Mutex& domains_mutex();
 
 // The loop of the nodes between two remote boundaries, or no loop yet. Thread-safe.
 class LoopDomain : public Counted {
@@ -36,10 +39,10 @@ class LoopDomain : public Counted {
   }
   LoopDomain* root() { return const_cast<LoopDomain*>(std::as_const(*this).root()); }
 
-  std::uint32_t weight_ = 1;                   // the number of domains that were joined into this one
-  std::atomic<LoopDomain*> forward_{nullptr};  // owned
+  std::uint32_t weight_ ABSL_GUARDED_BY(domains_mutex()) = 1;  // the number of domains that were joined into this one
+  std::atomic<LoopDomain*> forward_{nullptr};                  // owned
   std::atomic<Loop*> loop_{nullptr};
-  std::shared_ptr<Loop> loop_owner_;
+  std::shared_ptr<Loop> loop_owner_ ABSL_GUARDED_BY(domains_mutex());
 };
 
 }  // namespace penstock::detail

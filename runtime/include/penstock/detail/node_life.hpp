@@ -12,11 +12,15 @@
 #include "penstock/detail/export.hpp"
 #include "penstock/detail/graph.hpp"
 #include "penstock/detail/loop_domain.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/stack.hpp"
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {
+
+// One lock is enough for the names of all nodes, because they are rarely read.
+Mutex& names_mutex();
 
 class NodeBase;
 
@@ -102,7 +106,7 @@ class NodeLife : public Counted {
   mutable std::atomic<std::uint32_t> node_owners_{0};
   NodeBase* const node_;  // valid while it has owners
   const char* const kind_;
-  std::unique_ptr<const std::string> name_;  // protected by one lock for all names, which are rarely read
+  std::unique_ptr<const std::string> name_ ABSL_GUARDED_BY(names_mutex());
   OwnTimers timers_;
 };
 

@@ -11,8 +11,9 @@
 #include <cstdint>
 #include <deque>
 #include <exception>
-#include <mutex>
 #include <string>
+
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
 
@@ -73,8 +74,8 @@ class NodeMeter {
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
   std::atomic<std::uint32_t> left_{1};
   std::atomic<std::uint32_t> stands_for_{1};
-  mutable std::mutex mutex_;
-  std::deque<Error> errors_;
+  mutable Mutex mutex_;
+  std::deque<Error> errors_ ABSL_GUARDED_BY(mutex_);
 };
 
 // One element in a node, while this object exists. The time in nodes behind it does not count.

@@ -4,13 +4,13 @@
 
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
 
 #include "penstock/detail/export.hpp"
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_context.hpp"
 #include "penstock/loop.hpp"
 
@@ -23,8 +23,8 @@ struct TaskCluster {
   std::string token;              // the scheduler's secret
   std::shared_ptr<void> channel;  // a grpc::Channel that is used instead of the address; may be null
 
-  std::mutex mutex;
-  std::shared_ptr<void> client;  // shared by all tasks and created by the first; requires `mutex`
+  Mutex mutex;
+  std::shared_ptr<void> client ABSL_GUARDED_BY(mutex);  // shared by all tasks and created by the first
 };
 
 class TaskHost {
@@ -54,10 +54,10 @@ class PENSTOCK_EXPORT TaskWait {
 // result of ready(). Calls ready() with `mutex` locked. Notify `changed` with `mutex` locked. Throws Error if
 // check_cluster() does.
 template <class Ready>
-bool wait_in_task(std::mutex& mutex, std::condition_variable& changed,
+bool wait_in_task(Mutex& mutex, std::condition_variable& changed,
                   std::optional<std::chrono::steady_clock::time_point> deadline, Ready ready) {
   {
-    std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     if (ready()) return true;
   }
   check_cluster();
@@ -65,12 +65,12 @@ bool wait_in_task(std::mutex& mutex, std::condition_variable& changed,
   const std::stop_source* const task = task_context().stop;
   const std::stop_token stop = task != nullptr ? task->get_token() : std::stop_token();
   const std::stop_callback wake(stop, [&] {
-    std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     changed.notify_all();
   });
   const auto over = [&] { return ready() || stop.stop_requested(); };
-  std::unique_lock lock(mutex);
-  deadline ? static_cast<void>(changed.wait_until(lock, *deadline, over)) : changed.wait(lock, over);
+  UniqueLock lock(mutex);
+  deadline ? static_cast<void>(changed.wait_until(lock.native(), *deadline, over)) : changed.wait(lock.native(), over);
   return ready();
 }
 

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <condition_variable>
 #include <exception>
-#include <mutex>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {
@@ -47,7 +47,7 @@ class LoopWait {
 class Waiter {
  public:
   void complete(std::exception_ptr error) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     error_ = std::move(error);
     done_.store(true, std::memory_order_release);
     condition_.notify_one();  // with the lock held, because the waiter may be destroyed right afterwards
@@ -70,11 +70,11 @@ class Waiter {
   void wait_for_thread(Loop* loop, const char* call, const NodeLife& life);
   void log_what_blocks(Loop* loop, const char* call, const NodeLife& life);
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable condition_;
   std::atomic<bool> done_{false};
   std::atomic<Stage> stage_{Stage::kWaits};
-  std::exception_ptr error_;
+  std::exception_ptr error_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Completes a Waiter when it is called. If it is destroyed without a call, because its loop has ended, it completes the

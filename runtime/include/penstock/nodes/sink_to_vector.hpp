@@ -18,8 +18,7 @@
 //   all.values();  // a copy of the elements so far
 #pragma once
 
-#include <mutex>
-
+#include "penstock/detail/mutex.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -33,18 +32,18 @@ class SinkToVectorNode : public Operator<SinkToVectorNode<T>, T, T> {
 
   template <class U>
   void receive(U&& value, Delivery&) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     values_.push_back(std::forward<U>(value));
   }
 
   std::vector<T> values() const {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return values_;
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::vector<T> values_;
+  mutable Mutex mutex_;
+  std::vector<T> values_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace detail

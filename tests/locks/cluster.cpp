@@ -1,0 +1,47 @@
+// Like runtime.cpp, for the sources that need gRPC.
+#include "client/cell.cpp"
+#include "client/client.cpp"
+#include "client/driver.cpp"
+#include "client/driver_tasks.cpp"
+#include "client/fetcher.cpp"
+#include "client/local/dashboard.cpp"
+#include "client/ordered_queue.cpp"
+#include "client/own_program.cpp"
+#include "client/plans.cpp"
+#include "client/published.cpp"
+#include "client/remote_nodes.cpp"
+#include "client/scatter_gate.cpp"
+#include "client/stream_reports.cpp"
+#include "proto/shared_bytes.cpp"
+#include "proto/value_reader.cpp"
+#include "scheduler/driver.cpp"
+#include "scheduler/program_store.cpp"
+#include "worker/driver.cpp"
+#include "worker/driver_status.cpp"
+#include "worker/executor.cpp"
+#include "worker/link.cpp"
+#include "worker/program_host.cpp"
+#include "worker/stop_requests.cpp"
+#include "worker/supervisor.cpp"
+#include "worker/value_store.cpp"
+#include "worker/worker.cpp"
+
+// The analysis checks only the templates that are instantiated.
+#include "penstock/as_completed.hpp"
+#include "penstock/broadcast.hpp"
+#include "penstock/queue.hpp"
+#include "penstock/stream.hpp"
+#include "runtime/connectors/kafka/tracked_offsets.hpp"
+
+namespace penstock {
+
+template class AsCompleted<int>;
+template class Broadcast<int>;
+template class Queue<int>;
+template std::size_t wait_first(const std::vector<Future<int>>&);
+void use(kafka::TrackedOffsets& offsets) {
+  offsets.with([](kafka::OffsetTracker&) {});
+}
+std::vector<int> values_of(const Stream<int>& stream) { return stream.sink_to_vector().values(); }
+
+}  // namespace penstock

@@ -1,0 +1,25 @@
+// The sources that use locks or protected data, in one file, so that the test `locks` parses each header only once.
+#include "runtime/connectors/kafka/tracked_offsets.cpp"
+#include "runtime/cycles.cpp"
+#include "runtime/description.cpp"
+#include "runtime/downstreams.cpp"
+#include "runtime/fork.cpp"
+#include "runtime/graph.cpp"
+#include "runtime/graph_report.cpp"
+#include "runtime/join_wait.cpp"
+#include "runtime/log.cpp"
+#include "runtime/loop.cpp"
+#include "runtime/loop_domain.cpp"
+#include "runtime/module.cpp"
+#include "runtime/node.cpp"
+#include "runtime/node_life.cpp"
+#include "runtime/node_meter.cpp"
+#include "runtime/progress.cpp"
+#include "runtime/shape.cpp"
+#include "runtime/shared_values.cpp"
+#include "runtime/virtual_loop.cpp"
+#include "runtime/waiter.cpp"
+
+#if __has_include(<boost/asio.hpp>)  // only the connectors need Boost
+#include "runtime/connectors/net/loop_executor.cpp"
+#endif
