@@ -7,7 +7,6 @@
 #include <atomic>
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <random>
 #include <string>
 #include <thread>
@@ -87,6 +86,7 @@ class Link final : private Connection<Up, Down>::Owner {
   Link& operator=(const Link&) = delete;
 
   void start() {
+    const detail::MutexLock lock(join_mutex_);
     thread_ = std::thread([this] { run(); });
   }
   // Does not reconnect after the end of this connection.
@@ -96,8 +96,8 @@ class Link final : private Connection<Up, Down>::Owner {
   // The same, and waits until over() has returned, except on the link's own thread.
   void stop() {
     request_stop();
-    if (thread_.get_id() == std::this_thread::get_id()) return;
-    const std::lock_guard lock(join_mutex_);
+    if (thread_id_.load() == std::this_thread::get_id()) return;
+    const detail::MutexLock lock(join_mutex_);
     if (thread_.joinable()) thread_.join();
   }
   // Ends the connection. Starts another one, unless `for_good`.
@@ -112,6 +112,7 @@ class Link final : private Connection<Up, Down>::Owner {
 
  private:
   void run() {
+    thread_id_ = std::this_thread::get_id();
     const CallbackThread scope;
     if (std::string why = owner_.begin(); !why.empty()) return owner_.over({Ending::kRefused, std::move(why)});
     handle(Start{});
@@ -196,13 +197,14 @@ class Link final : private Connection<Up, Down>::Owner {
   std::atomic<bool> is_up_{false};          // the owner knows of the session
   std::minstd_rand random_{std::random_device{}()};
   std::atomic<TimePoint::rep> sleeps_until_{0};
+  std::atomic<std::thread::id> thread_id_{};  // for stop(), because a join on another thread changes thread_
 
   detail::Mutex mutex_;
   std::condition_variable changed_;
   std::vector<Event> events_ ABSL_GUARDED_BY(mutex_);
   bool woken_ ABSL_GUARDED_BY(mutex_) = false;
-  std::mutex join_mutex_;
-  std::thread thread_;
+  detail::Mutex join_mutex_;
+  std::thread thread_ ABSL_GUARDED_BY(join_mutex_);
 };
 
 }  // namespace penstock::proto_link
