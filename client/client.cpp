@@ -26,7 +26,7 @@ namespace detail {
 namespace {
 
 Mutex current_mutex;
-std::vector<std::weak_ptr<ClientState>>& current_clients() ABSL_EXCLUSIVE_LOCKS_REQUIRED(current_mutex) {
+std::vector<std::weak_ptr<ClientState>>& current_clients() PENSTOCK_REQUIRES(current_mutex) {
   static auto* clients = new std::vector<std::weak_ptr<ClientState>>;
   return *clients;
 }
@@ -152,9 +152,8 @@ constexpr unsigned kWeightOfTasks = 1000;
 
 Client client_of_tasks(detail::TaskCluster& cluster) {
   const detail::MutexLock lock(cluster.mutex);
-  const auto client = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(cluster.mutex) {
-    return std::static_pointer_cast<Client>(cluster.client);
-  };
+  const auto client = [&]()
+                          PENSTOCK_REQUIRES(cluster.mutex) { return std::static_pointer_cast<Client>(cluster.client); };
   if (!cluster.client || client()->has_ended()) {  // a task may have closed it
     ClientOptions options;
     options.name = "tasks of " + cluster.worker;
@@ -374,7 +373,7 @@ std::string Client::wait_for_published(const std::string& name, const std::strin
   struct Waiting {
     detail::Mutex mutex;
     std::condition_variable changed;
-    std::optional<absl::StatusOr<proto_values::Bytes>> answer ABSL_GUARDED_BY(mutex);
+    std::optional<absl::StatusOr<proto_values::Bytes>> answer PENSTOCK_GUARDED_BY(mutex);
   };
   const auto waiting = std::make_shared<Waiting>();
   const auto query = std::make_shared<client::Published::Query>();

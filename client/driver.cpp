@@ -213,7 +213,7 @@ void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome
   Ready ready;
   std::size_t resent = 0;
   bool was_lost = false;
-  with_core([&](Core& core, TimePoint now, std::vector<Action>& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     state_.connection = connection;
     state_.dashboard = welcome.dashboard();
     was_lost = std::exchange(state_.lost, false);
@@ -253,7 +253,7 @@ void Driver::beat() {
 
 void Driver::down() {
   cluster_.workers = cluster_.threads = 0;
-  with_core([&](Core& core, TimePoint now, std::vector<Action>& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     core.handle(Disconnected{}, now, out);
     state_.connection = nullptr;
   });
@@ -282,7 +282,7 @@ void Driver::over(const proto_link::Over& over) {
           "the dashboard's port 8787";
   }
   Ready ready;
-  with_core([&](Core& core, TimePoint now, std::vector<Action>& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     ready = std::exchange(state_.ready, nullptr);
     core.handle(Closed{stopped ? FailureKind::kCancelled : FailureKind::kRefused, why}, now, out);
   });

@@ -161,7 +161,7 @@ class Driver final : public detail::TaskPort, public ClientLink::Owner, public s
   const DriverOptions options_;
   const DroppedHandlesPtr dropped_;
   mutable detail::Mutex mutex_;
-  State state_ ABSL_GUARDED_BY(mutex_);
+  State state_ PENSTOCK_GUARDED_BY(mutex_);
   Cluster cluster_;
   Expected expected_;
   ChangeSignal changes_;

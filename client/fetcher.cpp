@@ -30,9 +30,8 @@ void Fetcher::run(Shared& shared) {
   detail::UniqueLock lock(shared.mutex);
   while (true) {
     ++shared.idle;
-    shared.changed.wait(lock.native(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shared.mutex) {
-      return shared.stopped || !shared.jobs.empty();
-    });
+    shared.changed.wait(lock.native(),
+                        [&]() PENSTOCK_REQUIRES(shared.mutex) { return shared.stopped || !shared.jobs.empty(); });
     --shared.idle;
     if (shared.jobs.empty()) return;
     std::optional<Job> job = std::move(shared.jobs.front());

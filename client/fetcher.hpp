@@ -42,15 +42,15 @@ class Fetcher {
     proto_values::ValueReader reader;
     detail::Mutex mutex;
     std::condition_variable changed;
-    std::deque<Job> jobs ABSL_GUARDED_BY(mutex);
-    std::size_t idle ABSL_GUARDED_BY(mutex) = 0;  // threads
-    bool stopped ABSL_GUARDED_BY(mutex) = false;
+    std::deque<Job> jobs PENSTOCK_GUARDED_BY(mutex);
+    std::size_t idle PENSTOCK_GUARDED_BY(mutex) = 0;  // threads
+    bool stopped PENSTOCK_GUARDED_BY(mutex) = false;
   };
 
   static void run(Shared& shared);
 
   const std::shared_ptr<Shared> shared_;
-  std::vector<std::thread> threads_ ABSL_GUARDED_BY(shared_->mutex);
+  std::vector<std::thread> threads_ PENSTOCK_GUARDED_BY(shared_->mutex);
 };
 
 }  // namespace penstock::client

@@ -44,8 +44,8 @@ class DroppedHandles {
 
  private:
   detail::Mutex mutex_;
-  std::function<void()> wake_ ABSL_GUARDED_BY(mutex_);
-  std::vector<Event> events_ ABSL_GUARDED_BY(mutex_);
+  std::function<void()> wake_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<Event> events_ PENSTOCK_GUARDED_BY(mutex_);
   std::atomic<bool> any_{false};
 };
 using DroppedHandlesPtr = std::shared_ptr<DroppedHandles>;

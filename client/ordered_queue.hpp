@@ -55,18 +55,18 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
  private:
   void completed(std::uint64_t key);
   void look();
-  bool first_is_settled() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool first_is_settled() const PENSTOCK_REQUIRES(mutex_);
 
   std::function<void()> ready_;
   const Order order_;
   mutable Mutex mutex_;
-  std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Item> items_ PENSTOCK_GUARDED_BY(mutex_);
   // Elements that wait for their cell or for an earlier element, by key and number. With Order::kCompletion, each has a
   // different key.
-  std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_ ABSL_GUARDED_BY(mutex_);
-  std::uint64_t last_number_ ABSL_GUARDED_BY(mutex_) = 0;
-  bool announced_ ABSL_GUARDED_BY(mutex_) = false;
-  bool abandoned_ ABSL_GUARDED_BY(mutex_) = false;
+  std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t last_number_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  bool announced_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool abandoned_ PENSTOCK_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace penstock::detail

@@ -34,8 +34,8 @@ class OwnProgram {
   const int fd_;  // refers to the running program, even if its file was replaced
   v1::ProgramOffer offer_;
   detail::Mutex mutex_;
-  bool sending_ ABSL_GUARDED_BY(mutex_) = false;
-  std::uint64_t offset_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool sending_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::uint64_t offset_ PENSTOCK_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace penstock::client

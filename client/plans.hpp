@@ -59,9 +59,9 @@ class CallPlans {
   detail::PlanPtr find_exactly(const Call& call, Make make);
 
   detail::Mutex mutex_;
-  Plans plans_ ABSL_GUARDED_BY(mutex_);
-  std::size_t sweep_at_ ABSL_GUARDED_BY(mutex_) = 1024;
-  std::list<Plans::iterator> recent_ ABSL_GUARDED_BY(mutex_);  // the one that was used last comes last
+  Plans plans_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t sweep_at_ PENSTOCK_GUARDED_BY(mutex_) = 1024;
+  std::list<Plans::iterator> recent_ PENSTOCK_GUARDED_BY(mutex_);  // the one that was used last comes last
 };
 
 }  // namespace penstock::client

@@ -33,8 +33,8 @@ class Published {
   // A request for the value of another client.
   struct Query {
     detail::Mutex mutex;
-    std::weak_ptr<Question> question ABSL_GUARDED_BY(mutex) = {};  // without an answer
-    bool dropped ABSL_GUARDED_BY(mutex) = false;
+    std::weak_ptr<Question> question PENSTOCK_GUARDED_BY(mutex) = {};  // without an answer
+    bool dropped PENSTOCK_GUARDED_BY(mutex) = false;
   };
   using QueryPtr = std::shared_ptr<Query>;
   // `got` is called at most once, on any thread, with the encoded value.
@@ -54,7 +54,7 @@ class Published {
 
   Driver& driver_;
   detail::Mutex mutex_;
-  std::map<std::string, detail::CellPtr> values_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, detail::CellPtr> values_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::client

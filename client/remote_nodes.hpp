@@ -48,10 +48,10 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
   const PortPtr port_;
   const std::string function_;  // its name
   Mutex mutex_;
-  Stage stage_ ABSL_GUARDED_BY(mutex_);
-  TaskOptions options_ ABSL_GUARDED_BY(mutex_);
-  PlanPtr last_in_ ABSL_GUARDED_BY(mutex_);  // a cache: the plan of the last element before and after this node
-  PlanPtr last_out_ ABSL_GUARDED_BY(mutex_);
+  Stage stage_ PENSTOCK_GUARDED_BY(mutex_);
+  TaskOptions options_ PENSTOCK_GUARDED_BY(mutex_);
+  PlanPtr last_in_ PENSTOCK_GUARDED_BY(mutex_);  // a cache: the plan of the last element before and after this node
+  PlanPtr last_out_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 // Submits the element's task and passes the element on, in order, on the client's loop. Stands before timing nodes.

@@ -149,7 +149,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   // Whether this emit may wait for a slot. If an outcome brings its own scatter more elements, it
   // cannot wait, because it holds a slot itself. The same is true if a function that handles the outcome emits them.
-  bool may_wait(const Delivery& delivery) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  bool may_wait(const Delivery& delivery) const PENSTOCK_REQUIRES(mutex_) {
     const Delivery* const outcome = OutcomeDelivery::in_progress();
     if (outcome == nullptr) return !delivery.came_round() || !in_cycle_();
     return outcome->id() == delivery.id() && !in_cycle_();
@@ -157,12 +157,12 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   // After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many
   // elements and not once for each.
-  bool may_pass() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  bool may_pass() const PENSTOCK_REQUIRES(mutex_) {
     if (full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4) return false;
     return waiting_.front().end || in_flight_.has_room(waiting_.front().bytes.size());
   }
 
-  void take(std::size_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  void take(std::size_t bytes) PENSTOCK_REQUIRES(mutex_) {
     // Makes the new Flight before the old one ends, so that drain() does not return in between.
     if (in_flight_.elements() == 0) flight_ = Flight(graph_);
     in_flight_.take(bytes);
@@ -175,7 +175,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   }
 
   // Waiting elements count as in flight for drain().
-  Flight flight_if_over() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  Flight flight_if_over() PENSTOCK_REQUIRES(mutex_) {
     return in_flight_.elements() == 0 && waiting_.empty() && !passing_ ? std::move(flight_) : Flight();
   }
 
@@ -215,11 +215,12 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   const InCycle in_cycle_;
 
   mutable Mutex mutex_;
-  client::InFlight in_flight_ ABSL_GUARDED_BY(mutex_);
-  std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mutex_);  // at most one for each emit() in progress, except in cycles
-  bool passing_ ABSL_GUARDED_BY(mutex_) = false;         // a thread is letting elements in
-  bool full_ ABSL_GUARDED_BY(mutex_) = false;            // the limit was reached; cleared when a quarter of it is free
-  Flight flight_ ABSL_GUARDED_BY(mutex_);                // while elements are in flight or wait
+  client::InFlight in_flight_ PENSTOCK_GUARDED_BY(mutex_);
+  std::deque<Waiting> waiting_
+      PENSTOCK_GUARDED_BY(mutex_);                    // at most one for each emit() in progress, except in cycles
+  bool passing_ PENSTOCK_GUARDED_BY(mutex_) = false;  // a thread is letting elements in
+  bool full_ PENSTOCK_GUARDED_BY(mutex_) = false;     // the limit was reached; cleared when a quarter of it is free
+  Flight flight_ PENSTOCK_GUARDED_BY(mutex_);         // while elements are in flight or wait
 
   // For report():
   using Clock = std::chrono::steady_clock;
@@ -227,11 +228,11 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     Clock::time_point at;
     std::uint64_t entered;  // by then
   };
-  std::uint64_t entered_ ABSL_GUARDED_BY(mutex_) = 0;  // elements
+  std::uint64_t entered_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // elements
   // Of earlier calls, if elements that had entered by then are still in flight.
-  std::deque<Mark> marks_ ABSL_GUARDED_BY(mutex_);
-  Clock::time_point blocked_since_ ABSL_GUARDED_BY(mutex_);
-  std::uint64_t blocked_ns_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::deque<Mark> marks_ PENSTOCK_GUARDED_BY(mutex_);
+  Clock::time_point blocked_since_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t blocked_ns_ PENSTOCK_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace

@@ -86,8 +86,8 @@ class Room : public std::enable_shared_from_this<Room> {
 
   const std::shared_ptr<ScatterGate> gate_;
   Mutex mutex_;
-  std::size_t made_ ABSL_GUARDED_BY(mutex_) = 0;  // results in flight
-  std::vector<Delivery> waiting_ ABSL_GUARDED_BY(mutex_);
+  std::size_t made_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // results in flight
+  std::vector<Delivery> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::detail

@@ -21,10 +21,10 @@ class StreamReports {
 
  private:
   detail::Mutex mutex_;
-  std::vector<detail::Shared<detail::Graph>> graphs_ ABSL_GUARDED_BY(mutex_);
-  v1::StreamReports reports_ ABSL_GUARDED_BY(mutex_);
-  bool had_streams_ ABSL_GUARDED_BY(mutex_) = false;  // in the last reports
-  std::atomic<bool> ready_{false};                    // there are reports to send
+  std::vector<detail::Shared<detail::Graph>> graphs_ PENSTOCK_GUARDED_BY(mutex_);
+  v1::StreamReports reports_ PENSTOCK_GUARDED_BY(mutex_);
+  bool had_streams_ PENSTOCK_GUARDED_BY(mutex_) = false;  // in the last reports
+  std::atomic<bool> ready_{false};                        // there are reports to send
 };
 
 }  // namespace penstock::client

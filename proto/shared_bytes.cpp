@@ -174,21 +174,21 @@ class IdleSegments {
   };
   using All = std::multimap<std::size_t, Idle>;  // by capacity
 
-  std::unique_ptr<Segment> remove(All::iterator at) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  std::unique_ptr<Segment> remove(All::iterator at) PENSTOCK_REQUIRES(mutex_) {
     auto segment = std::move(at->second.segment);
     bytes_ -= at->first;
     idle_.erase(at);
     return segment;
   }
-  std::unique_ptr<Segment> remove_oldest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  std::unique_ptr<Segment> remove_oldest() PENSTOCK_REQUIRES(mutex_) {
     return remove(std::min_element(idle_.begin(), idle_.end(),
                                    [](const auto& a, const auto& b) { return a.second.since < b.second.since; }));
   }
 
   detail::Mutex mutex_;
-  All idle_ ABSL_GUARDED_BY(mutex_);
-  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  IdleLimits limits_ ABSL_GUARDED_BY(mutex_);
+  All idle_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  IdleLimits limits_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 // The segments of other processes that this one has mapped.
@@ -255,7 +255,7 @@ class ForeignSegments {
 
   // Returns a segment with a reader's lock.
   absl::StatusOr<All::iterator> open_segment(const std::string& path, const std::string& name)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      PENSTOCK_REQUIRES(mutex_) {
     auto found = mapped_.find(name);
     if (found != mapped_.end() && found->second.readers > 0) return found;
     Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
@@ -282,7 +282,7 @@ class ForeignSegments {
   }
 
   void release(All::iterator mapped);
-  void becomes_idle(All::iterator mapped, std::vector<Mapping>& gone) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  void becomes_idle(All::iterator mapped, std::vector<Mapping>& gone) PENSTOCK_REQUIRES(mutex_) {
     mapped->second.lock = Descriptor();
     mapped->second.since = Clock::now();
     idle_bytes_ += mapped->second.memory.size();
@@ -295,7 +295,7 @@ class ForeignSegments {
       remove(oldest, gone);
     }
   }
-  void remove(All::iterator mapped, std::vector<Mapping>& gone) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  void remove(All::iterator mapped, std::vector<Mapping>& gone) PENSTOCK_REQUIRES(mutex_) {
     idle_bytes_ -= mapped->second.memory.size();
     gone.push_back(std::move(mapped->second.memory));
     mapped_.erase(mapped);
@@ -303,10 +303,10 @@ class ForeignSegments {
 
   const std::function<void()> trim_later_;
   detail::Mutex mutex_;
-  All mapped_ ABSL_GUARDED_BY(mutex_);
-  std::size_t read_ ABSL_GUARDED_BY(mutex_) = 0;  // those with readers
-  std::size_t idle_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  IdleLimits limits_ ABSL_GUARDED_BY(mutex_);
+  All mapped_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t read_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // those with readers
+  std::size_t idle_bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  IdleLimits limits_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace

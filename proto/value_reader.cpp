@@ -89,7 +89,7 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
     StartRead(&piece_);
     StartCall();
     detail::UniqueLock lock(mutex_);
-    ended_.wait(lock.native(), [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return status_.has_value(); });
+    ended_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) { return status_.has_value(); });
     return *status_;
   }
   // Whether all bytes have arrived, and no others.
@@ -145,7 +145,7 @@ class ValueReader::Reading final : public grpc::ClientBidiReactor<grpc::ByteBuff
   grpc::ByteBuffer piece_;
   detail::Mutex mutex_;
   std::condition_variable ended_;
-  std::optional<grpc::Status> status_ ABSL_GUARDED_BY(mutex_);
+  std::optional<grpc::Status> status_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 void ValueReader::cancel() {

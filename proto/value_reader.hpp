@@ -50,9 +50,9 @@ class ValueReader {
 
   const std::string token_;
   detail::Mutex mutex_;
-  std::map<std::string, Peer> channels_ ABSL_GUARDED_BY(mutex_);  // at most kMaxChannels
-  std::set<grpc::ClientContext*> reading_ ABSL_GUARDED_BY(mutex_);
-  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+  std::map<std::string, Peer> channels_ PENSTOCK_GUARDED_BY(mutex_);  // at most kMaxChannels
+  std::set<grpc::ClientContext*> reading_ PENSTOCK_GUARDED_BY(mutex_);
+  bool cancelled_ PENSTOCK_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace penstock::proto_values

@@ -41,8 +41,8 @@ class Warnings {
   spdlog::logger& log_;
   const std::string who_;
   detail::Mutex mutex_;
-  Clock::time_point next_ ABSL_GUARDED_BY(mutex_);
-  std::uint64_t unlogged_ ABSL_GUARDED_BY(mutex_) = 0;
+  Clock::time_point next_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t unlogged_ PENSTOCK_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace penstock::proto_service

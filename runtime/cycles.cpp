@@ -18,7 +18,7 @@ struct Edge {
   bool errors;  // leads to a dead-letter stream
 };
 
-std::vector<Edge> edges_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+std::vector<Edge> edges_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   std::vector<Edge> edges;
   if (auto* const outlet = dynamic_cast<OutletBase*>(&node)) {
     for (Upstreams* inlet : outlet->downstreams().inlets()) edges.push_back({&node, &inlet->node(), false});
@@ -30,7 +30,7 @@ std::vector<Edge> edges_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_m
 // Returns the given nodes and all nodes reachable from them along edges for which `follow` returns true.
 template <class Follow>
 std::unordered_set<const NodeBase*> reached(std::vector<NodeBase*> from, Follow follow)
-    ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+    PENSTOCK_REQUIRES(shape_mutex()) {
   std::unordered_set<const NodeBase*> seen(from.begin(), from.end());
   while (!from.empty()) {
     NodeBase& node = *from.back();
@@ -45,7 +45,7 @@ std::unordered_set<const NodeBase*> reached(std::vector<NodeBase*> from, Follow 
 bool any_edge(const Edge&) { return true; }
 
 // Searches upstream from `to`. Returns nothing if it finds too many nodes to be quick.
-std::optional<bool> is_among_few_before(NodeBase& from, NodeBase& to) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+std::optional<bool> is_among_few_before(NodeBase& from, NodeBase& to) PENSTOCK_REQUIRES(shape_mutex()) {
   constexpr std::size_t kFew = 64;
   std::vector<NodeBase*> before{&to};
   const auto add = [&](NodeBase& node) {
@@ -76,7 +76,7 @@ bool leads_to(NodeBase& from, NodeBase& to) {
   if ((outlet == nullptr || outlet->downstreams().count() == 0) && from.dead_letter() == nullptr) return false;
   const auto inlets = to.inlets();
   if (std::none_of(inlets.begin(), inlets.end(),
-                   [](const Upstreams* inlet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { return inlet->is_fed(); }))
+                   [](const Upstreams* inlet) PENSTOCK_REQUIRES(shape_mutex()) { return inlet->is_fed(); }))
     return false;
   // Searches upstream first, because `from` may be a hub with very many nodes downstream.
   if (const auto known = is_among_few_before(from, to)) return *known;

@@ -73,7 +73,7 @@ constexpr Look look(Role role) {
   return {"map", "box"};
 }
 
-Role role_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+Role role_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   const std::string_view kind = node.kind();
   const auto* known =
       std::find_if(std::begin(kRoles), std::end(kRoles), [&](const RoleOfKind& entry) { return entry.kind == kind; });
@@ -129,7 +129,7 @@ class Collector {
  public:
   explicit Collector(const std::vector<NodeBase*>& nodes) : nodes_(nodes) {}
 
-  Description collect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+  Description collect() PENSTOCK_REQUIRES(shape_mutex()) {
     for (const auto& node : nodes_) ids_.insert(node->life()->id());
     for (const auto& node : nodes_) {
       description_.nodes.push_back(
@@ -140,7 +140,7 @@ class Collector {
   }
 
  private:
-  void add_edges(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+  void add_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
     std::size_t order = 0;
     if (auto* outlet = dynamic_cast<OutletBase*>(&node)) {
       for (Upstreams* inlet : outlet->downstreams().inlets()) add_edge(node, *inlet, order++, false);

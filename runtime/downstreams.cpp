@@ -42,18 +42,18 @@ struct Downstreams::Several {
   ~Several();
   const List& make_list();
   void drop_replaced();
-  void add(Upstreams* inlet, bool counted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());  // call changed() afterwards
-  void changed() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  void drop_all_replaced() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  Upstreams* only() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void add(Upstreams* inlet, bool counted) PENSTOCK_REQUIRES(shape_mutex());  // call changed() afterwards
+  void changed() PENSTOCK_REQUIRES(shape_mutex());
+  void drop_all_replaced() PENSTOCK_REQUIRES(shape_mutex());
+  Upstreams* only() const PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<std::size_t> count{0};
   std::atomic<List*> current{nullptr};  // owned; null until the next element needs it
   std::atomic<int> walkers{0};
   std::atomic<bool> any_replaced{false};
-  std::unique_ptr<List> replaced ABSL_GUARDED_BY(shape_mutex());
-  const std::unique_ptr<Edges> edges ABSL_PT_GUARDED_BY(shape_mutex());
-  bool watched ABSL_GUARDED_BY(shape_mutex()) = false;
+  std::unique_ptr<List> replaced PENSTOCK_GUARDED_BY(shape_mutex());
+  const std::unique_ptr<Edges> edges PENSTOCK_PT_GUARDED_BY(shape_mutex());
+  bool watched PENSTOCK_GUARDED_BY(shape_mutex()) = false;
 };
 
 // Reads the current list, and keeps it alive while it is replaced.

@@ -23,10 +23,10 @@ constinit std::atomic<std::uint64_t> cluster{0};  // the thread number at first 
 constexpr Mutex& (*kLocks[])() = {shape_mutex, domains_mutex, names_mutex, log_mutex, links_mutex};
 
 // The analysis cannot follow locks in a loop.
-void lock_all() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+void lock_all() PENSTOCK_NOT_ANALYSED {
   for (const auto mutex : kLocks) mutex().lock();
 }
-void unlock_all() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+void unlock_all() PENSTOCK_NOT_ANALYSED {
   for (const auto mutex : kLocks) mutex().unlock();
 }
 void begin_child() {

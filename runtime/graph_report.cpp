@@ -10,7 +10,7 @@ namespace penstock::detail {
 namespace {
 
 // Workers measure the functions behind a scatter().
-const NodeMeter& watch(NodeBase& node, bool is_scatter) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+const NodeMeter& watch(NodeBase& node, bool is_scatter) PENSTOCK_REQUIRES(shape_mutex()) {
   const NodeMeter& meter = node.need_meter();
   auto* const outlet = is_scatter ? nullptr : dynamic_cast<OutletBase*>(&node);
   if (outlet != nullptr) outlet->downstreams().watch();

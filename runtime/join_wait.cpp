@@ -19,7 +19,7 @@ std::string ahead(std::size_t maxsize) {
 }
 
 // Whether a single source feeds the whole join, through nodes that pass elements on immediately.
-bool is_fed_by_one_source(NodeBase& join) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+bool is_fed_by_one_source(NodeBase& join) PENSTOCK_REQUIRES(shape_mutex()) {
   std::size_t sources = 0;
   std::unordered_set<const NodeBase*> seen{&join};
   std::vector<NodeBase*> left{&join};
@@ -78,7 +78,7 @@ bool JoinWait::fed_by_one_source(NodeBase& join) {
   const auto inlets = join.inlets();
   const bool all_fed =
       std::all_of(inlets.begin(), inlets.end(),
-                  [](const Upstreams* inlet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { return inlet->is_fed(); });
+                  [](const Upstreams* inlet) PENSTOCK_REQUIRES(shape_mutex()) { return inlet->is_fed(); });
   return one_source_ = all_fed && is_fed_by_one_source(join);
 }
 

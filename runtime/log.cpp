@@ -19,7 +19,7 @@ namespace {
 constexpr std::array<std::string_view, 5> kLevels{"debug", "info", "warning", "error", "off"};
 
 // Never destroyed, because threads may log while the process exits.
-std::shared_ptr<const LogHandler>& current_handler() ABSL_EXCLUSIVE_LOCKS_REQUIRED(detail::log_mutex()) {
+std::shared_ptr<const LogHandler>& current_handler() PENSTOCK_REQUIRES(detail::log_mutex()) {
   static auto* handler = new std::shared_ptr<const LogHandler>;
   return *handler;
 }

@@ -122,9 +122,9 @@ class Posted {
   static constexpr std::size_t kRetained = 4096;  // the capacity that is kept after a burst
 
   detail::Mutex mutex_;
-  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
-  std::vector<Callback> waiting_ ABSL_GUARDED_BY(mutex_);
-  bool asleep_ ABSL_GUARDED_BY(mutex_) = true;
+  bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::vector<Callback> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+  bool asleep_ PENSTOCK_GUARDED_BY(mutex_) = true;
   std::atomic<bool> any_{false};
   std::vector<Callback> taken_;  // this and next_ are used only on the loop's thread
   std::size_t next_ = 0;
@@ -158,7 +158,7 @@ class AsioLoop;
 // The loops of one execution context. They may outlive the context, but then nothing runs on them.
 struct LoopsOfContext {
   detail::Mutex mutex;
-  std::vector<std::pair<AsioLoop*, std::weak_ptr<AsioLoop>>> loops ABSL_GUARDED_BY(mutex);
+  std::vector<std::pair<AsioLoop*, std::weak_ptr<AsioLoop>>> loops PENSTOCK_GUARDED_BY(mutex);
 };
 
 // A service, because an execution context tells its services when it shuts down.

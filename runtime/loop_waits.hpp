@@ -66,8 +66,8 @@ class Loop::Waits : public std::enable_shared_from_this<Waits> {
   }
 
   mutable detail::Mutex mutex_;
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
-  std::list<Done> waiting_ ABSL_GUARDED_BY(mutex_);
+  bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::list<Done> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock

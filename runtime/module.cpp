@@ -132,8 +132,8 @@ class Cache {
 
  private:
   Mutex mutex_;
-  std::uint64_t generation_ ABSL_GUARDED_BY(mutex_) = 0;
-  Map found_ ABSL_GUARDED_BY(mutex_);
+  std::uint64_t generation_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  Map found_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 CodeReference find_reference(const void* address) {

@@ -35,7 +35,7 @@ class Progress::Line {
   void run() {
     detail::UniqueLock lock(mutex_);
     while (!end_.wait_for(lock.native(), std::chrono::milliseconds(200),
-                          [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return ended_; }))
+                          [this]() PENSTOCK_REQUIRES(mutex_) { return ended_; }))
       print("\r\033[K", "");
     print("\r\033[K", "\n");
   }
@@ -65,7 +65,7 @@ class Progress::Line {
   std::atomic<std::uint64_t> done_{0};
   detail::Mutex mutex_;
   std::condition_variable end_;
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -13,7 +13,7 @@ using Nodes = std::vector<NodePtr>;
 
 // Updates, from these outlets towards the sources, whether any node still needs elements. Returns the sources whose
 // elements are not needed any more.
-Nodes unheard_sources(std::vector<OutletBase*> changed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) {
+Nodes unheard_sources(std::vector<OutletBase*> changed) PENSTOCK_REQUIRES(shape_mutex()) {
   Nodes unheard;
   while (!changed.empty()) {
     OutletBase& outlet = *changed.back();

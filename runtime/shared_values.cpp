@@ -15,9 +15,9 @@ struct Entry {
   std::uint64_t used = 0;  // value of Table::moment_ at the last use
 
   Mutex decoding;
-  std::string_view bytes ABSL_GUARDED_BY(decoding);
-  std::shared_ptr<const void> owner ABSL_GUARDED_BY(decoding);            // of `bytes`; null after they were decoded
-  std::map<const void*, DecodedValue> decoded ABSL_GUARDED_BY(decoding);  // by type tag
+  std::string_view bytes PENSTOCK_GUARDED_BY(decoding);
+  std::shared_ptr<const void> owner PENSTOCK_GUARDED_BY(decoding);  // of `bytes`; null after they were decoded
+  std::map<const void*, DecodedValue> decoded PENSTOCK_GUARDED_BY(decoding);  // by type tag
 };
 using EntryPtr = std::shared_ptr<Entry>;
 
@@ -70,14 +70,14 @@ class Table {
  private:
   using Entries = std::map<std::string, EntryPtr>;
 
-  Entries::iterator least_used() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  Entries::iterator least_used() PENSTOCK_REQUIRES(mutex_) {
     auto least = entries_.begin();
     for (auto it = entries_.begin(); it != entries_.end(); ++it) {
       if (it->second->used < least->second->used) least = it;
     }
     return least;
   }
-  EntryPtr remove(Entries::iterator at) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  EntryPtr remove(Entries::iterator at) PENSTOCK_REQUIRES(mutex_) {
     EntryPtr entry = std::move(at->second);
     bytes_ -= entry->size;
     entries_.erase(at);
@@ -85,10 +85,10 @@ class Table {
   }
 
   Mutex mutex_;
-  Entries entries_ ABSL_GUARDED_BY(mutex_);
-  std::uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::uint64_t most_ ABSL_GUARDED_BY(mutex_) = std::numeric_limits<std::uint64_t>::max();
-  std::uint64_t moment_ ABSL_GUARDED_BY(mutex_) = 0;
+  Entries entries_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::uint64_t most_ PENSTOCK_GUARDED_BY(mutex_) = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t moment_ PENSTOCK_GUARDED_BY(mutex_) = 0;
 };
 
 // Never destroyed, because detached threads may use it while the process exits.

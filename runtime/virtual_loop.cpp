@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "penstock/detail/mutex.hpp"
+
 namespace penstock {
 
 class VirtualLoop::Impl : public Loop {
@@ -100,10 +102,10 @@ class VirtualLoop::Impl : public Loop {
   }
 
   mutable detail::Mutex mutex_;
-  std::deque<Callback> posted_ ABSL_GUARDED_BY(mutex_);
-  bool dropped_ ABSL_GUARDED_BY(mutex_) = false;  // after drop(), nothing runs any more
-  TimePoint now_ ABSL_GUARDED_BY(mutex_){};
-  std::chrono::system_clock::time_point wall_time_at_start_ ABSL_GUARDED_BY(mutex_){};
+  std::deque<Callback> posted_ PENSTOCK_GUARDED_BY(mutex_);
+  bool dropped_ PENSTOCK_GUARDED_BY(mutex_) = false;  // after drop(), nothing runs any more
+  TimePoint now_ PENSTOCK_GUARDED_BY(mutex_){};
+  std::chrono::system_clock::time_point wall_time_at_start_ PENSTOCK_GUARDED_BY(mutex_){};
 };
 
 VirtualLoop::VirtualLoop() : impl_(std::make_shared<Impl>()), last_(nullptr, [impl = impl_](void*) { impl->drop(); }) {}

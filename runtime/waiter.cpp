@@ -30,12 +30,12 @@ struct Link {
   std::uint64_t thread;
 };
 
-std::vector<Link>& links() ABSL_EXCLUSIVE_LOCKS_REQUIRED(links_mutex()) {
+std::vector<Link>& links() PENSTOCK_REQUIRES(links_mutex()) {
   static auto* links = new std::vector<Link>;
   return *links;
 }
 
-bool waits_for(const Loop* loop, const Loop* other) ABSL_EXCLUSIVE_LOCKS_REQUIRED(links_mutex()) {
+bool waits_for(const Loop* loop, const Loop* other) PENSTOCK_REQUIRES(links_mutex()) {
   while (loop != other) {
     const auto link = std::find_if(links().rbegin(), links().rend(), [&](const Link& l) { return l.blocked == loop; });
     if (link == links().rend() || stayed_in_parent(link->thread)) return false;

@@ -221,7 +221,7 @@ void Driver::handle(Event&& event) {
 
 void Driver::execute() {
   for (Action& action : actions_) {
-    std::visit([this](auto& concrete) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { perform(concrete); }, action);
+    std::visit([this](auto& concrete) PENSTOCK_REQUIRES(mutex_) { perform(concrete); }, action);
   }
   actions_.clear();
   const auto deadline = core_.next_deadline().value_or(TimePoint::max());

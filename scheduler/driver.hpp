@@ -88,65 +88,64 @@ class Driver {
   bool admit(PeerType& peer, const Batch& first, const char* who);
   // Assigns an id to the peer and welcomes it. Returns why it was refused, or an empty string.
   template <class PeerType>
-  std::string welcome(PeerType& peer, std::uint32_t protocol, const char* who) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::string welcome(PeerType& peer, std::uint32_t protocol, const char* who) PENSTOCK_REQUIRES(mutex_);
   template <class PeerType>
   void leave(const PeerType& peer, Event&& event);
-  auto& peers_of(const ClientPeer&) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return clients_; }
-  auto& peers_of(const WorkerPeer&) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return workers_; }
-  Afterwards take_afterwards() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  auto& peers_of(const ClientPeer&) PENSTOCK_REQUIRES(mutex_) { return clients_; }
+  auto& peers_of(const WorkerPeer&) PENSTOCK_REQUIRES(mutex_) { return workers_; }
+  Afterwards take_afterwards() PENSTOCK_REQUIRES(mutex_);
   static void carry_out(Afterwards afterwards);
   void handle_all(std::vector<Event>&& events);
-  void handle(Event&& event) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void execute() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void handle(Event&& event) PENSTOCK_REQUIRES(mutex_);
+  void execute() PENSTOCK_REQUIRES(mutex_);
   void run_timer();
 
-  void perform(SendPlan& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendForgetPlan& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendTask& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendCancel& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendOutcome& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendFree& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendAnswer& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendNameAsked& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendGoneClient& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendWorkers& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendRetire& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendProgramRequest& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(DropProgram& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendOrders& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(RefuseReport& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendLaunch& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendClusterState& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendWait& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(SendHeartbeats& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(CloseClient& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(CloseWorker& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void perform(Log& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void perform(SendPlan& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendForgetPlan& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendTask& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendCancel& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendOutcome& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendFree& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendAnswer& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendNameAsked& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendGoneClient& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendWorkers& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendRetire& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendProgramRequest& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(DropProgram& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendOrders& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(RefuseReport& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendLaunch& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendClusterState& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendWait& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendHeartbeats& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(CloseClient& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(CloseWorker& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(Log& action) PENSTOCK_REQUIRES(mutex_);
+  void answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) PENSTOCK_REQUIRES(mutex_);
 
-  ClientPeer* peer_of(ClientId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  WorkerPeer* peer_of(WorkerId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  ClientPeer* peer_of(ClientId id) PENSTOCK_REQUIRES(mutex_);
+  WorkerPeer* peer_of(WorkerId id) PENSTOCK_REQUIRES(mutex_);
 
   DriverOptions options_;
   detail::Mutex mutex_;
-  Core core_ ABSL_GUARDED_BY(mutex_);
-  std::uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::unordered_map<std::uint64_t, std::shared_ptr<ClientPeer>> clients_ ABSL_GUARDED_BY(mutex_);
-  std::unordered_map<std::uint64_t, std::shared_ptr<WorkerPeer>> workers_ ABSL_GUARDED_BY(mutex_);
+  Core core_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t last_id_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::unordered_map<std::uint64_t, std::shared_ptr<ClientPeer>> clients_ PENSTOCK_GUARDED_BY(mutex_);
+  std::unordered_map<std::uint64_t, std::shared_ptr<WorkerPeer>> workers_ PENSTOCK_GUARDED_BY(mutex_);
   // Reports of hosts that have no answer yet.
-  std::unordered_map<std::uint64_t, HostAnswer> reports_ ABSL_GUARDED_BY(mutex_);
+  std::unordered_map<std::uint64_t, HostAnswer> reports_ PENSTOCK_GUARDED_BY(mutex_);
   ProgramStore programs_;
-  std::vector<Action> actions_ ABSL_GUARDED_BY(mutex_);  // a member, to reuse its memory
-  Afterwards afterwards_ ABSL_GUARDED_BY(mutex_);
-  bool heartbeat_due_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);  // a member, to reuse its memory
+  Afterwards afterwards_ PENSTOCK_GUARDED_BY(mutex_);
+  bool heartbeat_due_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::atomic<bool> ending_ = false;
   std::atomic<std::uint64_t> dropped_connections_ = 0;
   proto_service::Warnings warnings_{log(), "peers"};
 
   std::condition_variable timer_changed_;
-  TimePoint timer_at_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  TimePoint timer_at_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
+  bool stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::thread timer_;
 };
 

@@ -135,7 +135,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   }
 
   // Reuses the memory of an earlier batch.
-  void begin_batch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  void begin_batch() PENSTOCK_REQUIRES(mutex_) {
     batches_.emplace_back();
     std::swap(batches_.back(), spare_);
   }
@@ -164,13 +164,13 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   grpc::ByteBuffer read_;  // used by the pending read
   proto_frame::Frame<In> in_;
   detail::Mutex mutex_;
-  std::deque<Batch> batches_ ABSL_GUARDED_BY(mutex_);
-  std::size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // in batches_
-  Batch out_;                                      // used by the pending write
+  std::deque<Batch> batches_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // in batches_
+  Batch out_;                                          // used by the pending write
   grpc::ByteBuffer written_;
-  Batch spare_ ABSL_GUARDED_BY(mutex_);  // empty, with the memory of an earlier batch
-  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
-  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+  Batch spare_ PENSTOCK_GUARDED_BY(mutex_);  // empty, with the memory of an earlier batch
+  bool writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
   grpc::Status status_;  // sent after the pending write
   std::shared_ptr<Peer> self_;
 };

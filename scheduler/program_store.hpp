@@ -43,10 +43,10 @@ class ProgramStore {
     bool complete = false;
   };
   // Returns why the upload has failed, or nothing.
-  std::optional<std::string> take(Program& program, ProgramPiece&& piece) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::optional<std::string> take(Program& program, ProgramPiece&& piece) PENSTOCK_REQUIRES(mutex_);
 
   mutable detail::Mutex mutex_;
-  std::map<std::string, Program> programs_ ABSL_GUARDED_BY(mutex_);  // by SHA-256
+  std::map<std::string, Program> programs_ PENSTOCK_GUARDED_BY(mutex_);  // by SHA-256
 };
 
 }  // namespace penstock::scheduler

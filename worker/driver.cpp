@@ -53,12 +53,12 @@ void Outbound::clear() {
   leaving = false;
 }
 
-class ABSL_SCOPED_LOCKABLE Driver::Round {
+class PENSTOCK_SCOPED_LOCK Driver::Round {
  public:
-  explicit Round(Driver& driver) ABSL_EXCLUSIVE_LOCK_FUNCTION(driver.mutex_) : driver_(driver), lock_(driver.mutex_) {}
+  explicit Round(Driver& driver) PENSTOCK_ACQUIRES(driver.mutex_) : driver_(driver), lock_(driver.mutex_) {}
   Round(const Round&) = delete;
   Round& operator=(const Round&) = delete;
-  ~Round() ABSL_UNLOCK_FUNCTION() {
+  ~Round() PENSTOCK_RELEASES() {
     claim();
     if (lock_.native().owns_lock()) lock_.unlock();
     after();
@@ -68,9 +68,7 @@ class ABSL_SCOPED_LOCKABLE Driver::Round {
     driver_.mutex_.assume_held();
     driver_.core_.handle(std::move(event), driver_.actions_);
     for (Action& action : driver_.actions_) {
-      std::visit([this](auto& specific)
-                     ABSL_EXCLUSIVE_LOCKS_REQUIRED(driver_.mutex_) { driver_.apply(*this, specific); },
-                 action);
+      std::visit([this](auto& specific) PENSTOCK_REQUIRES(driver_.mutex_) { driver_.apply(*this, specific); }, action);
     }
     driver_.actions_.clear();
   }
@@ -79,7 +77,7 @@ class ABSL_SCOPED_LOCKABLE Driver::Round {
 
   // Unlocks the mutex to wake threads and send messages, if there is anything to do.
   // The analysis cannot follow a lock that is a member.
-  void settle() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+  void settle() PENSTOCK_NOT_ANALYSED {
     claim();
     if (!outbox_ && to_wake_.empty()) return;
     lock_.unlock();
@@ -96,7 +94,7 @@ class ABSL_SCOPED_LOCKABLE Driver::Round {
   detail::UniqueLock& lock() { return lock_; }
 
  private:
-  void claim() ABSL_EXCLUSIVE_LOCKS_REQUIRED(driver_.mutex_) {
+  void claim() PENSTOCK_REQUIRES(driver_.mutex_) {
     if (holding_) return;
     const bool due = !driver_.outbound_.empty() || driver_.left_;
     if (!due || driver_.writing_ || !driver_.outbox_) return;
@@ -471,7 +469,7 @@ const Job* Driver::await(std::uint32_t thread, detail::UniqueLock& lock) {
   }
   if (!slot.assigned) slot.job.plan.reset();  // it may own a broadcast value
   slot.asleep = true;
-  slot.wake.wait(lock.native(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return slot.assigned || stopped_; });
+  slot.wake.wait(lock.native(), [&]() PENSTOCK_REQUIRES(mutex_) { return slot.assigned || stopped_; });
   slot.asleep = false;
   return stopped_ ? nullptr : &slot.job;
 }

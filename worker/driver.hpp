@@ -201,46 +201,45 @@ class Driver {
   // A critical section: handles events, then unlocks the mutex, wakes threads and sends messages.
   class Round;
 
-  void apply(Round& round, Execute& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, GoOn& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, DropPlan& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, SendDone& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, SendWaits& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, SendReturned& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, SendLeaving& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, SendStatus& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void apply(Round& round, Left& action) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void apply(Round& round, Execute& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, GoOn& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, DropPlan& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, SendDone& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, SendWaits& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, SendReturned& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, SendLeaving& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, SendStatus& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, Left& action) PENSTOCK_REQUIRES(mutex_);
+  void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
   static void disown(Slot& slot, std::vector<std::stop_source>& to_stop);
-  void watch_time(Slot& slot) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  bool may_hold(Duration run) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void measured(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void add_figures(Outbound& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  std::vector<RunningTask> long_tasks(const std::vector<SendStatus::Task>& running) const
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  const Job* await(std::uint32_t thread, detail::UniqueLock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void watch_time(Slot& slot) PENSTOCK_REQUIRES(mutex_);
+  bool may_hold(Duration run) const PENSTOCK_REQUIRES(mutex_);
+  void measured(const Job& job) PENSTOCK_REQUIRES(mutex_);
+  void add_figures(Outbound& out) PENSTOCK_REQUIRES(mutex_);
+  std::vector<RunningTask> long_tasks(const std::vector<SendStatus::Task>& running) const PENSTOCK_REQUIRES(mutex_);
+  const Job* await(std::uint32_t thread, detail::UniqueLock& lock) PENSTOCK_REQUIRES(mutex_);
 
   const std::shared_ptr<ValueStore> values_;
   mutable detail::Mutex mutex_;
-  Core core_ ABSL_GUARDED_BY(mutex_);
-  std::vector<Action> actions_ ABSL_GUARDED_BY(mutex_);  // empty between rounds
-  const std::size_t run_slots_;                          // tasks that run at the same time
-  std::deque<Slot> slots_ ABSL_GUARDED_BY(mutex_);       // by thread; a deque, so that slots do not move
-  std::unordered_map<PlanId, std::shared_ptr<const RunnablePlan>> plans_ ABSL_GUARDED_BY(mutex_);
-  Outbound outbound_ ABSL_GUARDED_BY(mutex_);
-  std::size_t outbound_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  Usage usage_ ABSL_GUARDED_BY(mutex_);
-  std::string output_ ABSL_GUARDED_BY(mutex_);                                         // the last lines
-  bool output_is_sent_ ABSL_GUARDED_BY(mutex_) = true;                                 // in this session
-  std::vector<std::shared_ptr<const RunnablePlan>> measured_ ABSL_GUARDED_BY(mutex_);  // plans with unsent figures
-  TimePoint figures_sent_ ABSL_GUARDED_BY(mutex_){};
-  std::shared_ptr<Outbox> outbox_ ABSL_GUARDED_BY(mutex_);  // of the current session
-  bool writing_ ABSL_GUARDED_BY(mutex_) = false;            // a batch is being written, or the session cannot write yet
-  bool held_ ABSL_GUARDED_BY(mutex_) = false;               // outcomes wait for more of them since the last flush()
-  bool left_ ABSL_GUARDED_BY(mutex_) = false;
-  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  TimePoint next_check_ ABSL_GUARDED_BY(mutex_) = TimePoint::max();
-  std::size_t lost_threads_ ABSL_GUARDED_BY(mutex_) = 0;
+  Core core_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);  // empty between rounds
+  const std::size_t run_slots_;                              // tasks that run at the same time
+  std::deque<Slot> slots_ PENSTOCK_GUARDED_BY(mutex_);       // by thread; a deque, so that slots do not move
+  std::unordered_map<PlanId, std::shared_ptr<const RunnablePlan>> plans_ PENSTOCK_GUARDED_BY(mutex_);
+  Outbound outbound_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t outbound_bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  Usage usage_ PENSTOCK_GUARDED_BY(mutex_);
+  std::string output_ PENSTOCK_GUARDED_BY(mutex_);                                         // the last lines
+  bool output_is_sent_ PENSTOCK_GUARDED_BY(mutex_) = true;                                 // in this session
+  std::vector<std::shared_ptr<const RunnablePlan>> measured_ PENSTOCK_GUARDED_BY(mutex_);  // plans with unsent figures
+  TimePoint figures_sent_ PENSTOCK_GUARDED_BY(mutex_){};
+  std::shared_ptr<Outbox> outbox_ PENSTOCK_GUARDED_BY(mutex_);  // of the current session
+  bool writing_ PENSTOCK_GUARDED_BY(mutex_) = false;  // a batch is being written, or the session cannot write yet
+  bool held_ PENSTOCK_GUARDED_BY(mutex_) = false;     // outcomes wait for more of them since the last flush()
+  bool left_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool stopped_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  TimePoint next_check_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
+  std::size_t lost_threads_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   StopRequests stop_requests_;
   std::atomic<bool> leaving_{false};
 };

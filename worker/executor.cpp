@@ -96,7 +96,7 @@ struct Executor::Threads : std::enable_shared_from_this<Threads> {
 
   detail::Mutex mutex;
   std::condition_variable one_ended;
-  std::uint32_t alive ABSL_GUARDED_BY(mutex) = 0;
+  std::uint32_t alive PENSTOCK_GUARDED_BY(mutex) = 0;
 };
 
 // One of these threads.
@@ -202,9 +202,8 @@ Executor::~Executor() { stop(Clock::now()); }
 bool Executor::stop(Clock::time_point deadline) {
   threads_->driver->stop();
   detail::UniqueLock lock(threads_->mutex);
-  return threads_->one_ended.wait_until(
-      lock.native(), deadline,
-      [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(threads_->mutex) { return threads_->alive == 0; });
+  return threads_->one_ended.wait_until(lock.native(), deadline,
+                                        [this]() PENSTOCK_REQUIRES(threads_->mutex) { return threads_->alive == 0; });
 }
 
 }  // namespace penstock::worker

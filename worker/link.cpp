@@ -94,8 +94,8 @@ class Link::Session final : public Outbox {
   std::atomic<TimePoint> hang_up_at_{TimePoint::max()};
 
   detail::Mutex mutex_;
-  Outbound outbound_ ABSL_GUARDED_BY(mutex_);
-  bool has_ended_ ABSL_GUARDED_BY(mutex_) = false;
+  Outbound outbound_ PENSTOCK_GUARDED_BY(mutex_);
+  bool has_ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
 };
 
 Link::Link(LinkOptions options, std::shared_ptr<Driver> driver)
@@ -113,8 +113,7 @@ void Link::cancel() {
 
 std::optional<LinkEnd> Link::wait_until(Clock::time_point deadline) {
   detail::UniqueLock lock(mutex_);
-  ended_.wait_until(lock.native(), deadline,
-                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return end_.has_value(); });
+  ended_.wait_until(lock.native(), deadline, [this]() PENSTOCK_REQUIRES(mutex_) { return end_.has_value(); });
   return end_;
 }
 

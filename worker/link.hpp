@@ -98,8 +98,8 @@ class Link final : private SchedulerLink::Owner {
 
   detail::Mutex mutex_;
   std::condition_variable ended_;
-  std::shared_ptr<Session> session_ ABSL_GUARDED_BY(mutex_);  // the current one
-  std::optional<LinkEnd> end_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<Session> session_ PENSTOCK_GUARDED_BY(mutex_);  // the current one
+  std::optional<LinkEnd> end_ PENSTOCK_GUARDED_BY(mutex_);
   SchedulerLink link_;  // destroyed first
 };
 

@@ -88,7 +88,7 @@ std::string ProgramHost::refusal() const {
 }
 
 void ProgramHost::pause(detail::UniqueLock& lock, Milliseconds time) {
-  changed_.wait_for(lock.native(), time, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; });
+  changed_.wait_for(lock.native(), time, [this]() PENSTOCK_REQUIRES(mutex_) { return stopping_; });
 }
 
 // ---- the thread that reports to the scheduler ---------------------------------------------------

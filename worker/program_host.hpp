@@ -65,33 +65,33 @@ class ProgramHost {
   using Programs = std::map<std::string, ProgramPtr>;  // by SHA-256
 
   void report();
-  void fill(v1::HostReport& report) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void obey(const v1::HostOrders& orders) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void fill(v1::HostReport& report) PENSTOCK_REQUIRES(mutex_);
+  void obey(const v1::HostOrders& orders) PENSTOCK_REQUIRES(mutex_);
   // These functions release the lock while they work.
   void perform();
-  bool do_next(detail::UniqueLock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool do_next(detail::UniqueLock& lock) PENSTOCK_REQUIRES(mutex_);
   absl::Status bring(Program& program);
   absl::Status read(Program& program);
   void start(Program& program);
-  void look_after(Program& program) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void end(Program& program) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void pause(detail::UniqueLock& lock, std::chrono::milliseconds time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void look_after(Program& program) PENSTOCK_REQUIRES(mutex_);
+  void end(Program& program) PENSTOCK_REQUIRES(mutex_);
+  void pause(detail::UniqueLock& lock, std::chrono::milliseconds time) PENSTOCK_REQUIRES(mutex_);
 
   const ProgramHostOptions options_;
   const std::uint64_t instance_;
 
   mutable detail::Mutex mutex_;
   std::condition_variable changed_;
-  Programs programs_ ABSL_GUARDED_BY(mutex_);
-  std::vector<ProgramPtr> unwanted_ ABSL_GUARDED_BY(mutex_);
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  bool at_once_ ABSL_GUARDED_BY(mutex_) = false;
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
-  bool look_ ABSL_GUARDED_BY(mutex_) = false;  // a supervisor has ended
-  std::string refusal_ ABSL_GUARDED_BY(mutex_);
-  grpc::ClientContext* reporting_ ABSL_GUARDED_BY(mutex_) = nullptr;  // so that request_stop() can cancel the call
-  grpc::ClientContext* reading_ ABSL_GUARDED_BY(mutex_) = nullptr;
-  ProgramPtr read_ ABSL_GUARDED_BY(mutex_);  // the program that is being read
+  Programs programs_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<ProgramPtr> unwanted_ PENSTOCK_GUARDED_BY(mutex_);
+  bool stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool at_once_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool look_ PENSTOCK_GUARDED_BY(mutex_) = false;  // a supervisor has ended
+  std::string refusal_ PENSTOCK_GUARDED_BY(mutex_);
+  grpc::ClientContext* reporting_ PENSTOCK_GUARDED_BY(mutex_) = nullptr;  // so that request_stop() can cancel the call
+  grpc::ClientContext* reading_ PENSTOCK_GUARDED_BY(mutex_) = nullptr;
+  ProgramPtr read_ PENSTOCK_GUARDED_BY(mutex_);  // the program that is being read
 
   std::thread reporter_;
   std::thread performer_;

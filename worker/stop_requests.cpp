@@ -23,9 +23,8 @@ void StopRequests::add(std::vector<std::stop_source> sources) {
 void StopRequests::run(Shared& shared) {
   detail::UniqueLock lock(shared.mutex);
   while (true) {
-    shared.changed.wait(lock.native(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shared.mutex) {
-      return shared.over || !shared.waiting.empty();
-    });
+    shared.changed.wait(lock.native(),
+                        [&]() PENSTOCK_REQUIRES(shared.mutex) { return shared.over || !shared.waiting.empty(); });
     auto sources = std::exchange(shared.waiting, {});
     if (sources.empty()) return;
     lock.unlock();

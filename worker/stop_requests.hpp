@@ -25,9 +25,9 @@ class StopRequests {
   struct Shared {
     detail::Mutex mutex;
     std::condition_variable changed;
-    std::vector<std::stop_source> waiting ABSL_GUARDED_BY(mutex);
-    bool started ABSL_GUARDED_BY(mutex) = false;
-    bool over ABSL_GUARDED_BY(mutex) = false;
+    std::vector<std::stop_source> waiting PENSTOCK_GUARDED_BY(mutex);
+    bool started PENSTOCK_GUARDED_BY(mutex) = false;
+    bool over PENSTOCK_GUARDED_BY(mutex) = false;
   };
   static void run(Shared& shared);
 

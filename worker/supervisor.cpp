@@ -143,13 +143,13 @@ SupervisorEnd Supervisor::stop() {
 
 SupervisorEnd Supervisor::wait() {
   detail::UniqueLock lock(mutex_);
-  ended_.wait(lock.native(), [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return end_.has_value(); });
+  ended_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) { return end_.has_value(); });
   return *end_;
 }
 
 std::optional<SupervisorEnd> Supervisor::wait_for(std::chrono::milliseconds timeout) {
   detail::UniqueLock lock(mutex_);
-  ended_.wait_for(lock.native(), timeout, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return end_.has_value(); });
+  ended_.wait_for(lock.native(), timeout, [this]() PENSTOCK_REQUIRES(mutex_) { return end_.has_value(); });
   return end_;
 }
 

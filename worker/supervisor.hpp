@@ -125,7 +125,7 @@ class Supervisor {
 
   detail::Mutex mutex_;
   std::condition_variable ended_;
-  std::optional<SupervisorEnd> end_ ABSL_GUARDED_BY(mutex_);
+  std::optional<SupervisorEnd> end_ PENSTOCK_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

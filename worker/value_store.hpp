@@ -122,7 +122,7 @@ class ValueStore {
   const std::shared_ptr<Room> room_ = std::make_shared<Room>();
   std::atomic<bool> open_{false};
   mutable detail::Mutex mutex_;
-  std::map<ValueName, Held> held_ ABSL_GUARDED_BY(mutex_);
+  std::map<ValueName, Held> held_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::worker

@@ -115,7 +115,7 @@ struct Worker::State {
   const std::shared_ptr<worker::BlackBox> black_box;
   worker::Link link;
   detail::Mutex mutex;
-  std::unique_ptr<worker::Executor> executor ABSL_GUARDED_BY(mutex);
+  std::unique_ptr<worker::Executor> executor PENSTOCK_GUARDED_BY(mutex);
 };
 
 Worker::Worker(WorkerOptions options) : Worker(std::move(options), worker::WorkerParts{}) {}

@@ -76,7 +76,7 @@ class Dashboard::State {
  private:
   void run() {
     detail::UniqueLock lock(mutex_);
-    while (!end_.wait_for(lock.native(), kPeriod, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return ended_; })) {
+    while (!end_.wait_for(lock.native(), kPeriod, [this]() PENSTOCK_REQUIRES(mutex_) { return ended_; })) {
       lock.unlock();
       look();
       lock.lock();
@@ -107,8 +107,8 @@ class Dashboard::State {
   const scheduler::TimePoint started_;
   detail::Mutex mutex_;
   std::condition_variable end_;
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
-  scheduler::Streams streams_ ABSL_GUARDED_BY(mutex_);
+  bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  scheduler::Streams streams_ PENSTOCK_GUARDED_BY(mutex_);
   std::unique_ptr<scheduler::Dashboard> server_;
   std::thread thread_;
 };

@@ -140,7 +140,7 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   bool is_up_ = false;          // for the reading thread
   bool hello_written_ = false;  // for the writing thread
   detail::Mutex mutex_;
-  bool closed_ ABSL_GUARDED_BY(mutex_) = false;  // start no more writes
+  bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;  // start no more writes
 };
 
 }  // namespace penstock::proto_link

@@ -125,7 +125,7 @@ class Link final : private Connection<Up, Down>::Owner {
         detail::UniqueLock lock(mutex_);
         sleeps_until_ = next.time_since_epoch().count();
         changed_.wait_until(lock.native(), next,
-                            [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return woken_ || !events_.empty(); });
+                            [this]() PENSTOCK_REQUIRES(mutex_) { return woken_ || !events_.empty(); });
         woken_ = false;
         events.swap(events_);
       }
@@ -201,10 +201,10 @@ class Link final : private Connection<Up, Down>::Owner {
 
   detail::Mutex mutex_;
   std::condition_variable changed_;
-  std::vector<Event> events_ ABSL_GUARDED_BY(mutex_);
-  bool woken_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<Event> events_ PENSTOCK_GUARDED_BY(mutex_);
+  bool woken_ PENSTOCK_GUARDED_BY(mutex_) = false;
   detail::Mutex join_mutex_;
-  std::thread thread_ ABSL_GUARDED_BY(join_mutex_);
+  std::thread thread_ PENSTOCK_GUARDED_BY(join_mutex_);
 };
 
 }  // namespace penstock::proto_link

@@ -128,10 +128,10 @@ class AsCompleted {
     const std::chrono::steady_clock::time_point deadline;
     detail::Mutex mutex;
     std::condition_variable changed;
-    std::deque<Future<T>> ready ABSL_GUARDED_BY(mutex);
-    std::size_t left ABSL_GUARDED_BY(mutex) = 0;         // futures that next() has not returned
-    Told waiter ABSL_GUARDED_BY(mutex);                  // the handler of async_next()
-    std::shared_ptr<void> alarm ABSL_GUARDED_BY(mutex);  // calls it at the deadline
+    std::deque<Future<T>> ready PENSTOCK_GUARDED_BY(mutex);
+    std::size_t left PENSTOCK_GUARDED_BY(mutex) = 0;         // futures that next() has not returned
+    Told waiter PENSTOCK_GUARDED_BY(mutex);                  // the handler of async_next()
+    std::shared_ptr<void> alarm PENSTOCK_GUARDED_BY(mutex);  // calls it at the deadline
 
     void settled(const Future<T>& future) {
       detail::UniqueLock lock(mutex);
@@ -142,7 +142,7 @@ class AsCompleted {
       lock.unlock();
       told(nullptr, std::move(next));
     }
-    Future<T> take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    Future<T> take() PENSTOCK_REQUIRES(mutex) {
       Future<T> next = std::move(ready.front());
       ready.pop_front();
       --left;

@@ -218,7 +218,7 @@ std::size_t wait_first(const std::vector<Future<T>>& futures) {
   struct First {
     detail::Mutex mutex;
     std::condition_variable changed;
-    std::optional<std::size_t> index ABSL_GUARDED_BY(mutex);
+    std::optional<std::size_t> index PENSTOCK_GUARDED_BY(mutex);
   };
   const auto first = std::make_shared<First>();
   detail::when_first(futures, [first](std::size_t index) {

@@ -28,8 +28,8 @@ class TrackedOffsets {
 
  private:
   detail::Mutex mutex_;
-  OffsetTracker tracker_ ABSL_GUARDED_BY(mutex_);
-  bool full_ ABSL_GUARDED_BY(mutex_) = false;  // whether `room` must be notified
+  OffsetTracker tracker_ PENSTOCK_GUARDED_BY(mutex_);
+  bool full_ PENSTOCK_GUARDED_BY(mutex_) = false;  // whether `room` must be notified
   const std::shared_ptr<EventFd> room_;
 };
 

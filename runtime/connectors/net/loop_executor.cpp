@@ -22,7 +22,7 @@ boost::asio::execution_context& reactor() {
 // their handlers must not use it then.
 struct End {
   detail::Mutex mutex;
-  bool reached ABSL_GUARDED_BY(mutex) = false;
+  bool reached PENSTOCK_GUARDED_BY(mutex) = false;
 };
 
 class EndService : public asio::execution_context::service {

@@ -77,7 +77,7 @@ class Broadcast {
   struct State {
     std::string name;
     detail::Mutex mutex;
-    std::shared_ptr<const T> value ABSL_GUARDED_BY(mutex);  // on a worker, null until the first use
+    std::shared_ptr<const T> value PENSTOCK_GUARDED_BY(mutex);  // on a worker, null until the first use
     std::shared_ptr<const void> uses;
   };
   std::shared_ptr<State> state_;

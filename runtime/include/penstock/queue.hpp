@@ -121,7 +121,7 @@ class Queue {
 
  private:
   // Returns the listener, which must be called without the lock.
-  absl::AnyInvocable<void()> put(T&& value, Token token) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  absl::AnyInvocable<void()> put(T&& value, Token token) PENSTOCK_REQUIRES(mutex_) {
     items_.push_back({std::move(value), std::move(token)});
     return std::exchange(listener_, nullptr);
   }
@@ -129,10 +129,10 @@ class Queue {
   const std::size_t capacity_;
   mutable detail::Mutex mutex_;
   std::condition_variable not_full_;
-  std::deque<Item> items_ ABSL_GUARDED_BY(mutex_);
-  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
-  bool given_up_ ABSL_GUARDED_BY(mutex_) = false;
-  absl::AnyInvocable<void()> listener_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Item> items_ PENSTOCK_GUARDED_BY(mutex_);
+  bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool given_up_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  absl::AnyInvocable<void()> listener_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock

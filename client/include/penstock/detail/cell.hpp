@@ -106,7 +106,7 @@ class Cell {
   struct Rare {
     Mutex mutex;
     std::condition_variable settled;
-    std::weak_ptr<Cell> followed ABSL_GUARDED_BY(mutex);
+    std::weak_ptr<Cell> followed PENSTOCK_GUARDED_BY(mutex);
   };
   class DueWatches;
   // The value of watches_ in a settled cell.

@@ -10,7 +10,7 @@ namespace penstock::detail {
 class NodeBase;
 
 // Whether `to` is `from` or is reachable from it, along dead-letter edges as well.
-bool leads_to(NodeBase& from, NodeBase& to) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+bool leads_to(NodeBase& from, NodeBase& to) PENSTOCK_REQUIRES(shape_mutex());
 
 // Tells whether elements that leave a node may come back to it. The answer is cached until an edge changes.
 class CycleWatch {

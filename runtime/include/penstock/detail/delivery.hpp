@@ -70,7 +70,7 @@ class Delivery {
   }
   [[gnu::always_inline]] bool immediate_success() const { return state_ == nullptr; }
   // Requires immediate(), so no other thread has the state and no lock is needed.
-  std::exception_ptr take_error() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+  std::exception_ptr take_error() PENSTOCK_NOT_ANALYSED {
     return state_ == nullptr ? nullptr : std::exchange(state_->error, nullptr);
   }
 
@@ -117,7 +117,7 @@ class Delivery {
     std::atomic<bool> held{false};  // whether any node has ever held it
     std::atomic<bool> came_round{false};
     Mutex mutex;
-    std::exception_ptr error ABSL_GUARDED_BY(mutex);
+    std::exception_ptr error PENSTOCK_GUARDED_BY(mutex);
     Done done;
     std::unique_ptr<std::deque<Round>> rounds;  // used on the emitting thread only; usually null
   };
@@ -125,7 +125,7 @@ class Delivery {
   void run_all_rounds();
 
   // Releases the token first, so that it is released when the emit() returns. The last holder needs no lock.
-  [[gnu::noinline]] void release() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+  [[gnu::noinline]] void release() PENSTOCK_NOT_ANALYSED {
     token_ = {};
     State* state = std::exchange(state_, nullptr);
     if (state == nullptr) return;

@@ -36,7 +36,7 @@ struct Description {
 // Describes all nodes of a graph. Thread-safe.
 Description describe(Graph& graph);
 // Describes these nodes, in this order, and the edges between them.
-Description describe(const std::vector<NodeBase*>& nodes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+Description describe(const std::vector<NodeBase*>& nodes) PENSTOCK_REQUIRES(shape_mutex());
 
 // "source", "sink", "map", "buffer", "window", "join" or "remote".
 std::string_view word_of(Role role);

@@ -39,16 +39,16 @@ class Downstreams {
   // False if this stream has ended, or if no downstream needs elements any more. Thread-safe.
   bool anybody_listens() const { return anybody_listens_; }
 
-  std::vector<Upstreams*> inlets() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  bool remove(Upstreams* inlet, OutletBase& outlet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  std::vector<Upstreams*> inlets() const PENSTOCK_REQUIRES(shape_mutex());
+  bool remove(Upstreams* inlet, OutletBase& outlet) PENSTOCK_REQUIRES(shape_mutex());
   // Changes the number of edges to inlets that need no more elements.
-  void add_deaf(int change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void add_deaf(int change) PENSTOCK_REQUIRES(shape_mutex());
   // Returns true if anybody_listens() has changed.
-  bool update_listening() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  bool update_listening() PENSTOCK_REQUIRES(shape_mutex());
 
   // From now on, all elements take the way through push_to_all(). The owner and those downstreams that are to be measured
   // must have meters. It cannot be undone.
-  void watch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void watch() PENSTOCK_REQUIRES(shape_mutex());
 
   // Calls visit(inlet, is_last, closes_cycle) for each downstream. If closes_cycle is true, the element must enter in
   // the next round. Defined in downstreams.cpp.
@@ -66,15 +66,15 @@ class Downstreams {
   struct Several;
   class Walk;
 
-  void add(Upstreams* inlet, bool counted, bool closes_cycle) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  Several& need_several() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void add(Upstreams* inlet, bool counted, bool closes_cycle) PENSTOCK_REQUIRES(shape_mutex());
+  Several& need_several() PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<Upstreams*> only_{nullptr};
   std::atomic<Several*> several_{nullptr};  // owned; null while there is at most one downstream and no cycle
   std::atomic<bool> ended_{false};
   std::atomic<bool> anybody_listens_{true};
   std::atomic<bool> watched_{false};
-  bool only_counted_ ABSL_GUARDED_BY(shape_mutex()) = false;  // used while several_ is null
+  bool only_counted_ PENSTOCK_GUARDED_BY(shape_mutex()) = false;  // used while several_ is null
 };
 
 }  // namespace penstock::detail

@@ -91,7 +91,7 @@ class Count {
 Mutex& shape_mutex();
 // Changes whenever an edge changes.
 std::uint64_t shape_version();
-void note_new_shape() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+void note_new_shape() PENSTOCK_REQUIRES(shape_mutex());
 
 // Joining two graphs makes one Graph object forward to the other, so several objects can stand for one graph. Each
 // object counts the holds and flights that were added through it. While that count is above zero, it adds one to the
@@ -114,7 +114,7 @@ class Graph : public Counted {
   // In the order of creation.
   std::vector<NodePtr> nodes();
   // The same without owning them. The nodes exist until the lock is released.
-  std::vector<NodeBase*> borrowed_nodes() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  std::vector<NodeBase*> borrowed_nodes() PENSTOCK_REQUIRES(shape_mutex());
   void join(Graph& other);
 
   // Counts elements that no running emit() covers: in a queue, on a worker, or waiting for a timer.
@@ -141,20 +141,20 @@ class Graph : public Counted {
   struct Errors;
 
   Graph();
-  Graph& root() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  Errors& errors() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());  // of the root
+  Graph& root() PENSTOCK_REQUIRES(shape_mutex());
+  Errors& errors() PENSTOCK_REQUIRES(shape_mutex());  // of the root
   bool acquire(bool only_if_alive);
   void release();
   // take_up() returns true if the count of the whole graph is 0 now.
-  void add_up(Count Graph::*count) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  bool take_up(Count Graph::*count) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void add_up(Count Graph::*count) PENSTOCK_REQUIRES(shape_mutex());
+  bool take_up(Count Graph::*count) PENSTOCK_REQUIRES(shape_mutex());
 
-  std::uint32_t weight_ ABSL_GUARDED_BY(shape_mutex()) = 1;  // the number of graphs that were joined into this one
+  std::uint32_t weight_ PENSTOCK_GUARDED_BY(shape_mutex()) = 1;  // the number of graphs that were joined into this one
   Count holds_;
   Count in_flight_;
-  Shared<Graph> forward_ ABSL_GUARDED_BY(shape_mutex());           // set when this graph was joined to another one
-  std::unique_ptr<Nodes> nodes_ ABSL_GUARDED_BY(shape_mutex());    // used in the root only
-  std::unique_ptr<Errors> errors_ ABSL_GUARDED_BY(shape_mutex());  // used in the root only, and created when needed
+  Shared<Graph> forward_ PENSTOCK_GUARDED_BY(shape_mutex());           // set when this graph was joined to another one
+  std::unique_ptr<Nodes> nodes_ PENSTOCK_GUARDED_BY(shape_mutex());    // used in the root only
+  std::unique_ptr<Errors> errors_ PENSTOCK_GUARDED_BY(shape_mutex());  // used in the root only, and created when needed
 };
 
 // Keeps a graph and its nodes alive.

@@ -67,23 +67,23 @@ class Upstreams {
 
   // If the upstream ended before, `counted` is false. Removing an upstream never ends the inlet, because another
   // one may replace it.
-  void add_upstream(OutletBase& from, bool counted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void add_upstream(OutletBase& from, bool counted) PENSTOCK_REQUIRES(shape_mutex());
   // If it is connected several times, removes the newest connection.
-  void remove_upstream(OutletBase& from, bool counted, bool had_ended) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  std::vector<OutletBase*> from() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());  // in the order of connecting
+  void remove_upstream(OutletBase& from, bool counted, bool had_ended) PENSTOCK_REQUIRES(shape_mutex());
+  std::vector<OutletBase*> from() const PENSTOCK_REQUIRES(shape_mutex());  // in the order of connecting
 
   // The number of streams and dead-letter edges that lead here.
-  std::size_t feeders() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  bool is_fed() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { return feeders() > 0; }
+  std::size_t feeders() const PENSTOCK_REQUIRES(shape_mutex());
+  bool is_fed() const PENSTOCK_REQUIRES(shape_mutex()) { return feeders() > 0; }
 
   // Whether this inlet needs elements. See Downstreams::anybody_listens().
-  bool listens() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { return listens_; }
-  void set_listens(bool listens) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex()) { listens_ = listens; }
+  bool listens() const PENSTOCK_REQUIRES(shape_mutex()) { return listens_; }
+  void set_listens(bool listens) PENSTOCK_REQUIRES(shape_mutex()) { listens_ = listens; }
 
   // The nodes whose errors come here.
-  std::vector<NodeBase*> dead_letters_of() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  void add_dead_letter_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
-  void remove_dead_letter_of(NodeBase& node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  std::vector<NodeBase*> dead_letters_of() const PENSTOCK_REQUIRES(shape_mutex());
+  void add_dead_letter_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+  void remove_dead_letter_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
   // Whether the node was destroyed and accepts no more elements.
   bool destroyed() const { return destroyed_.load(std::memory_order_relaxed); }
@@ -99,16 +99,17 @@ class Upstreams {
  private:
   struct More;
   void all_ended(Delivery& delivery);
-  More& more() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  More& more() PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<int> upstreams_{0};  // atomic, because any thread may call connect()
   std::atomic<int> ended_{0};
   std::atomic<bool> destroyed_{false};
   std::atomic<bool> deserted_{false};
-  bool listens_ ABSL_GUARDED_BY(shape_mutex()) = true;
-  OutletBase* first_from_ ABSL_GUARDED_BY(shape_mutex()) = nullptr;
-  std::unique_ptr<More> more_ ABSL_GUARDED_BY(shape_mutex());  // usually null, because most inlets have one upstream
-  std::unique_ptr<Attempts> attempts_;                         // null until an element fails
+  bool listens_ PENSTOCK_GUARDED_BY(shape_mutex()) = true;
+  OutletBase* first_from_ PENSTOCK_GUARDED_BY(shape_mutex()) = nullptr;
+  std::unique_ptr<More> more_
+      PENSTOCK_GUARDED_BY(shape_mutex());  // usually null, because most inlets have one upstream
+  std::unique_ptr<Attempts> attempts_;     // null until an element fails
 };
 
 // Accepts elements of type T, on the graph's loop, or on the emitting thread if there is no loop. push() does not

@@ -39,10 +39,11 @@ class LoopDomain : public Counted {
   }
   LoopDomain* root() { return const_cast<LoopDomain*>(std::as_const(*this).root()); }
 
-  std::uint32_t weight_ ABSL_GUARDED_BY(domains_mutex()) = 1;  // the number of domains that were joined into this one
-  std::atomic<LoopDomain*> forward_{nullptr};                  // owned
+  std::uint32_t weight_ PENSTOCK_GUARDED_BY(domains_mutex()) =
+      1;                                       // the number of domains that were joined into this one
+  std::atomic<LoopDomain*> forward_{nullptr};  // owned
   std::atomic<Loop*> loop_{nullptr};
-  std::shared_ptr<Loop> loop_owner_ ABSL_GUARDED_BY(domains_mutex());
+  std::shared_ptr<Loop> loop_owner_ PENSTOCK_GUARDED_BY(domains_mutex());
 };
 
 }  // namespace penstock::detail

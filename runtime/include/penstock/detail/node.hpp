@@ -63,7 +63,7 @@ class NodeBase {
   virtual void report(NodeReport&) const {}
   // Null unless somebody watches the node.
   NodeMeter* meter() const { return meter_.load(std::memory_order_acquire); }
-  NodeMeter& need_meter() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  NodeMeter& need_meter() PENSTOCK_REQUIRES(shape_mutex());
 
   // All inputs, in the order in which they were joined.
   virtual std::vector<Upstreams*> inlets();
@@ -89,7 +89,7 @@ class NodeBase {
   void set_retry(ErrorPolicy::Retry retry);
   ErrorPolicy::Retry retry() const;
   // Null removes the dead-letter stream.
-  void replace_dead_letter(Inlet<Failure>* inlet) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shape_mutex());
+  void replace_dead_letter(Inlet<Failure>* inlet) PENSTOCK_REQUIRES(shape_mutex());
   Inlet<Failure>* dead_letter() const;
   // Whether the policy needs the failed element, for a retry or a dead-letter stream. See runtime/attempts.hpp.
   bool is_careful() const { return care_.load(std::memory_order_relaxed) != nullptr; }

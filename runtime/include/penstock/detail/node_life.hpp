@@ -106,7 +106,7 @@ class NodeLife : public Counted {
   mutable std::atomic<std::uint32_t> node_owners_{0};
   NodeBase* const node_;  // valid while it has owners
   const char* const kind_;
-  std::unique_ptr<const std::string> name_ ABSL_GUARDED_BY(names_mutex());
+  std::unique_ptr<const std::string> name_ PENSTOCK_GUARDED_BY(names_mutex());
   OwnTimers timers_;
 };
 

@@ -75,7 +75,7 @@ class NodeMeter {
   std::atomic<std::uint32_t> left_{1};
   std::atomic<std::uint32_t> stands_for_{1};
   mutable Mutex mutex_;
-  std::deque<Error> errors_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Error> errors_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 // One element in a node, while this object exists. The time in nodes behind it does not count.

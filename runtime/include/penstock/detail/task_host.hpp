@@ -24,7 +24,7 @@ struct TaskCluster {
   std::shared_ptr<void> channel;  // a grpc::Channel that is used instead of the address; may be null
 
   Mutex mutex;
-  std::shared_ptr<void> client ABSL_GUARDED_BY(mutex);  // shared by all tasks and created by the first
+  std::shared_ptr<void> client PENSTOCK_GUARDED_BY(mutex);  // shared by all tasks and created by the first
 };
 
 class TaskHost {

@@ -74,7 +74,7 @@ class Waiter {
   std::condition_variable condition_;
   std::atomic<bool> done_{false};
   std::atomic<Stage> stage_{Stage::kWaits};
-  std::exception_ptr error_ ABSL_GUARDED_BY(mutex_);
+  std::exception_ptr error_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 // Completes a Waiter when it is called. If it is destroyed without a call, because its loop has ended, it completes the

@@ -43,7 +43,7 @@ class SinkToVectorNode : public Operator<SinkToVectorNode<T>, T, T> {
 
  private:
   mutable Mutex mutex_;
-  std::vector<T> values_ ABSL_GUARDED_BY(mutex_);
+  std::vector<T> values_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace detail
