@@ -23,6 +23,9 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   } else {
     event.result = std::move(value);
     event.kept = done.kept();
+    for (v1::Failure& failure : *done.mutable_batch_failures()) {
+      event.batch_failures.push_back(proto_failure::failure_of(std::move(failure)));
+    }
   }
   return event;
 }
@@ -211,6 +214,7 @@ Event event_of(v1::WorkerExit&& exit) {
       std::move(*exit.mutable_worker()), exit.exit_code(), exit.signal(), {}, std::move(*exit.mutable_last_lines())};
   for (const auto task : exit.running()) event.running.push_back(TaskId{task});
   event.asked_to_leave = exit.asked_to_leave();
+  event.reason = std::move(*exit.mutable_reason());
   return event;
 }
 

@@ -29,6 +29,7 @@ std::size_t wire_bytes(const SendDone& done) {
     return value->size() + kDoneOverheadBytes;
   }
   if (std::holds_alternative<Kept>(done.result)) return kKeptBytes + kDoneOverheadBytes;
+  if (const auto* batch = std::get_if<PartlyFailed>(&done.result)) return 2 * batch->value.size() + kDoneOverheadBytes;
   const auto& failure = std::get<Failure>(done.result);
   return failure.type.size() + failure.text.size() + failure.task.size() + kDoneOverheadBytes;
 }

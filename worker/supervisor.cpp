@@ -82,6 +82,7 @@ struct Supervisor::Life {
   Clock::time_point next_memory_check = born + kTick;
   std::optional<Clock::time_point> kill_at;  // after SIGTERM
   std::optional<Death> death;
+  bool exceeded_memory = false;
   std::chrono::milliseconds lived{0};
 };
 
@@ -259,6 +260,7 @@ void Supervisor::check_memory(Life& life) {
                   used >> 20, options_.memory_limit >> 20);
   log().warn("{}", text);
   life.log_tail.feed(text + "\n");
+  life.exceeded_memory = true;
   life.process.kill_group();
 }
 
@@ -274,18 +276,21 @@ void Supervisor::check_init(Life& life) {
 bool Supervisor::is_news(const Life& life) const {
   const int code = life.death->exit_code;
   if (stopping()) return life.death->signal != 0;
-  return code != kExitRetired && code != kExitStuck && code != kExitAbandoned;
+  return code != kExitRetired && code != kExitAbandoned;
 }
 
 void Supervisor::bury(const Life& life) {
   const Death& death = *life.death;
   const std::vector<TaskId> running = life.black_box.running();
-  if (!stopping()) {
+  const bool was_stuck = death.exit_code == kExitStuck;
+  if (!stopping() && !was_stuck) {
     log().warn("worker {} died: {}{}", options_.name, death.in_words(),
                running.empty() ? "" : fmt::format(", running tasks: {}", running.size()));
   }
   v1::WorkerExit exit;
-  exit.set_asked_to_leave(stopping());
+  exit.set_asked_to_leave(stopping() || was_stuck);
+  if (was_stuck) exit.set_reason("a task did not stop after its timeout");
+  if (life.exceeded_memory) exit.set_reason("it exceeded its memory limit");
   exit.set_worker(options_.name);
   exit.set_exit_code(death.exit_code);
   exit.set_signal(death.signal);

@@ -24,6 +24,8 @@
 namespace penstock::worker {
 namespace {
 
+constexpr std::size_t kShownFailures = 8;  // of one batch, on the dashboard
+
 PlanFunction always(Failure failure) {
   return [failure = std::move(failure)](const TaskInput&) -> Result { return failure; };
 }
@@ -93,6 +95,12 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
     payload = absl::Cord(std::move(*value));
     return;
   }
+  if (auto* batch = std::get_if<PartlyFailed>(&from.result)) {
+    payload = absl::Cord(std::move(batch->value));
+    for (Failure& failure : batch->failures)
+      encode_failure(failure, identity.name, from.attempt, *to.add_batch_failures());
+    return;
+  }
   if (auto* kept = std::get_if<Kept>(&from.result)) {
     const std::shared_ptr<const StoredValue> value = std::move(kept->value);
     payload = absl::Cord(encode_kept(from, *value, identity));
@@ -112,6 +120,7 @@ PlanFunction batched(PlanFunction one, std::string last) {
     }
     const detail::TaskContext& context = detail::task_context();
     v1::TaskBatchResult results;
+    std::vector<Failure> shown;
     std::size_t bytes = 0;
     for (const std::string& element : batch.inputs()) {
       if (context.stop != nullptr && context.stop->stop_requested()) {
@@ -128,12 +137,15 @@ PlanFunction batched(PlanFunction one, std::string last) {
         bytes += value->size();
         item.set_value(std::move(*value));
       } else {
-        encode_failure(std::get<Failure>(result), context.worker, context.attempt, *item.mutable_failure());
+        Failure& failure = std::get<Failure>(result);
+        if (shown.size() < kShownFailures && failure.kind != FailureKind::kInputLost) shown.push_back(failure);
+        encode_failure(failure, context.worker, context.attempt, *item.mutable_failure());
       }
       if (bytes > proto_limits::kMaxValueBytes / 2) {
         return Failure{FailureKind::kRefused, "", "the results of the batch are too large to be sent together", ""};
       }
     }
+    if (!shown.empty()) return PartlyFailed{results.SerializeAsString(), std::move(shown)};
     return results.SerializeAsString();
   };
 }

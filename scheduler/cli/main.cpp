@@ -38,7 +38,7 @@ json trace(const std::string& dashboard, unsigned seconds) {
   Trace trace;
   json status = ask(dashboard, kStatus);
   const double begin = status["at"];
-  const std::string since = "?since=" + std::to_string(begin);
+  const std::string since = "?all_threads&since=" + std::to_string(begin);
   for (unsigned i = 0; i < seconds; ++i) {
     std::this_thread::sleep_for(std::chrono::seconds(1));
     trace.add(ask(dashboard, kStatus + since));

@@ -59,6 +59,8 @@ std::string age(double ms) {
   return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
 }
 
+constexpr int kKeptErrors = 100;  // by the scheduler
+
 bool is_stuck(const json& worker) { return !worker["longest"].is_null() && worker["longest"]["stuck"]; }
 
 // The type of its exception. Other errors, such as a lost worker, have none.
@@ -124,9 +126,15 @@ std::string errors(const json& status) {
 }
 
 std::string error(const json& error, double now) {
-  return fmt::format("{}: {}\ntask:     {}\nclient:   {}\nworker:   {}\nattempt:  {}\nfailed:   {} ago\n",
-                     type_of(error), clean(error["text"], "\n\t"), clean(error["task"]), clean(error["client"]),
-                     clean(error["worker"]), error["attempt"].dump(), age(now - error["at"].get<double>()));
+  std::string out =
+      fmt::format("{}: {}\ntask:     {}\nclient:   {}\nworker:   {}\nattempt:  {}\nfailed:   {} ago\n", type_of(error),
+                  clean(error["text"], "\n\t"), clean(error["task"]), clean(error["client"]), clean(error["worker"]),
+                  error["attempt"].dump(), age(now - error["at"].get<double>()));
+  for (const json& death : error.value("deaths", json::array())) {
+    out += fmt::format("lost:     {}, {} ago: {}\n", clean(death["worker"]), age(now - death["at"].get<double>()),
+                       clean(death["reason"]));
+  }
+  return out;
 }
 
 bool is_well(const json& overview) {
@@ -144,7 +152,8 @@ std::string summary(const json& overview) {
   }
   std::string out = fmt::format(
       "{}, {} ({} of {} threads busy), {} in the last 10 min\n", counted(overview["streams"].size(), "stream"),
-      counted(overview["workers"].size(), "worker"), running, threads, counted(overview["errors_recent"], "error"));
+      counted(overview["workers"].size(), "worker"), running, threads,
+      (overview["errors_recent"] >= kKeptErrors ? "at least " : "") + counted(overview["errors_recent"], "error"));
   for (const json& stream : overview["streams"]) {
     if (stream["level"] != "good") out += clean(stream["text"]) + "\n";
   }
@@ -154,6 +163,11 @@ std::string summary(const json& overview) {
       out += fmt::format("A task hangs on {}: {} has run for {}.\n", clean(worker["name"]), clean(longest["task"]),
                          age(longest["run"]));
     }
+  }
+  if (!overview["exits"].empty()) {
+    const json& last = overview["exits"].front();
+    out += fmt::format("The last lost worker was {}, {} ago: {}.\n", clean(last["worker"]),
+                       age(overview["at"].get<double>() - last["at"].get<double>()), clean(last["reason"]));
   }
   if (overview["workers"].empty() && !overview["is_local"]) out += "No worker is connected: start penstock-worker.\n";
   return out;

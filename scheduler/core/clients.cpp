@@ -79,6 +79,16 @@ void Core::State::on(StreamsReported& event) {
       tasks_of[node].assigned += defined.plan->assigned;
     }
   }
+  if (client->assigned > 0 && !tasks_of.empty()) {
+    workers.for_each([&](const Worker& worker) {
+      for (const WorkerReported::Task& running : worker.running) {
+        if (running.run <= kStuckAfter) break;
+        const Task* const task = tasks.find(running.task);
+        if (task == nullptr || task->lane->client != client || !is_stuck(running.run, task->plan->mean_run)) continue;
+        for (const std::uint64_t node : task->plan->owner.nodes) tasks_of[node].stuck = running.run;
+      }
+    });
+  }
   streams.report(
       client->id, client->name, std::move(event.streams), now, threads,
       [&](std::uint64_t node) { return tasks_of.contains(node) ? tasks_of.at(node) : NodeTasks{}; },

@@ -34,6 +34,24 @@ const StreamNode* busiest(const StreamSnapshot& stream, Fits fits) {
   return most;
 }
 
+// Names all functions of a task, because it is unknown which one the task has reached.
+template <class Fits>
+std::string names_of(const StreamSnapshot& stream, Fits fits) {
+  std::string names;
+  for (const StreamNode& node : stream.nodes) {
+    if (fits(node)) names += (names.empty() ? "" : " | ") + node.name;
+  }
+  return names;
+}
+
+bool has_stuck_task(const StreamNode& node) { return node.stuck > Duration{0}; }
+
+StreamVerdict stalled(const StreamSnapshot& stream, const StreamNode& node) {
+  return {State::kStalled, node.id, "stalled",
+          stream.name + " is stalled: " + in_quotes(names_of(stream, has_stuck_task)) +
+              " has been working on one element for " + age(node.stuck) + ". Set a timeout for the task."};
+}
+
 StreamVerdict waits_for(const StreamSnapshot& stream, const StreamNode& node) {
   return {State::kWaitsForNode, node.id, "waits for " + node.name,
           stream.name + " is limited by " + in_quotes(node.name) + ", which is busy " + percent(node.busy) +
@@ -43,10 +61,7 @@ StreamVerdict waits_for(const StreamSnapshot& stream, const StreamNode& node) {
 StreamVerdict held_for_order(const StreamSnapshot& stream) {
   const auto has_tasks = [](const StreamNode& node) { return node.on_workers && node.tasks > 0; };
   const StreamNode* const at = busiest(stream, has_tasks);
-  std::string task;  // its functions: nobody knows which one it has reached
-  for (const StreamNode& node : stream.nodes) {
-    if (has_tasks(node)) task += (task.empty() ? "" : " | ") + node.name;
-  }
+  const std::string task = names_of(stream, has_tasks);
   return {State::kHeldForOrder, at != nullptr ? at->id : 0, "one element holds up the rest",
           stream.name + " is stopped: gather() has waited " + age(stream.oldest) + " for one element" +
               (task.empty() ? "" : " in " + in_quotes(task)) + ", and " +
@@ -86,6 +101,8 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
             stream.name + " is stopped: no worker is connected. Start penstock-worker."};
   }
   if (in_flight.held > 0 && stream.done == 0 && stream.oldest >= kStandsStill) return held_for_order(stream);
+  const StreamNode* const stuck = busiest(stream, has_stuck_task);
+  if (stuck != nullptr && stream.done == 0) return stalled(stream, *stuck);
   const bool is_full = static_cast<double>(in_flight.used) >= kFull * static_cast<double>(in_flight.limit);
   if (in_flight.limit > 0 && (is_full || stream.blocked > 0.5)) return behind_full_limit(stream, other);
   const StreamNode* const here = busiest(stream, [](const StreamNode& node) { return !node.on_workers; });
@@ -98,11 +115,11 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   return {State::kKeepsUp, slowest, "keeps up", stream.name + " keeps up with its source."};
 }
 
-bool is_stuck(const RunningSnapshot& task, TimePoint now) {
-  constexpr std::chrono::seconds kLong{10};
+bool is_stuck(Duration run, Duration usual) {
   constexpr int kTimesAsLong = 30;
-  const Duration run = now - task.begin;
-  return task.usual > Duration{0} && run > kLong && run / kTimesAsLong > task.usual;
+  return usual > Duration{0} && run > kStuckAfter && run / kTimesAsLong > usual;
 }
+
+bool is_stuck(const RunningSnapshot& task, TimePoint now) { return is_stuck(now - task.begin, task.usual); }
 
 }  // namespace penstock::scheduler

@@ -7,6 +7,8 @@
 
 namespace penstock::scheduler {
 
+inline constexpr std::chrono::seconds kStuckAfter{10};  // a shorter task never counts as stuck
+
 // A node of the same program that runs outside of workers. By default, one thread runs these nodes of all streams.
 struct BusyNode {
   std::string name;
@@ -18,6 +20,7 @@ struct BusyNode {
 StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other = {});
 
 // Returns whether the task probably hangs: it runs for much longer than such tasks usually do.
+bool is_stuck(Duration run, Duration usual);
 bool is_stuck(const RunningSnapshot& task, TimePoint now);
 
 }  // namespace penstock::scheduler

@@ -32,6 +32,8 @@ bool names(const WorkerExited& report, TaskId id) {
 void Core::State::on(WorkerExited& event) {
   std::sort(event.running.begin(), event.running.end());
   event.last_lines = last_part(event.last_lines);
+  // The worker has left in good order, but not because a user wanted that.
+  if (event.asked_to_leave && !event.reason.empty()) return note_exit(event.name, now, &event);
   if (LostWorker* lost = find_lost(event.name)) {
     settle(*lost, &event);
     dispatch_all();

@@ -134,11 +134,12 @@ struct ErrorSample {
     std::string reason;
   };
   ClientId client_id{};
-  std::uint64_t position = 0;  // with `client_id`: the same for all attempts of a task
+  std::uint64_t position = 0;  // with `client_id`: the same for all attempts of a task; 0: unknown
   std::uint64_t input_bytes = 0;
   TimePoint submitted;
   Duration run{};
-  std::vector<Death> deaths = {};  // oldest first
+  std::vector<Death> deaths = {};         // oldest first
+  std::vector<std::uint64_t> nodes = {};  // of its stream, whose functions the task ran
 };
 
 // Counters since the scheduler started. "Dropped" messages came from outside and did no harm.
@@ -181,6 +182,7 @@ struct StreamNode {
   Duration run_time{};  // for all elements
   std::uint64_t failed = 0;
   std::uint64_t tasks = 0;               // on workers
+  Duration stuck{};                      // the run time of one of them that hangs; 0: none
   std::uint64_t held = 0;                // in a gather(): finished elements that wait for an earlier one
   std::uint64_t ready = 0;               // in a gather(): finished elements that wait for the nodes behind it
   std::uint64_t used = 0;                // of a scatter(): elements in flight
@@ -210,7 +212,7 @@ struct StreamInFlight {
 };
 
 struct StreamVerdict {
-  enum class State { kKeepsUp, kIdle, kWaitsForNode, kWaitsForWorkers, kHeldForOrder, kNoWorkers };
+  enum class State { kKeepsUp, kIdle, kWaitsForNode, kWaitsForWorkers, kHeldForOrder, kStalled, kNoWorkers };
   State state = State::kIdle;
   std::uint64_t node = 0;  // that holds the stream up, or else the busiest one; 0: none
   std::string words;       // "waits for write_db"

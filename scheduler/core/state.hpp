@@ -72,7 +72,7 @@ struct Core::State {
   void call_back(Task& task);  // forget(), and its worker need not start it
   void fail(Task& task, FailureKind kind, std::string text, std::string worker = {});
   void send_outcome(Task& task, Result&& result, Duration run, bool kept = false);
-  void note_failure(const Task& task, const Failure& failure, Duration run);
+  ErrorSample& note_failure(const Task& task, const Failure& failure, Duration run);
 
   // ---- names.cpp
   void on(NamePublished& event);

@@ -44,7 +44,7 @@ ErrorSample& Statistics::failure(TimePoint now, const Failure& failure, std::str
   ErrorSample& sample = errors_[errors_seen_ % kErrors];
   sample = {};
   sample.id = ++errors_seen_;
-  sample.at = now;
+  sample.at = sample.submitted = now;
   sample.failure.kind = failure.kind;
   sample.failure.type = shortened(failure.type, kLongestErrorName);
   sample.failure.text = shortened(failure.text, kLongestErrorText);

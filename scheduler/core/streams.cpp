@@ -156,6 +156,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
       }
       const NodeTasks now_there = tasks(node.shown.id);
       node.shown.tasks = now_there.waiting + now_there.assigned;
+      node.shown.stuck = now_there.stuck;
     } else if (node.taken > 0) {
       node.shown.mean = node.busy / static_cast<std::int64_t>(node.taken);
       node.shown.run_time = node.busy;

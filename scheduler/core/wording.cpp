@@ -161,8 +161,9 @@ std::string counted(std::size_t count, std::string_view noun) {
 
 std::string cause_of_death(const WorkerExited* report) {
   if (report == nullptr) return "connection lost";
-  if (report->signal == 0) return "exit code " + std::to_string(report->exit_code);
-  return signal_text(report->signal);
+  const std::string end =
+      report->signal == 0 ? "exit code " + std::to_string(report->exit_code) : signal_text(report->signal);
+  return report->reason.empty() ? end : end + ", because " + shortened(report->reason, 200);
 }
 
 std::string worker_lost_text(std::string_view worker, const Plan& plan, bool was_running, std::uint32_t deaths_before,

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "scheduler/core/wording.hpp"
+#include "scheduler/dashboard/streams_json.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -38,6 +39,21 @@ std::string_view kind_name(FailureKind kind) {
 
 double rounded(std::chrono::duration<double, std::milli> time) { return std::round(time.count() * 100) / 100; }
 
+std::string element_of(const ErrorSample& error) {
+  if (error.position == 0) return std::to_string(error.id);
+  return std::to_string(static_cast<std::uint64_t>(error.client_id)) + "-" + std::to_string(error.position);
+}
+
+nlohmann::json stream_of(const Snapshot& snapshot, const ErrorSample& error) {
+  if (error.nodes.empty()) return nullptr;
+  const auto ran = [&](const StreamNode& node) { return node.id == error.nodes.front(); };
+  for (const StreamSnapshot& stream : snapshot.streams) {
+    if (stream.client != error.client_id || std::none_of(stream.nodes.begin(), stream.nodes.end(), ran)) continue;
+    return {{"id", stream_id(stream.client, stream.id)}, {"name", stream.name}};
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 nlohmann::json errors_json(const Snapshot& snapshot, std::size_t max_text) {
@@ -58,8 +74,8 @@ nlohmann::json errors_json(const Snapshot& snapshot, std::size_t max_text) {
                    {"text", shortened(failure.text, max_text)},
                    {"worker", failure.worker},
                    {"attempt", failure.attempt},
-                   {"element",
-                    std::to_string(static_cast<std::uint64_t>(error.client_id)) + "-" + std::to_string(error.position)},
+                   {"element", element_of(error)},
+                   {"stream", stream_of(snapshot, error)},
                    {"input_bytes", error.input_bytes},
                    {"submitted", rounded(error.submitted - snapshot.started)},
                    {"run", rounded(error.run)},

@@ -10,7 +10,7 @@ namespace penstock::scheduler {
 
 // The last failed tasks, oldest first:
 //   [{"id": .., "at": .., "client": .., "task": .., "kind": "raised", "type": .., "text": .., "worker": .., "attempt": ..,
-//     "element": "1-17", "input_bytes": .., "submitted": .., "run": ..,
+//     "element": "1-17", "input_bytes": .., "submitted": .., "run": .., "stream": {"id": .., "name": ..} or null,
 //     "deaths": [{"at": .., "worker": .., "reason": ..}]}]
 // `id` counts failed tasks since the scheduler started. `element` is the same for all attempts of a task. `deaths` are
 // earlier attempts whose worker died. `max_text` is in bytes.

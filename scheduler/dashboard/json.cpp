@@ -138,7 +138,7 @@ class StatusWriter {
                      {"stream_id", task.stream == 0 ? json() : json(stream_id(task.client, task.stream))},
                      {"thread", task.thread},
                      {"begin", at(task.begin)},
-                     {"usual", rounded(milliseconds(task.usual))},
+                     {"usual", milliseconds(task.usual)},
                      {"stuck", is_stuck(task, snapshot_.at)}});
     }
     return out;

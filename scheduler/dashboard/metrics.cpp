@@ -238,8 +238,7 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   MetricFamily held_up = family("penstock_stream_held_up", MetricType::Gauge,
                                 "1 if something holds the stream up. The label says what, as the dashboard does.");
   MetricFamily busy = family("penstock_node_busy_threads", MetricType::Gauge, "Threads that a node keeps busy.");
-  MetricFamily run = family("penstock_node_run_seconds", MetricType::Histogram,
-                            "Run time of the nodes that run in the program, for one element.");
+  MetricFamily run = family("penstock_node_run_seconds", MetricType::Histogram, "Run time of a node for one element.");
   std::map<std::string, UniqueNames> streams;
   for (const StreamSnapshot& stream : snapshot.streams) {
     const std::string client = valid_utf8(stream.client_name);

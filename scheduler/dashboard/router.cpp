@@ -149,6 +149,7 @@ HttpResponse Router::status_api(std::string_view query) {
   for (absl::string_view pair : absl::StrSplit(absl_view(query), '&')) {
     std::uint64_t worker = 0;
     if (absl::ConsumePrefix(&pair, "output_of=") && absl::SimpleAtoi(pair, &worker)) wanted.output_of = worker;
+    if (pair == "all_threads") wanted.max_timelines = SIZE_MAX;
     if (!absl::ConsumePrefix(&pair, "since=")) continue;
     double since = 0;
     if (!absl::SimpleAtod(pair, &since) || !std::isfinite(since)) {

@@ -18,6 +18,7 @@ using nlohmann::json;
 using State = StreamVerdict::State;
 
 constexpr std::size_t kLongestText = 2000;
+constexpr std::size_t kMostNodeErrors = 10;
 
 double ms(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
 double three_digits(double value) { return std::isfinite(value) ? std::round(value * 1000) / 1000 : 0; }
@@ -36,6 +37,8 @@ const char* name_of(State state) {
       return "waits_for_workers";
     case State::kHeldForOrder:
       return "held_for_order";
+    case State::kStalled:
+      return "stalled";
     case State::kNoWorkers:
       return "no_workers";
   }
@@ -44,7 +47,7 @@ const char* name_of(State state) {
 
 const char* level_of(const StreamVerdict& verdict) {
   if (!verdict.is_held_up()) return "good";
-  return verdict.state == State::kHeldForOrder || verdict.state == State::kNoWorkers ? "bad" : "warn";
+  return verdict.state == State::kWaitsForNode || verdict.state == State::kWaitsForWorkers ? "warn" : "bad";
 }
 
 // The upper bound of the bucket with this part of all runs, in milliseconds.
@@ -56,6 +59,13 @@ double percentile(const std::vector<std::uint64_t>& run_times, double part) {
     if (all > 0 && below >= part * all) return std::ldexp(1e-6, static_cast<int>(i));
   }
   return 0;
+}
+
+// An exception belongs to the nodes of its task that have thrown. A timeout or a lost worker belongs to all of them.
+bool belongs_to(const ErrorSample& error, const StreamNode& node, const StreamSnapshot& stream) {
+  if (error.client_id != stream.client || (error.failure.kind == FailureKind::kRaised && node.failed == 0))
+    return false;
+  return std::find(error.nodes.begin(), error.nodes.end(), node.id) != error.nodes.end();
 }
 
 class Writer {
@@ -162,6 +172,11 @@ class Writer {
     out["errors"] = json::array();
     for (auto error = one.errors.rbegin(); error != one.errors.rend(); ++error) {
       out["errors"].push_back({{"at", at(error->at)}, {"type", error->type}, {"text", error->text}});
+    }
+    for (auto error = snapshot_.errors.rbegin(); error != snapshot_.errors.rend(); ++error) {
+      if (out["errors"].size() >= kMostNodeErrors || !belongs_to(*error, one, stream)) continue;
+      out["errors"].push_back(
+          {{"at", at(error->at)}, {"type", error->failure.type}, {"text", error->failure.text}, {"id", error->id}});
     }
     return out;
   }

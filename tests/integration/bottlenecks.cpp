@@ -11,6 +11,7 @@
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace {
 
@@ -38,10 +39,39 @@ int kill_worker_sometimes(int x) {
   std::abort();
 }
 
+int ignore_timeout() { return stuck_at_100(100); }
+int take_memory() {
+  const std::string memory(700 << 20, 'x');
+  return stuck_at_100(100) + memory.back();
+}
+
+// Failed tasks of several kinds, without a stream.
+void fail_in_many_ways(const penstock::Client& client) {
+  client.with({.retries = 2}).submit(fail_sometimes, 3).wait();
+  std::vector<int> numbers(1000);
+  numbers[900] = 903;
+  for (const auto& future : client.with({.batch = 256}).map(fail_sometimes, numbers)) future.wait();
+  client.with({.timeout = 10ms, .grace = 10ms}).submit(ignore_timeout).wait();
+  client.submit(take_memory).wait();
+}
+
+// 50 streams. The first one has 60 nodes.
+void run_many_streams(const penstock::Client& client) {
+  std::vector<penstock::Stream<int>> sources(50);
+  for (std::size_t i = 0; i < sources.size(); ++i) {
+    penstock::Stream<int> last = sources[i].named("stream-" + std::to_string(i));
+    for (int nodes = 5; i == 0 && nodes < 60; ++nodes) last = last.map(pass);
+    last.scatter(client).map(pass).gather().sink([](int) {});
+  }
+  for (;; std::this_thread::sleep_for(200ms)) {
+    for (const auto& source : sources) source.emit(1);
+  }
+}
+
 int (*function())(int) {
   if (kind == "kills_workers") return kill_worker_sometimes;
   if (kind == "slow_function") return slow;
-  if (kind == "one_stuck") return stuck_at_100;
+  if (kind == "one_stuck" || kind == "last_stuck") return stuck_at_100;
   return kind == "throws" ? fail_sometimes : pass;
 }
 
@@ -52,6 +82,8 @@ int main(int argc, char** argv) {
   if (argc != 3) return 2;
   kind = argv[2];
   const auto client = penstock::Client::connect(argv[1], {.name = kind});
+  if (kind == "many_streams") run_many_streams(client);
+  if (kind == "many_failures") return fail_in_many_ways(client), 0;
   penstock::Stream<int> source;
   source.named("s")
       .map([](int x) { return x; })
@@ -70,7 +102,7 @@ int main(int argc, char** argv) {
   const bool is_fast = kind == "slow_sink" || kind == "slow_function";
   for (int i = 0;; ++i) {
     source.emit(i);
-    if (kind == "idle") std::this_thread::sleep_for(1h);
+    if (kind == "idle" || (kind == "last_stuck" && i == 100)) std::this_thread::sleep_for(1h);
     if (!is_fast) std::this_thread::sleep_for(kind == "kills_workers" ? 100ms : 5ms);
   }
 }

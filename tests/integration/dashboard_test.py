@@ -7,20 +7,23 @@ import json
 import os
 import random
 import re
+import shutil
 import subprocess
 import sys
 import threading
 
 import cluster_test
 from cluster_test import SOURCE, Words, free_port, wait_until
+from dashboard_browser_test import Browser, check_quiet, wait_for
+from streams_browser_test import check_widths
 
 
 def says_in_a_browser_what_holds_each_stream_up(cluster):
     """Programs with different bottlenecks. The nodes have neutral names, so only the figures can tell."""
     cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
     cluster.scheduler()
-    cluster.workers(4)
-    kinds = ["slow_sink", "slow_source", "one_stuck", "throws", "idle", "slow_function"]
+    cluster.workers(5)
+    kinds = ["slow_sink", "slow_source", "one_stuck", "last_stuck", "throws", "idle", "slow_function"]
     random.shuffle(kinds)
     for kind in kinds:
         cluster.start(kind, [cluster.demo_bin, cluster.address, kind])
@@ -37,6 +40,70 @@ def shows_in_a_browser_which_task_kills_workers(cluster):
     test = SOURCE / "tests/integration/lost_workers_browser_test.py"
     browser = cluster.start("browser", [sys.executable, test, cluster.dashboard, cluster.folder.name])
     assert browser.wait(100) == 0, browser.out() + browser.log()
+
+
+@contextlib.contextmanager
+def browser_at(url):
+    with contextlib.closing(Browser(shutil.which("chromium"))) as browser:
+        browser.open_page()
+        browser.call("Emulation.setDeviceMetricsOverride", width=1280, height=1000, deviceScaleFactor=1, mobile=False)
+        browser.call("Page.navigate", url=url + "/")
+        wait_for(browser, "document.querySelector('.pill.live') !== null", "a connection")
+        yield browser
+        check_quiet(browser, url)
+
+
+def wait_for_count(browser, selector, count):
+    wait_for(browser, f"document.querySelectorAll({selector!r}).length === {count}", f"{count} times {selector}")
+
+
+def press(browser, key, code, text=""):
+    browser.call("Input.dispatchKeyEvent", type="keyDown", key=key, windowsVirtualKeyCode=code, text=text)
+    browser.call("Input.dispatchKeyEvent", type="keyUp", key=key, windowsVirtualKeyCode=code)
+
+
+def shows_many_streams_and_nodes_to_a_keyboard_in_the_dark(cluster):
+    cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
+    cluster.scheduler()
+    cluster.workers(1)
+    cluster.start("many", [cluster.demo_bin, cluster.address, "many_streams"])
+    with browser_at(cluster.dashboard) as browser:
+        wait_for_count(browser, ".streams tbody tr", 50)
+        browser.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark"}])
+        assert min(map(int, re.findall(r"\d+", browser.evaluate("getComputedStyle(document.body).color")))) > 180
+
+        def tab_to(selector):
+            wait_until(lambda: press(browser, "Tab", 9) or browser.evaluate(f"document.activeElement.matches({selector!r})"),
+                       f"the focus on {selector}")
+
+        tab_to(".filter")
+        browser.call("Input.insertText", text="stream-0")
+        wait_for_count(browser, ".streams tbody tr", 1)
+        tab_to(".streams a")
+        press(browser, "Enter", 13, "\r")
+        wait_for_count(browser, ".graph .node:not(.fold)", 60)
+        tab_to(".node")
+        browser.evaluate("void (window.first = document.activeElement)")
+        press(browser, "ArrowRight", 39)
+        press(browser, "ArrowDown", 40)
+        assert browser.evaluate("document.activeElement !== first && document.activeElement.matches('.node')")
+        page = browser.evaluate("document.querySelector('.skip').click(), location.hash")
+        assert page.startswith("#/streams/"), page
+        check_widths(browser, page, "#/workers/%", "#/")
+        assert browser.evaluate("Object.keys(Chart.instances).length") == 0
+
+
+def shows_retries_batches_and_the_reasons_of_restarts(cluster):
+    cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
+    cluster.scheduler("--max-lost-workers", 1)
+    cluster.worker("worker", "--memory-limit", "500MiB")
+    assert cluster.start("failures", [cluster.demo_bin, cluster.address, "many_failures"]).wait() == 0
+    with browser_at(cluster.dashboard) as browser:
+        for page, *texts in (("#/errors/1", "Attempt 1 failed", "Attempt 3 failed", "no price for 903"),
+                             ("#/workers", "because a task did not stop", "because it exceeded its memory limit")):
+            browser.evaluate(f"location.hash = {page!r}")
+            for text in texts:
+                wait_for(browser, f"document.body.innerText.includes({text!r})", text)
 
 
 def answers_in_a_terminal(cluster):
@@ -63,6 +130,9 @@ def answers_in_a_terminal(cluster):
     assert "error 1000000 not found" in ask("errors", "1000000", code=2)
     assert "worker-1" in ask("workers") and len(json.loads(ask("workers", "--json"))) == 2
     assert json.loads(ask("streams", "--json"))[0]["name"] == "s"
+    assert len(json.loads(ask("status", "--json"))["workers"]) == 2
+    top = cluster.start("top", [cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, "top"])
+    wait_until(lambda: top.out().count("worker-1") >= 2, "two pictures of top")
     events = json.loads(ask("trace", "--seconds", "2"))["traceEvents"]
     assert {"b | c"} <= {event["name"] for event in events}, events[:5]
     assert "worker-1" in ask("save") and "</html>" in ask("save")

@@ -16,6 +16,7 @@ EXPECTED = {
     "slow_sink": ("waits for d", ["d"]),
     "slow_function": ("waits for workers", ["c"]),
     "one_stuck": ("one element holds up the rest", ["b", "c"]),  # the functions of one task
+    "last_stuck": ("stalled", ["b", "c"]),
     "slow_source": ("keeps up", [None]),
     "throws": ("keeps up", [None]),
     "idle": ("idle", [None]),
@@ -44,7 +45,9 @@ def main(url, folder=None):
         check_errors(browser)
         if folder:
             write_screenshot(browser, pathlib.Path(folder) / "errors.png", False)
-        check_widths(browser, "#/", rows["throws"][1], browser.evaluate("location.hash"))
+        check_widths(browser, "#/", rows["throws"][1], browser.evaluate("location.hash"), "#/workers")
+        if folder:
+            write_screenshot(browser, pathlib.Path(folder) / "workers.png", False)
         check_quiet(browser, url)
     except Failure as failure:
         return f"FAILED: {failure}"
@@ -73,15 +76,19 @@ def check_stream(browser, name, address, slowest):
         browser.collect(0.5)
         shown = browser.evaluate("""[document.querySelector('h1')?.textContent, document.querySelector('.slowest .name')?.textContent,
             document.querySelectorAll('.graph .node').length, document.querySelector('.node-errors')?.textContent]""")
-        right = shown[0] == "s" and shown[1] in slowest and shown[2] == 7 and (name != "throws" or errors_of_gather(browser))
+        right = shown[0] == "s" and shown[1] in slowest and shown[2] == 7 and (name != "throws" or only_c_has_thrown(browser))
         if right:
             return
         if time.monotonic() > end:
             raise Failure(f"the page of {name} shows {shown}")
 
 
-def errors_of_gather(browser):
-    browser.evaluate("[...document.querySelectorAll('.graph .node')].find((one) => one.textContent.startsWith('gather')).click()")
+def only_c_has_thrown(browser):
+    return has_errors(browser, "gather") and not has_errors(browser, "b") and has_errors(browser, "c")
+
+
+def has_errors(browser, node):
+    browser.evaluate(f"[...document.querySelectorAll('.graph .node .name')].find((one) => one.textContent === {node!r}).click()")
     browser.collect(1.5)
     return "no price for" in browser.evaluate("document.querySelector('.node-errors')?.textContent ?? ''")
 

@@ -64,6 +64,16 @@ TEST(Diagnosis, AnotherStreamHasTheThread) {
   EXPECT_THAT(verdict.text, HasSubstr("'write_db' of the stream 'audit'"));
 }
 
+TEST(Diagnosis, TheOnlyElementInFlightHangs) {
+  StreamSnapshot stream = calm_stream();
+  stream.in = stream.done = 0;
+  stream.in_flight = {.used = 1, .limit = 100, .running = 1, .threads = 4};
+  stream.nodes[1].stuck = 4min;
+  const StreamVerdict verdict = diagnose(stream);
+  EXPECT_EQ(verdict.node, 2u);
+  EXPECT_THAT(verdict.text, HasSubstr("orders is stalled: 'score' has been working on one element for 4 min"));
+}
+
 TEST(Diagnosis, ThereAreTooFewWorkers) {
   StreamSnapshot stream = calm_stream();
   stream.in_flight = {.used = 100, .limit = 100, .waiting = 96, .running = 4, .threads = 4};

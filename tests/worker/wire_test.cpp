@@ -104,7 +104,9 @@ TEST(Wire, FailsATaskOfABatchWhoseResultIsTooLargeToBeSent) {
     };
   });
   v1::TaskBatchResult results;
-  ASSERT_TRUE(results.ParseFromString(std::get<std::string>(runnable->run(inputs.SerializeAsString()))));
+  const auto result = std::get<PartlyFailed>(runnable->run(inputs.SerializeAsString()));
+  EXPECT_THAT(result.failures, SizeIs(1));
+  ASSERT_TRUE(results.ParseFromString(result.value));
   ASSERT_THAT(results.items(), SizeIs(2));
   EXPECT_EQ(results.items(0).failure().kind(), v1::FAILURE_REFUSED);
   EXPECT_EQ(results.items(0).failure().task(), "f");

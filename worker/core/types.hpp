@@ -31,8 +31,14 @@ struct Kept {
   std::shared_ptr<const StoredValue> value;
 };
 
+// The encoded results of a batch in which some tasks have failed.
+struct PartlyFailed {
+  std::string value;
+  std::vector<Failure> failures;  // the first few
+};
+
 // The encoded value, the failure, or a value that this worker stores.
-using Result = std::variant<std::string, Failure, Kept>;
+using Result = std::variant<std::string, Failure, Kept, PartlyFailed>;
 
 // The maximum number of queued tasks for each thread: twice as many as a scheduler sends in advance.
 inline constexpr std::size_t kMaxQueuedPerThread = 8192;

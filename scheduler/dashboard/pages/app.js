@@ -30,8 +30,16 @@ async function ask(path) {
   return answer.json();
 }
 
+function decoded(part) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
 function route() {
-  const [name, ...rest] = location.hash.replace(/^#\//, "").split("/").map(decodeURIComponent);
+  const [name, ...rest] = location.hash.replace(/^#\//, "").split("/").map(decoded);
   return [kPages[name] ? name : "overview", rest];
 }
 
@@ -47,23 +55,24 @@ async function poll() {
   const mine = ++turn;
   const data = await Promise.all(page.paths().map(ask)).catch(() => undefined);
   if (mine !== turn) return;  // another page was opened meanwhile
+  timer = setTimeout(poll, kPeriod);
   show_connection(data !== undefined);
   if (data) {
     if (data[0]) {
       set_text(at_id("uptime"), age(data[0].at));
       at_id("workers").hidden = at_id("errors").hidden = data[0].is_local;
-      set_text(at_id("error-badge"), data[0].errors_recent);
+      set_text(at_id("error-badge"), data[0].errors_recent > 99 ? "99+" : data[0].errors_recent);
       at_id("error-badge").hidden = data[0].errors_recent === 0;
     }
     page.update(...data);
     document.title = page.title + " – Penstock";
   }
-  timer = setTimeout(poll, kPeriod);
 }
 
 function open() {
   const [name, rest] = route();
   if (name !== page_name || !page.accepts(rest)) {
+    for (const chart of Object.values(Chart.instances)) chart.destroy();
     page = kPages[name]();
     page_name = name;
     at_id("main").replaceChildren(page.element);
@@ -75,6 +84,10 @@ function open() {
   poll();
 }
 
+document.querySelector(".skip").addEventListener("click", (event) => {
+  event.preventDefault();  // the address names the page
+  at_id("main").focus();
+});
 addEventListener("hashchange", open);
 document.addEventListener("visibilitychange", poll);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => page.recolor?.());

@@ -63,7 +63,7 @@ function steps_of(errors, unix_ms, at) {
     for (const death of error.deaths) step(death.at, `Worker ${death.worker} was lost while running the task`, death.reason);
     if (error.kind === "worker_lost" && error.deaths.length) continue;
     const where = (error.worker ? ` on ${error.worker}` : "") + (error.run ? ` after ${duration(error.run)}` : "");
-    step(error.at, (error.attempt > 1 ? `Attempt ${error.attempt} failed` : "Failed") + where, type_of(error));
+    step(error.at, (error.attempt > 0 ? `Attempt ${error.attempt} failed` : "Failed") + where, type_of(error));
   }
   return steps;
 }
@@ -97,8 +97,9 @@ export class ErrorsPage {
     const head = make("tr", "", make("th", "r", "When"), make("th", "", "Text"), make("th", "", "Worker"));
     this.alike_card = make("div", "alike", make("h2", "", "Errors of this kind"),
                            make("div", "scroll", make("table", "", make("thead", "", head), this.alike)));
+    this.stream = link("");
     this.steps = make("ol", "steps");
-    this.story = make("section", "card story", back, this.type, this.text, this.place, this.steps, this.alike_card);
+    this.story = make("section", "card story", back, this.type, this.text, this.place, this.stream, this.steps, this.alike_card);
     this.element = make("div", "columns master", this.list, this.story);
   }
 
@@ -117,21 +118,28 @@ export class ErrorsPage {
     this.at = at;
     // The page keeps the error that it shows, even if newer ones push it out of the list.
     const wanted = this.selected ?? this.shown?.id ?? errors[0]?.id;
-    if (this.shown?.id !== wanted) this.shown = errors.find((one) => one.id === wanted);
+    if (this.shown?.id !== wanted) {
+      this.shown = errors.find((one) => one.id === wanted);
+      this.attempts = new Map();  // by id
+    }
     const {shown} = this;
     keep_list(this.groups, groups_of(errors).map((group) => ({group, at, shown})), ({group}) => group_of(group[0]), group_item);
     set_text(this.list.note, errors.length ? `the last ${errors.length}` : "");
     this.none.hidden = errors.length > 0;
     this.element.classList.toggle("without", errors.length === 0 && !shown);
     this.place.hidden = this.steps.hidden = this.alike_card.hidden = !shown;
+    this.stream.hidden = !shown?.stream;
     set_text(this.type, shown ? type_of(shown) : "Error not found");
     set_text(this.text, shown ? shown.text : "The scheduler keeps the last 100 errors. This one is not among them.");
     if (!shown) return;
     const more = [`${shown.task} of ${shown.client}`, shown.worker && "on " + shown.worker,
                   "at " + clock(unix_ms - (at - shown.at)), shown.attempt > 1 && "attempt " + shown.attempt];
     set_text(this.place, more.filter(Boolean).join(", "));
-    const attempts = errors.filter((one) => one.element === shown.element && one.id < shown.id).reverse();
-    keep_list(this.steps, steps_of([...attempts, shown], unix_ms, at).map((step, i) => ({...step, i})), (step) => step.i, step_item);
+    set_text(this.stream, shown.stream ? "Stream " + shown.stream.name : "");
+    set(this.stream, "href", "#/streams/" + shown.stream?.id);
+    for (const one of errors) if (one.element === shown.element) this.attempts.set(one.id, one);
+    const attempts = [...this.attempts.values()].sort((a, b) => a.id - b.id);
+    keep_list(this.steps, steps_of(attempts, unix_ms, at).map((step, i) => ({...step, i})), (step) => step.i, step_item);
     const alike = errors.filter((one) => group_of(one) === group_of(shown)).slice(0, kAlike);
     keep_list(this.alike, alike.map((one) => ({...one, now: at, shown: one.id === shown.id})), (one) => one.id, alike_row);
   }

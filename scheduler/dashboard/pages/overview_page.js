@@ -170,10 +170,11 @@ export class OverviewPage {
     const lost = lost_workers(data);
     const often = lost.filter((one) => one.level === "warn");
     const past = lost.filter((one) => one.level === "past");
-    const lines = [...held_up, ...stuck, ...often, ...(held_up.length ? [] : good_news(data)), ...past].slice(0, kNews);
-    this.news_card.hidden = streams.length + workers.length === 0;
+    const alerts = [...held_up, ...stuck, ...often].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
+    const lines = [...alerts, ...(held_up.length ? [] : good_news(data)), ...past].slice(0, kNews);
+    this.news_card.hidden = streams.length + workers.length + exits.length === 0;
     [...this.news.children].forEach((line, i) => line.update(lines[i]));
-    set_text(this.news_card.note, held_up.length > kNews ? `and ${held_up.length - kNews} more` : "");
+    set_text(this.news_card.note, alerts.length > kNews ? `and ${alerts.length - kNews} more` : "");
     this.all = streams;
     this.worker_card.hidden = data.is_local;
     this.table.hidden = streams.length === 0;

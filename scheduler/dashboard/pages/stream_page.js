@@ -57,7 +57,8 @@ function legend() {
 
 function error_row(error) {
   const when = make("td", "quiet r");
-  const row = make("tr", "", when, make("td", "wrap two-lines", make("b", "", error.type), make("span", "", error.text)));
+  const text = error.id ? link("#/errors/" + error.id, error.text) : error.text;
+  const row = make("tr", "", when, make("td", "wrap two-lines", make("b", "", error.type), make("span", "", text)));
   row.update = (now) => set_text(when, ago(now.now - now.at));
   return row;
 }
@@ -144,7 +145,7 @@ class NodePanel {
     set_text(this.here, `It runs in ${stream.client.name}. So do these nodes:`);
     const others = stream.graph.nodes.filter((one) => one.place === "here" && one.id !== node.id).sort((a, b) => b.busy - a.busy);
     keep_list(this.same_thread, others.slice(0, 4).map((one, i) => ({...one, i})), (one) => one.i, thread_row);
-    keep_list(this.errors, node.errors.map((one, i) => ({...one, i, now: node.at})), (one) => one.text + one.i, error_row);
+    keep_list(this.errors, node.errors.map((one, i) => ({...one, i, now: node.at})), (one) => one.id ?? one.text + one.i, error_row);
     this.none.hidden = node.errors.length > 0;
     this.error_table.hidden = node.errors.length === 0;
   }

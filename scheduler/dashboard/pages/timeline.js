@@ -53,12 +53,12 @@ export class Timeline {
     let threads = 0;
     let top = 4;
     for (const worker of status.workers) {
-      if (threads > 0 && this.rows.length < kMaxRows) top += kGroupGap;
+      if (threads > 0 && this.rows.length < kMaxRows && worker.timeline.length) top += kGroupGap;
       for (let thread = 0; thread < worker.threads; ++thread, ++threads) {
-        if (this.rows.length >= kMaxRows) continue;
+        if (this.rows.length >= kMaxRows || !worker.timeline[thread]) continue;
         const id = worker.name + "/" + thread;  // a restarted worker continues its rows
         const spans = this.merged(is_whole ? [] : this.known.get(id) || [],
-                                  worker.timeline[thread] || [], status.labels);
+                                  worker.timeline[thread], status.labels);
         known.set(id, spans);
         const running = worker.running.filter((task) => task.thread === thread);
         this.rows.push({id, worker: worker.name, thread, top, spans, running});

@@ -193,10 +193,12 @@ export class WorkersPage {
     this.last_at = at;
     this.received = performance.now();
     status.workers.sort(by_name);
+    const done_before = this.done;
+    this.done = new Map();
     const workers = status.workers.map((one) => {
       const finished = one.done + one.failed;
       const losses = status.exits.filter((exit) => exit.worker === one.name);  // newest first
-      const before = this.done.get(one.id);
+      const before = done_before.get(one.id);
       this.done.set(one.id, finished);
       return {
         ...one, losses: losses.length, often: losses.length >= kOften && at - losses[kOften - 1].at < 60000, rate: before === undefined ? 0 : (finished - before) / seconds,
@@ -228,11 +230,14 @@ export class WorkersPage {
     this.no_worker.hidden = workers.length > 0;
     this.worker_table.hidden = workers.length === 0;
     // The selected worker, or else the one that needs attention.
-    const shown = workers.find((one) => one.name === this.selected) ?? workers.find((one) => state_of(one)[0] === "bad") ?? workers[0];
+    const shown = this.selected ? workers.find((one) => one.name === this.selected)
+                                : workers.find((one) => state_of(one)[0] === "bad") ?? workers[0];
+    if (shown?.id !== this.shown?.id) set_text(this.output, "");
     this.shown = shown;
     keep_list(this.workers, workers.slice(0, kMostWorkers).map((one) => ({...one, selected: one === shown})), (one) => one.id, worker_row);
     set_text(this.worker_card.note, workers.length ? `${workers.length}, with ${workers.reduce((sum, one) => sum + one.threads, 0)} threads` : "");
     this.memory_card.hidden = this.output_card.hidden = !shown;
+    if (!shown && this.selected) set_text(this.worker_card.note, this.selected + " is not connected");
     if (!shown) return;
     set_text(this.memory_card.note, shown.name + (shown.memory_limit ? `, ${share(shown.memory / shown.memory_limit)} of its limit` : ""));
     this.memory.update([...shown.memory_history.map(([time, used]) => [(time - at) / 1000, used]), [0, shown.memory]], shown.memory_limit);
