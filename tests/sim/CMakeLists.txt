@@ -6,6 +6,7 @@ penstock_test(cluster_simulation_test LABEL sim BUSY
   SOURCES
     cluster_simulation_test.cpp
     scaling_test.cpp
+    ${simulation}/client_judge.cpp
     ${simulation}/client_process.cpp
     ${simulation}/event_queue.cpp
     ${simulation}/faults.cpp

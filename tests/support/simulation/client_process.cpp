@@ -143,16 +143,12 @@ FromClient ClientProcess::hello() {
 }
 
 void ClientProcess::ended() {
+  environment_.report.note("client lost its connection", number_);
   threads_ = 0;
   handle(client::Disconnected{});
 }
 
-bool ClientProcess::tries_again(Ending ending) {
-  environment_.report.note("client lost its connection", number_, static_cast<unsigned>(ending));
-  if (ending != Ending::kRefused) return true;
-  environment_.report.fail("a client was refused for good: its tasks would fail");
-  return false;
-}
+void ClientProcess::over(Ending) { environment_.report.fail("a client was refused for good: its tasks would fail"); }
 
 void ClientProcess::received(ToClient&& batch) {
   if (batch.cluster) {
@@ -200,9 +196,11 @@ void ClientProcess::handle(client::Event event) {
   if (!is_alive()) return;
   std::vector<client::Action> actions;
   const std::uint64_t remade = core_.remade_values();
-  core_.handle(std::move(event), environment_.queue.now(), actions);
+  judge_.before(event, core_, now());
+  core_.handle(std::move(event), now(), actions);
+  judge_.after(actions, core_, now());
   for (client::Event& dropped : std::exchange(dropped_, {})) {
-    core_.handle(std::move(dropped), environment_.queue.now(), actions);
+    core_.handle(std::move(dropped), now(), actions);
   }
   environment_.values.made_again += core_.remade_values() - remade;
   if (environment_.is_checked_now()) core_.check_invariants();
@@ -218,7 +216,7 @@ void ClientProcess::arm() {
   const TimePoint deadline = core_.next_deadline().value_or(TimePoint::max());
   if (deadline >= timer_at_) return;
   timer_at_ = deadline;
-  after_in_process(std::max(deadline - environment_.queue.now(), Duration{0}), [this] {
+  after_in_process(std::max(deadline - now(), Duration{0}), [this] {
     timer_at_ = TimePoint::max();
     handle(client::Tick{});
   });

@@ -11,6 +11,7 @@
 #include "client/core/core.hpp"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/task_port.hpp"
+#include "tests/support/simulation/client_judge.hpp"
 #include "tests/support/simulation/dialler.hpp"
 #include "tests/support/simulation/function.hpp"
 
@@ -67,7 +68,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient> {
   bool fill(FromClient&) override { return false; }  // the core says when to send
   void heartbeat() override { handle(client::BeatDue{}); }
   void ended() override;
-  bool tries_again(Ending ending) override;
+  void over(Ending ending) override;
 
   void handle(client::Event event);
   void send(std::vector<client::Action>& actions);
@@ -82,6 +83,7 @@ class ClientProcess final : public Dialler<FromClient, ToClient> {
 
   const std::uint64_t number_;
   client::Core core_;
+  ClientJudge judge_{environment_};
   std::vector<client::Event> dropped_;  // by destructors
   std::vector<std::string> models_;
   std::uint32_t last_plan_ = 0;

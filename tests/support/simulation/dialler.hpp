@@ -1,5 +1,4 @@
-// The common part of clients and workers: connects to the scheduler, says hello, waits for the welcome, writes one
-// batch at a time, and sends heartbeats. Closes a silent connection, and reconnects after a pause.
+// The common part of clients and workers: runs the real dialler, and writes one batch at a time.
 #pragma once
 
 #include <algorithm>
@@ -7,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "tests/support/simulation/network.hpp"
 
@@ -21,7 +21,9 @@ class Dialler {
   Dialler(const Dialler&) = delete;
   Dialler& operator=(const Dialler&) = delete;
 
-  void start() { dial(); }
+  void start() { handle(proto_link::Start{}); }
+  // The clock of this process jumps ahead, as after a suspension of its machine.
+  void jump(Duration time) { ahead_ += time; }
   void freeze(Duration time) { life_->frozen_until = environment_.queue.now() + time; }
   bool is_alive() const { return life_->alive; }
 
@@ -55,7 +57,10 @@ class Dialler {
   virtual bool fill(Up& batch) = 0;  // false: there is nothing to send
   virtual void heartbeat() = 0;
   virtual void ended() = 0;
-  virtual bool tries_again(Ending ending) = 0;  // false: the process ends now
+  virtual void over(Ending ending) = 0;  // there will be no other connection
+
+  TimePoint now() const { return environment_.queue.now() + ahead_; }
+  void stop_reconnecting() { handle(proto_link::Leave{}); }
 
   void write(bool empty_too = false) {
     if (!connection_ || !welcomed_ || writing_) return;
@@ -90,43 +95,46 @@ class Dialler {
   std::shared_ptr<Connection> connection_;
 
  private:
-  static constexpr Duration kFirstPause = std::chrono::milliseconds(50);
-  static constexpr Duration kLongestPause = std::chrono::seconds(1);
+  void handle(const proto_link::Event& event) {
+    std::vector<proto_link::Action> actions;
+    dialler_.handle(event, now(), actions);
+    for (const auto& action : actions) std::visit([this](const auto& specific) { perform(specific); }, action);
+    const auto deadline = dialler_.next_deadline();
+    if (!deadline) return;
+    after_in_process(std::max(*deadline - now(), Duration{0}), [this, timer = ++timer_] {
+      if (timer != timer_) return;
+      std::vector<proto_link::Action> none;
+      dialler_.handle(proto_link::Heard{heard_}, now(), none);
+      handle(proto_link::Tick{});
+    });
+  }
+
+  void perform(proto_link::Dial) { dial(); }
+  void perform(proto_link::Close) { close(Ending::kLost); }
+  void perform(proto_link::Beat) { heartbeat(); }
+  void perform(const proto_link::Lost&) {}
+  void perform(const proto_link::Over& end) { over(end.how); }
 
   void dial() {
     ++session_;
     welcomed_ = false;
     writing_ = false;
-    heard_ = environment_.queue.now();
     connection_ = std::make_shared<Connection>(environment_);
     connection_->down->attach(
         life_, [this](Down&& batch) { read(std::move(batch)); }, [this](Ending ending) { lost(ending); });
     network_.dial(connection_);
     connection_->up->send(hello());
-    watch();
   }
 
   void read(Down&& batch) {
-    heard_ = environment_.queue.now();
+    heard_ = now();
     if (batch.welcome && !welcomed_) {
       welcomed_ = true;
-      next_pause_ = kFirstPause;
+      handle(proto_link::Welcomed{environment_.terms.heartbeat, environment_.terms.silence});
       welcomed();
-      beat();
       write();
     }
     received(std::move(batch));
-  }
-
-  void beat() {
-    heartbeat();
-    after(environment_.terms.heartbeat, [this] { beat(); });
-  }
-
-  void watch() {
-    const TimePoint due = heard_ + environment_.terms.silence;
-    if (due <= environment_.queue.now()) return close(Ending::kLost);
-    after(due - environment_.queue.now(), [this] { watch(); });
   }
 
   void lost(Ending ending) {
@@ -134,18 +142,16 @@ class Dialler {
     connection_->down->detach();
     connection_.reset();
     ended();
-    if (!tries_again(ending)) return;
-    // As in the real code, half of the pause is random.
-    const Duration pause = environment_.random.between(next_pause_ / 2, next_pause_);
-    next_pause_ = std::min(next_pause_ * 2, kLongestPause);
-    after(pause, [this] { dial(); });
+    handle(proto_link::Ended{ending, "", static_cast<double>(environment_.random.below(101)) / 100});
   }
 
   std::uint64_t session_ = 0;
   bool welcomed_ = false;
   bool writing_ = false;
   TimePoint heard_{};
-  Duration next_pause_ = kFirstPause;
+  Duration ahead_{};
+  std::uint64_t timer_ = 0;  // only the newest one counts
+  proto_link::Dialler dialler_{proto_link::Policy{}};
 };
 
 }  // namespace penstock::simulation

@@ -23,6 +23,7 @@ void Faults::commit(Fault fault) {
     case Fault::kCut:
     case Fault::kHalfOpen:
     case Fault::kSwallow:
+    case Fault::kGarble:
       return break_cable(fault);
     case Fault::kKillScheduler:
     case Fault::kStopScheduler:
@@ -31,6 +32,8 @@ void Faults::commit(Fault fault) {
     case Fault::kFreezeClient:
     case Fault::kKillClient:
       return trouble_client(fault);
+    case Fault::kClockJump:
+      return jump_clock();
     case Fault::kNewWorker:
       return add_worker(nullptr);
     default:
@@ -43,6 +46,7 @@ void Faults::break_cable(Fault fault) {
   if (cables.empty()) return;
   Cable& cable = *random_.pick(cables);
   if (fault == Fault::kSwallow) return cable.swallow(random_.chance(50));
+  if (fault == Fault::kGarble) return cable.garble(random_.chance(50));
   std::optional<Duration> dialler = random_.between(Duration{0}, milliseconds(100));
   std::optional<Duration> scheduler = random_.between(Duration{0}, milliseconds(100));
   if (fault == Fault::kHalfOpen) {
@@ -94,6 +98,15 @@ void Faults::trouble_client(Fault fault) {
   world_.environment_.report.note("client is killed", client.process->number());
   client.dead = true;
   client.process->die(random_.chance(70));
+}
+
+// The cores use a monotonic clock, which never goes back.
+void Faults::jump_clock() {
+  const Duration time = random_.chance(50) ? freezing_time() : random_.between(Duration{0}, seconds(600));
+  const auto workers = world_.living_workers();
+  if (random_.chance(40) && world_.scheduler_) return world_.scheduler_->jump(time);
+  if (random_.chance(50) && !workers.empty()) return random_.pick(workers)->jump(time);
+  random_.pick(world_.clients_).process->jump(time);
 }
 
 // Returns times near the limits of silence, because these are the most interesting ones.

@@ -28,7 +28,7 @@ std::string World::unfinished() const {
     }
   }
   if (!scheduler_) return text + "no scheduler";
-  const auto snapshot = scheduler_->core().snapshot(environment_.queue.now());
+  const auto snapshot = scheduler_->snapshot();
   return text + "scheduler: " + std::to_string(snapshot.waiting) + " waiting, " + std::to_string(snapshot.assigned) +
          " assigned, " + std::to_string(snapshot.workers.size()) + " workers";
 }
@@ -46,7 +46,7 @@ void World::judge() {
     }
   }
   if (!scheduler_) return report.fail("no scheduler");
-  const auto snapshot = scheduler_->core().snapshot(environment_.queue.now());
+  const auto snapshot = scheduler_->snapshot();
   if (snapshot.waiting != 0 || snapshot.assigned != 0) {
     report.fail("the scheduler keeps tasks: " + unfinished());
   }

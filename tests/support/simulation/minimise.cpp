@@ -95,7 +95,8 @@ const char* name_of(Fault fault) {
   constexpr const char* kNames[] = {"cut",           "half-open connection", "swallowed messages", "killed worker",
                                     "leave",         "new worker",           "twin worker",        "frozen worker",
                                     "frozen client", "frozen scheduler",     "killed scheduler",   "stopped scheduler",
-                                    "false report",  "stale outcomes",       "killed client"};
+                                    "false report",  "stale outcomes",       "killed client",      "garbled message",
+                                    "clock jump"};
   return kNames[static_cast<std::size_t>(fault)];
 }
 

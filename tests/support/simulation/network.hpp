@@ -11,17 +11,13 @@
 #include <variant>
 #include <vector>
 
+#include "proto/link/dialler.hpp"
 #include "tests/support/simulation/environment.hpp"
 #include "tests/support/simulation/messages.hpp"
 
 namespace penstock::simulation {
 
-// How a connection ended, as one side sees it.
-enum class Ending : std::uint8_t {
-  kLost,       // it broke, or the other side closed it; reconnect
-  kNameTaken,  // another worker has the same name; try again for a while
-  kRefused,    // do not reconnect
-};
+using proto_link::Ending;
 
 // One direction of a connection. The reader must attach before the first message.
 template <class Batch>
@@ -42,6 +38,9 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
 
   void send(Batch batch) { push(std::move(batch)); }
   void end(Ending ending) { push(ending); }  // after the messages in flight
+
+  // The reader cannot parse the next message, and ends the connection.
+  void garble() { garbled_ = true; }
 
   void lose() {
     lost_ = true;
@@ -78,6 +77,10 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
     if (items_.empty()) return;
     Item item = std::move(items_.front());
     items_.pop_front();
+    if (garbled_) {
+      lose();
+      item = Ending::kLost;
+    }
     if (auto* batch = std::get_if<Batch>(&item)) {
       if (on_batch_) on_batch_(std::move(*batch));
     } else if (on_end_) {
@@ -92,6 +95,7 @@ class Pipe : public std::enable_shared_from_this<Pipe<Batch>> {
   std::deque<Item> items_;
   TimePoint last_due_{};
   bool lost_ = false;
+  bool garbled_ = false;
 };
 
 // A connection, as the faults see it.
@@ -102,6 +106,7 @@ class Cable {
   virtual void cut(std::optional<Duration> dialler, std::optional<Duration> scheduler) = 0;
   // Nothing arrives in one direction any more, and no side is notified.
   virtual void swallow(bool towards_scheduler) = 0;
+  virtual void garble(bool towards_scheduler) = 0;
 };
 
 template <class Up, class Down>
@@ -117,6 +122,7 @@ class Connection final : public Cable {
     if (scheduler) up->tell(Ending::kLost, *scheduler);
   }
   void swallow(bool towards_scheduler) override { towards_scheduler ? up->lose() : down->lose(); }
+  void garble(bool towards_scheduler) override { towards_scheduler ? up->garble() : down->garble(); }
 
   const std::shared_ptr<Pipe<Up>> up;      // to the scheduler
   const std::shared_ptr<Pipe<Down>> down;  // to the client or worker

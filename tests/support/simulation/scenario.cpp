@@ -47,8 +47,9 @@ StreamSpec draw_stream(Random& random, std::uint64_t number, Duration fault_time
   if (random.chance(40)) spec.function.raise_percent = 10;
   if (honest && random.chance(50)) spec.function.kill_percent = 4;
   if (random.chance(50)) {
-    static constexpr Shape kShapes[] = {Shape::kChain, Shape::kPairs, Shape::kLong};
+    static constexpr Shape kShapes[] = {Shape::kChain, Shape::kPairs, Shape::kLong, Shape::kFilter, Shape::kAccumulate};
     spec.shape = kShapes[random.below(std::size(kShapes))];
+    if (random.chance(50)) spec.keys = random.between(2, 5);
     spec.second = {random.next(), kRuns[random.below(length + 1)], 0, 0};
     if (random.chance(30)) spec.second.raise_percent = 10;
     if (honest && random.chance(30)) spec.second.kill_percent = 4;
@@ -84,6 +85,8 @@ StreamSpec draw_stream(Random& random, std::uint64_t number, Duration fault_time
   } else if (random.chance(20)) {
     spec.near_percent = 70;
   }
+  if (random.chance(20)) spec.begin = random.between(Duration{0}, fault_time);
+  if (random.chance(15)) spec.abandon_after = spec.begin + random.between(Duration{1}, fault_time);
   if (random.chance(30)) spec.cancel_percent = 20;
   if (random.chance(30)) spec.renew_percent = 10;
   if (random.chance(20)) spec.slow_sink_percent = 20;
@@ -98,7 +101,7 @@ std::vector<Fault> draw_faults(Random& random, bool honest) {
     // Each seed has only a few kinds of faults, so that they occur together often.
     const std::size_t some = random.between(1, 5);
     for (std::size_t i = 0; i < some; ++i) {
-      kinds.push_back(static_cast<Fault>(random.below(15)));
+      kinds.push_back(static_cast<Fault>(random.below(static_cast<unsigned>(Fault::kClockJump) + 1)));
     }
   }
   std::vector<Fault> faults;

@@ -27,6 +27,8 @@ enum class Fault : std::uint8_t {
   kFalseReport,    // a supervisor reports the death of a running worker
   kStaleOutcomes,  // a worker sends outcomes with wrong attempts, or of other workers' tasks
   kKillClient,     // it does not come back
+  kGarble,         // a message cannot be parsed
+  kClockJump,      // in one process
 };
 
 struct LauncherSpec {

@@ -162,7 +162,7 @@ std::size_t SchedulerProcess::longest_outbox() const {
 // ---- the core -----------------------------------------------------------------------------------
 
 void SchedulerProcess::handle(scheduler::Event&& event) {
-  core_.handle(std::move(event), environment_.queue.now(), actions_);
+  core_.handle(std::move(event), now(), actions_);
   for (auto& action : actions_) {
     std::visit([this](auto& concrete) { perform(concrete); }, action);
   }
@@ -183,14 +183,14 @@ void SchedulerProcess::arm() {
   if (deadline >= timer_at_) return;
   timer_at_ = deadline;
   // Real timers are late, too.
-  const Duration delay = std::max(deadline - environment_.queue.now(), Duration{0}) +
-                         environment_.random.between(Duration{0}, environment_.typical_latency);
+  const Duration delay =
+      std::max(deadline - now(), Duration{0}) + environment_.random.between(Duration{0}, environment_.typical_latency);
   environment_.queue.after(delay, life_, [this] { tick(); });
 }
 
 void SchedulerProcess::tick() {
   timer_at_ = TimePoint::max();
-  while (core_.next_deadline().value_or(TimePoint::max()) <= environment_.queue.now()) {
+  while (core_.next_deadline().value_or(TimePoint::max()) <= now()) {
     handle(scheduler::Tick{});
   }
   flush_all();

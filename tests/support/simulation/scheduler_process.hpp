@@ -24,10 +24,12 @@ class SchedulerProcess final : public Listener {
   std::optional<scheduler::SendLaunch> reported(scheduler::LauncherReported report);
 
   void freeze(Duration time) { life_->frozen_until = environment_.queue.now() + time; }
+  void jump(Duration time) { ahead_ += time; }  // of its clock
   // Closes every connection. The process must then be destroyed.
   void stop(bool tells_peers);
 
   const scheduler::Core& core() const { return core_; }
+  scheduler::Snapshot snapshot() const { return core_.snapshot(now()); }
   // Batches that wait until the previous one has been written.
   std::size_t longest_outbox() const;
 
@@ -63,6 +65,7 @@ class SchedulerProcess final : public Listener {
   void abandon(Peers<PeerType>& peers, bool tells_them);
 
   void handle(scheduler::Event&& event);
+  TimePoint now() const { return environment_.queue.now() + ahead_; }
   void flush_all();
   void arm();
   void tick();
@@ -102,6 +105,7 @@ class SchedulerProcess final : public Listener {
   std::vector<std::pair<std::shared_ptr<ClientPeer>, Ending>> to_close_clients_;
   std::vector<std::pair<std::shared_ptr<WorkerPeer>, Ending>> to_close_workers_;
   scheduler::SendLaunch launch_;
+  Duration ahead_{};
   bool heartbeat_due_ = false;
   TimePoint timer_at_ = TimePoint::max();
 };

@@ -46,6 +46,18 @@ void Stream::after(Duration delay, Callback callback) {
 
 // ---- scatter ------------------------------------------------------------------------------------
 
+void Stream::start() {
+  schedule_emit();
+  if (spec_.abandon_after > Duration{0}) after(spec_.abandon_after, [this] { abandon(); });
+}
+
+void Stream::abandon() {
+  if (next_ == spec_.elements) return;
+  spec_.elements = next_;
+  queue_->push_end({});
+  for (Emitted& element : emitted_) cancel(element);
+}
+
 void Stream::schedule_emit() {
   if (std::exchange(emit_scheduled_, true)) return;
   const Duration delay = std::max(next_emit_ - environment_.queue.now(), Duration{0});
@@ -92,7 +104,8 @@ Stream::LinkPtr Stream::first_link(std::string input) {
   WhereToRun where;
   if (environment_.random.chance(spec_.near_percent)) where.worker = environment_.some_worker();
   where.only = !where.worker.empty() && spec_.pinned;
-  const auto want = spec_.shape == Shape::kTask ? detail::Want::kHere : detail::Want::kAnywhere;
+  const auto want =
+      spec_.shape == Shape::kTask || spec_.shape == Shape::kFilter ? detail::Want::kHere : detail::Want::kAnywhere;
   auto link = std::make_shared<Link>(Link{{}, std::move(input), function_, where.only});
   link->task = link->result = client_.submit(plan_, link->input, want, where);
   return link;
@@ -102,11 +115,17 @@ Stream::LinkPtr Stream::follow(std::vector<LinkPtr> on, char kind, detail::Want 
   auto link = std::make_shared<Link>();
   link->input = kind + std::to_string(spec_.number) + '/' + std::to_string(next_) + '|';
   link->function = second_;
-  link->missing = on.size();
   link->result = std::make_shared<detail::Cell>();
   link->on = on;
-  for (const auto& each : on) {
-    each->result->watch([this, life = life_, link, want] {
+  std::vector<detail::CellPtr> needed;
+  for (const auto& each : on) needed.push_back(each->result);
+  if (spec_.shape == Shape::kAccumulate) {
+    link->key = next_ % spec_.keys;
+    if (auto previous = std::exchange(keys_[link->key].last, link->result)) needed.push_back(std::move(previous));
+  }
+  link->missing = needed.size();
+  for (const auto& each : needed) {
+    each->watch([this, life = life_, link, want] {
       if (life->alive && --link->missing == 0) submit(link, want);
     });
   }
@@ -114,14 +133,23 @@ Stream::LinkPtr Stream::follow(std::vector<LinkPtr> on, char kind, detail::Want 
 }
 
 void Stream::submit(const LinkPtr& link, detail::Want want) {
-  detail::Encoded input(link->input);
+  const bool accumulates = spec_.shape == Shape::kAccumulate;
+  detail::Encoded input(link->input + (accumulates ? keys_[link->key].state : ""));
   for (const auto& each : link->on) {
     const auto& outcome = each->result->outcome();
-    if (outcome.error) return link->result->settle(outcome);
+    if (outcome.error || drops(outcome.value)) return link->result->settle(outcome);
     input.add(outcome);
   }
   link->task = client_.submit(second_plan_, std::move(input), want);
-  link->task->watch([link] { link->result->settle(link->task->outcome()); });
+  link->task->watch([this, life = life_, link, accumulates] {
+    const detail::Outcome& outcome = link->task->outcome();
+    if (life->alive && accumulates && !outcome.error) keys_[link->key].state = outcome.value;
+    link->result->settle(outcome);
+  });
+}
+
+bool Stream::drops(const std::string& value) const {
+  return spec_.shape == Shape::kFilter && hash_of(value, 9) % 2 == 0;
 }
 
 // The real queue stores a slot without using it.
@@ -135,8 +163,10 @@ detail::TicketPtr Stream::take_place(std::size_t bytes) {
 }
 
 void Stream::cancel_one() {
-  if (emitted_.empty()) return;
-  Emitted& chosen = environment_.random.pick(emitted_);
+  if (!emitted_.empty()) cancel(environment_.random.pick(emitted_));
+}
+
+void Stream::cancel(Emitted& chosen) {
   const auto cell = chosen.last->task;
   if (!cell) return;
   // Must come before the call, which may deliver the element at once.
@@ -161,6 +191,7 @@ void Stream::deliver(const detail::OrderedQueue::Item& item) {
   if (ended_) return fail("an element arrived after the end");
   if (!item.cell) {
     ended_ = true;
+    forget_plan();
     if (delivered_ != spec_.elements) fail("the end came before the last element");
     return;
   }
@@ -176,7 +207,12 @@ void Stream::deliver(const detail::OrderedQueue::Item& item) {
 
 std::string Stream::run(const Link& link, Expected& expected) {
   std::string input = link.input;
-  for (const auto& each : link.on) input += run(*each, expected);
+  if (spec_.shape == Shape::kAccumulate && !link.on.empty()) input += keys_[link.key].delivered;
+  for (const auto& each : link.on) {
+    const std::string value = run(*each, expected);
+    if (drops(value)) return value;
+    input += value;
+  }
   expected.inputs.push_back(own_part(input));
   Function asker = link.function;
   for (std::string asking = input; asker.asks(asking); asker = asker.asked()) {
@@ -204,6 +240,7 @@ void Stream::check(const Emitted& emitted, const detail::Outcome& outcome) {
   if (emitted.cancelled) return fail("a cancelled element has a value");
   if (!expected.raises.empty() || expected.kills) return fail("an element that fails has a value");
   if (outcome.value != expected.value) fail("wrong value");
+  if (spec_.shape == Shape::kAccumulate) keys_[emitted.last->key].delivered = expected.value;
 }
 
 void Stream::check(const Emitted& emitted, const Expected& expected, const scheduler::Failure& failure) {

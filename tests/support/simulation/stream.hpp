@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -16,10 +17,12 @@ namespace penstock::simulation {
 
 // The tasks of an element.
 enum class Shape : std::uint8_t {
-  kTask,   // one task
-  kChain,  // two tasks, the second on the result of the first
-  kPairs,  // two tasks, the second on the results of this element and the previous one
-  kLong,   // three tasks, each on the result of the previous one
+  kTask,        // one task
+  kChain,       // two tasks, the second on the result of the first
+  kPairs,       // two tasks, the second on the results of this element and the previous one
+  kLong,        // three tasks, each on the result of the previous one
+  kFilter,      // as kChain, but the first result may drop the element
+  kAccumulate,  // as kChain, but the second task also gets the last result of its key
 };
 
 struct StreamSpec {
@@ -32,6 +35,8 @@ struct StreamSpec {
   Shape shape = Shape::kTask;
   Function second;  // for all tasks except the first
   std::vector<std::string> modules;
+  std::uint64_t keys = 1;        // of kAccumulate
+  Duration abandon_after{};      // then it cancels its tasks and ends; 0: never
   client::PlanTerms terms = {};  // of all its tasks
   bool uses_model = false;       // its functions need a broadcast value
   unsigned near_percent = 0;     // elements whose first task prefers one worker
@@ -48,7 +53,7 @@ class Stream {
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
-  void start() { schedule_emit(); }
+  void start();
   bool is_done() const { return ended_; }
   std::uint64_t delivered() const { return delivered_; }
   std::size_t in_flight() const { return in_flight_->elements() + in_flight_->bytes(); }
@@ -56,6 +61,7 @@ class Stream {
     plan_.reset();
     second_plan_.reset();
     before_.reset();
+    keys_.clear();
   }
   std::string progress() const;
 
@@ -71,6 +77,12 @@ class Stream {
     detail::CellPtr task = nullptr;  // null before it is submitted
     detail::CellPtr result = nullptr;
     std::size_t missing = 0;
+    std::uint64_t key = 0;
+  };
+  struct Key {
+    detail::CellPtr last = nullptr;  // the result of its newest element
+    std::string state = {};
+    std::string delivered = {};  // the state, as the sink knows it
   };
   struct Emitted {
     std::uint64_t index;
@@ -96,9 +108,12 @@ class Stream {
   LinkPtr follow(std::vector<LinkPtr> on, char kind, detail::Want want);
   void submit(const LinkPtr& link, detail::Want want);
   static void forget_what_it_is_on(Link& link);
-  static std::string run(const Link& link, Expected& expected);
+  std::string run(const Link& link, Expected& expected);
+  bool drops(const std::string& value) const;
   detail::TicketPtr take_place(std::size_t bytes);
   void cancel_one();
+  void cancel(Emitted& chosen);
+  void abandon();
   void pump();
   void deliver(const detail::OrderedQueue::Item& item);
   void check(const Emitted& emitted, const detail::Outcome& outcome);
@@ -111,7 +126,8 @@ class Stream {
   Environment& environment_;
   ClientProcess& client_;
   const LifePtr life_;
-  const StreamSpec spec_;
+  StreamSpec spec_;
+  std::map<std::uint64_t, Key> keys_;
   ClientProcess::PlanPtr plan_;
   ClientProcess::PlanPtr second_plan_;
   Function function_;

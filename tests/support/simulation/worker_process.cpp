@@ -10,7 +10,6 @@ namespace penstock::simulation {
 namespace {
 
 constexpr Duration kFarewell = std::chrono::milliseconds(300);
-constexpr Duration kPatienceWithOwnName = std::chrono::seconds(30);
 constexpr std::uint64_t kFirstClientOfTasks = 1'000;
 
 }  // namespace
@@ -42,7 +41,6 @@ void WorkerProcess::welcomed() {
   plans_.clear();
   outbound_ = {};
   open_ = true;
-  name_taken_since_.reset();
   handle(worker::Connected{});
 }
 
@@ -122,21 +120,8 @@ void WorkerProcess::ended() {
   outbound_ = {};
 }
 
-bool WorkerProcess::tries_again(Ending ending) {
-  const TimePoint now = environment_.queue.now();
-  if (leaving_) {
-    end(stuck_ ? End::kStuck : End::kLeft);
-    return false;
-  }
-  if (ending != Ending::kNameTaken) {
-    name_taken_since_.reset();
-  } else if (!name_taken_since_) {
-    name_taken_since_ = now;
-  }
-  const bool out_of_patience = name_taken_since_ && now - *name_taken_since_ > kPatienceWithOwnName;
-  if (ending != Ending::kRefused && !out_of_patience) return true;
-  end(End::kRefused);
-  return false;
+void WorkerProcess::over(Ending ending) {
+  end(ending != Ending::kStopped ? End::kRefused : stuck_ ? End::kStuck : End::kLeft);
 }
 
 void WorkerProcess::end(End how) {
@@ -160,12 +145,7 @@ void WorkerProcess::leave() {
   environment_.report.note("worker is asked to leave", number_);
   leaving_ = true;
   handle(worker::LeaveRequested{stuck_});
-  if (is_connected()) {
-    write();
-  } else {
-    die(true);
-    end(stuck_ ? End::kStuck : End::kLeft);
-  }
+  stop_reconnecting();
 }
 
 void WorkerProcess::kill(bool tell_scheduler) {

@@ -85,7 +85,7 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   bool fill(FromWorker& batch) override;
   void heartbeat() override { handle(worker::StatusDue{}); }
   void ended() override;
-  bool tries_again(Ending ending) override;
+  void over(Ending ending) override;
 
   void handle(worker::Event&& event);
   void apply(worker::Execute& action);
@@ -130,7 +130,6 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   bool stuck_ = false;
   bool left_ = false;
   bool farewell_ = false;
-  std::optional<TimePoint> name_taken_since_;
 };
 
 }  // namespace penstock::simulation

@@ -31,7 +31,7 @@ World::~World() = default;
 
 void World::look_at(Duration time, std::function<void(const scheduler::Snapshot&)> look) {
   environment_.queue.after(time, nullptr, [this, look = std::move(look)] {
-    if (scheduler_) look(scheduler_->core().snapshot(environment_.queue.now()));
+    if (scheduler_) look(scheduler_->snapshot());
   });
 }
 
