@@ -192,6 +192,9 @@ client::Driver& Client::driver() const {
 
 detail::PortPtr Client::port() const { return {state_, &driver()}; }
 
+Client::Burst::Burst(const Client& client) : driver_(client.driver()) { driver_.handle(client::BurstBegan{}); }
+Client::Burst::~Burst() { driver_.handle(client::BurstEnded{}); }
+
 detail::CellPtr Client::run(const detail::TaskEntry& entry, const std::string& constants,
                             detail::CallArguments arguments) const {
   driver().wait_for_room();

@@ -164,6 +164,8 @@ void Driver::wait_for_room() {
     return state_.core.is_closed() || (load.tasks + expected_.tasks < options_.max_tasks &&
                                        load.bytes + expected_.bytes < options_.max_bytes && load.plans < kMaxPlans);
   };
+  if (has_room()) return;
+  handle(Tick{});  // tasks that wait for more tasks would wait in vain
   if (!changes_.wait(std::nullopt, has_room)) detail::throw_stopped();
 }
 

@@ -44,7 +44,7 @@ void Core::on(ClusterChanged&& event, Actions&) { connection_.threads = event.th
 
 void Core::on(Written&&, Actions& out) {
   connection_.writing = false;
-  write(out);
+  write_if_due(out);
 }
 
 void Core::on(BeatDue&&, Actions& out) {

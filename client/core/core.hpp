@@ -182,6 +182,8 @@ class Core {
   void resume(TaskId id, Actions& out);
 
   // ---- sending.cpp
+  void on(BurstBegan&& event, Actions& out);
+  void on(BurstEnded&& event, Actions& out);
   void write(Actions& out);
   void write_if_due(Actions& out, std::size_t new_bytes = 0);
   void write_soon();
@@ -257,6 +259,7 @@ class Core {
     Submissions submissions = {};
     std::optional<TimePoint> flush_at = {};  // something waits for more
     bool program = false;                    // its file is being sent
+    bool is_due = false;                     // the next message must follow the current one at once
   };
   struct Values {
     std::unordered_map<ValueId, Value> stored;
@@ -281,6 +284,7 @@ class Core {
   std::size_t busy_plans_ = 0;
   Ledger<Task> ledger_;
   std::size_t bytes_ = 0;
+  std::size_t bursts_ = 0;
   std::multimap<TimePoint, TaskId> pauses_;  // some are over already
   Values values_;
   std::map<std::string, Broadcast> broadcasts_;

@@ -50,6 +50,11 @@ struct TaskSubmitted {
   bool wanted_here = true;   // a large result is read from its worker before the receiver gets it
   WorkerPtr near = nullptr;  // the worker where it should run
 };
+// Between these two, the program submits many tasks at once. So they can wait for each other and share messages. Several
+// bursts may overlap.
+struct BurstBegan {};
+struct BurstEnded {};
+
 struct TaskCancelled {
   TaskId task;
   const detail::Cell* receiver;  // ignored if the task has another receiver
@@ -138,9 +143,9 @@ struct Replied {
 struct ProgramAsked {};
 struct ProgramSent {};
 
-using Event = std::variant<OutcomeArrived, BatchArrived, TaskSubmitted, TaskCancelled, Written, Tick, BeatDue,
-                           ClusterChanged, Connected, Disconnected, Closed, PlanMade, PlanDropped, TasksWait,
-                           ValueWanted, ValueDropped, ValueRead, BroadcastMade, BroadcastDropped, Asked, Answered,
-                           QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent>;
+using Event = std::variant<OutcomeArrived, BatchArrived, TaskSubmitted, BurstBegan, BurstEnded, TaskCancelled, Written,
+                           Tick, BeatDue, ClusterChanged, Connected, Disconnected, Closed, PlanMade, PlanDropped,
+                           TasksWait, ValueWanted, ValueDropped, ValueRead, BroadcastMade, BroadcastDropped, Asked,
+                           Answered, QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent>;
 
 }  // namespace penstock::client

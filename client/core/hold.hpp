@@ -9,18 +9,24 @@ namespace penstock::client {
 // A task with a larger input is sent at once.
 inline constexpr std::size_t kMostHeldBytes = std::size_t{64} << 10;
 
+// In a burst, this many tasks share a message.
+inline constexpr std::size_t kBurstTasks = 1024;
+
 struct TaskCounts {
   std::size_t unsettled = 0;  // tasks without an outcome, including the new one
   std::size_t unsent = 0;     // those that were not sent yet, perhaps including cancelled ones
   unsigned threads = 0;       // of all workers; 0 if unknown
+  bool in_burst = false;      // more tasks follow at once
 };
 
-// A task may wait only if every thread of the cluster has work: at least two tasks for each thread must have been sent.
+// Outside of a burst, a task may wait only if every thread of the cluster has work: at least two tasks for each thread must have been sent.
 // At most a quarter as many tasks may wait, so that messages grow with the number of tasks in flight.
 inline bool may_hold(const TaskCounts& tasks, std::size_t input_bytes) {
   if (tasks.threads == 0 || tasks.unsent > tasks.unsettled) return false;
+  if (input_bytes > kMostHeldBytes) return false;
+  if (tasks.in_burst && tasks.unsent < kBurstTasks) return true;
   const std::size_t sent = tasks.unsettled - tasks.unsent;
-  return sent >= 2 * std::size_t{tasks.threads} && tasks.unsent < sent / 4 && input_bytes <= kMostHeldBytes;
+  return sent >= 2 * std::size_t{tasks.threads} && tasks.unsent < sent / 4;
 }
 
 }  // namespace penstock::client

@@ -42,7 +42,7 @@ void Core::on(OutcomeArrived&& event, Actions& out) {
     if (!std::holds_alternative<FailurePtr>(event.result)) observe(*task.plan, event.run, 1, out);
     finish(submission.task, task, std::move(event.result), event.run, out);
   }
-  write(out);
+  write_if_due(out);
 }
 
 void Core::on(BatchArrived&& event, Actions& out) {
@@ -62,7 +62,7 @@ void Core::on(BatchArrived&& event, Actions& out) {
     if (!std::exchange(observed, true)) observe(*task->plan, event.run, event.results.size(), out);
     finish(submission.batch[i], *task, std::move(event.results[i]), each, out);
   }
-  write(out);
+  write_if_due(out);
 }
 
 // One of the tasks may have killed the workers. So each is sent alone, and the others do not suffer from it.

@@ -31,10 +31,17 @@ void Core::write_soon() {
   if (!outgoing_.flush_at) outgoing_.flush_at = now_ + proto_limits::kLongestHold;
 }
 
+void Core::on(BurstBegan&&, Actions&) { ++bursts_; }
+
+void Core::on(BurstEnded&&, Actions& out) {
+  --bursts_;
+  write(out);
+}
+
 // Waits for more tasks if all threads have work.
 void Core::write_if_due(Actions& out, std::size_t new_bytes) {
-  if (outgoing_.unsent > 0 && outgoing_.others.empty() &&
-      may_hold({ledger_.size(), outgoing_.unsent, connection_.threads}, new_bytes)) {
+  if (outgoing_.unsent > 0 && !outgoing_.is_due && outgoing_.others.empty() &&
+      may_hold({ledger_.size(), outgoing_.unsent, connection_.threads, bursts_ > 0}, new_bytes)) {
     return write_soon();
   }
   write(out);
@@ -42,6 +49,7 @@ void Core::write_if_due(Actions& out, std::size_t new_bytes) {
 
 // Returns everything that is ready, unless a message is being written. Written continues.
 void Core::write(Actions& out) {
+  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program;
   if (!connection_.is_up || connection_.writing) return;
   outgoing_.flush_at.reset();
   const std::size_t before = out.size();
@@ -51,6 +59,7 @@ void Core::write(Actions& out) {
   outgoing_.shared = outgoing_.unsent;
   for (std::size_t bytes = 0; !outgoing_.tasks.empty() && bytes < proto_limits::kBatchBytes;) bytes += send_next(out);
   connection_.writing = out.size() > before;
+  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program;
 }
 
 bool Core::travels_alone(const Task& task) {

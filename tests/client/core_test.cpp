@@ -131,6 +131,24 @@ TEST_F(ClientCoreRules, SendsOneMessageAtATime) {
   EXPECT_THAT(handle(BeatDue{}), ElementsAre("beat"));
 }
 
+TEST_F(ClientCoreRules, HoldsTheTasksOfABurstUntilItEndsOrTakesTooLong) {
+  handle(BurstBegan{});
+  EXPECT_THAT(submit("a"), IsEmpty());
+  EXPECT_EQ(core_.next_deadline(), now_ + proto_limits::kLongestHold);
+  EXPECT_THAT(wait(proto_limits::kLongestHold), ElementsAre("plan 1", "task 1 at 256: a"));
+  EXPECT_THAT(submit("b"), IsEmpty());
+  EXPECT_THAT(handle(Written{}), IsEmpty());
+  EXPECT_THAT(handle(OutcomeArrived{SendId{1}, std::string("A")}), ElementsAre("value A"));
+  EXPECT_THAT(handle(BurstEnded{}), ElementsAre("task 2 at 257: b"));
+}
+
+TEST_F(ClientCoreRules, DoesNotHoldALargeTaskThatArrivedDuringAWrite) {
+  submit("a");
+  handle(BurstBegan{});
+  EXPECT_THAT(submit(std::string(1 << 20, 'x')), IsEmpty());
+  EXPECT_EQ(handle(Written{}).size(), 1u);
+}
+
 TEST_F(ClientCoreRules, SendsEverythingAgainOnANewConnection) {
   submit("a");
   submit("b");

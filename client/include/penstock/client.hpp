@@ -187,6 +187,7 @@ class Client {
     using Element = detail::ArgumentOf<std::ranges::range_value_t<Range>>;
     std::vector<Future<detail::call_result_t<F, Element, detail::ArgumentOf<Extra>...>>> futures;
     if constexpr (std::ranges::sized_range<Range>) futures.reserve(std::ranges::size(range));
+    const Burst burst(*this);
     for (const auto& value : range) futures.push_back(submit(function, value, extra...));
     return futures;
   }
@@ -369,6 +370,18 @@ class Client {
   explicit Client(std::shared_ptr<detail::ClientState> state) : state_(std::move(state)) {}
 
  private:
+  // While it exists, tasks may wait for up to 2 ms, so that many of them share a message.
+  class Burst {
+   public:
+    explicit Burst(const Client& client);
+    ~Burst();
+    Burst(const Burst&) = delete;
+    Burst& operator=(const Burst&) = delete;
+
+   private:
+    client::Driver& driver_;
+  };
+
   using Connected = detail::Done<Client>;
   static void start_connect(const std::string& address, ClientOptions options, Connected connected);
   // Lists the workers, or retires those with the given names.

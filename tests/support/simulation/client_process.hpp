@@ -47,6 +47,11 @@ class ClientProcess final : public Dialler<FromClient, ToClient> {
   bool cancel(const detail::CellPtr& cell);
   // Handles what destructors have left to do, as the real client does with its next event.
   void flush() { handle(client::Tick{}); }
+  // As if another thread were in Client::map() for this time.
+  void burst(Duration time) {
+    handle(client::BurstBegan{});
+    after_in_process(time, [this] { handle(client::BurstEnded{}); });
+  }
   // The broadcast values are not needed any more.
   void drop_broadcasts();
 

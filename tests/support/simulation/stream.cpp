@@ -83,6 +83,7 @@ void Stream::emit_one(std::string input) {
     if (environment_.random.chance(50)) ++function_.salt;
     renew_plans();
   }
+  if (environment_.random.chance(2)) client_.burst(4 * function_.mean_run);
   auto place = take_place(input.size());
   auto last = first_link(std::move(input));
   const LinkPtr before = std::exchange(before_, last);
