@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <fstream>
@@ -11,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 
 #include "proto/log.hpp"
 #include "proto/token.hpp"
@@ -103,20 +103,23 @@ absl::StatusOr<SupervisorOptions> launched_options() {
 
 Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker) {
   Spawn spawn{.program = "/bin/sh",
-              .args = {"-c", absl::StrCat(kOutliveSigterm, absl::StripAsciiWhitespace(prefix), " \"$@\""), "sh", "env",
-                       absl::StrCat(kRoleVariable, "=", kSupervisorRole)},
-              .input = std::string(kTokenLine) + percent_encoded(worker.token) + "\n"};
+              .args = {"-c", absl::StrCat(kOutliveSigterm, absl::StripAsciiWhitespace(prefix), " \"$@\""), "sh", "env"},
+              .input = std::string(kTokenLine) + percent_encoded(worker.token) + "\n",
+              .without_terminal = true};
   Variables settings = to_variables(environment_of(worker));
   if (const char* level = std::getenv(proto_log::kEnvironment)) settings.emplace_back(proto_log::kEnvironment, level);
-  const Variables defaults = to_variables({.scheduler = ""});
-  for (const auto& setting : settings) {
-    if (std::find(defaults.begin(), defaults.end(), setting) != defaults.end()) continue;
-    spawn.args.push_back(setting.first + "=" + percent_encoded(setting.second));
+  for (const auto& [name, value] : settings) {
+    spawn.args.push_back(name + "=" + (name == kRoleVariable ? kSupervisorRole : percent_encoded(value)));
   }
   spawn.args.push_back(worker.program);
   spawn.args.insert(spawn.args.end(), worker.args.begin(), worker.args.end());
   if (!worker.token.empty()) spawn.variables.emplace_back(proto_token::kEnvironment, worker.token);
   return spawn;
+}
+
+std::string without_token(std::string output, const std::string& token) {
+  if (!token.empty()) absl::StrReplaceAll({{"=" + percent_encoded(token), "=***"}, {"=" + token, "=***"}}, &output);
+  return output;
 }
 
 int supervise_launched_worker() {

@@ -17,6 +17,9 @@ namespace penstock::worker {
 // `prefix` is the beginning of a shell command, and can be empty. `worker.scheduler` is as for choose_address().
 Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker);
 
+// Hides the token in the output of a command. A terminal, as with `ssh -tt`, echoes its input.
+std::string without_token(std::string output, const std::string& token);
+
 // Runs at the other end, until the worker is retired or a signal arrives. Returns the exit code of the process.
 int supervise_launched_worker();
 

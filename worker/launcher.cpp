@@ -37,16 +37,17 @@ SupervisorOptions portable(SupervisorOptions worker) {
     if (library.find('/') != std::string::npos) library = absolute(library);
   }
   worker.token = proto_token::given_or_from_environment(std::move(worker.token));
-  worker.launcher = worker.name;
+  worker.launcher = proto_random::letters(12);
   // Without a scheduler, nothing else could stop the worker.
   if (worker.reconnect_timeout.count() == 0) worker.reconnect_timeout = std::chrono::seconds(60);
   return worker;
 }
 
 // Begins each line with the name of the worker, unless its supervisor has done that.
-LineTail forwarding_tail(const std::string& worker) {
-  return LineTail([worker, prefix = "[" + worker + "] "](std::string_view line) {
-    detail::forward_log(worker, line.substr(line.starts_with(prefix) ? prefix.size() : 0));
+LineTail forwarding_tail(const std::string& worker, const std::string& token) {
+  return LineTail([worker, token, prefix = "[" + worker + "] "](std::string_view line) {
+    if (line.starts_with(prefix)) line.remove_prefix(prefix.size());
+    detail::forward_log(worker, without_token(std::string(line), token));
   });
 }
 
@@ -170,7 +171,7 @@ class Launcher::Thread {
         how += ". The command must run as long as its worker, and main() must begin with penstock::init()";
       }
       if (const std::string lines = command.tail.last_lines(); !lines.empty()) how += ". Its last lines:\n" + lines;
-      handle(fleet::Ended{name, std::move(how)});
+      handle(fleet::Ended{name, without_token(std::move(how), worker_.token)});
       commands_.erase(each);
     }
   }
@@ -188,10 +189,14 @@ class Launcher::Thread {
     worker.name = action.worker;
     worker.scheduler = addresses_;
     if (!action.is_extra && options_.min_workers < options_.max_workers) worker.leave_when_idle = {};
+    if (options_.through.empty()) {
+      worker.program = program_.path_for_others();
+      for (std::size_t i = 0; i < libraries_.size(); ++i) worker.load[i] = libraries_[i].path_for_others();
+    }
     auto process = ChildProcess::spawn(launch_command(options_.through, worker));
     if (!process.ok()) return handle(fleet::Ended{action.worker, std::string(process.status().message())});
     log().info("starting {}{}", action.worker, action.is_extra ? ", because tasks wait" : "");
-    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker)});
+    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker, worker_.token)});
   }
 
   void perform(const fleet::Terminate& action) {
@@ -201,13 +206,17 @@ class Launcher::Thread {
   }
 
   void perform(const fleet::GiveUp& action) {
-    fail(fmt::format("no more workers are started, because `{}{}{}` failed {} times in a row, last with {}",
-                     options_.through, options_.through.empty() ? "" : " ", worker_.program, fleet::kMaxFailures,
-                     action.how));
+    const std::string why =
+        fmt::format("`{}` failed {} times in a row, last with {}",
+                    options_.through.empty() ? worker_.program : options_.through, fleet::kMaxFailures, action.how);
+    if (action.for_good) return fail("no more workers are started, because " + why);
+    log().error("no more workers are started for {} s, because {}", fleet::kLongPause.count(), why);
   }
 
   const LauncherOptions options_;
   const SupervisorOptions worker_;
+  const PinnedFile program_{worker_.program};  // for workers on this machine
+  const std::vector<PinnedFile> libraries_{worker_.load.begin(), worker_.load.end()};
   fleet::Fleet fleet_;
   std::map<std::string, Command> commands_;  // by worker
   std::unique_ptr<v1::Cluster::Stub> stub_;

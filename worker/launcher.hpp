@@ -13,7 +13,7 @@
 namespace penstock::worker {
 
 struct LauncherOptions {
-  // For each worker. The name is that of the launcher, and gets a number. If the two numbers below differ,
+  // For each worker. The name gets a number. If the two numbers below differ,
   // leave_when_idle applies only to the workers beyond the minimum.
   SupervisorOptions worker;
   std::string through;  // the beginning of a shell command; empty: the workers run on this machine

@@ -1,6 +1,6 @@
 # A cluster on Kubernetes. See docs/guide/16-more-machines.md.
 #
-#   kubectl create secret generic penstock --from-file=token=<(openssl rand -hex 16 | tr -d '\n')
+#   kubectl -n default create secret generic penstock --from-file=token=<(openssl rand -hex 16 | tr -d '\n')
 #   kubectl apply -k deploy/kubernetes
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

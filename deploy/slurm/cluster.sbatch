@@ -19,8 +19,9 @@ export PENSTOCK_TOKEN PENSTOCK_SCHEDULER=127.0.0.1:$port
 # Without the timeout, a job whose workers cannot start would wait until its time limit.
 penstock-scheduler --address 0.0.0.0 --port "$port" --no-worker-timeout 120 &
 scheduler=$!
+memory=${SLURM_MEM_PER_NODE:+--mem=0}  # otherwise the first worker of a node takes all memory of the job
 penstock-worker --app "$program" --workers "${SLURM_NTASKS:-$SLURM_JOB_NUM_NODES}" \
-  --through "srun --exact --nodes=1 --ntasks=1 --cpus-per-task=${SLURM_CPUS_PER_TASK:-1}" &
+  --through "srun --exact --nodes=1 --ntasks=1 --cpus-per-task=${SLURM_CPUS_PER_TASK:-1} $memory" &
 workers=$!
 
 # The workers stop first, because the scheduler retires them.

@@ -15,6 +15,13 @@ namespace {
 // whenever a batch of its outcomes arrives.
 constexpr int kLoadSamples = 10;
 
+// For the running tasks of a worker whose launcher is gone.
+constexpr std::chrono::minutes kOrphanGrace{5};
+
+std::uint64_t growth(std::uint64_t workers, std::uint64_t waiting_tasks) {
+  return std::min(std::max<std::uint64_t>(workers, 1), waiting_tasks);
+}
+
 // Tasks that were sent in advance wait, too. The last one stands for all of them.
 void count_queued_tasks(const Worker& worker) {
   const std::size_t active = worker.assigned.size() - worker.waiting;
@@ -44,8 +51,7 @@ void Core::State::on_due(LoadSampleDue) {
     if (would_help && has_lasting_backlog(requirement)) waiting += requirement.backlog;
   });
   if (waiting == 0) return;
-  const std::uint64_t more = std::min(std::max<std::uint64_t>(present, 1), waiting);
-  demand.workers = std::min<std::uint64_t>(present + more, options.max_workers);
+  demand.workers = std::min<std::uint64_t>(present + growth(present, waiting), options.max_workers);
   demand.until = now + 2 * options.scale_up_after;  // covers the time until a new worker has shown its effect
 }
 
@@ -130,6 +136,7 @@ void Core::State::on(LauncherReported& event) {
   const Pool* newest = nullptr;
   workers.for_each([&](Worker& worker) {
     if (worker.launcher != event.name) return;
+    worker.launcher_heard = now;
     answer.connected.push_back(worker.name);
     if (std::binary_search(event.workers.begin(), event.workers.end(), worker.name)) {
       --launcher.starting;
@@ -140,26 +147,33 @@ void Core::State::on(LauncherReported& event) {
   });
   if (newest != nullptr) launcher.kit = newest->kit;
   if (event.room > 0) {
-    answer.start =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(share_of(launcher, newest == nullptr), event.room));
+    answer.start = static_cast<std::uint32_t>(std::min<std::uint64_t>(share_of(launcher), event.room));
   }
   launcher.starting += answer.start;
   emit(std::move(answer));
 }
 
-// Returns how many more workers this launcher should start.
-std::uint64_t Core::State::share_of(const Launcher& launcher, bool has_no_worker) const {
-  bool would_help = false;
+// Returns how many more workers this launcher should start. Only tasks that its workers can run count, and only workers
+// that can run these tasks, because the launchers of other programs have their own load.
+std::uint64_t Core::State::share_of(const Launcher& launcher) const {
+  const auto could_run = [this](const Launcher& some, const Requirement& requirement) {
+    // The program may have been replaced since the last worker has left.
+    return !some.kit || pools.workers() == 0 || meets(*some.kit, requirement.kit);
+  };
+  std::uint64_t waiting = 0, present = 0, starting = 0;
+  std::set<const void*> counted;  // pools and launchers
   pools.for_each_requirement([&](const Requirement& requirement) {
-    if (!has_lasting_backlog(requirement)) return;
-    would_help = would_help || !launcher.kit || pools.workers() == 0 || meets(*launcher.kit, requirement.kit);
+    if (!has_lasting_backlog(requirement) || !could_run(launcher, requirement)) return;
+    waiting += requirement.backlog;
+    for (const Pool* pool : requirement.pools) {
+      if (counted.insert(pool).second) present += pool->workers;
+    }
+    for (const auto& [name, each] : launchers) {
+      if (could_run(each, requirement) && counted.insert(&each).second) starting += each.starting;
+    }
   });
-  if (!would_help) return 0;
-  std::uint64_t expected = pools.workers();
-  for (const auto& [name, each] : launchers) expected += each.starting;
-  // Its first worker may run tasks that none of the present workers can run.
-  const std::uint64_t wanted = std::max<std::uint64_t>(workers_wanted(), has_no_worker ? pools.workers() + 1 : 0);
-  return wanted - std::min(wanted, expected);
+  const std::uint64_t more = growth(launcher.kit ? present : 0, waiting);  // the first worker shows what it can run
+  return more - std::min(more, starting);
 }
 
 Launcher* Core::State::launcher_of(const Worker& worker) {
@@ -171,8 +185,10 @@ Launcher* Core::State::launcher_of(const Worker& worker) {
 void Core::State::lose_silent_launchers() {
   std::erase_if(launchers, [this](const auto& each) { return now - each.second.heard > options.launcher_timeout; });
   workers.for_each([this](Worker& worker) {
-    if (worker.launcher.empty() || worker.retired || launcher_of(worker) != nullptr) return;
-    if (now - worker.joined <= options.launcher_timeout) return;
+    const Duration overdue = now - worker.launcher_heard - options.launcher_timeout;
+    if (worker.launcher.empty() || overdue <= Duration{0}) return;
+    if (overdue > kOrphanGrace) retire(worker, true);
+    if (worker.retired) return;
     log(Log::Level::kWarning,
         "worker " + in_quotes(worker.name) + " is retired because the process that started it is gone");
     retire(worker);

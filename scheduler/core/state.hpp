@@ -186,7 +186,7 @@ struct Core::State {
   bool is_idle_for(const Worker& worker, Duration time) const;
   void retire_if_idle(Worker& worker);
   void retire_for_good(Worker& worker);  // retire(), and its launcher does not replace it
-  std::uint64_t share_of(const Launcher& launcher, bool has_no_worker) const;
+  std::uint64_t share_of(const Launcher& launcher) const;
   Launcher* launcher_of(const Worker& worker);
   void lose_silent_launchers();
 

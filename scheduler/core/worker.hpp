@@ -45,6 +45,7 @@ struct Worker {
   TimePoint needed;             // when it last had a task or a stored value
   Duration leave_when_idle{0};  // 0: never
   std::string launcher;         // empty: none
+  TimePoint launcher_heard;
 
   Pool* pool = nullptr;  // null while it is leaving
   Hook<Worker> hook;     // in the pool's list for its credit

@@ -46,7 +46,7 @@ void Core::State::on(WorkerJoined& event) {
   worker->stock = stock_of(*worker);
   worker->leave_when_idle = event.leave_when_idle;
   worker->launcher = std::move(event.launcher);
-  worker->joined = worker->heard = worker->needed = now;
+  worker->joined = worker->heard = worker->needed = worker->launcher_heard = now;
   worker->timelines.resize(event.threads);
   admit(workers.add(std::move(worker)), event.modules);
 }

@@ -1,4 +1,4 @@
-"""Tests deploy/slurm with a real Slurm, which has three nodes of one CPU on this machine."""
+"""Tests deploy/slurm with a real Slurm, which has three nodes on this machine."""
 import contextlib
 import os
 import pathlib
@@ -20,20 +20,21 @@ MpiDefault=none
 ProctrackType=proctrack/linuxproc
 TaskPlugin=task/none
 SelectType=select/cons_tres
-SelectTypeParameters=CR_CPU
+SelectTypeParameters=CR_CPU_Memory
+DefMemPerCPU=100
 SlurmdParameters=config_overrides
 SlurmdTimeout=10
 KillWait=5
-NodeName=node[1-3] NodeHostname={host} NodeAddr={bridge} Port=[17001-17003] CPUs=1
+NodeName=node[1-3] NodeHostname={host} NodeAddr={bridge} Port=[17001-17003] CPUs={cpus} RealMemory=1000
 PartitionName=all Nodes=ALL Default=YES State=UP
 """
 
 
-def start_slurm(machine):
+def start_slurm(machine, cpus=1):
     """Returns the daemons of the nodes by name."""
     folder = machine.path
     host = socket.gethostname().split(".")[0]
-    (folder / "slurm.conf").write_text(CONFIGURATION.format(host=host, bridge=BRIDGE, folder=folder))
+    (folder / "slurm.conf").write_text(CONFIGURATION.format(host=host, bridge=BRIDGE, folder=folder, cpus=cpus))
     (folder / "cgroup.conf").write_text("CgroupPlugin=cgroup/v1\n")  # version 2 needs systemd
     os.environ["SLURM_CONF"] = str(folder / "slurm.conf")
     run(f"mkdir /run/munge && mungekey --keyfile {folder}/key")
@@ -64,14 +65,15 @@ def jobs():
 
 
 def runs_a_cluster_in_one_allocation(cluster):
-    start_slurm(cluster)
+    start_slurm(cluster, cpus=2)
     output = cluster.path / "output"
-    job = cluster.start("sbatch", ["sbatch", "--wait", "--ntasks=3", f"--output={output}",
-                                   SOURCE / "deploy/slurm/cluster.sbatch", cluster.app, 20, 1000], cluster.env)
+    job = cluster.start("sbatch", ["sbatch", "--wait", "--ntasks=6", "--mem=500", f"--output={output}",
+                                   SOURCE / "deploy/slurm/cluster.sbatch", cluster.app, 20, 3000], cluster.env)
     assert job.wait(100) == 0, output.read_text()
     text = output.read_text()
-    assert "1000 elements, 0 lost, 0 wrong" in text and text.count("ran on node") == 3 and "is lost" not in text, text
-    local = cluster.stream(20, 1_000_000, 3, "srun -n1")
+    assert "3000 elements, 0 lost, 0 wrong" in text and text.count("ran on node") == 3 and "is lost" not in text, text
+    assert text.count("joined with") == 6, text
+    local = cluster.stream(20, 1_000_000, 3, "srun -n1 -c2")
     wait_for_machines(local, 3)
     stop(local)
     wait_until(lambda: not run("squeue --noheader"), "all jobs to end")

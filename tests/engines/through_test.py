@@ -1,6 +1,7 @@
 """Tests --through and the scaling of workers without an engine. Each machine is a network namespace."""
 import os
 import pathlib
+import shutil
 import signal
 
 from engine import SOURCE, alive, main, run, stop, wait_for_machines, wait_until
@@ -48,7 +49,11 @@ def follows_the_load(cluster):
 
 def grows_from_zero_on_this_machine(cluster):
     cluster.open_scheduler(address="127.0.0.1")
-    launcher = cluster.launcher("0..2", "", "--leave-when-idle", "1s")
+    copy = shutil.copy(cluster.app, cluster.path)
+    launcher = cluster.start("launcher", [cluster.worker_bin, "--app", copy, "--workers", "0..2", "--leave-when-idle", 1],
+                             cluster.env)
+    assert cluster.stream(1, 1).wait() == 0
+    os.remove(copy)  # later workers still run the same build
     stream = cluster.stream(1)
     cluster.wait_for_metric("workers", 2)
     stop(stream)
@@ -97,12 +102,13 @@ def cancels_commands_that_still_wait(cluster):
 
 def gives_up_with_the_last_lines_of_the_command(cluster):
     cluster.open_scheduler()
-    failing = r"sh -c 'printf no\ such\ %b partition\\0344; exit 7'"
+    failing = r"sh -c 'cat; printf no\ such\ %b partition\\0344; exit 7'"
     launcher, local = cluster.launcher(8, failing), cluster.stream(1, 1, 2, failing)
     detaching = cluster.launcher(1, "true")
     for process in (launcher, local):
         assert process.wait() == 2
-        assert "5 times in a row, last with exit code 7. Its last lines:\nno such partition" in process.log()
+        assert "5 times in a row, last with exit code 7. Its last lines:\ntoken=***\nno such partition" in process.log()
+        assert "secret" not in process.log()
     assert detaching.wait() == 2 and "must run as long as its worker" in detaching.log()
 
 

@@ -123,12 +123,14 @@ TEST_F(Scaling, KeepsAWorkerWhileItHasATaskOrAValue) {
 }
 
 TEST_F(Scaling, StartsEachWantedWorkerOnlyOnceAmongSeveralLaunchers) {
-  for (const int id : {1, 2, 3}) have_worker(id);
+  have_worker(1, {.launcher = "a"});
+  have_worker(2, {.launcher = "b"});
+  have_worker(3);
   submit_tasks(100);
   EXPECT_EQ(wanted_after(2s), 6u);
-  EXPECT_THAT(answer_to(LauncherReported{"a", {}, true, 2}), ElementsAre("launch 2"));
-  EXPECT_THAT(answer_to(LauncherReported{"b", {}, true, 9}), ElementsAre("launch 1"));
-  EXPECT_THAT(answer_to(LauncherReported{"b", {"b-1"}, true, 8}), ElementsAre("launch 0"));
+  EXPECT_THAT(answer_to(LauncherReported{"a", {"w1"}, true, 2}), ElementsAre("launch 2 +w1"));
+  EXPECT_THAT(answer_to(LauncherReported{"b", {"w2"}, true, 9}), ElementsAre("launch 1 +w2"));
+  EXPECT_THAT(answer_to(LauncherReported{"b", {"w2", "w4"}, true, 8}), ElementsAre("launch 0 +w2"));
 }
 
 TEST_F(Scaling, AsksOnlyTheLauncherWhoseWorkersCanRunTheTasks) {
@@ -136,8 +138,8 @@ TEST_F(Scaling, AsksOnlyTheLauncherWhoseWorkersCanRunTheTasks) {
   have_worker(2, {.launcher = "b"});
   submit_tasks(100);
   wanted_after(2s);
-  EXPECT_THAT(answer_to(LauncherReported{"a", {"w1"}, true, 1}), ElementsAre("launch 0 +w1"));
-  EXPECT_THAT(answer_to(LauncherReported{"b", {"w2"}, true, 1}), ElementsAre("launch 1 +w2"));
+  EXPECT_THAT(answer_to(LauncherReported{"a", {"w1", "queued", "queued too"}, true, 9}), ElementsAre("launch 0 +w1"));
+  EXPECT_THAT(answer_to(LauncherReported{"b", {"w2"}, true, 9}), ElementsAre("launch 1 +w2"));
 }
 
 TEST_F(Scaling, TriesALauncherWithoutWorkersForTasksThatNoWorkerCanRun) {
@@ -172,6 +174,8 @@ TEST_F(Scaling, RetiresTheWorkersOfASilentLauncher) {
   EXPECT_THAT(taken(), IsEmpty());
   advance(1s);
   EXPECT_THAT(taken(), Contains("retire w1"));
+  advance(5min);
+  EXPECT_THAT(taken(), Contains("retire w1 at once"));
 }
 
 }  // namespace

@@ -70,6 +70,18 @@ TEST_F(LaunchedWorkers, StartOneAtATimeAfterAFailureAndNotAfterFive) {
   EXPECT_TRUE(fleet_.is_over());
 }
 
+TEST_F(LaunchedWorkers, AreTriedOnceAMinuteIfTheEngineHasWorkedBefore) {
+  after(1s, Answered{{"w-1"}});
+  both_fail();
+  for (const std::string worker : {"w-3", "w-4", "w-5", "w-6"}) {
+    after(2s, Answered{});
+    after(0s, Ended{worker});
+    after(0s, Answered{});
+  }
+  EXPECT_THAT(after(59s, Answered{}), IsEmpty());
+  EXPECT_THAT(after(1s, Answered{}), ElementsAre("start w-7"));
+}
+
 TEST_F(LaunchedWorkers, AllStartAgainAfterASuccess) {
   both_fail();
   EXPECT_THAT(after(1s, Answered{}), ElementsAre("start w-3"));

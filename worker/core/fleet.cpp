@@ -49,11 +49,11 @@ void Fleet::note_connection(Command& command, bool is_connected) {
     if (command.was_connected && !command.missing_since) command.missing_since = now_;
     return;
   }
-  command.was_connected = true;
+  command.was_connected = has_worked_ = true;
   command.missing_since.reset();
   if (command.is_proven || now_ - command.started < kShortLife) return;
   command.is_proven = true;
-  if (may_start()) failures_ = 0;
+  failures_ = 0;
 }
 
 void Fleet::note_retired(const std::string& worker) {
@@ -73,7 +73,8 @@ void Fleet::judge_ended(std::vector<Action>& out) {
     if (!command.end) return false;
     if (!command.is_proven && !command.is_retired && command.started > last_failure_ && may_start()) {
       last_failure_ = now_;
-      if (++failures_ == kMaxFailures) out.emplace_back(GiveUp{*command.end});
+      failures_ = std::min(failures_ + 1, kMaxFailures);
+      if (failures_ == kMaxFailures) out.emplace_back(GiveUp{*command.end, !has_worked_});
     }
     return true;
   });
@@ -89,7 +90,8 @@ void Fleet::terminate_overdue(std::vector<Action>& out) {
 
 // A command may wait in the queue of its engine for any time. But it may also never notice that its machine is gone.
 bool Fleet::is_overdue(const Command& command) const {
-  if (stop_by_) return now_ >= *stop_by_ + (command.was_connected ? kExitTime : Duration{0});
+  if (stop_by_)
+    return now_ >= (command.was_connected ? *stop_by_ + kExitTime : std::min(*stop_by_, command.started + kStartTime));
   return command.missing_since && now_ - *command.missing_since >= options_.reconnect_timeout + kExitTime;
 }
 
@@ -111,8 +113,8 @@ std::uint32_t Fleet::room(bool is_extra) const {
     is_trying = is_trying || command.started > last_failure_;
   }
   if (failures_ == 0) return room;
-  const bool pauses = now_ < last_failure_ + kFirstPause * (1 << (failures_ - 1));
-  return is_trying || pauses ? 0 : std::min(room, 1U);
+  const Duration pause = failures_ < kMaxFailures ? kFirstPause * (1 << (failures_ - 1)) : kLongPause;
+  return is_trying || now_ < last_failure_ + pause ? 0 : std::min(room, 1U);
 }
 
 }  // namespace penstock::worker::fleet

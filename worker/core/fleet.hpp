@@ -24,8 +24,11 @@ using TimePoint = std::chrono::steady_clock::time_point;
 
 inline constexpr int kMaxFailures = 5;                        // in a row; then no more commands start
 inline constexpr std::chrono::milliseconds kFirstPause{250};  // after a failure; doubles each time
-inline constexpr std::chrono::seconds kShortLife{2};          // a command that ends sooner has failed
-inline constexpr std::chrono::seconds kExitTime{5};           // for a command to end after its worker, or after SIGTERM
+// Instead of giving up, if a command has worked before: then the engine probably has only an outage.
+inline constexpr std::chrono::seconds kLongPause{60};
+inline constexpr std::chrono::seconds kShortLife{2};   // a command that ends sooner has failed
+inline constexpr std::chrono::seconds kExitTime{5};    // for a command to end after its worker, or after SIGTERM
+inline constexpr std::chrono::seconds kStartTime{10};  // a command without a worker after this time waits in a queue
 
 struct Options {
   std::string name;  // the workers are NAME-1, NAME-2 and so on
@@ -73,6 +76,7 @@ struct Terminate {
 };
 struct GiveUp {     // the workers that run continue
   std::string how;  // as in the last Ended
+  bool for_good;    // or for kLongPause
 };
 
 using Action = std::variant<Start, Terminate, GiveUp>;
@@ -110,13 +114,14 @@ class Fleet {
   bool is_overdue(const Command& command) const;
   void start(std::uint32_t count, bool is_extra, std::vector<Action>& out);
   std::uint32_t room(bool is_extra) const;
-  bool may_start() const { return !stop_by_ && failures_ < kMaxFailures && options_.max_workers > 0; }
+  bool may_start() const { return !stop_by_ && (failures_ < kMaxFailures || has_worked_) && options_.max_workers > 0; }
 
   Options options_;                          // both numbers shrink if one of the minimum is retired
   std::map<std::string, Command> commands_;  // by worker
   std::uint64_t started_ = 0;
   TimePoint now_{};
   int failures_ = 0;
+  bool has_worked_ = false;  // any worker has connected
   TimePoint last_failure_ = TimePoint::min();
   std::optional<TimePoint> stop_by_;  // the end of the grace period
 };
