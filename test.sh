@@ -8,7 +8,13 @@ say() { echo "==> $*"; }
 say "installing missing packages"
 deploy/install-packages.sh build test
 say "building (dev)"
+if [ $# = 0 ]; then
+  # This mostly waits for downloads, so it runs beside the compiler. If it fails, the test deploy_base says why.
+  tests/integration/deploy_test.sh --base >/dev/null 2>&1 &
+  trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+fi
 cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_UNITY_BUILD=ON
 cmake --build --preset dev
+wait
 say "testing"
 ctest --preset dev "$@" | python3 tests/slowest.py

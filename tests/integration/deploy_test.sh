@@ -129,14 +129,17 @@ our_images() { docker images -q --no-trunc --filter 'reference=penstock-*:test' 
 # The images are compiled at the same path and with the same options as in test.sh. So the compiler cache of that build
 # saves several minutes.
 copy_sources() {
-  local cache sources=$scratch/sources
+  local cache locale sources=$scratch/sources
   mkdir -p "$sources/build"
   { sed -n 's/^!//p' "$root/.dockerignore"; echo deploy/compose.yaml; } | tar -C "$root" -c -T - | tar -C "$sources" -x
   sed "s|^WORKDIR /usr/src/penstock|WORKDIR $root|" "$root/deploy/Dockerfile" >"$sources/deploy/Dockerfile"
   cache=$(ccache --get-config cache_dir 2>/dev/null) && [ -z "${PENSTOCK_BASE:-}" ] && [ "$1" != --base ] &&
     [ -d "$cache" ] && [ "$(du -sm "$cache" 2>/dev/null | cut -f1)" -lt 2000 ] || return 0
   cp -r "$cache" "$sources/build/cache" 2>/dev/null || true  # other tests change it meanwhile
-  sed -i "/ AS sdk$/a ENV CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"" "$sources/deploy/Dockerfile"
+  # The locale is part of the cache's keys.
+  locale=$(env | sed -nE '/^(LANG|LC_ALL|LC_CTYPE|LC_MESSAGES)=/p' | tr '\n' ' ')
+  sed -i "/ AS sdk$/a ENV $locale CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"" \
+    "$sources/deploy/Dockerfile"
 }
 
 build_base() {
