@@ -77,6 +77,7 @@ void Core::State::on(StreamsReported& event) {
     for (const std::uint64_t node : defined.plan->owner.nodes) {
       tasks_of[node].waiting += defined.plan->waiting;
       tasks_of[node].assigned += defined.plan->assigned;
+      tasks_of[node].usual = std::max(tasks_of[node].usual, defined.plan->mean_run);
     }
   }
   if (client->assigned > 0 && !tasks_of.empty()) {
@@ -84,8 +85,10 @@ void Core::State::on(StreamsReported& event) {
       for (const WorkerReported::Task& running : worker.running) {
         if (running.run <= kStuckAfter) break;
         const Task* const task = tasks.find(running.task);
-        if (task == nullptr || task->lane->client != client || !is_stuck(running.run, task->plan->mean_run)) continue;
-        for (const std::uint64_t node : task->plan->owner.nodes) tasks_of[node].stuck = running.run;
+        if (task == nullptr || task->lane->client != client) continue;
+        for (const std::uint64_t node : task->plan->owner.nodes) {
+          if (is_stuck(running.run, tasks_of[node].usual)) tasks_of[node].stuck = running.run;
+        }
       }
     });
   }

@@ -80,8 +80,8 @@ StreamVerdict waits_for_delivery(const StreamSnapshot& stream, const BusyNode& o
           ". Give one of the streams its own loop."};
 }
 
-// emit() waits, because the limit of elements in flight is reached.
-StreamVerdict behind_full_limit(const StreamSnapshot& stream, const BusyNode& other) {
+// Elements pile up between scatter() and the nodes after gather().
+StreamVerdict piles_up(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamInFlight& in_flight = stream.in_flight;
   const std::uint64_t on_workers = in_flight.waiting + in_flight.running;
   if (in_flight.ready > on_workers + in_flight.held) return waits_for_delivery(stream, other);
@@ -104,7 +104,10 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamNode* const stuck = busiest(stream, has_stuck_task);
   if (stuck != nullptr && stream.done == 0) return stalled(stream, *stuck);
   const bool is_full = static_cast<double>(in_flight.used) >= kFull * static_cast<double>(in_flight.limit);
-  if (in_flight.limit > 0 && (is_full || stream.blocked > 0.5)) return behind_full_limit(stream, other);
+  // Short tasks have a high limit, so their stream can fall far behind before emit() waits.
+  const auto has_queue = [&](const StreamNode& node) { return node.tasks > 2 * in_flight.threads; };
+  const bool falls_behind = stream.oldest >= kStandsStill && busiest(stream, has_queue) != nullptr;
+  if (in_flight.limit > 0 && (is_full || stream.blocked > 0.5 || falls_behind)) return piles_up(stream, other);
   const StreamNode* const here = busiest(stream, [](const StreamNode& node) { return !node.on_workers; });
   if (here != nullptr && here->busy >= kAtLimit) return waits_for(stream, *here);
   const StreamNode* const most = busiest(stream, [](const StreamNode&) { return true; });

@@ -24,6 +24,7 @@ namespace penstock::scheduler {
 struct NodeTasks {
   std::uint64_t waiting = 0;
   std::uint64_t assigned = 0;
+  Duration usual{};  // the run time of a task; batches have another plan, which may not be measured yet
   Duration stuck{};  // as in StreamNode
 };
 

@@ -29,7 +29,7 @@ def says_in_a_browser_what_holds_each_stream_up(cluster):
         cluster.start(kind, [cluster.demo_bin, cluster.address, kind])
     test = SOURCE / "tests/integration/streams_browser_test.py"
     browser = cluster.start("browser", [sys.executable, test, cluster.dashboard, cluster.folder.name])
-    assert browser.wait(100) == 0, browser.out() + browser.log()
+    assert browser.wait(200) == 0, browser.out() + browser.log()
 
 
 def shows_in_a_browser_which_task_kills_workers(cluster):

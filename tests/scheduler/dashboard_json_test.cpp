@@ -55,7 +55,7 @@ TEST(StreamsJson, ShowsTheLastErrors) {
   const json error = page("errors").value()["errors"][0];
   EXPECT_EQ(error, json::parse(R"json({"id": 7, "at": 9000.0, "client": "camera", "task": "blur", "kind": "raised",
       "type": "std::runtime_error", "text": "too \"dark\"\n", "worker": "alpha", "attempt": 1, "element": "1-17", "input_bytes": 300,
-      "submitted": 5000.0, "run": 20.0, "deaths": [{"at": 6000.0, "worker": "beta", "reason": "signal 9 (SIGKILL)"}]})json"));
+      "submitted": 5000.0, "run": 20.0, "stream": null, "deaths": [{"at": 6000.0, "worker": "beta", "reason": "signal 9 (SIGKILL)"}]})json"));
 }
 
 TEST(StreamsJson, HasNoOtherPages) {

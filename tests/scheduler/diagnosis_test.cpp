@@ -74,6 +74,15 @@ TEST(Diagnosis, TheOnlyElementInFlightHangs) {
   EXPECT_THAT(verdict.text, HasSubstr("orders is stalled: 'score' has been working on one element for 4 min"));
 }
 
+TEST(Diagnosis, AStreamFallsBehindLongBeforeItsLimitIsReached) {
+  StreamSnapshot stream = calm_stream();
+  stream.in_flight = {.used = 2000, .limit = 16'384, .waiting = 1996, .running = 4, .threads = 4};
+  stream.oldest = 10s;
+  EXPECT_EQ(diagnose(stream).words, "keeps up") << "the elements are in a delay()";
+  stream.nodes[1].tasks = 2000;
+  EXPECT_EQ(diagnose(stream).words, "waits for workers");
+}
+
 TEST(Diagnosis, ThereAreTooFewWorkers) {
   StreamSnapshot stream = calm_stream();
   stream.in_flight = {.used = 100, .limit = 100, .waiting = 96, .running = 4, .threads = 4};
