@@ -28,8 +28,8 @@ grpc::Status status_of(CloseKind kind, const std::string& reason) {
 
 grpc::Status stopping() { return {grpc::StatusCode::UNAVAILABLE, "the scheduler is stopping"}; }
 
-std::string other_protocol(const char* who, std::uint32_t protocol) {
-  return fmt::format("the {} speaks protocol {}, this scheduler {}. Build both from the same version", who, protocol,
+std::string other_protocol(std::string_view who, std::uint32_t protocol) {
+  return fmt::format("{} speaks protocol {}, this scheduler {}. Build both from the same version", who, protocol,
                      proto_limits::kProtocolVersion);
 }
 
@@ -64,7 +64,7 @@ void Driver::set_dashboard(std::string url) {
 template <class PeerType>
 std::string Driver::welcome(PeerType& peer, std::uint32_t protocol, const char* who) {
   if (protocol != proto_limits::kProtocolVersion) {
-    const std::string text = other_protocol(who, protocol);
+    const std::string text = other_protocol(fmt::format("the {}", who), protocol);
     log().warn("refused a connection: {}", text);
     return text;
   }
@@ -172,7 +172,7 @@ void Driver::exited(v1::WorkerExit&& exit) {
 
 void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
   if (report.protocol() != proto_limits::kProtocolVersion) {
-    return answer({grpc::StatusCode::FAILED_PRECONDITION, other_protocol("host", report.protocol())}, {});
+    return answer({grpc::StatusCode::FAILED_PRECONDITION, other_protocol("this host", report.protocol())}, {});
   }
   Afterwards afterwards;
   {
@@ -191,7 +191,7 @@ void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
 
 grpc::Status Driver::reported(const v1::LauncherReport& report, v1::LauncherOrders& orders) {
   if (report.protocol() != proto_limits::kProtocolVersion) {
-    return {grpc::StatusCode::FAILED_PRECONDITION, other_protocol("worker", report.protocol())};
+    return {grpc::StatusCode::FAILED_PRECONDITION, other_protocol("the worker", report.protocol())};
   }
   Afterwards afterwards;
   {

@@ -9,6 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 deploy/install-packages.sh build test engines
+command -v kubectl >/dev/null || deploy/install-packages.sh kubectl
 [ -x build/engines/bin/pip ] || python3 -m venv build/engines
 build/engines/bin/pip install --quiet --requirement tests/engines/requirements.txt
 cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_UNITY_BUILD=ON
