@@ -95,7 +95,7 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
     run(seed, seed % kThoroughEach == 0);
   }
-  if (seeds < kSeeds / 2) return;  // too few to expect everything
+  if (HasFailure() || seeds < kSeeds / 2) return;  // too few to expect everything
   EXPECT_GT(delivered_, seeds * 20);
   EXPECT_GT(asked_, seeds * 5);
   EXPECT_GT(batches_, seeds);

@@ -55,7 +55,12 @@ void World::run() {
   }
   // Silence takes longest to notice, and tasks that nothing needs may still be running.
   const Duration quiet = 3 * (environment_.terms.silence + environment_.terms.heartbeat) + seconds(20);
-  if (run_until(environment_.queue.now() + quiet, false)) judge();
+  if (!run_until(environment_.queue.now() + quiet, false)) return;
+  // A batch of a lost session may take even longer on a slow worker: ten tasks of up to 15 s.
+  const auto workers = living_workers();
+  const auto runs = [](const WorkerProcess* worker) { return !worker->running().empty(); };
+  if (std::none_of(workers.begin(), workers.end(), runs) || run_until(environment_.queue.now() + seconds(150), false))
+    judge();
 }
 
 // ---- processes ----------------------------------------------------------------------------------
