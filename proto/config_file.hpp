@@ -25,8 +25,11 @@ class AfterEnvironment final : public CLI::ConfigTOML {
     auto lines = CLI::ConfigTOML::from_config(reads_standard_input ? std::cin : input);
     std::erase_if(lines, [this](const CLI::ConfigItem& item) {
       const CLI::Option* option = app_.get_option_no_throw("--" + item.name);
-      return option != nullptr && !option->get_envname().empty() &&
-             std::getenv(option->get_envname().c_str()) != nullptr;
+      if (option == nullptr) {  // CLI11 would print the whole line, which may have the token
+        throw CLI::ConfigError("--config: unknown option, or no `=`, in the line that begins with " +
+                               item.name.substr(0, item.name.find_first_of(" \t:")));
+      }
+      return !option->get_envname().empty() && std::getenv(option->get_envname().c_str()) != nullptr;
     });
     return lines;
   }
@@ -42,7 +45,7 @@ inline void add_config_file(CLI::App& app) {
   const auto reader = std::make_shared<AfterEnvironment>(app);
   app.set_config("--config", "",
                  "File with one line `name = value` for each option, without the dashes.\n"
-                 "- means standard input")
+                 "Put values with spaces in quotes. The environment has priority. - means standard input")
       ->type_name("FILE")
       ->transform([reader](std::string file) -> std::string {
         if (file != "-") return file;

@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kRound{200};
 constexpr std::chrono::seconds kReportTimeout{2};
+constexpr std::chrono::seconds kWarnAfter{30};
 
 // Returns the options in the form that another machine needs.
 SupervisorOptions portable(SupervisorOptions worker) {
@@ -41,6 +42,17 @@ SupervisorOptions portable(SupervisorOptions worker) {
   // Without a scheduler, nothing else could stop the worker.
   if (worker.reconnect_timeout.count() == 0) worker.reconnect_timeout = std::chrono::seconds(60);
   return worker;
+}
+
+// Returns why the command would not do what the user expects, or an empty string.
+std::string mistake_in(const std::string& prefix, const SupervisorOptions& worker) {
+  if (worker.program.find('=') != std::string::npos) {  // env would take it for a variable
+    return fmt::format("cannot start {}, because its path contains \"=\". Move the program", worker.program);
+  }
+  const std::size_t last = prefix.find_last_not_of(" \t\r\n");
+  if (prefix.empty() || (last != std::string::npos && last != prefix.find_last_of(";&|"))) return "";
+  return fmt::format("`{}` would start the workers on this machine. It must end with a command, such as `srun -n1`",
+                     prefix);
 }
 
 // Begins each line with the name of the worker, unless its supervisor has done that.
@@ -62,9 +74,7 @@ class Launcher::Thread {
 
   SupervisorEnd run(const Launcher& owner) {
     proto_descriptors::allow_many();
-    if (worker_.program.find('=') != std::string::npos) {  // env would take it for a variable
-      stop_because(fmt::format("cannot start {}, because its path contains \"=\". Move the program", worker_.program));
-    }
+    if (std::string why = mistake_in(options_.through, worker_); !why.empty()) stop_because(std::move(why));
     while (true) {
       if (owner.stop_requested_) handle(fleet::Stop{owner.at_once_});
       reap();
@@ -79,6 +89,7 @@ class Launcher::Thread {
   struct Command {
     ChildProcess process;
     LineTail tail;
+    std::optional<Clock::time_point> warn_at = Clock::now() + kWarnAfter;  // unless its worker has connected
   };
 
   // ---- the scheduler
@@ -103,10 +114,25 @@ class Launcher::Thread {
       return fleet::Unanswered{};
     }
     alone_since_.reset();
+    warn_of_late_workers(orders);
     if (addresses_.empty()) find_addresses();
     return fleet::Answered{{orders.connected().begin(), orders.connected().end()},
                            {orders.retired().begin(), orders.retired().end()},
                            orders.start()};
+  }
+
+  void warn_of_late_workers(const v1::LauncherOrders& orders) {
+    for (const std::string& name : orders.connected()) {
+      if (const auto found = commands_.find(name); found != commands_.end()) found->second.warn_at.reset();
+    }
+    for (auto& [name, command] : commands_) {
+      if (!command.warn_at || Clock::now() < *command.warn_at) continue;
+      command.warn_at.reset();
+      log().warn(
+          "{} has not connected after {} s. If it does not wait in a queue, check that main() begins with "
+          "penstock::init()",
+          name, kWarnAfter.count());
+    }
   }
 
   void unanswered(const grpc::Status& status) {

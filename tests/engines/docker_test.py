@@ -46,7 +46,8 @@ def swarm_updates_all_services_in_the_middle_of_a_stream(cluster):
         for replicas in range(3):  # one by one, because Docker 20 can hang if several leave a network at the same time
             cleanup.callback(run, f"docker service scale --detach {NAME}_worker={replicas} && sleep 2")
         stream = cluster.start("stream", ["docker", "run", "--name", NAME, "--network", f"{NAME}_default", "--env",
-                                          "PENSTOCK_TOKEN", "--entrypoint", APP, old, 20, 1_000_000],
+                                          "PENSTOCK_TOKEN", "--env", "PENSTOCK_LOG_LEVEL=info", "--entrypoint", APP, old,
+                                          20, 1_000_000],
                                {"PENSTOCK_TOKEN": "0123e4567"})
         cleanup.callback(run, f"docker rm --force {NAME}")
         wait_for_machines(stream, 3, 120)
@@ -54,7 +55,8 @@ def swarm_updates_all_services_in_the_middle_of_a_stream(cluster):
         wait_for_machines(stream, 6, 120)
         wait_until(lambda: run(f"docker ps --format '{{{{.Image}}}}' --filter name={NAME}_worker").split() == [new] * 3,
                    "the old workers to stop")
-        assert "is lost" not in run(f"docker logs $(docker ps --quiet --filter name={NAME}_scheduler) 2>&1")
+        log = run(f"docker logs $(docker ps --quiet --filter name={NAME}_scheduler) 2>&1")
+        assert log.count("is leaving") == 3 and "died" not in log, log
         run(f"docker service update --force --detach {NAME}_scheduler")
         stream.wait_for_log("reconnected to the scheduler")
         stop(stream)

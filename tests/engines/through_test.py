@@ -112,6 +112,18 @@ def gives_up_with_the_last_lines_of_the_command(cluster):
     assert detaching.wait() == 2 and "must run as long as its worker" in detaching.log()
 
 
+def explains_mistakes_in_the_command_and_the_configuration(cluster):
+    cluster.open_scheduler()
+    without_init = cluster.start("launcher", [cluster.worker_bin, "--through", "env", "--app", "/bin/sleep", 999], cluster.env)
+    for prefix in ("ssh host; ", "ssh host &", " "):
+        launcher = cluster.launcher(1, prefix)
+        assert launcher.wait() == 2 and "would start the workers on this machine" in launcher.log()
+    said = run(f"! '{cluster.worker_bin}' --config - 2>&1", input="token: secret\n")
+    assert "begins with token" in said and "secret" not in said, said
+    without_init.wait_for_log("has not connected after 30 s")
+    stop(without_init)
+
+
 def refuses_a_scheduler_on_loopback_and_a_wrong_token(cluster):
     cluster.open_scheduler(address="127.0.0.1")
     launcher = cluster.launcher(1, PREFIX)
