@@ -23,7 +23,7 @@ namespace penstock::worker {
 namespace {
 
 constexpr std::chrono::milliseconds kRound{200};
-constexpr std::chrono::seconds kReportTimeout{2};
+constexpr std::chrono::seconds kOrdersTimeout{2};
 constexpr std::chrono::seconds kWarnAfter{30};
 
 // Returns the options in the form that another machine needs.
@@ -106,7 +106,7 @@ class Launcher::Thread {
 
     if (!stub_) stub_ = v1::Cluster::NewStub(proto_channel::connect(worker_.scheduler));
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + kReportTimeout);
+    context.set_deadline(std::chrono::system_clock::now() + kOrdersTimeout);
     proto_token::show(context, worker_.token);
     v1::LauncherOrders orders;
     if (const grpc::Status status = stub_->LaunchWorkers(&context, message, &orders); !status.ok()) {
