@@ -37,6 +37,8 @@ void Core::check_invariants() const {
     PENSTOCK_CHECK(task.plan != nullptr || task.is<Waiting>() || task.is<Reading>());
   });
   PENSTOCK_CHECK(unsent == outgoing_.unsent && bytes == bytes_);
+  // Only the outcomes of its own tasks are expected in a session.
+  if (connection_.is_up && ledger_.size() == 0) PENSTOCK_CHECK(submissions.empty());
   // Whatever can be sent is sent, or something will come that continues.
   PENSTOCK_CHECK(!connection_.is_up || connection_.writing || outgoing_.flush_at || unsent == 0);
 

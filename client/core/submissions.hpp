@@ -36,10 +36,7 @@ class Submissions {
     }
     return taken;
   }
-  void clear() {
-    sent_.clear();
-    first_ = 1;
-  }
+  bool empty() const { return sent_.empty(); }
 
  private:
   std::deque<Submission> sent_;  // by id
