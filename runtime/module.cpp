@@ -36,8 +36,8 @@ std::string build_id_in(const char* notes, std::size_t size, std::size_t alignme
     ElfW(Nhdr) header;
     std::memcpy(&header, notes, sizeof header);
     const std::size_t name_at = sizeof header;
-    const std::size_t id_at = name_at + align_up(header.n_namesz, alignment);
-    const std::size_t next = id_at + align_up(header.n_descsz, alignment);
+    const std::size_t id_at = align_up(name_at + header.n_namesz, alignment);
+    const std::size_t next = align_up(id_at + header.n_descsz, alignment);
     if (id_at + header.n_descsz > size) return {};
     if (header.n_type == NT_GNU_BUILD_ID && header.n_namesz == 4 && std::memcmp(notes + name_at, "GNU", 4) == 0) {
       return std::string(notes + id_at, header.n_descsz);
@@ -55,6 +55,7 @@ std::string build_id_of(const dl_phdr_info& info) {
     if (segment.p_type != PT_NOTE) continue;
     const auto* notes = reinterpret_cast<const char*>(info.dlpi_addr + segment.p_vaddr);
     std::string id = build_id_in(notes, segment.p_memsz, segment.p_align == 8 ? 8 : 4);
+    if (id.empty()) id = build_id_in(notes, segment.p_memsz, 4);  // mold puts notes of both alignments into one segment
     if (!id.empty()) return id;
   }
   return {};
