@@ -21,6 +21,10 @@ class UplinkSink : public detail::SendingSink<UplinkSink, std::string> {
 
   UplinkSink(detail::NodeContext context, const char* kind, std::size_t max_in_flight, Make make)
       : SendingSink(std::move(context), kind, max_in_flight), make_(std::move(make)) {}
+  // A node that is destroyed together with its graph is not dismantled.
+  ~UplinkSink() override {
+    if (uplink_) uplink_->abandon();
+  }
 
   void start() override {
     SendingSink::start();

@@ -86,6 +86,20 @@ TEST(ToWebsocket, SendsACloseFrameWhenItIsDestroyed) {
   EXPECT_EQ(server.line(), "closed with 1000");
 }
 
+TEST(ToWebsocket, ClosesItsConnectionWhenTheLastHandleOfItsGraphIsDestroyed) {
+  auto server = peer("websocket_server.py", "1");
+  const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));
+  {
+    Sender sender;
+    sender.stream.pipe(to_websocket(uri(port)));
+    sender.emit_numbers(7, 8);
+    sender.stream.drain();
+  }
+  EXPECT_EQ(server.line(), "/there?x=1");
+  EXPECT_EQ(server.line(), "str 7");
+  EXPECT_EQ(server.line(), "closed with 1000");
+}
+
 TEST(ToWebsocket, LosesNothingWhenItsServerRestarts) {
   constexpr int kNumbers = 3000;
   Running<std::string> server(websocket_server());
