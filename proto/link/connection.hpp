@@ -58,7 +58,8 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   // Sends the message and clears it. Wait for written() before the next call. Sends nothing if the connection has ended.
   void send(proto_frame::Frame<Up>& frame) {
     written_ = proto_frame::encode(frame);
-    frame.clear();                         // inputs are not kept until the next message
+    frame.clear();  // inputs are not kept until the next message
+    is_past_hello_.store(true, std::memory_order_release);
     const detail::MutexLock lock(mutex_);  // keeps the hold until the write has started
     if (!closed_) StartWrite(&written_);
   }
@@ -107,8 +108,9 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
 
   void OnWriteDone(bool ok) override {
     const CallbackThread scope;
+    const bool is_hello = !is_past_hello_.load(std::memory_order_acquire);
     written_.Clear();
-    if (!std::exchange(hello_written_, true)) {
+    if (is_hello) {
       if (open_conditions_.fetch_sub(1) == 1) begin();  // after a failure, too: its read fails and ends the connection
     } else if (ok) {
       owner_.written();
@@ -137,8 +139,9 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   std::weak_ptr<Connection> self_;
   std::atomic<Clock::rep> heard_{0};
   std::atomic<int> open_conditions_{2};
-  bool is_up_ = false;          // for the reading thread
-  bool hello_written_ = false;  // for the writing thread
+  bool is_up_ = false;  // for the reading thread
+  // Atomic, because it also orders send() before OnWriteDone(). gRPC does that too, but ThreadSanitizer cannot see it.
+  std::atomic<bool> is_past_hello_{false};
   detail::Mutex mutex_;
   bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;  // start no more writes
 };
