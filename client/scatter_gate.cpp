@@ -48,7 +48,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
       const MutexLock lock(mutex_);
       if (passing_ || !waiting_.empty() || !in_flight_.has_room(bytes.size())) {
         if (!passing_) full_ = true;
-        if (waiting_.empty()) blocked_since_ = Clock::now();
+        if (waiting_.empty()) blocked_.since = Clock::now();
         const bool waits = may_wait(delivery);
         waiting_.push_back(
             {std::move(bytes), std::move(origin), waits ? delivery.hold() : Delivery(delivery.token()), false});
@@ -65,7 +65,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     {
       const MutexLock lock(mutex_);
       if (passing_ || !waiting_.empty()) {
-        if (waiting_.empty()) blocked_since_ = Clock::now();
+        if (waiting_.empty()) blocked_.since = Clock::now();
         waiting_.push_back({{}, {}, delivery.hold(), true});
         return;
       }
@@ -109,8 +109,8 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     const auto ns = [now](Clock::time_point since) {
       return static_cast<std::uint64_t>(std::chrono::nanoseconds(now - since).count());
     };
-    InFlightReport report{in_flight_.elements(), in_flight_.capacity(), finished, blocked_ns_};
-    if (!waiting_.empty()) report.blocked_ns += ns(blocked_since_);
+    InFlightReport report{in_flight_.elements(), in_flight_.capacity(), finished, blocked_.ns};
+    if (!waiting_.empty()) report.blocked_ns += ns(blocked_.since);
     if (!marks_.empty()) report.oldest_ns = ns(marks_.front().at);
     if (marks_.empty() || marks_.back().entered < entered_) marks_.push_back({now, entered_});
     return report;
@@ -195,7 +195,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         next = std::move(waiting_.front());
         waiting_.pop_front();
         if (waiting_.empty()) {
-          blocked_ns_ += static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - blocked_since_).count());
+          blocked_.ns += static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - blocked_.since).count());
         }
         if (!next.end) take(next.bytes.size());
       }
@@ -231,8 +231,11 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   std::uint64_t entered_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // elements
   // Of earlier calls, if elements that had entered by then are still in flight.
   std::deque<Mark> marks_ PENSTOCK_GUARDED_BY(mutex_);
-  Clock::time_point blocked_since_ PENSTOCK_GUARDED_BY(mutex_);
-  std::uint64_t blocked_ns_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  struct Blocked {
+    Clock::time_point since;  // while an emit() waits
+    std::uint64_t ns = 0;     // of earlier waits
+  };
+  Blocked blocked_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace
