@@ -160,4 +160,9 @@ void throw_stopped() {
       {TaskErrorKind::kCancelled, "", "asked to stop while it waited for other tasks", "this task", "", 0}));
 }
 
+void Encoded::add(const Outcome& outcome) {
+  for (const auto& part : outcome.kept) kept.push_back({bytes.size() + part.at, part.value});
+  bytes += outcome.bytes();
+}
+
 }  // namespace penstock::detail

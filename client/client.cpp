@@ -425,4 +425,11 @@ void Client::close() const {
   driver().close();
 }
 
+Client Client::with(TaskOptions options) const {
+  detail::check_options(options);
+  Client client = *this;
+  client.options_ = std::make_shared<const TaskOptions>(std::move(options));
+  return client;
+}
+
 }  // namespace penstock

@@ -10,6 +10,7 @@ target_link_libraries(penstock_asio PUBLIC penstock_asio_headers)
 penstock_public_library(penstock_runtime
   async_call.cpp
   attempts.cpp
+  batch_tokens.cpp
   change_watch.cpp
   child_process.cpp
   coroutine.cpp
@@ -49,6 +50,7 @@ penstock_public_library(penstock_runtime
   reconnect.cpp
   shape.cpp
   size.cpp
+  sliding_aggregate.cpp
   sorted_window.cpp
   stream.cpp
   task_registry.cpp
@@ -60,7 +62,8 @@ penstock_public_library(penstock_runtime
   token.cpp
   utf8.cpp
   virtual_loop.cpp
-  waiter.cpp)
+  waiter.cpp
+  window_tokens.cpp)
 target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
   absl::function_ref ${CMAKE_DL_LIBS})

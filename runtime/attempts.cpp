@@ -30,7 +30,7 @@ bool Attempts::hold_back_end(Delivery& delivery) {
 }
 
 std::exception_ptr Attempts::attempt(const std::any& element, Delivery& delivery) {
-  return inlet_.node().caught([&] { receive_(inlet_, element, delivery); });
+  return inlet_.attempt(receive_, element, delivery);
 }
 
 void Attempts::wait() {

@@ -18,7 +18,7 @@ class Upstreams;
 // not compiled again for each node type.
 class Attempts {
  public:
-  // Passes the element to the inlet's node again. Throws if that fails.
+  // Passes the element to the inlet's node again.
   using Receive = void (*)(Upstreams& inlet, const std::any& element, Delivery& delivery);
 
   Attempts(Upstreams& inlet, Receive receive) : inlet_(inlet), receive_(receive) {}

@@ -53,4 +53,28 @@ void InHand::push(NodeBase& node, Delivery& delivery, absl::FunctionRef<void(Del
   id_ = delivery.immediate() ? nullptr : delivery.id();
 }
 
+OneByOne::OneByOne() = default;
+OneByOne::~OneByOne() = default;
+
+bool OneByOne::deliver(NodeBase& node, Token token, absl::FunctionRef<void(Delivery&)> push, Method then) {
+  busy_ = true;
+  const bool delivered = detail::deliver(node, in_hand_, std::move(token), push, [this, then] {
+    over();
+    then();
+  });
+  if (delivered) over();
+  return delivered;
+}
+
+void OneByOne::wait(Delivery& delivery) {
+  if (in_hand_.includes(delivery)) return;
+  if (!waiting_) waiting_.reset(new std::vector<Delivery>);
+  waiting_->push_back(delivery.hold());
+}
+
+void OneByOne::over() {
+  busy_ = false;
+  waiting_.reset();
+}
+
 }  // namespace penstock::detail

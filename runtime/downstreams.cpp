@@ -281,7 +281,7 @@ Upstreams::Upstreams() = default;
 Upstreams::~Upstreams() = default;
 
 Upstreams::More& Upstreams::more() {
-  if (!more_) more_ = std::make_unique<More>();
+  if (!more_) more_.reset(new More());
   return *more_;
 }
 
@@ -344,21 +344,32 @@ void Upstreams::all_ended(Delivery& delivery) {
 
 void Upstreams::take_carefully(const AnyElement& element, Delivery& delivery) noexcept {
   try {
-    std::any value = element.to_any(element.value);
+    std::any value = element.to_any(element.value, element.may_move);
     if (attempts_ && attempts_->busy()) return attempts_->take(std::move(value), delivery);
-    auto error = node().caught([&] { element.receive(*this, value, delivery); });
+    auto error = attempt(element.push, value, delivery);
     if (!error) return;
-    if (!attempts_) attempts_ = std::make_unique<Attempts>(*this, element.receive);
+    if (!attempts_) attempts_.reset(new Attempts(*this, element.push));
     attempts_->failed(std::move(error), std::move(value), delivery);
   } catch (...) {
     node().handle_error(std::current_exception(), delivery);
   }
 }
 
+std::exception_ptr Upstreams::attempt(decltype(AnyElement::push) push, const std::any& element, Delivery& delivery) {
+  attempting_ = true;
+  return node().caught([&] { push(*this, element, delivery); });
+}
+
 void Upstreams::end_if_all_had_ended() {
   if (upstreams_ > 0) return;
   run_on_behalf_of_nobody(node(), [this](Delivery& delivery) {
     if (upstreams_ == 0) all_ended(delivery);  // otherwise a stream has been connected since
+  });
+}
+
+void Upstreams::while_deserted(void (*action)(Upstreams& inlet, Delivery& delivery)) {
+  run_on_behalf_of_nobody(node(), [this, action](Delivery& delivery) {
+    if (deserted()) action(*this, delivery);
   });
 }
 

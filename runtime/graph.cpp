@@ -53,7 +53,7 @@ struct Graph::Errors {
 
 Shared<Graph> Graph::create() { return Shared(new Graph); }
 
-Graph::Graph() : nodes_(std::make_unique<Nodes>()) {}
+Graph::Graph() : nodes_(new Nodes()) {}
 Graph::~Graph() = default;
 
 Graph& Graph::root() {
@@ -64,7 +64,7 @@ Graph& Graph::root() {
 
 Graph::Errors& Graph::errors() {
   auto& errors = root().errors_;
-  if (!errors) errors = std::make_unique<Errors>();
+  if (!errors) errors.reset(new Errors());
   return *errors;
 }
 
@@ -95,8 +95,8 @@ std::vector<NodeBase*> Graph::borrowed_nodes() {
 // The smaller graph forwards to the larger one. So a long-lived graph stays the root while others join it and go away,
 // and keeps none of them.
 void Graph::join(Graph& other) {
-  std::unique_ptr<Nodes> nodes;  // declared before the lock, so that both are freed after it is released
-  std::unique_ptr<Errors> errors;
+  Owned<Nodes> nodes;  // declared before the lock, so that both are freed after it is released
+  Owned<Errors> errors;
   const MutexLock lock(shape_mutex());
   if (&root() == &other.root()) return;
   const bool grows = root().weight_ >= other.root().weight_;
@@ -181,7 +181,7 @@ void Graph::end_flight() {
     if (!errors || errors->waiters.empty()) return;
     waiters.swap(errors->waiters);
     error = std::exchange(errors->first, nullptr);
-    if (!errors->handler) errors = nullptr;
+    if (!errors->handler) errors.reset();
   }
   for (auto& waiter : waiters) waiter(error);
 }

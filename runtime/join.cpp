@@ -5,6 +5,24 @@
 
 namespace penstock::detail {
 
+std::vector<Upstreams*> without_null(std::initializer_list<Upstreams*> inlets) {
+  std::vector<Upstreams*> all = inlets;
+  std::erase(all, nullptr);
+  return all;
+}
+
+void check_emit_on(const std::vector<std::size_t>& emit_on, std::size_t streams) {
+  for (const std::size_t index : emit_on) {
+    if (index >= streams) {
+      throw Error("combine_latest(): emit_on contains " + std::to_string(index) + ", but the last stream is number " +
+                  std::to_string(streams - 1));
+    }
+  }
+}
+
+Joined::Joined() = default;
+Joined::~Joined() = default;
+
 void Joined::add(NodePtr upstream, OutletBase& outlet) {
   outlet.check_can_connect();
   upstreams.push_back(std::move(upstream));

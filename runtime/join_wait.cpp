@@ -82,4 +82,13 @@ bool JoinWait::fed_by_one_source(NodeBase& join) {
   return one_source_ = all_fed && is_fed_by_one_source(join);
 }
 
+void refuse_emits(NodeBase& join, std::size_t maxsize, std::size_t count,
+                  absl::FunctionRef<void(std::any& element, Delivery& delivery)> take_last) {
+  std::vector<std::pair<std::any, Delivery>> refused(count);
+  for (auto& [element, delivery] : refused) take_last(element, delivery);
+  for (auto one = refused.rbegin(); one != refused.rend(); ++one) {
+    join.give_up(waits_in_vain(maxsize), std::move(one->first), one->second);
+  }
+}
+
 }  // namespace penstock::detail

@@ -354,14 +354,13 @@ std::shared_ptr<Loop> loop_of(const asio::any_io_executor& executor) {
 }  // namespace
 
 Loop::Loop() : Loop(0) {}
-Loop::Loop(std::uint64_t thread)
-    : timers_(std::make_unique<Timers>()), waits_(std::make_shared<Waits>()), thread_(thread) {}
+Loop::Loop(std::uint64_t thread) : timers_(new Timers()), waits_(std::make_shared<Waits>()), thread_(thread) {}
 Loop::~Loop() { drop_timers(); }
 
 Loop* Loop::current() { return current_loop; }
 
 asio::any_io_executor Loop::executor() {
-  std::call_once(context_once_, [this] { context_ = std::make_unique<asio::execution_context>(); });
+  std::call_once(context_once_, [this] { context_.reset(new asio::execution_context); });
   return detail::LoopExecutor(weak_from_this(), *context_);
 }
 

@@ -59,9 +59,9 @@ std::string NodeLife::name() const {
 }
 
 void NodeLife::set_name(std::string name) {
-  auto own = std::make_unique<const std::string>(std::move(name));
+  Owned<const std::string> own(new std::string(std::move(name)));
   const MutexLock lock(names_mutex());
-  name_.swap(own);
+  std::swap(name_, own);
 }
 
 void check_not_destroyed(const NodeLife& life) {
@@ -100,6 +100,13 @@ void free_nodes(std::vector<NodePtr> nodes) {
   if (!InlineEmit::current.in_progress) return;
   dead.insert(dead.end(), nodes.begin(), nodes.end());
   InlineEmit::current.any_retired = true;
+}
+
+NodeContext NodeContext::fresh() { return {Graph::create(), Shared(new LoopDomain)}; }
+
+void WhileAlive<Method>::operator()() {
+  const auto hold = GraphHold::if_alive(life_->graph());
+  if (hold && !life_->destroyed()) call_(*life_->node_);
 }
 
 }  // namespace penstock::detail

@@ -44,7 +44,7 @@ struct SortedWindow<R>::State {
 };
 
 template <class R>
-SortedWindow<R>::SortedWindow() : state_(std::make_unique<State>()) {}
+SortedWindow<R>::SortedWindow() : state_(new State()) {}
 template <class R>
 SortedWindow<R>::~SortedWindow() = default;
 

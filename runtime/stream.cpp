@@ -5,6 +5,7 @@
 #include <unordered_set>
 
 #include "penstock/detail/source_control.hpp"
+#include "penstock/detail/waiter.hpp"
 #include "runtime/async_call.hpp"
 
 namespace penstock {

@@ -14,6 +14,7 @@
 #include "penstock/detail/task_context.hpp"
 #include "penstock/detail/value.hpp"
 #include "penstock/error.hpp"
+#include "penstock/task.hpp"
 
 namespace penstock::detail {
 
@@ -373,6 +374,14 @@ std::optional<TaskFailure> BoundPlan::run(std::string_view input, std::string& o
       throw;
     }
   });
+}
+
+std::shared_ptr<const void> share_object(const void* object, void (*destroy)(const void*)) { return {object, destroy}; }
+
+std::string module_of_name(std::string_view name) { return std::string(kNamedTask) + std::string(name); }
+
+void note_batch(std::size_t elements, std::size_t failures) {
+  if (StageMeter* const meter = task_context().meter) meter->took(elements, failures);
 }
 
 }  // namespace penstock::detail

@@ -174,12 +174,7 @@ class Client {
   }
 
   // Returns a handle to the same client whose tasks run with these options. See task_options.hpp.
-  Client with(TaskOptions options) const {
-    detail::check_options(options);
-    Client client = *this;
-    client.options_ = std::make_shared<const TaskOptions>(std::move(options));
-    return client;
-  }
+  Client with(TaskOptions options) const;
 
   // Submits function(value, extra...) for each value of a range, and returns the futures in the same order.
   template <class F = detail::OverloadedFunctionNeedsALambda, std::ranges::input_range Range, class... Extra>

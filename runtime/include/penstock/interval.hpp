@@ -52,9 +52,10 @@ class Interval : public Duration {
  private:
   template <class Rep, class Period>
   static constexpr Duration limited(const std::chrono::duration<Rep, Period>& time) {
-    const std::chrono::duration<double> seconds = time;
-    if (seconds >= kLongest) return kLongest;
-    if (seconds <= -kLongest) return -kLongest;
+    constexpr double kMostSeconds = static_cast<double>(kLongest.count()) / 1e9;
+    const double seconds = static_cast<double>(time.count()) * Period::num / Period::den;
+    if (seconds >= kMostSeconds) return kLongest;
+    if (seconds <= -kMostSeconds) return -kLongest;
     if constexpr (std::chrono::treat_as_floating_point_v<Rep>) {
       if (seconds != seconds) throw Error("a duration is not a number (NaN): check the calculation that it comes from");
       return std::chrono::round<Duration>(time);

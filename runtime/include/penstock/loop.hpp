@@ -36,6 +36,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/owned.hpp"
 #include "penstock/interval.hpp"
 
 namespace penstock {
@@ -163,11 +164,11 @@ class Loop : public std::enable_shared_from_this<Loop> {
   Timer call_at(TimePoint at, Callback callback, detail::OwnTimers* owner);
   void cancel_all_of(detail::OwnTimers& owner);
 
-  const std::unique_ptr<Timers> timers_;
+  const detail::Owned<Timers> timers_;
   const std::shared_ptr<Waits> waits_;
   std::atomic<std::uint64_t> thread_;  // the one that ran it last: detail/fork.hpp
   std::once_flag context_once_;
-  std::unique_ptr<asio::execution_context> context_;
+  detail::Owned<asio::execution_context> context_;
 };
 
 // A loop with its own thread. The thread ends with the last copy of this object and the last stream on the loop.
@@ -205,9 +206,8 @@ class LoopRef {
   LoopRef(asio::io_context& io);  // NOLINT
   // Any other Asio executor that runs one callback at a time.
   template <class Executor>
-    requires(!std::is_same_v<Executor, asio::any_io_executor> &&
-             std::is_constructible_v<asio::any_io_executor, const Executor&> && !std::is_base_of_v<Loop, Executor> &&
-             !std::is_same_v<Executor, LoopRef>)
+    requires(!std::is_same_v<Executor, asio::any_io_executor> && !std::is_same_v<Executor, LoopRef> &&
+             !std::is_base_of_v<Loop, Executor> && std::is_constructible_v<asio::any_io_executor, const Executor&>)
   LoopRef(const Executor& executor) : LoopRef(asio::any_io_executor(executor)) {}  // NOLINT
 
   // The loop, or null.

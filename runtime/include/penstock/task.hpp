@@ -47,6 +47,9 @@ namespace penstock::detail {
 // The error of a decoder whose last read returned `ok`, or an empty text.
 PENSTOCK_EXPORT std::string error_of(const Decoder& in, bool ok);
 
+// Takes the ownership of an object. It compiles much faster than std::make_shared() for each type.
+PENSTOCK_EXPORT std::shared_ptr<const void> share_object(const void* object, void (*destroy)(const void*));
+
 // The function and the extra arguments of a stage, which are sent with it.
 template <class F, class... Extra>
 struct [[gnu::visibility("hidden")]] Bound {
@@ -61,12 +64,13 @@ struct [[gnu::visibility("hidden")]] Bound {
   }
 
   static std::shared_ptr<const void> from(std::string_view constants, std::string& error) {
-    auto bound = std::make_shared<Bound>();
+    auto* const bound = new Bound();
+    auto owner = share_object(bound, [](const void* same) { delete static_cast<const Bound*>(same); });
     Decoder in(constants);
     const bool ok = FunctionCodec<F>::decode(in, bound->function) &&
                     std::apply([&](auto&... values) { return (in.read(values) && ...); }, bound->extra);
     error = error_of(in, ok);
-    return error.empty() ? std::move(bound) : nullptr;
+    return error.empty() ? std::move(owner) : nullptr;
   }
 
   template <class Call, class T>

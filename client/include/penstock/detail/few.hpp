@@ -2,9 +2,10 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <utility>
 #include <vector>
+
+#include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
 
@@ -12,17 +13,17 @@ template <class T>
 class Few {
  public:
   Few() = default;
-  Few(const Few& other) : items_(other.items_ ? std::make_unique<std::vector<T>>(*other.items_) : nullptr) {}
+  Few(const Few& other) : items_(other.items_ ? new std::vector<T>(*other.items_) : nullptr) {}
   Few(Few&&) noexcept = default;
   Few& operator=(Few other) noexcept {
-    items_.swap(other.items_);
+    items_ = std::move(other.items_);
     return *this;
   }
 
   bool empty() const { return !items_; }
   std::size_t size() const { return items_ ? items_->size() : 0; }
   void push_back(T item) {
-    if (!items_) items_ = std::make_unique<std::vector<T>>();
+    if (!items_) items_.reset(new std::vector<T>);
     items_->push_back(std::move(item));
   }
   T& operator[](std::size_t i) { return (*items_)[i]; }
@@ -33,7 +34,7 @@ class Few {
   const T* end() const { return begin() + size(); }
 
  private:
-  std::unique_ptr<std::vector<T>> items_;  // null if empty
+  Owned<std::vector<T>> items_;  // null if empty
 };
 
 }  // namespace penstock::detail

@@ -50,10 +50,7 @@ struct Encoded {
   explicit Encoded(const Outcome& outcome) { add(outcome); }
 
   // Appends the value of a settled cell, which must have no error.
-  void add(const Outcome& outcome) {
-    for (const auto& part : outcome.kept) kept.push_back({bytes.size() + part.at, part.value});
-    bytes += outcome.bytes();
-  }
+  void add(const Outcome& outcome);
 
   std::string bytes;
   SharedMemoryPtr large;  // if not null, the whole value, instead of `bytes`

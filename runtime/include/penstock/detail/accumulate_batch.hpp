@@ -14,7 +14,6 @@
 #include "penstock/detail/encoding.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/registration.hpp"
-#include "penstock/detail/stage_meter.hpp"
 #include "penstock/detail/task_context.hpp"
 
 namespace penstock::detail {
@@ -133,7 +132,7 @@ struct [[gnu::visibility("hidden")]] AccumulateBatch {
       output.items.push_back(item(function, state, element));
       if (!output.items.back().ok) ++failures;
     }
-    if (StageMeter* const meter = task_context().meter) meter->took(input.elements.size(), failures);
+    note_batch(input.elements.size(), failures);
     if (state.has_value()) penstock::encode(*state, output.state);
     output.worker = task_context().worker;
     return output;

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <list>
-#include <memory>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/batch_tokens.hpp"
 #include "penstock/detail/keyed.hpp"
 #include "penstock/detail/local_call.hpp"
 #include "penstock/nodes/options.hpp"
@@ -27,20 +27,15 @@ class AllElements {
   template <class U>
   bool add(NodeBase&, U&& value, Delivery& delivery) {
     elements_.push_back(std::forward<U>(value));
-    if (!delivery.token()) return true;
-    if (!tokens_) tokens_ = std::make_unique<std::vector<Token>>();
-    tokens_->push_back(delivery.token());
+    tokens_.add(delivery.token());
     return true;
   }
   std::size_t size() const { return elements_.size(); }
-  Batch<T> take() {
-    const auto tokens = std::exchange(tokens_, nullptr);
-    return {std::exchange(elements_, {}), tokens ? Token::join(std::move(*tokens)) : Token()};
-  }
+  Batch<T> take() { return {std::exchange(elements_, {}), tokens_.take()}; }
 
  private:
   std::vector<T> elements_;
-  std::unique_ptr<std::vector<Token>> tokens_;  // only of elements that have one; usually none do
+  BatchTokens tokens_;
 };
 
 // Collects elements with distinct keys.
@@ -66,12 +61,12 @@ class DistinctElements {
     by_key_.clear();
     Batch<T> batch;
     batch.elements.reserve(items.size());
-    std::vector<Token> tokens;
+    BatchTokens tokens;
     for (Item& item : items) {
       batch.elements.push_back(std::move(item.value));
-      if (item.token) tokens.push_back(std::move(item.token));
+      tokens.add(item.token);
     }
-    batch.token = Token::join(std::move(tokens));
+    batch.token = tokens.take();
     return batch;
   }
 

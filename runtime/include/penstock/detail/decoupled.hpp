@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "penstock/detail/node.hpp"
+#include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
 
@@ -87,36 +87,25 @@ bool deliver(NodeBase& node, InHand& in_hand, Token token, Push push, Then then)
 // waits. This limits how many elements the node can collect.
 class OneByOne {
  public:
+  OneByOne();
+  ~OneByOne();
+
   bool busy() const { return busy_; }
 
   // Call it for an element that the node has just stored.
   void wait_while_busy(Delivery& delivery) {
-    if (!busy_ || in_hand_.includes(delivery)) return;
-    if (!waiting_) waiting_ = std::make_unique<std::vector<Delivery>>();
-    waiting_->push_back(delivery.hold());
+    if (busy_) wait(delivery);
   }
 
   // Must not be busy(). Works like deliver(). then() runs after the waiting emits were released.
-  template <class Push, class Then>
-  bool deliver(NodeBase& node, Token token, Push push, Then then) {
-    busy_ = true;
-    const bool delivered =
-        detail::deliver(node, in_hand_, std::move(token), push, [this, then = std::move(then)]() mutable {
-          over();
-          then();
-        });
-    if (delivered) over();
-    return delivered;
-  }
+  bool deliver(NodeBase& node, Token token, absl::FunctionRef<void(Delivery&)> push, Method then);
 
  private:
-  void over() {
-    busy_ = false;
-    std::exchange(waiting_, nullptr).reset();
-  }
+  void wait(Delivery& delivery);
+  void over();
 
   InHand in_hand_;
-  std::unique_ptr<std::vector<Delivery>> waiting_;  // usually null
+  Owned<std::vector<Delivery>> waiting_;  // usually null
   bool busy_ = false;
 };
 

@@ -2,13 +2,12 @@
 #pragma once
 
 #include <atomic>
-#include <deque>
 #include <exception>
-#include <memory>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/token.hpp"
 
 namespace penstock::detail {
@@ -40,24 +39,13 @@ class Delivery {
   }
 
   // Returns another delivery for the same emit(), which waits until it is destroyed. It also holds the element's token.
-  Delivery hold() {
-    if (state_ == nullptr) state_ = new State;
-    state_->held.store(true, std::memory_order_relaxed);
-    state_->holders.fetch_add(1, std::memory_order_relaxed);
-    Delivery held(token_);
-    held.state_ = state_;
-    return held;
-  }
+  Delivery hold();
 
   // The token of the element; usually empty.
   const Token& token() const { return token_; }
 
   // Stores the error for the emit() to throw. Only the first error counts.
-  void fail(std::exception_ptr error) {
-    if (state_ == nullptr) state_ = new State;
-    const MutexLock lock(state_->mutex);
-    if (!state_->error) state_->error = std::move(error);
-  }
+  void fail(std::exception_ptr error);
 
   // Equal for all deliveries of one emit() that exist at the same time.
   const void* id() const {
@@ -107,11 +95,7 @@ class Delivery {
   }
 
  private:
-  struct Round {
-    Push push;
-    Token token;
-  };
-
+  struct Rounds;
   struct State {
     std::atomic<int> holders{1};
     std::atomic<bool> held{false};  // whether any node has ever held it
@@ -119,20 +103,13 @@ class Delivery {
     Mutex mutex;
     std::exception_ptr error PENSTOCK_GUARDED_BY(mutex);
     Done done;
-    std::unique_ptr<std::deque<Round>> rounds;  // used on the emitting thread only; usually null
+    Owned<Rounds> rounds;  // used on the emitting thread only; usually null
   };
 
   void run_all_rounds();
 
   // Releases the token first, so that it is released when the emit() returns. The last holder needs no lock.
-  [[gnu::noinline]] void release() PENSTOCK_NOT_ANALYSED {
-    token_ = {};
-    State* state = std::exchange(state_, nullptr);
-    if (state == nullptr) return;
-    if (state->holders.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
-    if (state->done) state->done(std::move(state->error));
-    delete state;
-  }
+  void release() PENSTOCK_NOT_ANALYSED;
 
   friend class WithToken;
 

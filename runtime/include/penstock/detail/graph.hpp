@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/detail/shared.hpp"
 
 namespace penstock {
@@ -152,9 +153,9 @@ class Graph : public Counted {
   std::uint32_t weight_ PENSTOCK_GUARDED_BY(shape_mutex()) = 1;  // the number of graphs that were joined into this one
   Count holds_;
   Count in_flight_;
-  Shared<Graph> forward_ PENSTOCK_GUARDED_BY(shape_mutex());           // set when this graph was joined to another one
-  std::unique_ptr<Nodes> nodes_ PENSTOCK_GUARDED_BY(shape_mutex());    // used in the root only
-  std::unique_ptr<Errors> errors_ PENSTOCK_GUARDED_BY(shape_mutex());  // used in the root only, and created when needed
+  Shared<Graph> forward_ PENSTOCK_GUARDED_BY(shape_mutex());  // set when this graph was joined to another one
+  Owned<Nodes> nodes_ PENSTOCK_GUARDED_BY(shape_mutex());     // used in the root only
+  Owned<Errors> errors_ PENSTOCK_GUARDED_BY(shape_mutex());   // used in the root only, and created when needed
 };
 
 // Keeps a graph and its nodes alive.

@@ -12,6 +12,7 @@
 
 #include "penstock/detail/delivery.hpp"
 #include "penstock/detail/graph.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/detail/passing.hpp"
 
 namespace penstock::detail {
@@ -23,16 +24,11 @@ class Upstreams;
 
 // An element of any type, with its operations.
 struct AnyElement {
-  const void* value;
-  std::any (*to_any)(const void* value);  // moves from the value, unless it is const
-  // Passes it to the inlet's node. Throws if that fails.
-  void (*receive)(Upstreams& inlet, const std::any& element, Delivery& delivery);
+  void* value;
+  bool may_move;  // otherwise the value is const
+  std::any (*to_any)(void* value, bool may_move);
+  void (*push)(Upstreams& inlet, const std::any& element, Delivery& delivery);
 };
-template <class T, class U>
-std::any to_any(const void* value) {
-  auto* const own = static_cast<std::remove_reference_t<U>*>(const_cast<void*>(value));
-  return std::any(std::in_place_type<T>, static_cast<U&&>(*own));
-}
 
 // The streams that are connected to an inlet, and the number of those that have ended.
 class Upstreams {
@@ -92,9 +88,16 @@ class Upstreams {
   // Passes the element to the node. If that fails, applies a policy that needs the element, such as a retry. Out of
   // line, so that the compiler does not generate it for each type of node.
   [[gnu::cold]] void take_carefully(const AnyElement& element, Delivery& delivery) noexcept;
+  // Pushes the element, and returns the error of the node instead of applying its policy.
+  std::exception_ptr attempt(decltype(AnyElement::push) push, const std::any& element, Delivery& delivery);
+  // Whether attempt() has called push(). It returns true only once, because the node may push further elements.
+  bool is_attempt() { return std::exchange(attempting_, false); }
 
  protected:
   ~Upstreams();
+
+  // Calls `action` on the node's thread, unless another stream has been connected by then.
+  void while_deserted(void (*action)(Upstreams& inlet, Delivery& delivery));
 
  private:
   struct More;
@@ -105,11 +108,11 @@ class Upstreams {
   std::atomic<int> ended_{0};
   std::atomic<bool> destroyed_{false};
   std::atomic<bool> deserted_{false};
+  bool attempting_ = false;
   bool listens_ PENSTOCK_GUARDED_BY(shape_mutex()) = true;
   OutletBase* first_from_ PENSTOCK_GUARDED_BY(shape_mutex()) = nullptr;
-  std::unique_ptr<More> more_
-      PENSTOCK_GUARDED_BY(shape_mutex());  // usually null, because most inlets have one upstream
-  std::unique_ptr<Attempts> attempts_;     // null until an element fails
+  Owned<More> more_ PENSTOCK_GUARDED_BY(shape_mutex());  // usually null, because most inlets have one upstream
+  Owned<Attempts> attempts_;                             // null until an element fails
 };
 
 // Accepts elements of type T, on the graph's loop, or on the emitting thread if there is no loop. push() does not
@@ -145,16 +148,23 @@ class Inlet<T, Passing::kMove> : public Upstreams {
   ~Inlet() = default;
 };
 
-// Small values are passed by value, because their address would keep them out of registers in the usual case too.
-template <class T, class Self, class U>
-[[gnu::noinline, gnu::cold]] void receive_carefully(Self& self,
-                                                    std::conditional_t<kPassing<T> == Passing::kRegister, T, U&&> value,
-                                                    Delivery& delivery) noexcept {
-  constexpr auto kReceiveAgain = [](Upstreams& inlet, const std::any& element, Delivery& again) {
-    static_cast<Self&>(inlet).receive(*std::any_cast<T>(&element), again);
-  };
-  self.take_carefully({std::addressof(value), &to_any<T, U>, kReceiveAgain}, delivery);
-}
+// Takes elements for nodes whose error policy needs them. It does not depend on the type of the node.
+template <class T>
+struct Carefully {
+  // Small values are passed by value, because their address would keep them out of registers in the usual case too.
+  [[gnu::noinline, gnu::cold]] static void take(
+      Upstreams& inlet, std::conditional_t<kPassing<T> == Passing::kRegister, T, const T&> value, bool may_move,
+      Delivery& delivery) noexcept {
+    inlet.take_carefully({const_cast<T*>(std::addressof(value)), may_move, &to_any, &push}, delivery);
+  }
+  static std::any to_any(void* value, bool may_move) {
+    T* const element = static_cast<T*>(value);
+    return std::any(std::in_place_type<T>, may_move ? T(std::move(*element)) : T(std::as_const(*element)));
+  }
+  static void push(Upstreams& inlet, const std::any& element, Delivery& delivery) {
+    static_cast<Inlet<T>&>(inlet).push(*std::any_cast<T>(&element), delivery);
+  }
+};
 
 // Passes a value to self.receive(value, delivery), and exceptions from it to self.handle_error(exception, delivery).
 // `self` is an inlet of T.
@@ -165,8 +175,8 @@ template <class T, class Self, class U>
                 "a node needs a public function template <class U> void receive(U&& value, penstock::Delivery& "
                 "delivery): see own_node.hpp");
   if constexpr (kReceives && kRetriable<T>) {
-    if (self.is_careful()) [[unlikely]]
-      return receive_carefully<T, Self, U>(self, std::forward<U>(value), delivery);
+    if (self.is_careful() && !self.Upstreams::is_attempt()) [[unlikely]]
+      return Carefully<T>::take(self, value, !std::is_reference_v<U>, delivery);
   }
   if constexpr (!kReceives) {
   } else if constexpr (noexcept(self.receive(std::forward<U>(value), delivery))) {

@@ -54,6 +54,8 @@ struct PortsFor<Owner, std::index_sequence<kIndex...>, Parts...> {
   using Type = std::tuple<typename PortFor<Owner, kIndex, Parts>::Type...>;
 };
 
+std::vector<Upstreams*> without_null(std::initializer_list<Upstreams*> inlets);
+
 // A node with one port for each part. A part is the element type of a stream, or a Literal. Derived must have the
 // functions that detail/port.hpp describes.
 template <class Derived, class Out, class... Parts>
@@ -63,11 +65,7 @@ class Join : public NodeBase, public Outlet<Out> {
 
   NodeBase& node() final { return *this; }
 
-  std::vector<Upstreams*> inlets() final {
-    std::vector<Upstreams*> inlets;
-    std::apply([&](auto&... ports) { (add(inlets, ports), ...); }, ports_);
-    return inlets;
-  }
+  std::vector<Upstreams*> inlets() final { return inlets(std::index_sequence_for<Parts...>()); }
 
   template <std::size_t kIndex>
   auto& port() {
@@ -83,8 +81,12 @@ class Join : public NodeBase, public Outlet<Out> {
   Derived& self() {
     return static_cast<Derived&>(*this);
   }
-  static void add(std::vector<Upstreams*>& inlets, Upstreams& port) { inlets.push_back(&port); }
-  static void add(std::vector<Upstreams*>&, NoPort<Derived>&) {}
+  template <std::size_t... kIndex>
+  std::vector<Upstreams*> inlets(std::index_sequence<kIndex...>) {
+    return without_null({inlet_of(port<kIndex>())...});
+  }
+  static Upstreams* inlet_of(Upstreams& port) { return &port; }
+  static Upstreams* inlet_of(NoPort<Derived>&) { return nullptr; }
 
   typename PortsFor<Derived, std::index_sequence_for<Parts...>, Parts...>::Type ports_;
 };
@@ -112,6 +114,9 @@ using PartOf = typename PartFor<A>::Type;
 
 // The streams among the arguments of a join, in their order.
 struct Joined {
+  Joined();
+  ~Joined();
+
   std::vector<NodePtr> upstreams;
   std::vector<OutletBase*> outlets;
 
@@ -156,6 +161,9 @@ auto join_streams(const std::tuple<const Args&...>& args, NodeArguments&&... nod
   joined.connect(made);
   return Stream<typename Node::Element>(std::move(hold), &made);
 }
+
+// Throws Error if an index is too large.
+void check_emit_on(const std::vector<std::size_t>& emit_on, std::size_t streams);
 
 // Separates the options at the end of the arguments. Returns the other arguments, and the options or their defaults.
 template <class Options, class... Args>

@@ -1,6 +1,7 @@
 // Handles emits that wait in a join because their input is too far ahead of another input.
 #pragma once
 
+#include <any>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -9,10 +10,15 @@
 
 namespace penstock::detail {
 
+class Delivery;
 class NodeBase;
 
 // The error of an emit() that would wait forever.
 std::exception_ptr waits_in_vain(std::size_t maxsize);
+
+// Lets `count` waiting emits fail with that error, in their order. take_last() removes the newest one from its queue.
+void refuse_emits(NodeBase& join, std::size_t maxsize, std::size_t count,
+                  absl::FunctionRef<void(std::any& element, Delivery& delivery)> take_last);
 
 // The waits of one join. Use it on the join's thread.
 class JoinWait {

@@ -4,6 +4,7 @@
 #include <list>
 #include <vector>
 
+#include "penstock/detail/batch_tokens.hpp"
 #include "penstock/detail/decoupled.hpp"
 #include "penstock/detail/keyed.hpp"
 #include "penstock/nodes/options.hpp"
@@ -45,7 +46,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   struct Batch {
     const K* key = nullptr;
     std::vector<T> elements = {};
-    std::vector<Token> tokens = {};  // only of elements that have one
+    BatchTokens tokens = {};
     Loop::Timer timer = {};
     bool due = false;
     Flight flight = {};  // set if there is a timeout; without one, drain() does not wait for batches
@@ -62,7 +63,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       if (batch->elements.empty()) take(batch);
       throw;
     }
-    if (delivery.token()) batch->tokens.push_back(delivery.token());
+    batch->tokens.add(delivery.token());
     if (batch->elements.size() == n_) return send(take(batch), delivery);
     if (batch->elements.size() == 1 && options_.timeout) start_clock(batch);
     due_batches_.wait_while_busy(delivery);
@@ -85,7 +86,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   }
 
   void send(Batch batch, Delivery& delivery) {
-    const WithToken all(delivery, Token::join(std::move(batch.tokens)));
+    const WithToken all(delivery, batch.tokens.take());
     this->push_down(std::move(batch.elements), delivery);
   }
 
@@ -103,8 +104,8 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     while (!due_batches_.busy() && !batches_.empty() && batches_.front().due) {
       Batch batch = take(batches_.begin());
       due_batches_.deliver(
-          *this, Token::join(std::move(batch.tokens)),
-          [&](Delivery& d) { this->push_down(std::move(batch.elements), d); }, [this] { send_due(); });
+          *this, batch.tokens.take(), [&](Delivery& d) { this->push_down(std::move(batch.elements), d); },
+          method<&KeyedPartitionNode::send_due>(this));
     }
   }
 

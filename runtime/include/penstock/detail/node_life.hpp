@@ -13,6 +13,7 @@
 #include "penstock/detail/graph.hpp"
 #include "penstock/detail/loop_domain.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/detail/stack.hpp"
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"
@@ -23,13 +24,14 @@ namespace penstock::detail {
 Mutex& names_mutex();
 
 class NodeBase;
+struct Method;
 
 // The graph and the loop that a node belongs to.
 struct NodeContext {
   Shared<Graph> graph;
   Shared<LoopDomain> domain;
 
-  static NodeContext fresh() { return {Graph::create(), Shared(new LoopDomain)}; }
+  static NodeContext fresh();
 };
 
 // Thread-safe unless stated otherwise.
@@ -94,6 +96,7 @@ class NodeLife : public Counted {
   static constexpr std::uint8_t kPassesLater = 128;  // a bit of notes_
 
   friend class NodePtr;
+  friend class WhileAlive<Method>;
   static std::uint64_t next_id();
   [[gnu::always_inline]] std::uint8_t state() const { return state_.load(std::memory_order_acquire); }
 
@@ -106,12 +109,25 @@ class NodeLife : public Counted {
   mutable std::atomic<std::uint32_t> node_owners_{0};
   NodeBase* const node_;  // valid while it has owners
   const char* const kind_;
-  std::unique_ptr<const std::string> name_ PENSTOCK_GUARDED_BY(names_mutex());
+  Owned<const std::string> name_ PENSTOCK_GUARDED_BY(names_mutex());
   OwnTimers timers_;
 };
 
 // Throws DestroyedError if the node was destroyed.
 void check_not_destroyed(const NodeLife& life);
+
+// Calls a member function of a node: method<&MyNode::pump>(this). It compiles faster than a lambda, because all of them
+// have one type.
+struct Method {
+  NodeBase* node;
+  void (*call)(NodeBase& node);
+
+  void operator()() const { call(*node); }
+};
+template <auto kFunction, class Node>
+Method method(Node* node) {
+  return {node, [](NodeBase& same) { (static_cast<Node&>(same).*kFunction)(); }};
+}
 
 // A callback for the loop that does nothing if its node or graph has been destroyed.
 template <class F>
@@ -128,6 +144,20 @@ class WhileAlive {
  private:
   Shared<NodeLife> life_;
   F function_;
+};
+
+// Does not store the node, so that a Loop::Callback can hold it without an allocation.
+template <>
+class WhileAlive<Method> {
+ public:
+  WhileAlive(Shared<NodeLife> life, Method method) : life_(std::move(life)), call_(method.call) {}
+
+  void operator()();
+  const Shared<NodeLife>& life() const { return life_; }
+
+ private:
+  Shared<NodeLife> life_;
+  void (*call_)(NodeBase& node);
 };
 
 // Marks an emit() in a graph without a loop as in progress on this thread. Nodes that are destroyed meanwhile are freed

@@ -34,8 +34,8 @@ class Port final : public Receiver<Port<Owner, kIndex, T>, T> {
 
   void tell_deserted() override {
     if constexpr (requires(Delivery& delivery) { owner_.template input_left<kIndex>(delivery); }) {
-      run_on_behalf_of_nobody(owner_, [this](Delivery& delivery) {
-        if (this->deserted()) owner_.template input_left<kIndex>(delivery);  // otherwise another stream was connected
+      this->while_deserted([](Upstreams& port, Delivery& delivery) {
+        static_cast<Port&>(port).owner_.template input_left<kIndex>(delivery);
       });
     }
   }

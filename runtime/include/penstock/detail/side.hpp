@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <deque>
 #include <utility>
-#include <vector>
 
 #include "penstock/detail/delivery.hpp"
 #include "penstock/detail/join.hpp"
@@ -66,18 +65,13 @@ class Side {
   bool any_waits(std::size_t maxsize) const { return items_.size() > maxsize; }
   // Removes the elements of waiting emits, which fail. Returns false if there are none.
   bool refuse_waiting(std::size_t maxsize, NodeBase& join) {
-    std::vector<std::pair<std::any, Delivery>> refused;
-    while (any_waits(maxsize)) {
-      Item& last = items_.back();
-      std::any element;
-      if constexpr (kRetriable<Part>) element = std::move(last.value);
-      refused.emplace_back(std::move(element), std::move(last.delivery));
+    if (!any_waits(maxsize)) return false;
+    refuse_emits(join, maxsize, items_.size() - maxsize, [this](std::any& element, Delivery& delivery) {
+      if constexpr (kRetriable<Part>) element = Carefully<Part>::to_any(std::addressof(items_.back().value), true);
+      delivery = std::move(items_.back().delivery);
       items_.pop_back();
-    }
-    for (auto one = refused.rbegin(); one != refused.rend(); ++one) {
-      join.give_up(waits_in_vain(maxsize), std::move(one->first), one->second);
-    }
-    return !refused.empty();
+    });
+    return true;
   }
 
  private:

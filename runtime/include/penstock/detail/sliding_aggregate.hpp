@@ -15,6 +15,8 @@
 
 namespace penstock::detail {
 
+extern template class Fifo<TimePoint>;
+
 struct WindowBounds {
   std::size_t elements;
   std::optional<Duration> interval = {};

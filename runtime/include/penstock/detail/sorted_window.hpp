@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "penstock/aggregates.hpp"
+#include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
 
@@ -33,7 +34,7 @@ class SortedWindow {
 
   R append_number(const aggregates::Quantile& quantile, R value, bool replaces_oldest);
 
-  const std::unique_ptr<State> state_;
+  const Owned<State> state_;
 };
 
 extern template class SortedWindow<double>;

@@ -48,7 +48,7 @@ struct TaskEntry {
 
 // The prefix of Stage::module for tasks that are identified by name.
 inline constexpr std::string_view kNamedTask = "task:";
-inline std::string module_of_name(std::string_view name) { return std::string(kNamedTask) + std::string(name); }
+PENSTOCK_EXPORT std::string module_of_name(std::string_view name);
 
 struct Module {
   std::string build_id;  // raw bytes

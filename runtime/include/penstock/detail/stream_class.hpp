@@ -18,7 +18,6 @@
 
 #include "penstock/detail/local_call.hpp"
 #include "penstock/detail/node.hpp"
-#include "penstock/detail/waiter.hpp"
 #include "penstock/detail/with_extra.hpp"
 #include "penstock/error.hpp"
 #include "penstock/failure.hpp"

@@ -30,4 +30,7 @@ struct TaskContext {
 // The context of the calling thread. The worker sets it before each task.
 PENSTOCK_EXPORT TaskContext& task_context();
 
+// Tells the meter, if there is one, that the running function has handled several elements.
+PENSTOCK_EXPORT void note_batch(std::size_t elements, std::size_t failures);
+
 }  // namespace penstock::detail

@@ -62,8 +62,8 @@ class TwoStacks {
     if (!front_.empty()) return;
     try {
       front_.reserve(back_.size());
-      for (auto each = back_.rbegin(); each != back_.rend(); ++each) {
-        front_.push_back(front_.empty() ? *each : aggregate.combine(*each, front_.back()));
+      for (std::size_t i = back_.size(); i-- > 0;) {
+        front_.push_back(front_.empty() ? back_[i] : aggregate.combine(back_[i], front_.back()));
       }
     } catch (...) {
       front_.clear();

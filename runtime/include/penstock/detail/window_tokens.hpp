@@ -6,11 +6,8 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
-#include <utility>
 
-#include "penstock/detail/fifo.hpp"
-#include "penstock/detail/two_stacks.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/token.hpp"
 
 namespace penstock::detail {
@@ -18,45 +15,28 @@ namespace penstock::detail {
 // Elements are numbered in the order of arrival.
 class WindowTokens {
  public:
+  WindowTokens();
+  ~WindowTokens();
+
   void add(std::uint64_t number, const Token& token) {
-    if (!token) return;
-    if (!held_) held_ = std::make_unique<Held>();
-    held_->numbers.make_room();
-    held_->tokens.append(Join{}, token, false);
-    held_->numbers.push(number);
+    if (token) append(number, token);
   }
 
   // Removes the elements before this one, and returns a token that holds them.
-  Token drop_before(std::uint64_t number) {
-    Token dropped;
-    while (held_ && held_->numbers.front() < number) {
-      dropped = Token::join(std::move(dropped), held_->tokens.drop_oldest(Join{}));
-      held_->numbers.pop();
-      if (held_->numbers.empty()) held_.reset();
-    }
-    return dropped;
-  }
-  Token drop_all() {
-    Token dropped = joined();
-    held_.reset();
-    return dropped;
-  }
+  Token drop_before(std::uint64_t number) { return held_ ? drop_held_before(number) : Token(); }
+  Token drop_all();
 
-  bool any() const { return held_ != nullptr; }
-  Token joined() const { return held_ ? held_->tokens.total(Join{}) : Token(); }
+  bool any() const { return static_cast<bool>(held_); }
+  Token joined() const { return held_ ? total() : Token(); }
 
  private:
-  struct Join {
-    const Token& of(const Token& token) const { return token; }
-    Token combine(const Token& older, const Token& newer) const { return Token::join(older, newer); }
-    const Token& result(const Token& all) const { return all; }
-  };
-  struct Held {
-    TwoStacks<Join, Token> tokens;
-    Fifo<std::uint64_t> numbers;
-  };
+  struct Held;
 
-  std::unique_ptr<Held> held_;  // null if no element in the window has a token
+  void append(std::uint64_t number, const Token& token);
+  Token drop_held_before(std::uint64_t number);
+  Token total() const;
+
+  Owned<Held> held_;  // null if no element in the window has a token
 };
 
 }  // namespace penstock::detail

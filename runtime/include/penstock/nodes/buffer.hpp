@@ -73,14 +73,14 @@ class BufferNode : public Operator<BufferNode<T>, T, T> {
     if (busy_) return;
     busy_ = true;
     flight_ = Flight(this->graph());
-    this->loop()->post(this->while_alive([this] { pump(); }));
+    this->loop()->post(this->while_alive(method<&BufferNode::pump>(this)));
   }
 
   void pump() {
     while (!queue_.empty()) {
       const bool delivered = deliver(
           *this, in_hand_, std::move(queue_.front().token),
-          [&](Delivery& d) { this->push_down(take_front(queue_, size_), d); }, [this] { pump(); });
+          [&](Delivery& d) { this->push_down(take_front(queue_, size_), d); }, method<&BufferNode::pump>(this));
       if (!delivered) return;
     }
     busy_ = false;

@@ -114,12 +114,7 @@ auto Stream<T>::combine_latest(const Others&... others) const {
         static_assert(kCanBeCopied,
                       "combine_latest() emits its values again and again: elements that cannot be copied "
                       "must be shared (map to std::shared_ptr)");
-        for (const std::size_t index : options.emit_on) {
-          if (index >= sizeof...(S)) {
-            throw Error("combine_latest(): emit_on contains " + std::to_string(index) +
-                        ", but the last stream is number " + std::to_string(sizeof...(S) - 1));
-          }
-        }
+        detail::check_emit_on(options.emit_on, sizeof...(S));
         if constexpr (kCanBeCopied) {
           return detail::join_streams<detail::CombineLatestNode<detail::PartOf<S>...>>(
               std::tuple<const S&...>(stream...), options.emit_on);

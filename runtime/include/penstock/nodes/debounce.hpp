@@ -63,7 +63,7 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
   // One timer serves a whole burst. When it fires, `due_` may be later than at its start.
   void arm() {
     armed_ = true;
-    timer_ = this->loop()->call_at(due_, this->while_alive([this] { pump(); }));
+    timer_ = this->loop()->call_at(due_, this->while_alive(method<&DebounceNode::pump>(this)));
   }
 
   void pump() {
@@ -71,7 +71,8 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
     while (newest_) {
       if (!ended_ && this->loop()->now() < due_) return arm();
       const bool delivered = deliver(
-          *this, newest_.take_token(), [&](Delivery& d) { this->push_down(newest_.take(), d); }, [this] { pump(); });
+          *this, newest_.take_token(), [&](Delivery& d) { this->push_down(newest_.take(), d); },
+          method<&DebounceNode::pump>(this));
       if (!delivered) return;
     }
     busy_ = false;

@@ -74,7 +74,7 @@ class DelayNode : public Operator<DelayNode<T>, T, T> {
     if (busy_) return;
     busy_ = true;
     flight_ = Flight(this->graph());
-    this->loop()->call_at(queue_.front().due, this->while_alive([this] { pump(); }));
+    this->loop()->call_at(queue_.front().due, this->while_alive(method<&DelayNode::pump>(this)));
   }
 
   void pump() {
@@ -82,12 +82,12 @@ class DelayNode : public Operator<DelayNode<T>, T, T> {
     while (!queue_.empty()) {
       if (queue_.front().due > now) now = this->loop()->now();  // read once for all elements that are due
       if (queue_.front().due > now) {
-        this->loop()->call_at(queue_.front().due, this->while_alive([this] { pump(); }));
+        this->loop()->call_at(queue_.front().due, this->while_alive(method<&DelayNode::pump>(this)));
         return;
       }
       const bool delivered = deliver(
           *this, in_hand_, std::move(queue_.front().token),
-          [&](Delivery& d) { this->push_down(take_front(queue_, limit_), d); }, [this] { pump(); });
+          [&](Delivery& d) { this->push_down(take_front(queue_, limit_), d); }, method<&DelayNode::pump>(this));
       if (!delivered) return;
     }
     busy_ = false;

@@ -52,13 +52,14 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
     if (busy_) return;
     busy_ = true;
     flight_ = Flight(this->graph());
-    this->loop()->post(this->while_alive([this] { pump(); }));
+    this->loop()->post(this->while_alive(method<&LatestNode::pump>(this)));
   }
 
   void pump() {
     while (newest_) {
       const bool delivered = deliver(
-          *this, newest_.take_token(), [&](Delivery& d) { this->push_down(newest_.take(), d); }, [this] { pump(); });
+          *this, newest_.take_token(), [&](Delivery& d) { this->push_down(newest_.take(), d); },
+          method<&LatestNode::pump>(this));
       if (!delivered) return;
     }
     busy_ = false;

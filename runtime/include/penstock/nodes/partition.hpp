@@ -34,6 +34,7 @@
 //   orders.partition(10, &Order::symbol).sink(write_orders);
 #pragma once
 
+#include "penstock/detail/batch_tokens.hpp"
 #include "penstock/detail/decoupled.hpp"
 #include "penstock/detail/keyed_partition.hpp"
 #include "penstock/detail/stream_class.hpp"
@@ -56,7 +57,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
   void receive(U&& value, Delivery& delivery) {
     if (batch_.empty()) batch_.reserve(n_ < 1024 ? n_ : 1024);
     batch_.push_back(std::forward<U>(value));
-    if (delivery.token()) tokens_.push_back(delivery.token());
+    tokens_.add(delivery.token());
     if (batch_.size() == n_) return flush(delivery);
     if (!options_.timeout) return;
     if (batch_.size() == 1) start_clock();
@@ -68,7 +69,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
     if (options_.timeout) this->loop()->cancel(timer_);
     due_ = false;
     const auto flight = std::move(flight_);
-    const WithToken all(delivery, Token::join(std::exchange(tokens_, {})));
+    const WithToken all(delivery, tokens_.take());
     this->push_down(std::exchange(batch_, {}), delivery);
   }
 
@@ -77,10 +78,12 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
   void start_clock() {
     flight_ = Flight(this->graph());
     const TimePoint due = this->loop()->now() + *options_.timeout;
-    timer_ = this->loop()->call_at(due, this->while_alive([this] {
-      due_ = true;
-      send_due();
-    }));
+    timer_ = this->loop()->call_at(due, this->while_alive(method<&PartitionNode::time_out>(this)));
+  }
+
+  void time_out() {
+    due_ = true;
+    send_due();
   }
 
   void send_due() {
@@ -88,15 +91,15 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
       due_ = false;
       const auto flight = std::move(flight_);
       due_batches_.deliver(
-          *this, Token::join(std::exchange(tokens_, {})),
-          [this](Delivery& d) { this->push_down(std::exchange(batch_, {}), d); }, [this] { send_due(); });
+          *this, tokens_.take(), [this](Delivery& d) { this->push_down(std::exchange(batch_, {}), d); },
+          method<&PartitionNode::send_due>(this));
     }
   }
 
   const std::size_t n_;
   const PartitionOptions options_;
   std::vector<T> batch_;
-  std::vector<Token> tokens_;  // of the elements that have one
+  BatchTokens tokens_;
   Loop::Timer timer_;
   Flight flight_;
   bool due_ = false;  // the timeout has passed, and the batch waits for the one before it

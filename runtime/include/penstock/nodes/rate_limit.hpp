@@ -69,13 +69,11 @@ class RateLimitNode : public Operator<RateLimitNode<T>, T, T> {
   void arm() {
     if (armed_) return;
     armed_ = true;
-    this->loop()->call_at(next_, this->while_alive([this] {
-      armed_ = false;
-      release_front();
-    }));
+    this->loop()->call_at(next_, this->while_alive(method<&RateLimitNode::release_front>(this)));
   }
 
   void release_front() {
+    armed_ = false;
     std::list<Item> front;
     front.splice(front.begin(), waiting_, waiting_.begin());
     Delivery delivery = std::move(front.front().delivery);

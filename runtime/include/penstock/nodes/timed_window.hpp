@@ -36,6 +36,7 @@
 
 #include "penstock/detail/batch.hpp"
 #include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -57,7 +58,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   void start() override {
-    if (emit_empty_) this->loop()->post(this->while_alive([this] { arm_if_needed(); }));
+    if (emit_empty_) this->loop()->post(this->while_alive(method<&TimedWindowNode::arm_if_needed>(this)));
   }
 
   template <class U>
@@ -74,7 +75,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     armed_ = false;
     ended_ = true;
     if (windows_.busy()) {
-      end_ = std::make_unique<Delivery>(delivery.hold());
+      end_.reset(new Delivery(delivery.hold()));
     } else {
       finish(delivery);
     }
@@ -91,7 +92,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     const TimePoint now = this->loop()->now();
     if (next_ <= now)
       next_ = aligned_ ? aligned_end(now, wall_time) : next_ + interval_ * ((now - next_) / interval_ + 1);
-    timer_ = this->loop()->call_at(next_, this->while_alive([this] { tick(); }));
+    timer_ = this->loop()->call_at(next_, this->while_alive(method<&TimedWindowNode::tick>(this)));
   }
 
   // The next multiple of the interval on the wall clock. It is too close to the last end only if the clock was changed.
@@ -116,7 +117,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     const auto flight = std::move(flight_);
     const bool delivered = windows_.deliver(
         *this, std::move(window.token), [&](Delivery& d) { this->push_down(std::move(window.elements), d); },
-        [this] { delivered_now(); });
+        method<&TimedWindowNode::delivered_now>(this));
     if (delivered) delivered_now();
   }
 
@@ -135,7 +136,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
       this->push_down(std::move(window.elements), delivery);
     }
     this->end_down(delivery);
-    end_ = nullptr;
+    end_.reset();
   }
 
   const Duration interval_;
@@ -143,7 +144,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   Loop::Timer timer_;
   Elements window_;
   Flight flight_;                           // while the window is not empty
-  std::unique_ptr<Delivery> end_;           // while the end of the stream waits for a window
+  Owned<Delivery> end_;                     // while the end of the stream waits for a window
   [[no_unique_address]] OneByOne windows_;  // the members below use its padding
   const bool emit_empty_;
   const bool aligned_;  // windows end at multiples of the interval on the wall clock

@@ -33,6 +33,7 @@
 
 #include "penstock/detail/decoupled.hpp"
 #include "penstock/detail/source_control.hpp"
+#include "penstock/detail/waiter.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/source.hpp"
 
@@ -95,7 +96,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   void pump() {
     while (goes_on()) {
       const bool delivered = deliver(
-          *this, {}, [this](Delivery& d) { step(d); }, [this] { pump(); });
+          *this, {}, [this](Delivery& d) { step(d); }, method<&IterableNode::pump>(this));
       if (!delivered) return;
     }
     pumping_ = false;
