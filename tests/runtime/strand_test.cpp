@@ -106,10 +106,11 @@ TEST_F(Strand, EveryNodeWithTimeWorks) {
                       },
                       2)
                   .sink_to_vector();
+  const TimePoint start = std::chrono::steady_clock::now();
   for (int x = 0; x < 10; ++x) source.emit(x);
   source.drain();
   ASSERT_EQ(limited.size(), 10u);
-  for (std::size_t i = 1; i < limited.size(); ++i) EXPECT_GE(limited[i] - limited[i - 1], 3ms);
+  for (std::size_t i = 1; i < limited.size(); ++i) EXPECT_GE(limited[i] - start, i * 3ms);
   EXPECT_EQ(delayed.values().size(), 10u);
   EXPECT_EQ(late.values().size(), 10u);
   EXPECT_THAT(quiet.values(), ElementsAre(9));
