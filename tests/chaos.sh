@@ -9,9 +9,9 @@
 #   freeze       freezes a worker for longer than the silence limit, every 7 s
 #   tasks        lets tasks crash, never end, or take all memory of their worker
 #   disk         fills the disk with the logs and temporary files for 2 s, every 6 s
-#   partition    separates all processes for longer than the silence limit, every 15 s
+#   partition    drops all packets to and from the scheduler's namespace for 4 s, every 15 s
 #
-# The last two need the right to create namespaces.
+# The silence limit is 2 s. The last two faults need the right to create namespaces.
 #
 # Checks every result, and prints how many elements were lost or duplicated, and how long an emit() waited. BUILD is a
 # folder with all programs (default: build/dev). By default, all faults are injected.
@@ -20,7 +20,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 run=(python3 "$here/chaos/chaos.py" "${2:-$here/../build/dev}" "${1:?for how many seconds? For example: tests/chaos.sh 60}"
   "${@:3}")
 own_namespaces=(unshare --map-root-user --net --mount)
-if PYTHONPATH=$here/chaos "${own_namespaces[@]}" python3 -c "import chaos; chaos.set_loopback(True)" 2>/dev/null; then
+if "${own_namespaces[@]}" ip link add one type veth peer name other 2>/dev/null; then
   PENSTOCK_OWN_NAMESPACES=1 exec "${own_namespaces[@]}" "${run[@]}"
 fi
 echo "cannot create namespaces: runs without full disks and partitions" >&2

@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """Usage: chaos.py BUILD SECONDS [FAULT...]. See tests/chaos.sh."""
 import contextlib
-import fcntl
 import json
 import os
 import pathlib
 import random
 import resource
+import secrets
 import signal
-import socket
-import struct
 import subprocess
 import sys
 import time
@@ -22,15 +20,29 @@ OWN_NAMESPACES = "PENSTOCK_OWN_NAMESPACES" in os.environ  # of the network and o
 ALL_FAULTS = ["worker", "scheduler", "descriptors", "freeze", "tasks"] + ["partition", "disk"] * OWN_NAMESPACES
 
 
-def set_loopback(up):
-    """Switches the loopback device of this network namespace on or off."""
-    get_flags, set_flags, is_up = 0x8913, 0x8914, 1
-    with socket.socket() as any_socket:
-        request = bytearray(struct.pack("16sh22x", b"lo", 0))
-        fcntl.ioctl(any_socket, get_flags, request)
-        flags = struct.unpack_from("h", request, 16)[0]
-        struct.pack_into("h", request, 16, flags | is_up if up else flags & ~is_up)
-        fcntl.ioctl(any_socket, set_flags, request)
+class Network:
+    """A second network namespace for the scheduler, with a cable to this one."""
+
+    HERE, THERE = "10.77.0.1", "10.77.0.2"
+
+    def __init__(self, cluster):
+        owner = cluster.start("namespace", ["unshare", "--net", "sh", "-c", "echo ready >&2; exec sleep infinity"])
+        owner.wait_for_log("ready")
+        self.enter = ["nsenter", "--net", "--target", str(owner.pid)]
+        subprocess.run(f"ip link add cable type veth peer name cable netns {owner.pid}".split(), check=True)
+        for command in ("link set lo up", "address add {own}/24 dev cable", "link set cable up"):
+            self.at_both_ends(command)
+
+    def at_both_ends(self, command):
+        for prefix, own, other in (([], self.HERE, self.THERE), (self.enter, self.THERE, self.HERE)):
+            subprocess.run([*prefix, "ip", *command.format(own=own, other=other).split()], check=True)
+
+    def cut(self):
+        """Sends all packets to a hardware address that nobody has. So they vanish, and the sender gets no error."""
+        self.at_both_ends("neighbour replace {other} lladdr 02:00:00:00:00:99 dev cable")
+
+    def heal(self):
+        self.at_both_ends("neighbour delete {other} dev cable")
 
 
 @contextlib.contextmanager
@@ -64,6 +76,7 @@ class Faults:
         self.counts = {"workers killed": 0, "schedulers killed": 0, "processes frozen": 0,
                        "processes without descriptors": 0, "network partitions": 0, "full disks": 0}
         self.repairs = []  # (when, function, arguments...)
+        self.network = Network(cluster) if "partition" in kinds else None
         self.scheduler = self.start_scheduler()
         self.workers = [cluster.worker(f"worker-{n}", "--memory-limit", "400MiB", env=self.environment)
                         for n in range(1, 4)]
@@ -71,9 +84,11 @@ class Faults:
 
     def start_scheduler(self):
         self.empty_disk()  # this test reads the scheduler's address from its log
+        there = {"PENSTOCK_ADDRESS": Network.THERE, "PENSTOCK_DASHBOARD_ADDRESS": Network.THERE}
+        place = {"prefix": self.network.enter, "env": there} if self.network else {}
         # Tasks do not cause these deaths, so no task may fail because of them.
         return self.cluster.scheduler("--silence", SILENCE, "--heartbeat", 0.5, "--max-lost-workers", 1000,
-                                      port=self.port)
+                                      port=self.port, **place)
 
     def processes(self):
         return [pid for worker in self.workers for pid in worker.children() if alive(pid)]
@@ -109,9 +124,8 @@ class Faults:
         self.counts["processes without descriptors"] += 1
 
     def cut_network(self):
-        """No process reaches another one."""
-        set_loopback(False)
-        self.repair_after(2 * SILENCE, set_loopback, True)
+        self.network.cut()
+        self.repair_after(2 * SILENCE, self.network.heal)
         self.counts["network partitions"] += 1
 
     def fill_disk(self):
@@ -136,8 +150,11 @@ class Faults:
 
 
 def main(build, seconds, kinds):
+    if impossible := set(kinds) - set(ALL_FAULTS):
+        sys.exit(f"cannot inject {', '.join(impossible)}. The possible faults are: {', '.join(ALL_FAULTS)}")
     if OWN_NAMESPACES:
-        set_loopback(True)
+        subprocess.run("ip link set lo up".split(), check=True)
+    os.environ["PENSTOCK_TOKEN"] = secrets.token_hex(16)
     with Cluster(build) as cluster, small_disk(cluster.folder.name):
         cluster.demo_bin = cluster.build / "tests/chaos/chaos_pipelines"
         faults = Faults(cluster, free_port(), kinds)

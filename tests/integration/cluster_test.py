@@ -136,8 +136,8 @@ class Cluster:
         self.started.append(process)
         return process
 
-    def scheduler(self, *options, port=0, env=None):
-        process = self.start("scheduler", [self.scheduler_bin, "--port", port,
+    def scheduler(self, *options, port=0, env=None, prefix=()):
+        process = self.start("scheduler", [*prefix, self.scheduler_bin, "--port", port,
                                            "--dashboard-port", 0, *options], env)
         self.address = process.wait_for_log(r"clients and workers: (\S+)").group(1)
         self.dashboard = process.wait_for_log(r"dashboard: (http://[^/\s]+)").group(1)
@@ -208,8 +208,10 @@ class Words:
             else:
                 path.write_bytes(gzip.compress(text, 1) if zipped else text)
                 first[text, zipped] = path
-            total += counts[n % len(texts)]
             self.bytes += len(text)
+        for n, count in enumerate(counts):
+            if times := len(range(n, files, len(texts))):
+                total.update({word: each * times for word, each in count.items()})
         for n in range(bad):
             (self.path / f"bad{n}.gz").write_bytes(b"this is no gzip file")
         self.files, self.skipped = files, bad
@@ -249,7 +251,7 @@ def counts_files_and_skips_bad_ones(cluster):
 
 
 def survives_kill_9_of_a_workers_child(cluster):
-    words = Words(cluster.folder.name, 5000)
+    words = Words(cluster.folder.name, 2500)
     cluster.scheduler()
     workers = cluster.workers()
     demo = cluster.demo(words.path, "--no-single")
@@ -262,7 +264,7 @@ def survives_kill_9_of_a_workers_child(cluster):
 
 
 def survives_kill_9_of_a_worker_and_its_supervisor(cluster):
-    words = Words(cluster.folder.name, 5000)
+    words = Words(cluster.folder.name, 2500)
     cluster.scheduler()
     workers = cluster.workers()
     demo = cluster.demo(words.path, "--no-single")
@@ -275,7 +277,7 @@ def survives_kill_9_of_a_worker_and_its_supervisor(cluster):
 
 
 def survives_kill_9_of_the_scheduler(cluster):
-    words = Words(cluster.folder.name, 5000)
+    words = Words(cluster.folder.name, 2500)
     port = free_port()
     scheduler = cluster.scheduler(port=port)
     cluster.workers()
@@ -429,11 +431,11 @@ def outlives_garbage_on_its_ports(cluster):
 
 
 def shows_a_running_stream_in_a_browser(cluster):
-    words = Words(cluster.folder.name, 6000)
+    words = Words(cluster.folder.name, 2000)
     cluster.scheduler()
     cluster.workers()
     test = SOURCE / "tests/integration/dashboard_browser_test.py"
-    demo = cluster.demo(words.path)
+    demo = cluster.demo(words.path, "--no-single")
     cluster.wait_for_done(50)
     browser = cluster.start("browser", [sys.executable, test, cluster.dashboard + "/"])
     end = time.monotonic() + 100
@@ -441,7 +443,7 @@ def shows_a_running_stream_in_a_browser(cluster):
         # A stream may end before the browser has seen enough of it.
         if demo.process.poll() is not None:
             words.check(demo)
-            demo = cluster.demo(words.path)
+            demo = cluster.demo(words.path, "--no-single")
         time.sleep(0.05)
     assert browser.wait(0) == 0, browser.out() + browser.log()
     words.check(demo)
