@@ -2,8 +2,8 @@
 """Usage: tests/sim/faults.py [--seeds N] [--check] [BUILD]
 
 Shows that the simulation finds bugs. Plants one fault after the other into a copy of the client core, builds the
-simulation with it, and prints how many seeds it took to find the fault. Needs a build of cluster_simulation_test and
-client_core_test in BUILD (default: build/dev).
+simulation with it, and prints how many seeds it took to find the fault. Needs a build of cluster_simulation_test in
+BUILD (default: build/dev).
 
   --seeds N  try this many seeds for each fault (default: 10,000)
   --check    only check that each fault can still be planted
@@ -85,7 +85,7 @@ def planted(fault, folder):
 
 
 class Build:
-    """Builds the programs again with another client core, with the commands of an existing build."""
+    """Builds the simulation again with another client core, with the commands of an existing build."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -105,8 +105,7 @@ class Build:
         unity.write_text("".join(f'#include "{path}"\n' for path in sorted(sources.glob("*.cpp"))))
         subprocess.run(f"{self.compile} -I{folder} -w -o {folder}/core.o -c {unity}".replace(
             " -I", f" -I{folder} -I", 1), shell=True, cwd=self.folder, check=True)
-        for program in ("cluster_simulation_test", "client_core_test"):
-            self.link(program, folder / "core.o", folder / program)
+        self.link("cluster_simulation_test", folder / "core.o", folder / "cluster_simulation_test")
 
 
 def seeds_until_found(folder, most):
@@ -139,15 +138,12 @@ def main():
                 planted(fault, folder)
             return print(f"{len(FAULTS)} faults can be planted")
         build = Build(pathlib.Path(arguments.build).resolve())
-        print("| planted fault | found by |\n|---|---|", flush=True)
+        print("| planted fault | seeds |\n|---|---|", flush=True)
         for fault in FAULTS:
             build.make(planted(fault, folder), folder)
             seeds = seeds_until_found(folder, arguments.seeds)
-            found = f"{seeds} seeds" if seeds else None
-            if not found and subprocess.run([folder / "client_core_test"], capture_output=True).returncode != 0:
-                found = "client_core_test"
-            survivors += found is None
-            print(f"| {fault[0]} | {found or '**nothing**'} |", flush=True)
+            survivors += seeds is None
+            print(f"| {fault[0]} | {seeds or '**not found**'} |", flush=True)
     return survivors
 
 
