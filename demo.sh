@@ -59,7 +59,7 @@ trap 'stop; exit 143' TERM
 bin=${PENSTOCK_BUILD:-build/demo}
 if [ -z "${PENSTOCK_BUILD:-}" ]; then
   say "installing missing packages"
-  deploy/install-packages.sh build
+  deploy/install-packages.sh cluster
   say "building: [finished/all steps]"
   cmake --preset demo >"$logs/configure" 2>&1 || { cat "$logs/configure" >&2; exit 1; }
   cmake --build --preset demo --target penstock-scheduler penstock-worker penstock-demo >&2

@@ -10,12 +10,16 @@
 #
 # BASE can be any image of Debian 12.
 ARG BASE=debian:12
+# ON also builds penstock::net, kafka and mqtt, which takes some minutes.
+ARG CONNECTORS=OFF
 
 # Debian's packages come first, because they change least often.
 FROM $BASE AS tools
 WORKDIR /usr/src/penstock
 COPY deploy/packages.txt deploy/install-packages.sh deploy/
-RUN deploy/install-packages.sh build && apt-get clean && rm -rf /var/lib/apt/lists/*
+ARG CONNECTORS
+RUN deploy/install-packages.sh "$([ "$CONNECTORS" = OFF ] && echo cluster || echo build)" \
+ && apt-get clean && rm -rf /var/lib/apt/lists/*
 
 FROM $BASE AS runtime
 COPY deploy/packages.txt deploy/install-packages.sh /tmp/deploy/
@@ -28,8 +32,7 @@ STOPSIGNAL SIGTERM
 
 FROM tools AS sdk
 COPY . .
-# ON also builds penstock::net, kafka and mqtt, which takes some minutes.
-ARG CONNECTORS=OFF
+ARG CONNECTORS
 # The preset "demo" compiles in half of the time, and so does a unity build.
 ARG PRESET=release
 RUN cmake --preset $PRESET -DCMAKE_UNITY_BUILD=ON -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF \

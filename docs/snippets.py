@@ -55,17 +55,18 @@ def generate(page):
             functions.append({"line": text.count("\n", 0, found.start()) + 1, "code": [code], "expected": None})
             out.append(functions[-1])
 
-    parts = [*dict.fromkeys(includes), '#include "tests/docs/snippet.hpp"', "namespace {", "namespace page {"]
+    namespace = "page_" + re.sub(r"\W", "_", page.stem)  # several pages are compiled together
+    parts = [*dict.fromkeys(includes), '#include "tests/docs/snippet.hpp"', f"namespace {namespace} {{", "namespace {"]
     for number, part in enumerate(out):
         if isinstance(part, dict):
             part["name"] = f"snippet_{number}"
             part = f"void {part['name']}() {{\n" + "\n".join(part["code"]) + "}"
         parts.append(part)
-    parts += ["}  // namespace page", "const penstock::docs::Snippets registered{"]
+    parts += ["const penstock::docs::Snippets registered{"]
     for f in functions:
         expected = "nullptr" if f["expected"] is None else json.dumps(f["expected"])
-        parts.append(f'    {{"{page.name}:{f["line"]}", page::{f["name"]}, {expected}}},')
-    return "\n".join([*parts, "};", "}  // namespace", ""])
+        parts.append(f'    {{"{page.name}:{f["line"]}", {f["name"]}, {expected}}},')
+    return "\n".join([*parts, "};", "}}  // namespaces", ""])
 
 
 if __name__ == "__main__":

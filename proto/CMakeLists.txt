@@ -15,16 +15,10 @@ add_library(penstock_proto STATIC ${generated})
 set_target_properties(penstock_proto PROPERTIES UNITY_BUILD OFF)  # generated names are equal
 target_include_directories(penstock_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(penstock_proto PUBLIC gRPC::grpc++ protobuf::libprotobuf)
-penstock_library(penstock_frame frame.cpp)
-target_link_libraries(penstock_frame PUBLIC penstock_proto absl::cord)
-penstock_library(penstock_values shared_bytes.cpp value_reader.cpp)
-target_link_libraries(penstock_values PUBLIC penstock_proto penstock_runtime absl::statusor PRIVATE absl::strings)
-penstock_library(penstock_listener listener.cpp)
-target_link_libraries(penstock_listener
-  PUBLIC gRPC::grpc++ absl::statusor spdlog::spdlog
-  PRIVATE penstock_runtime_headers penstock_asio fmt::fmt absl::strings)
-penstock_library(penstock_sha256 sha256.cpp)
-target_link_libraries(penstock_sha256 PRIVATE OpenSSL::Crypto)
+penstock_library(penstock_transport frame.cpp listener.cpp sha256.cpp shared_bytes.cpp value_reader.cpp)
+target_link_libraries(penstock_transport
+  PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
+  PRIVATE absl::strings fmt::fmt OpenSSL::Crypto)
 if(PENSTOCK_SANITIZE)
   target_compile_options(penstock_proto PRIVATE -fsanitize=${PENSTOCK_SANITIZE})
 endif()

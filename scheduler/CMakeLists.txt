@@ -9,9 +9,8 @@ penstock_library(penstock_scheduler
   service.cpp
   wire.cpp)
 target_link_libraries(penstock_scheduler PUBLIC
-  penstock_scheduler_core penstock_dashboard penstock_frame penstock_runtime
-  absl::status absl::statusor spdlog::spdlog
-  PRIVATE penstock_listener penstock_sha256)
+  penstock_scheduler_core penstock_dashboard penstock_transport penstock_runtime
+  absl::status absl::statusor spdlog::spdlog)
 
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
@@ -27,6 +26,5 @@ target_link_libraries(penstock-scheduler PRIVATE penstock_scheduler_options)
 penstock_program(penstock-cli cli/http.cpp cli/main.cpp cli/report.cpp)
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
 target_link_libraries(penstock-cli PRIVATE penstock_asio fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
-set_source_files_properties(cli/main.cpp PROPERTIES
-  COMPILE_DEFINITIONS PENSTOCK_VERSION="${PROJECT_VERSION}"
-  COMPILE_OPTIONS -O0)  # as above
+target_compile_definitions(penstock-cli PRIVATE PENSTOCK_VERSION="${PROJECT_VERSION}")
+target_compile_options(penstock-cli PRIVATE -O0)  # as above

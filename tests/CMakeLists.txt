@@ -1,5 +1,7 @@
 # The folders of the tests correspond to those of the sources. Labels: unit, sim, integration, browser, deploy.
 find_package(GTest REQUIRED)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+include(programs.cmake)
 
 # Suppresses reports of sanitizers about code outside of Penstock.
 function(penstock_sanitized_test name)
@@ -9,20 +11,24 @@ function(penstock_sanitized_test name)
   endif()
 endfunction()
 
-# penstock_test(NAME LABEL label [BUSY] [EACH_ALONE] [SHARDS n] SOURCES ... LIBRARIES ...) defines a GoogleTest program
-# and a ctest test, or one ctest test for each shard.
+# penstock_test(NAME LABEL label [BUSY] [EACH_ALONE] [OPTIMISED] [SHARDS n] SOURCES ... LIBRARIES ...) defines a
+# GoogleTest program and a ctest test, or one ctest test for each shard.
 #
-# - BUSY: for tests that use much CPU time or measure time. The presets run five tests in parallel, because most tests
-#   wait most of the time, but at most two of these. For other tests, set PROCESSORS 2 instead.
-# - EACH_ALONE: compiles each source on its own. By default, eight sources are compiled together, which takes half of
+# - BUSY: for tests that use much CPU time or measure time. The presets run seven tests in parallel, because most tests
+#   wait most of the time, but at most three of these. For other tests, set PROCESSORS 2 instead.
+# - EACH_ALONE: compiles each source on its own. By default, 16 sources are compiled together, which takes half of
 #   the time. Then names in their unnamed namespaces must differ.
+# - OPTIMISED: for tests whose own code runs for a long time. See programs.cmake.
 function(penstock_test name)
-  cmake_parse_arguments(arg "EACH_ALONE;BUSY" "LABEL;SHARDS" "SOURCES;LIBRARIES" ${ARGN})
+  cmake_parse_arguments(arg "EACH_ALONE;BUSY;OPTIMISED" "LABEL;SHARDS" "SOURCES;LIBRARIES" ${ARGN})
   penstock_program(${name} ${arg_SOURCES})
+  if(NOT arg_OPTIMISED)
+    penstock_compile_quickly(${name} test_header)
+  endif()
   if(arg_EACH_ALONE)
     set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   else()
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
   endif()
   target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} GTest::gmock GTest::gtest_main)
   set(processors 1)
@@ -64,7 +70,6 @@ if(PENSTOCK_BUILD_CLUSTER)
   include(integration/deploy.cmake)
 endif()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy_test.py)
 set_tests_properties(tidy PROPERTIES LABELS unit)
 add_test(NAME release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/release_test.sh)

@@ -37,7 +37,7 @@ target_include_directories(penstock_worker
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_worker
   PUBLIC penstock_runtime
-  PRIVATE penstock_worker_core penstock_frame penstock_values penstock_sha256 penstock_listener gRPC::grpc++ spdlog::spdlog fmt::fmt
+  PRIVATE penstock_worker_core penstock_transport gRPC::grpc++ spdlog::spdlog fmt::fmt
           absl::status absl::statusor absl::strings Threads::Threads ${CMAKE_DL_LIBS})
 
 penstock_program(penstock-worker main.cpp)

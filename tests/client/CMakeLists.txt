@@ -19,12 +19,16 @@ penstock_test(client_hammer_test LABEL integration BUSY
 # The compiler checks that each use of a protected member holds its lock.
 find_program(clang_program clang++)
 if(clang_program)
-  add_test(NAME locks COMMAND ${clang_program} -std=c++20 -fsyntax-only -Wno-everything -Werror=thread-safety
-    -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION -DASIO_DISABLE_STD_ALIGNED_ALLOC
-    -DASIO_HAS_CO_AWAIT -DBOOST_ASIO_HAS_CO_AWAIT -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL
-    -I${PROJECT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}/runtime/include -I${PROJECT_SOURCE_DIR}/client/include
-    -I${PROJECT_SOURCE_DIR}/worker/include -I${PROJECT_SOURCE_DIR}/runtime/connectors/include
-    -isystem ${PROJECT_BINARY_DIR}/proto
-    ${PROJECT_SOURCE_DIR}/tests/locks/runtime.cpp ${PROJECT_SOURCE_DIR}/tests/locks/cluster.cpp)
-  set_tests_properties(locks PROPERTIES LABELS unit)
+  foreach(part runtime cluster)
+    add_test(NAME locks_${part} COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${clang_program}
+      -std=c++20 -fsyntax-only -Wno-everything -Werror=thread-safety
+      -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION -DASIO_DISABLE_STD_ALIGNED_ALLOC
+      -DASIO_HAS_CO_AWAIT -DBOOST_ASIO_HAS_CO_AWAIT -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL
+      -I${PROJECT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}/runtime/include -I${PROJECT_SOURCE_DIR}/client/include
+      -I${PROJECT_SOURCE_DIR}/worker/include -I${PROJECT_SOURCE_DIR}/runtime/connectors/include
+      -isystem ${PROJECT_BINARY_DIR}/proto
+      ${PROJECT_SOURCE_DIR}/tests/locks/${part}.cpp)
+    set_tests_properties(locks_${part} PROPERTIES LABELS unit PROCESSORS 2)
+  endforeach()
 endif()
+set_tests_properties(client_test PROPERTIES COST 50)  # long tests start first

@@ -26,16 +26,16 @@ using namespace std::chrono_literals;
 using testing::ElementsAre;
 using testing::SizeIs;
 
-using Numbers = std::vector<std::int64_t>;
+using Integers = std::vector<std::int64_t>;
 
 constexpr std::int64_t kMany = 100'000;  // numbers, 800 kB
 
-Numbers count_from(std::int64_t first) {
-  Numbers numbers(kMany);
+Integers count_from(std::int64_t first) {
+  Integers numbers(kMany);
   std::iota(numbers.begin(), numbers.end(), first);
   return numbers;
 }
-std::int64_t sum(const Numbers& numbers) { return std::accumulate(numbers.begin(), numbers.end(), std::int64_t{0}); }
+std::int64_t sum(const Integers& numbers) { return std::accumulate(numbers.begin(), numbers.end(), std::int64_t{0}); }
 constexpr std::int64_t sum_from(std::int64_t first) { return kMany * first + kMany * (kMany - 1) / 2; }
 
 struct Place {
@@ -43,12 +43,12 @@ struct Place {
   int process = 0;
   std::int64_t value = 0;
 };
-Place place_of(const Numbers& numbers) { return {detail::task_context().worker, getpid(), sum(numbers)}; }
+Place place_of(const Integers& numbers) { return {detail::task_context().worker, getpid(), sum(numbers)}; }
 
 // A large result, and the location of the process that produced it.
 struct Made {
   Place by;
-  Numbers numbers;
+  Integers numbers;
 };
 Made make_from(std::int64_t first) { return {{detail::task_context().worker, getpid(), first}, count_from(first)}; }
 Place taken(const Made& made) { return place_of(made.numbers); }
@@ -100,7 +100,7 @@ TEST_P(LargeValues, AreArgumentsOfOtherTasks) {
   const auto one = client.submit(count_from, std::int64_t{1});
   const auto two = client.submit(count_from, std::int64_t{2});
   const auto both = client.submit(
-      [](const Numbers& a, int factor, const Numbers& b) { return sum(a) + factor * sum(b); }, one, 10, two);
+      [](const Integers& a, int factor, const Integers& b) { return sum(a) + factor * sum(b); }, one, 10, two);
   EXPECT_EQ(both.get(), sum_from(1) + 10 * sum_from(2));
   EXPECT_EQ(one.then(sum).get(), sum_from(1));
 }
@@ -155,7 +155,7 @@ TEST_P(LargeValues, AreReadByOtherWorkersToo) {
 TEST_P(LargeValues, AreSharedByTheBranchesOfAStream) {
   auto made = source.scatter(client).map([](int first) { return count_from(first); });
   auto sums = made.map(sum).gather().sink_to_vector();
-  auto sizes = made.map([](const Numbers& numbers) { return numbers.size(); }).gather().sink_to_vector();
+  auto sizes = made.map([](const Integers& numbers) { return numbers.size(); }).gather().sink_to_vector();
   auto themselves = made.gather().sink_to_vector();
   for (int x = 0; x < 10; ++x) source.emit(x);
   source.drain();
@@ -178,7 +178,7 @@ TEST_P(LargeValues, AreGatheredInOrder) {
 TEST_P(LargeValues, OfAWindowAreReadByTheWorkerThatTakesIt) {
   auto made = source.scatter(client).map([](int first) { return count_from(first); });
   auto windows = made.partition(2);
-  auto sums = windows.map([](const std::vector<Numbers>& two) { return sum(two[0]) + 10 * sum(two[1]); })
+  auto sums = windows.map([](const std::vector<Integers>& two) { return sum(two[0]) + 10 * sum(two[1]); })
                   .gather()
                   .sink_to_vector();
   auto themselves = windows.gather().sink_to_vector();
@@ -193,7 +193,7 @@ TEST_P(LargeValues, OfAZipAreOneArgument) {
   auto made = source.scatter(client).map([](int first) { return count_from(first); });
   auto other = source.scatter(client).map([](int x) { return x; });
   auto out = made.zip(other)
-                 .map([](const std::tuple<Numbers, int>& pair) { return sum(std::get<0>(pair)) + std::get<1>(pair); })
+                 .map([](const std::tuple<Integers, int>& pair) { return sum(std::get<0>(pair)) + std::get<1>(pair); })
                  .gather()
                  .sink_to_vector();
   for (int x = 0; x < 4; ++x) source.emit(x);
@@ -203,7 +203,7 @@ TEST_P(LargeValues, OfAZipAreOneArgument) {
 
 TEST_P(LargeValues, PassThroughAnAccumulateAndAFlatten) {
   auto made = source.scatter(client).map([](int first) { return count_from(first); });
-  auto sums = made.accumulate([](std::int64_t all, const Numbers& more) { return all + sum(more); }, std::int64_t{0})
+  auto sums = made.accumulate([](std::int64_t all, const Integers& more) { return all + sum(more); }, std::int64_t{0})
                   .gather()
                   .sink_to_vector();
   std::atomic<std::int64_t> items{0};
@@ -221,9 +221,9 @@ TEST_P(LargeValues, ComeWithoutBlockingToo) {
       [client = client]() -> asio::awaitable<std::int64_t> {
         const auto one = client.submit(count_from, std::int64_t{1});
         const auto two = client.submit(count_from, std::int64_t{2});
-        const Numbers first = co_await one.async_get();
-        const std::vector<Future<Numbers>> futures{one, two};
-        const std::vector<Numbers> both = co_await client.async_gather(futures);
+        const Integers first = co_await one.async_get();
+        const std::vector<Future<Integers>> futures{one, two};
+        const std::vector<Integers> both = co_await client.async_gather(futures);
         co_return sum(first) + sum(both.at(0)) + sum(both.at(1));
       },
       asio::use_future);
@@ -232,9 +232,9 @@ TEST_P(LargeValues, ComeWithoutBlockingToo) {
 }
 
 TEST_P(LargeValues, OfArgumentsReachTheWorkers) {
-  const Numbers numbers = count_from(7);
+  const Integers numbers = count_from(7);
   EXPECT_EQ(client.submit(sum, numbers).get(), sum_from(7));
-  EXPECT_EQ(client.submit([](const Numbers& in) { return in; }, numbers).get(), numbers);
+  EXPECT_EQ(client.submit([](const Integers& in) { return in; }, numbers).get(), numbers);
 }
 
 TEST_P(LargeValues, OfAnotherClientComeHereFirst) {
@@ -261,7 +261,7 @@ class LargeValuesOfOneWorker : public testing::Test {
 };
 
 TEST_F(LargeValuesOfOneWorker, AreFreedWithTheirLastFuture) {
-  std::vector<Future<Numbers>> futures;
+  std::vector<Future<Integers>> futures;
   for (int i = 0; i < 20; ++i) futures.push_back(client.submit(count_from, std::int64_t{i}));
   wait(futures);
   EXPECT_EQ(values(), 20);
@@ -271,8 +271,8 @@ TEST_F(LargeValuesOfOneWorker, AreFreedWithTheirLastFuture) {
   EXPECT_TRUE(becomes_true([&] { return values() == 0; }));
 }
 
-Numbers one_more(const Numbers& numbers) {
-  Numbers more = numbers;
+Integers one_more(const Integers& numbers) {
+  Integers more = numbers;
   for (auto& x : more) ++x;
   return more;
 }
@@ -286,7 +286,7 @@ TEST_F(LargeValuesOfOneWorker, InAChainAreFreedExceptForTheLast) {
 
 TEST_F(LargeValuesOfOneWorker, AreFreedWhenTheyWereGathered) {
   Stream<int> source;
-  source.scatter(client).map([](int first) { return count_from(first); }).gather().sink([](const Numbers&) {});
+  source.scatter(client).map([](int first) { return count_from(first); }).gather().sink([](const Integers&) {});
   for (int x = 0; x < 100; ++x) source.emit(x);
   source.drain();
   EXPECT_TRUE(becomes_true([&] { return values() == 0; }));

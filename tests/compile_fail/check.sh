@@ -9,6 +9,14 @@ for argument in "$@"; do file=$argument; done
 only=$(sed -n '1s,^// expect only: ,,p' "$file")
 expected=$only$(sed -n '1s,^// expect: ,,p' "$file")
 
+# The compiler runs again only if it, its arguments, the file or a header has changed.
+root=$(dirname "$0")/../..
+key=$({ echo "$@"; "$1" --version; stat -c %y compiled/penstock/*.gch 2>&1 || true
+  find "$0" "$file" "$root/runtime/include" "$root/client/include" -type f -exec cat {} +; } | md5sum)
+saved=$(basename "$file" .cpp).passed
+[ "$(cat "$saved" 2>/dev/null)" != "$key" ] || exit 0
+trap '[ $? != 0 ] || echo "$key" >"$saved"' EXIT
+
 if errors=$(LC_ALL=C "$@" -fsyntax-only 2>&1); then
   [ -z "$expected" ] && exit 0
   echo "$file compiles, but should say: $expected"

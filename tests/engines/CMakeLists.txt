@@ -1,6 +1,5 @@
 # Tests workers that an engine places. The tests with real engines run only with `ctest -C engines`: see engines.sh.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-penstock_program(checked_stream checked_stream.cpp)
+penstock_test_program(checked_stream checked_stream.cpp)
 target_link_libraries(checked_stream PRIVATE penstock::penstock)
 
 # Defines a test for each function of NAME_test.py whose parameter is `cluster`.

@@ -1,18 +1,17 @@
 # Tests clusters of real processes.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-penstock_program(no_init no_init.cpp)
+penstock_test_program(no_init no_init.cpp)
 target_link_libraries(no_init PRIVATE penstock::penstock)
 
-penstock_program(bottlenecks bottlenecks.cpp)
+penstock_test_program(bottlenecks bottlenecks.cpp)
 target_link_libraries(bottlenecks PRIVATE penstock::penstock)
 
 # For values that are too large for a test, start a cluster with two workers and run: large_value HOST:PORT 2500000000
 penstock_program(large_value large_value.cpp)
-target_link_libraries(large_value PRIVATE penstock::penstock penstock_values)
+target_link_libraries(large_value PRIVATE penstock::penstock penstock_transport)
 
 # A program that its client uploads to the workers.
-penstock_program(uploader uploader.cpp)
+penstock_test_program(uploader uploader.cpp)
 target_link_libraries(uploader PRIVATE penstock::penstock)
 
 # A pipeline in a shared library, and a program that loads it.
@@ -23,17 +22,17 @@ target_link_libraries(plugin_program PRIVATE penstock::plugin_host)
 add_dependencies(plugin_program pipeline_plugin)
 
 # Runs as the first process of a container, or as the program of its worker.
-penstock_program(first_process first_process.cpp)
+penstock_test_program(first_process first_process.cpp)
 target_link_libraries(first_process PRIVATE penstock::penstock)
 
 # Replaces its own file while its workers are running.
-penstock_program(replaced_program replaced_program.cpp)
+penstock_test_program(replaced_program replaced_program.cpp)
 target_link_libraries(replaced_program PRIVATE penstock::penstock)
 add_test(NAME replaced_program COMMAND replaced_program)
 set_tests_properties(replaced_program PROPERTIES LABELS integration TIMEOUT 60)
 
 # Calls a task by its name, without having its code.
-penstock_program(by_name by_name.cpp)
+penstock_test_program(by_name by_name.cpp)
 target_link_libraries(by_name PRIVATE penstock::penstock)
 
 # penstock_cluster_test(CASE LABEL [SCRIPT])
@@ -101,7 +100,7 @@ penstock_cluster_test(shows_any_error_in_a_terminal integration dashboard_test.p
 penstock_cluster_test(shows_its_progress_in_a_terminal integration dashboard_test.py)
 set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in_a_browser_what_holds_each_stream_up
                      cluster.shows_in_a_browser_which_task_kills_workers
-                     PROPERTIES PROCESSORS 2)
+                     PROPERTIES PROCESSORS 2 COST 40)
 
 # Uses an installed Penstock. Not with a sanitizer, because programs that link the libraries would need it too.
 if(NOT PENSTOCK_SANITIZE)
@@ -118,4 +117,5 @@ if(NOT PENSTOCK_SANITIZE)
                    ${PROJECT_BINARY_DIR}/install_test/prefix ${PROJECT_SOURCE_DIR}
                    ${PROJECT_BINARY_DIR}/builds_test)
   set_tests_properties(builds PROPERTIES LABELS integration TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED installed)
+  set_tests_properties(install parent_project builds PROPERTIES COST 50)  # long tests start first
 endif()

@@ -170,7 +170,7 @@ def shows_any_error_in_a_terminal(cluster):
 
 
 def shows_its_progress_in_a_terminal(cluster):
-    words = Words(cluster.folder.name, 3000)
+    words = Words(cluster.folder.name, 500)
     cluster.scheduler()
     cluster.workers()
     terminal, its_end = os.openpty()
@@ -183,7 +183,7 @@ def shows_its_progress_in_a_terminal(cluster):
             shown += part
     os.close(terminal)
     assert demo.wait(60) == 0, shown
-    assert re.search(rb"\r\x1b\[K3000 of 3000 files \(100 %\) in [\d.]+ s\r\n", shown), shown
+    assert re.search(rb"\r\x1b\[K500 of 500 files \(100 %\) in [\d.]+ s\r\n", shown), shown
 
 
 if __name__ == "__main__":

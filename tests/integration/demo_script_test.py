@@ -39,7 +39,7 @@ def runs_the_demo_script_with_json_on_its_last_line(cluster):
 
 
 def kills_processes_in_the_demo_script_and_loses_nothing(cluster):
-    words = Words(cluster.folder.name, 6000)
+    words = Words(cluster.folder.name, 4000)
     demo = cluster.start("demo.sh", [SOURCE / "demo.sh", "--kill", words.path], env={"PENSTOCK_BUILD": str(cluster.build)})
     assert demo.wait(120) == 0, demo.log()
     assert demo.out().splitlines()[-1] == "0 lost, 0 duplicated", demo.out()

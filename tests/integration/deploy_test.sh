@@ -7,7 +7,7 @@
 #
 # --base only builds the base image and the packages from Debian, which mostly waits for disks and the network.
 #
-# The test needs no registry, because debootstrap creates the base image from the mirror that apt uses here. Set
+# The test needs no registry, because mmdebstrap creates the base image from the mirror that apt uses here. Set
 # PENSTOCK_BASE to use another image of Debian 12. The exit code is 77 if there is no Docker.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -63,8 +63,7 @@ finish() {
     echo "FAILED: left behind: $(left_over)" >&2
     [ "$status" -ne 0 ] || status=1
   fi
-  "${as_root[@]}" umount "$scratch"/base/{proc,sys} 2>/dev/null  # left by a debootstrap that was killed
-  "${as_root[@]}" rm -rf --one-file-system "$scratch"
+  rm -rf "$scratch"
   say "done, exit $status"
   exit "$status"
 }
@@ -95,7 +94,7 @@ until_true() {
   say "$what"
 }
 
-# The mirror from which apt gets this suite. If there is none, debootstrap uses its own default.
+# The mirror from which apt gets this suite. If there is none, mmdebstrap uses its own default.
 mirror() {
   apt-get indextargets --format '$(SITE)' 'Identifier: Packages' 'Origin: Debian' \
     "Codename: $suite" 'Component: main' 2>/dev/null | head -1
@@ -104,24 +103,18 @@ mirror() {
 make_base() {
   local stamp mirror
   mirror=$(mirror || true)
-  stamp="slim ccache $suite ${mirror:-default}"
+  stamp="apt ccache $suite ${mirror:-default}"
   [ "$(docker image inspect -f '{{index .Config.Labels "penstock.base"}}' "$base_image" \
     2>/dev/null)" != "$stamp" ] || return 0
-  [ -x /usr/sbin/debootstrap ] || skip "debootstrap is not installed"
-  "${as_root[@]}" true 2>/dev/null || skip "debootstrap needs root"
+  command -v mmdebstrap >/dev/null || skip "mmdebstrap is not installed"
+  "${as_root[@]}" true 2>/dev/null || skip "mmdebstrap needs root"
   say "building the base image"
+  # The options of dpkg also apply to packages that are installed later.
   # shellcheck disable=SC2086 # an empty $mirror must not become an argument
-  quietly 600 "${as_root[@]}" /usr/sbin/debootstrap --variant=minbase --include=ccache \
-    "$suite" "$scratch/base" $mirror
-  "${as_root[@]}" rm -rf "$scratch"/base/var/{cache/apt,lib/apt/lists,log}/* \
-    "$scratch"/base/usr/share/{doc,man,locale}/*
-  # Packages that are installed later also leave these files out, and are not written to disk one by one.
-  printf '%s\n' 'path-exclude /usr/share/doc/*' 'path-exclude /usr/share/man/*' \
-    'path-exclude /usr/share/locale/*' force-unsafe-io |
-    "${as_root[@]}" tee "$scratch/base/etc/dpkg/dpkg.cfg.d/image" >/dev/null
-  "${as_root[@]}" tar -C "$scratch/base" -c . |
-    docker import -c "LABEL penstock.base=\"$stamp\"" -c 'CMD ["bash"]' - "$base_image" >/dev/null
-  "${as_root[@]}" rm -rf "$scratch/base"
+  quietly 600 "${as_root[@]}" mmdebstrap --variant=apt --include=ccache,passwd --dpkgopt=force-unsafe-io \
+    --dpkgopt=path-exclude=/usr/share/{doc,man,locale}/\* --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
+    "$suite" "$scratch/base.tar" $mirror
+  docker import -c "LABEL penstock.base=\"$stamp\"" -c 'CMD ["bash"]' "$scratch/base.tar" "$base_image" >/dev/null
 }
 
 our_images() { docker images -q --no-trunc --filter 'reference=penstock-*:test' | sort -u; }
@@ -129,16 +122,23 @@ our_images() { docker images -q --no-trunc --filter 'reference=penstock-*:test' 
 # The images are compiled at the same path and with the same options as in test.sh. So the compiler cache of that build
 # saves several minutes.
 copy_sources() {
-  local cache locale sources=$scratch/sources
+  local cache copy locale sources=$scratch/sources
   mkdir -p "$sources/build"
   { sed -n 's/^!//p' "$root/.dockerignore"; echo deploy/compose.yaml; } | tar -C "$root" -c -T - | tar -C "$sources" -x
   sed "s|^WORKDIR /usr/src/penstock|WORKDIR $root|" "$root/deploy/Dockerfile" >"$sources/deploy/Dockerfile"
   cache=$(ccache --get-config cache_dir 2>/dev/null) && [ -z "${PENSTOCK_BASE:-}" ] && [ "$1" != --base ] &&
     [ -d "$cache" ] && [ "$(du -sm "$cache" 2>/dev/null | cut -f1)" -lt 2000 ] || return 0
-  cp -r "$cache" "$sources/build/cache" 2>/dev/null || true  # other tests change it meanwhile
+  # The copy of the cache stays the same while the sources do. So Docker does not build the images again.
+  copy=$root/build/image-cache/$(cd "$sources" && find . -type f | sort | xargs -d '\n' cat | md5sum | cut -c1-32)
+  if [ ! -d "$copy" ]; then
+    rm -rf "$root/build/image-cache"
+    mkdir -p "$copy"
+    cp -r "$cache/." "$copy" 2>/dev/null || true  # other tests change it meanwhile
+  fi
+  cp -r "$copy" "$sources/build/cache"
   # The locale is part of the cache's keys.
   locale=$(env | sed -nE '/^(LANG|LC_ALL|LC_CTYPE|LC_MESSAGES)=/p' | tr '\n' ' ')
-  sed -i "/ AS sdk$/a ENV $locale CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"" \
+  sed -i "s|^RUN cmake|RUN export $locale CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"; cmake|" \
     "$sources/deploy/Dockerfile"
 }
 
@@ -229,7 +229,7 @@ if timeout --foreground 60 "${compose[@]}" run --rm -T -e PENSTOCK_TOKEN=other d
 grep -i "token" "$scratch/log" || fail "it was not turned away because of its token"
 
 say "counting"
-"${compose[@]}" run --rm -T demo --wait-for-workers "$workers" --json /data \
+"${compose[@]}" run --rm -T demo --wait-for-workers "$workers" --json --no-single /data \
   >"$scratch/got.json" 2>"$scratch/log" &
 demo=$!
 files=$(find "$scratch/data" -type f | wc -l)

@@ -16,8 +16,8 @@ import string
 import sys
 
 CONTENTS = 8
-NAMES = 28  # files with each content
-WORDS = 1_300_000  # in each content, about 8 MB
+NAMES = 100  # files with each content
+WORDS = 150_000  # in each content, about 1 MB
 
 
 def make_words(rng):

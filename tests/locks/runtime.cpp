@@ -1,6 +1,7 @@
-// The sources that use locks or protected data, in one file, so that the test `locks` parses each header only once.
+// The sources that use locks or protected data, in one file, so that the test parses each header only once.
 #include "runtime/connectors/kafka/tracked_offsets.cpp"
 #include "runtime/cycles.cpp"
+#include "runtime/delivery.cpp"
 #include "runtime/description.cpp"
 #include "runtime/downstreams.cpp"
 #include "runtime/fork.cpp"

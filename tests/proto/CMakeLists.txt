@@ -1,12 +1,12 @@
 penstock_test(proto_test LABEL unit
   SOURCES dialler_test.cpp frame_test.cpp shared_bytes_test.cpp text_test.cpp
-  LIBRARIES penstock_frame penstock_values)
+  LIBRARIES penstock_transport)
 
 penstock_test(listener_test LABEL integration SOURCES listener_test.cpp idle_memory_test.cpp
-  LIBRARIES penstock_listener penstock_values penstock_asio)
+  LIBRARIES penstock_transport penstock_asio)
 
 penstock_program(shared_bytes_stress shared_bytes_stress.cpp)
-target_link_libraries(shared_bytes_stress PRIVATE penstock_values)
+target_link_libraries(shared_bytes_stress PRIVATE penstock_transport)
 add_test(NAME shared_bytes_stress COMMAND shared_bytes_stress 5)
 add_test(NAME shared_bytes_stress_finds_reuse COMMAND shared_bytes_stress 2 --ignore-readers)
 set_tests_properties(shared_bytes_stress shared_bytes_stress_finds_reuse PROPERTIES

@@ -5,7 +5,7 @@ namespace {
 
 using namespace testing;  // NOLINT: for tests
 
-int add(int a, int b, int c) { return a + b + c; }
+int sum_of_three(int a, int b, int c) { return a + b + c; }
 
 TEST(Map, AppliesTheFunctionToEachElement) {
   Stream<int> source;
@@ -24,7 +24,7 @@ TEST(Map, MayChangeTheType) {
 
 TEST(Map, PassesExtraArgumentsAfterTheElement) {
   Stream<int> source;
-  auto out = source.map(add, 10, 100).sink_to_vector();
+  auto out = source.map(sum_of_three, 10, 100).sink_to_vector();
   source.emit(1);
   EXPECT_THAT(out.values(), ElementsAre(111));
 }

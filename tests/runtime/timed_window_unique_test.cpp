@@ -5,7 +5,7 @@ namespace {
 
 using namespace testing;  // NOLINT: for tests
 
-const auto kTens = [](int x) { return x / 10; };
+const auto kDecade = [](int x) { return x / 10; };
 
 class TimedWindowUnique : public ::testing::Test {
  protected:
@@ -29,8 +29,8 @@ TEST_F(TimedWindowUnique, EmitsTheDistinctElementsOfEachInterval) {
 }
 
 TEST_F(TimedWindowUnique, KeepsTheFirstOrTheLastOfAKey) {
-  auto first = source.timed_window_unique(1s, kTens).sink_to_vector();
-  auto last = source.timed_window_unique(1s, kTens, Keep::kLast).sink_to_vector();
+  auto first = source.timed_window_unique(1s, kDecade).sink_to_vector();
+  auto last = source.timed_window_unique(1s, kDecade, Keep::kLast).sink_to_vector();
   emit_all({10, 20, 11});
   loop.advance(1s);
   EXPECT_THAT(first.values(), ElementsAre(ElementsAre(10, 20)));
@@ -58,7 +58,7 @@ TEST_F(TimedWindowUnique, TheEndEmitsTheRemainingElementsAndStopsTheClock) {
 }
 
 TEST_F(TimedWindowUnique, MakesTheEmitWaitForThePreviousWindowUnlessTheElementIsDropped) {
-  source.timed_window_unique(1s, kTens).sink([this](const std::vector<int>& w) -> asio::awaitable<void> {
+  source.timed_window_unique(1s, kDecade).sink([this](const std::vector<int>& w) -> asio::awaitable<void> {
     if (!w.empty()) co_await pass_time(loop, 5s);
   });
   source.emit(10);
@@ -76,7 +76,7 @@ TEST_F(TimedWindowUnique, MakesTheEmitWaitForThePreviousWindowUnlessTheElementIs
 
 TEST_F(TimedWindowUnique, ReleasesTheTokensOfDroppedElementsAtOnceAndJoinsTheOthers) {
   Tokens tokens;
-  source.timed_window_unique(1s, kTens, Keep::kLast).sink([](const std::vector<int>&) {});
+  source.timed_window_unique(1s, kDecade, Keep::kLast).sink([](const std::vector<int>&) {});
   source.emit(10, tokens(1));
   source.emit(20, tokens(2));
   source.emit(11, tokens(3));

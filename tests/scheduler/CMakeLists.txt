@@ -25,7 +25,7 @@ target_compile_definitions(scheduler_core_test PRIVATE
 
 penstock_test(scheduler_server_test LABEL integration
   SOURCES driver_test.cpp program_store_test.cpp server_test.cpp strangers_test.cpp
-  LIBRARIES penstock_scheduler penstock_listener penstock_asio penstock_sha256)
+  LIBRARIES penstock_scheduler penstock_transport)
 
 penstock_test(scheduler_options_test LABEL unit
   SOURCES options_test.cpp

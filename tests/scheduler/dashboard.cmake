@@ -9,12 +9,11 @@ penstock_test(dashboard_test LABEL unit
   LIBRARIES penstock_dashboard nlohmann_json::nlohmann_json absl::strings)
 target_compile_definitions(dashboard_test PRIVATE PENSTOCK_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-penstock_program(dashboard_preview ${CMAKE_CURRENT_LIST_DIR}/dashboard_preview.cpp)
+penstock_test_program(dashboard_preview ${CMAKE_CURRENT_LIST_DIR}/dashboard_preview.cpp)
 target_link_libraries(dashboard_preview PRIVATE penstock_dashboard)
 
-find_package(Python3 COMPONENTS Interpreter)
 find_program(PENSTOCK_CHROMIUM NAMES chromium chromium-browser google-chrome)
-if(Python3_FOUND AND PENSTOCK_CHROMIUM)
+if(PENSTOCK_CHROMIUM)
   add_test(NAME dashboard_browser_test
     COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/dashboard_browser_test.py
             --chromium ${PENSTOCK_CHROMIUM} --serve $<TARGET_FILE:dashboard_preview>)

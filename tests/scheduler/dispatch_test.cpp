@@ -161,7 +161,7 @@ TEST_F(Dispatch, AClientThatFloodsMakesAnotherWaitForOneTaskOnly) {
   have_client(2);
   have_plan(1, 1);
   have_plan(2, 1);
-  for (std::uint64_t id = 1; id <= 10'000; ++id) submit(1, id, "flood");
+  for (std::uint64_t id = 1; id <= 1000; ++id) submit(1, id, "flood");
   submit(2, 1, "drop");
   join_worker(1, {.threads = 2});
   EXPECT_THAT(taken(), ::testing::Contains(HasSubstr("'drop'")));

@@ -2,7 +2,7 @@ add_test(NAME faults_can_be_planted COMMAND Python3::Interpreter ${CMAKE_CURRENT
 set_tests_properties(faults_can_be_planted PROPERTIES LABELS unit)
 
 set(simulation ${PROJECT_SOURCE_DIR}/tests/support/simulation)
-penstock_test(cluster_simulation_test LABEL sim BUSY
+penstock_test(cluster_simulation_test LABEL sim BUSY OPTIMISED
   SOURCES
     cluster_simulation_test.cpp
     scaling_test.cpp
@@ -22,4 +22,6 @@ penstock_test(cluster_simulation_test LABEL sim BUSY
     ${simulation}/values.cpp
     ${simulation}/worker_process.cpp
     ${simulation}/world.cpp
-  LIBRARIES penstock_scheduler_core penstock_worker penstock_worker_core penstock_client penstock_client_core penstock_values)
+  LIBRARIES penstock_scheduler_core penstock_worker penstock_worker_core penstock_client penstock_client_core penstock_transport)
+set_target_properties(cluster_simulation_test PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+set_tests_properties(cluster_simulation_test PROPERTIES COST 50)  # long tests start first

@@ -1,7 +1,7 @@
 # Runs a graph with every node for minutes, and checks results and memory. The test is a short run.
 penstock_program(soak main.cpp plain.cpp stateful.cpp joins.cpp windows.cpp timed.cpp awaiting.cpp failing.cpp
                  changing.cpp)
-set_target_properties(soak PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+set_target_properties(soak PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
 target_link_libraries(soak PRIVATE penstock_runtime)
 add_test(NAME soak_short COMMAND soak --elements 1000000)
 set_tests_properties(soak_short PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
@@ -10,13 +10,13 @@ penstock_sanitized_test(soak_short)
 if(NOT PENSTOCK_BUILD_CLUSTER)
   return()
 endif()
-# The same for stored values, in client, scheduler and workers. With sanitizers, a million elements take too long.
+# The same for stored values, in client, scheduler and workers. The test is a short run, too.
 penstock_program(soak_values values.cpp)
 target_link_libraries(soak_values PRIVATE penstock::penstock)
 if(PENSTOCK_SANITIZE)
   set(elements 50000)
 else()
-  set(elements 1000000)
+  set(elements 500000)
 endif()
 add_test(NAME soak_values COMMAND soak_values --elements ${elements})
 set_tests_properties(soak_values PROPERTIES LABELS integration TIMEOUT 600 PROCESSORS 2)

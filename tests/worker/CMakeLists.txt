@@ -2,14 +2,14 @@ penstock_test(worker_test LABEL unit
   SOURCES black_box_test.cpp core_test.cpp control_groups_test.cpp driver_test.cpp executor_test.cpp input_assembler_test.cpp
           fleet_test.cpp line_tail_test.cpp local_address_test.cpp options_test.cpp pinned_file_test.cpp program_file_test.cpp
           value_store_test.cpp wire_test.cpp
-  LIBRARIES penstock_worker penstock_worker_core penstock_proto penstock_values)
+  LIBRARIES penstock_worker penstock_worker_core penstock_proto penstock_transport)
 
-penstock_program(worker_helper worker_helper.cpp)
+penstock_test_program(worker_helper worker_helper.cpp)
 target_link_libraries(worker_helper PRIVATE penstock_worker penstock_worker_core)
 
 penstock_test(worker_process_test LABEL integration BUSY
   SOURCES garbage_test.cpp link_test.cpp program_host_test.cpp supervisor_test.cpp value_server_test.cpp worker_test.cpp
-  LIBRARIES penstock_worker penstock_worker_core penstock_proto penstock_sha256 penstock_values penstock_listener penstock_asio gRPC::grpc++)
+  LIBRARIES penstock_worker penstock_worker_core penstock_proto penstock_transport penstock_asio gRPC::grpc++)
 target_compile_definitions(worker_process_test PRIVATE
   WORKER_HELPER="$<TARGET_FILE:worker_helper>"
   WORKER_PROGRAM="$<TARGET_FILE:penstock-worker>")

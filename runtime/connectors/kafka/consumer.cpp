@@ -18,7 +18,7 @@ void wake_by(const Queue& queue, const EventFd& fd) {
 constexpr auto kLeaveTimeout = std::chrono::seconds{6};
 
 // Adds the partition, which the messages of librdkafka do not contain.
-std::string text_of(const rd_kafka_message_t& failed) {
+std::string error_text_of(const rd_kafka_message_t& failed) {
   const std::string text = rd_kafka_message_errstr(&failed);
   if (failed.rkt == nullptr || failed.partition < 0) return text;
   return std::string(rd_kafka_topic_name(failed.rkt)) + " [" + std::to_string(failed.partition) + "]: " + text;
@@ -129,7 +129,7 @@ std::optional<Consumer::Taken> Consumer::take() {
     const Message message(rd_kafka_consume_queue(messages_.get(), 0));
     if (!message) return std::nullopt;
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-      handle_error(message->err, text_of(*message));
+      handle_error(message->err, error_text_of(*message));
       continue;
     }
     Taken taken{message_of(*message), {}};

@@ -25,7 +25,7 @@ endif()
 penstock_test(kafka_tracker_test LABEL unit
               SOURCES offset_tracker_test.cpp
               LIBRARIES penstock::kafka)
-penstock_program(kafka_consumer kafka_consumer.cpp ${c11_threads})
+penstock_test_program(kafka_consumer kafka_consumer.cpp ${c11_threads})
 target_link_libraries(kafka_consumer PRIVATE penstock::kafka)
 # Starts first, because its cases wait most of the time until consumer groups have formed.
 penstock_test(kafka_test LABEL integration SHARDS 3
@@ -34,7 +34,7 @@ penstock_test(kafka_test LABEL integration SHARDS 3
               LIBRARIES penstock::kafka PkgConfig::rdkafka)
 target_compile_definitions(kafka_test PRIVATE KAFKA_CONSUMER="$<TARGET_FILE:kafka_consumer>")
 add_dependencies(kafka_test kafka_consumer)
-set_tests_properties(kafka_test_0 kafka_test_1 kafka_test_2 PROPERTIES COST 100)
+set_tests_properties(kafka_test_0 kafka_test_1 kafka_test_2 mqtt_test PROPERTIES COST 100)
 if(TARGET example_kafka_word_count)
   target_sources(example_kafka_word_count PRIVATE ${c11_threads})
   target_compile_definitions(kafka_test PRIVATE
