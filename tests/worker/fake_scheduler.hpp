@@ -79,6 +79,7 @@ class FakeSession {
       run.set_attempt(1);
       run.set_plan(1);
       run.set_input(input);
+      sent_[task] = run;
     }
     send(inbox);
   }
@@ -94,7 +95,14 @@ class FakeSession {
       auto batch = batches.take();
       if (!batch) break;
       for (v1::TaskDone& done : *batch->mutable_done()) all.push_back(std::move(done));
+      // A worker returns its queued tasks if no task has ended between two heartbeats.
+      v1::WorkerInbox again;
+      for (const std::uint64_t task : batch->returned()) {
+        if (sent_.contains(task)) *again.add_runs() = sent_[task];
+      }
+      if (again.runs_size() > 0 && !batch->leaving()) send(again);
     }
+    EXPECT_GE(all.size(), count) << "outcomes are missing";
     return all;
   }
   // Returns false if the worker keeps the connection open.
@@ -116,6 +124,7 @@ class FakeSession {
   const v1::WorkerHello hello_;
   grpc::ServerContext* context_;
   Stream* stream_;
+  std::map<std::uint64_t, v1::Run> sent_;  // by task; for the thread of the test
   std::mutex mutex_;
   std::condition_variable ended_;
   bool closed_ = false;
