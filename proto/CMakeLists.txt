@@ -19,6 +19,8 @@ penstock_library(penstock_transport frame.cpp listener.cpp sha256.cpp shared_byt
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
   PRIVATE absl::strings fmt::fmt OpenSSL::Crypto)
+# OpenSSL is updated often. Then only this file is compiled again.
+set_source_files_properties(sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(PENSTOCK_SANITIZE)
   target_compile_options(penstock_proto PRIVATE -fsanitize=${PENSTOCK_SANITIZE})
 endif()
