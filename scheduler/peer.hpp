@@ -4,6 +4,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <string>
@@ -59,6 +60,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
     }
     if (!take_next_batch()) return;
     written_ = proto_frame::encode(out_.frame);
+    encoded_.store(true, std::memory_order_release);
     this->StartWrite(&written_);
   }
 
@@ -116,6 +118,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   }
 
   void OnWriteDone(bool ok) override {
+    static_cast<void>(encoded_.load(std::memory_order_acquire));
     bool finish = false;
     {
       const detail::MutexLock lock(mutex_);
@@ -168,6 +171,8 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   std::size_t bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // in batches_
   Batch out_;                                          // used by the pending write
   grpc::ByteBuffer written_;
+  // Orders flush() before OnWriteDone(). gRPC does that too, but ThreadSanitizer cannot see it.
+  std::atomic<bool> encoded_{false};
   Batch spare_ PENSTOCK_GUARDED_BY(mutex_);  // empty, with the memory of an earlier batch
   bool writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;

@@ -3,11 +3,11 @@ find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(programs.cmake)
 
-# Suppresses reports of sanitizers about code outside of Penstock.
+# Suppresses reports of sanitizers about code outside of Penstock. That needs a long history of stacks.
 function(penstock_sanitized_test name)
   if(PENSTOCK_SANITIZE)
-    set_tests_properties(${name} PROPERTIES ENVIRONMENT
-      "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp:die_after_fork=0")
+    set_tests_properties(${name} PROPERTIES TIMEOUT 1800 ENVIRONMENT
+      "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp:die_after_fork=0:history_size=7")
   endif()
 endfunction()
 
