@@ -1,12 +1,13 @@
 # Most of the time of test.sh goes into compiling programs that run for less than a second. So debug builds with GCC
 # compile them without optimisation and with a precompiled header, and link them with mold if it is installed.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+# With a sanitizer, such programs would be too slow.
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
   add_library(penstock_quick INTERFACE)
   target_compile_options(penstock_quick INTERFACE -O0 -ffold-simple-inlines -pthread)  # some libraries add -pthread
   target_include_directories(penstock_quick INTERFACE ${PROJECT_SOURCE_DIR}/client/include)
   target_link_libraries(penstock_quick INTERFACE penstock_runtime)
   find_program(PENSTOCK_MOLD mold)
-  if(PENSTOCK_MOLD AND NOT PENSTOCK_SANITIZE)
+  if(PENSTOCK_MOLD)
     target_link_options(penstock_quick INTERFACE -fuse-ld=mold)
   endif()
 
