@@ -195,11 +195,10 @@ detail::PortPtr Client::port() const { return {state_, &driver()}; }
 Client::Burst::Burst(const Client& client) : driver_(client.driver()) { driver_.handle(client::BurstBegan{}); }
 Client::Burst::~Burst() { driver_.handle(client::BurstEnded{}); }
 
-detail::CellPtr Client::run(const detail::TaskEntry& entry, const std::string& constants,
-                            detail::CallArguments arguments) const {
+detail::CellPtr Client::run(Call& call, detail::CallArguments arguments) const {
   driver().wait_for_room();
-  const auto plan = driver().call_plan(entry, constants, options());
-  return detail::submit_with(port(), plan, std::move(arguments));
+  if (!call.plan) call.plan = driver().call_plan(*call.spec.entry, call.spec.constants, options());
+  return detail::submit_with(port(), call.plan, std::move(arguments));
 }
 
 detail::CellPtr Client::run(const detail::Stage& named, detail::CallArguments arguments) const {

@@ -155,10 +155,8 @@ class Client {
     requires(!kIsRemoteTask<F>)
   auto submit(const F& function, const Args&... args) const
       -> Future<detail::call_result_t<F, detail::ArgumentOf<Args>...>> {
-    const auto call = detail::call_of<F, detail::ArgumentOf<Args>...>(function);
-    detail::CallArguments arguments(call.input);
-    (arguments.add(args), ...);
-    return {run(*call.entry, call.constants, std::move(arguments)), port(), options_};
+    Call call;
+    return submit_call(call, function, args...);
   }
 
   // Runs a task that the workers know by name. See named_task.hpp.
@@ -183,7 +181,8 @@ class Client {
     std::vector<Future<detail::call_result_t<F, Element, detail::ArgumentOf<Extra>...>>> futures;
     if constexpr (std::ranges::sized_range<Range>) futures.reserve(std::ranges::size(range));
     const Burst burst(*this);
-    for (const auto& value : range) futures.push_back(submit(function, value, extra...));
+    Call call;
+    for (const auto& value : range) futures.push_back(submit_call(call, function, value, extra...));
     return futures;
   }
 
@@ -407,8 +406,20 @@ class Client {
   detail::CellPtr store(detail::Payload bytes) const;
   std::shared_ptr<const void> share(const std::string& name, detail::Payload bytes) const;
   static std::string new_name();  // unique
-  detail::CellPtr run(const detail::TaskEntry& entry, const std::string& constants,
-                      detail::CallArguments arguments) const;
+  // The encoded function and its plan. The first task sets them, and the other tasks of a map() use them again.
+  struct Call {
+    detail::CallSpec spec;
+    detail::PlanPtr plan;
+  };
+  template <class F, class... Args>
+  auto submit_call(Call& call, const F& function, const Args&... args) const
+      -> Future<detail::call_result_t<F, detail::ArgumentOf<Args>...>> {
+    if (!call.plan) call.spec = detail::call_of<F, detail::ArgumentOf<Args>...>(function);
+    detail::CallArguments arguments(call.spec.input);
+    (arguments.add(args), ...);
+    return {run(call, std::move(arguments)), port(), options_};
+  }
+  detail::CellPtr run(Call& call, detail::CallArguments arguments) const;
   detail::CellPtr run(const detail::Stage& named, detail::CallArguments arguments) const;
 
   std::shared_ptr<detail::ClientState> state_;
