@@ -92,7 +92,7 @@ class HttpConnection : public net::Connection {
         co_await answer(refusal->status, refusal->text, version, false);
         co_return false;
       }
-      http::response<http::empty_body> go_on(http::status::continue_, version);
+      http::response<http::string_body> go_on(http::status::continue_, version);
       co_await http::async_write(stream_, go_on, boost::asio::use_awaitable);
     }
     co_await http::async_read(stream_, buffer_, parser, net::into(error));

@@ -23,7 +23,7 @@ constexpr auto kServerHandshake = std::chrono::seconds{5};
 class MessageConnection : public net::Connection, public std::enable_shared_from_this<MessageConnection> {
  public:
   MessageConnection(tcp::socket socket, std::string peer, std::size_t max_bytes, net::Post<std::string> post)
-      : stream_(std::move(socket)), peer_(std::move(peer)), max_bytes_(max_bytes), post_(std::move(post)) {}
+      : socket_(std::move(socket)), peer_(std::move(peer)), max_bytes_(max_bytes), post_(std::move(post)) {}
 
   boost::asio::awaitable<void> serve() override {
     co_await shake_hands();
@@ -41,20 +41,19 @@ class MessageConnection : public net::Connection, public std::enable_shared_from
   }
 
   void close() override {
-    if (!stream_.is_open()) return beast::get_lowest_layer(stream_).close();
+    if (!stream_.is_open()) return socket_.close();
     if (std::exchange(closing_, true)) return;
     stream_.async_close(websocket::close_code::going_away,
-                        [self = shared_from_this()](error_code) { beast::get_lowest_layer(self->stream_).close(); });
+                        [self = shared_from_this()](error_code) { self->socket_.close(); });
   }
 
  private:
   boost::asio::awaitable<void> shake_hands() {
-    auto& socket = beast::get_lowest_layer(stream_);
-    socket.expires_after(kServerHandshake);
+    socket_.expires_after(kServerHandshake);
     beast::flat_buffer buffer;
     http::request<http::empty_body> request;
-    co_await http::async_read(socket, buffer, request, boost::asio::use_awaitable);
-    socket.expires_never();
+    co_await http::async_read(socket_, buffer, request, boost::asio::use_awaitable);
+    socket_.expires_never();
     // No idle timeout: while the stream is slow, nothing is read, and the peer would seem to be disconnected.
     stream_.set_option(websocket::stream_base::timeout{kServerHandshake, websocket::stream_base::none(), false});
     stream_.read_message_max(max_bytes_);
@@ -68,7 +67,9 @@ class MessageConnection : public net::Connection, public std::enable_shared_from
                                                 std::to_string(max_bytes_) + "); its connection was closed")));
   }
 
-  websocket::stream<beast::tcp_stream> stream_;
+  beast::tcp_stream socket_;
+  // It compiles much faster on a plain socket and without compression.
+  websocket::stream<tcp::socket&, false> stream_{socket_.socket()};
   const std::string peer_;
   const std::size_t max_bytes_;
   net::Post<std::string> post_;

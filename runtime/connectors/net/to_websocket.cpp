@@ -5,8 +5,8 @@
 #include "runtime/connectors/net/uplink_sink.hpp"
 
 #include <array>
+#include <boost/asio/connect.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/websocket.hpp>
 #include <boost/system/system_error.hpp>
 #include <charconv>
@@ -61,9 +61,9 @@ class WebsocketUplink : public net::Uplink {
     stream_.emplace(executor());
     const auto endpoints = co_await resolver_.async_resolve(address_.host, address_.port, use_awaitable);
     if (cut_) throw boost::system::system_error(boost::asio::error::operation_aborted);
-    auto& socket = beast::get_lowest_layer(*stream_);
-    co_await socket.async_connect(endpoints, use_awaitable);
-    net::set_up(socket.socket());
+    auto& socket = stream_->next_layer();
+    co_await boost::asio::async_connect(socket, endpoints, use_awaitable);
+    net::set_up(socket);
     stream_->set_option(websocket::stream_base::timeout{kClientHandshake, websocket::stream_base::none(), false});
     stream_->binary(binary_);
     stream_->read_message_max(0);  // no limit, because messages are read in pieces and dropped
@@ -94,7 +94,7 @@ class WebsocketUplink : public net::Uplink {
   void cut() override {
     cut_ = true;
     resolver_.cancel();
-    if (stream_) beast::get_lowest_layer(*stream_).close();
+    if (stream_) beast::close_socket(stream_->next_layer());
   }
 
  private:
@@ -108,7 +108,7 @@ class WebsocketUplink : public net::Uplink {
   const Address address_;
   const bool binary_;
   tcp::resolver resolver_;
-  std::optional<websocket::stream<beast::tcp_stream>> stream_;
+  std::optional<websocket::stream<tcp::socket, false>> stream_;  // false: without compression
   bool cut_ = false;
 };
 
