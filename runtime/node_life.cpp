@@ -102,6 +102,12 @@ void free_nodes(std::vector<NodePtr> nodes) {
   InlineEmit::current.any_retired = true;
 }
 
+NodeContext::NodeContext(Shared<Graph> its_graph, Shared<LoopDomain> its_domain)
+    : graph(std::move(its_graph)), domain(std::move(its_domain)) {}
+NodeContext::NodeContext(const NodeContext&) = default;
+NodeContext& NodeContext::operator=(const NodeContext&) = default;
+NodeContext::~NodeContext() = default;
+
 NodeContext NodeContext::fresh() { return {Graph::create(), Shared(new LoopDomain)}; }
 
 void WhileAlive<Method>::operator()() {

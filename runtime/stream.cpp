@@ -103,6 +103,15 @@ bool may_enter(const NodeLife& life, Delivery& delivery) {
 
 }  // namespace detail
 
+// Not inline, because a program would compile them for each of its nodes.
+NodeHandle::NodeHandle(const detail::GraphHold& hold, detail::NodeBase* node)
+    : hold_(hold), node_(node), life_(node->life()) {}
+NodeHandle::NodeHandle(const NodeHandle&) = default;
+NodeHandle::NodeHandle(NodeHandle&&) noexcept = default;
+NodeHandle& NodeHandle::operator=(const NodeHandle&) = default;
+NodeHandle& NodeHandle::operator=(NodeHandle&&) noexcept = default;
+NodeHandle::~NodeHandle() = default;
+
 void NodeHandle::wait_inline(const char* call, const char* instead, detail::Delivery delivery) const {
   delivery.run_rounds();
   if (delivery.immediate()) {

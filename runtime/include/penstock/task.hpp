@@ -68,18 +68,18 @@ struct [[gnu::visibility("hidden")]] Bound {
     auto owner = share_object(bound, [](const void* same) { delete static_cast<const Bound*>(same); });
     Decoder in(constants);
     const bool ok = FunctionCodec<F>::decode(in, bound->function) &&
-                    std::apply([&](auto&... values) { return (in.read(values) && ...); }, bound->extra);
+                    detail::apply([&](auto&... values) { return (in.read(values) && ...); }, bound->extra);
     error = error_of(in, ok);
     return error.empty() ? std::move(owner) : nullptr;
   }
 
   template <class Call, class T>
   auto apply(T& value) const {
-    return std::apply([&](const Extra&... values) { return Call::call(function.get(), value, values...); }, extra);
+    return detail::apply([&](const Extra&... values) { return Call::call(function.get(), value, values...); }, extra);
   }
 
   void prepare_extra() const {
-    std::apply([](const Extra&... values) { (prepare(values), ...); }, extra);
+    detail::apply([](const Extra&... values) { (prepare(values), ...); }, extra);
   }
 };
 
@@ -174,7 +174,7 @@ inline constexpr bool kHasHandles<WithExtra<F, Extra...>> = (kIsHandle<Extra> ||
 template <class F, class Visit>
 void visit_handles(const F& function, Visit visit) {
   if constexpr (kHasHandles<F>) {
-    std::apply([&](const auto&... extra) { (visit(extra), ...); }, std::get<1>(function.made_of));
+    detail::apply([&](const auto&... extra) { (visit(extra), ...); }, std::get<1>(function.made_of));
   }
 }
 template <class F>
@@ -287,7 +287,7 @@ struct [[gnu::visibility("hidden")]] CallTask
     if constexpr (!kPointer) {
       if (!FunctionCodec<F>::decode(in, input.function)) return;
     }
-    std::apply([&](auto&... arg) { (void)(read_argument(in, arg) && ...); }, input.args);
+    detail::apply([&](auto&... arg) { (void)(read_argument(in, arg) && ...); }, input.args);
   }
   static void call(const void* bound, Value& value) {
     const Input& input = value.get<Input>();
@@ -297,7 +297,7 @@ struct [[gnu::visibility("hidden")]] CallTask
     } else {
       function = &input.function.get();
     }
-    Result result = std::apply(
+    Result result = detail::apply(
         [&](const auto&... args) {
           (prepare(args), ...);
           return PlainCall<F, std::remove_cvref_t<decltype(args)>...>::call(*function, args...);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/remote_join.hpp"
 #include "penstock/distributed_stream.hpp"
 
@@ -187,7 +188,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
     check_cluster();
     std::string key;
     if constexpr (!std::is_same_v<Key, NoKey>) {
-      encode(static_cast<const Stored<std::invoke_result_t<const Key&, const T&>>&>(std::invoke(key_, value)), key);
+      encode(static_cast<const Stored<std::invoke_result_t<const Key&, const T&>>&>(detail::invoke(key_, value)), key);
     }
     std::any element;
     if constexpr (std::is_copy_constructible_v<T>) {

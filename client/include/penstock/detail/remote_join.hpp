@@ -9,6 +9,7 @@
 
 #include "penstock/detail/encoding.hpp"
 #include "penstock/detail/in_order.hpp"
+#include "penstock/detail/invoke.hpp"
 
 namespace penstock::detail {
 
@@ -53,7 +54,7 @@ class RemoteAssembleTuple : public RemoteAssemble, public Receiver<RemoteAssembl
 
   void receive(const std::tuple<Part...>& parts, Delivery& delivery) {
     Parts all;
-    std::apply([&](const auto&... part) { (all.add(part), ...); }, parts);
+    detail::apply([&](const auto&... part) { (all.add(part), ...); }, parts);
     push_value(all.take(), delivery);
   }
   void end_now(Delivery& delivery) override { end_down(delivery); }

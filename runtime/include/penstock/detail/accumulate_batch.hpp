@@ -172,7 +172,7 @@ struct [[gnu::visibility("hidden")]] AccumulateBatch {
   // exception.
   static void step(const F& function, S& state, const T& value, std::string& out) {
     if constexpr (kInPlace) {
-      std::invoke(function, state, value);
+      detail::invoke(function, state, value);
       emit(state, state, out);
     } else if constexpr (kReturnsState) {
       auto [next, result] = Call::call(function, state, value);

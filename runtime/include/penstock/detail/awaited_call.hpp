@@ -11,13 +11,16 @@
 #include "penstock/detail/coroutine.hpp"
 #include "penstock/detail/local_call.hpp"
 #include "penstock/detail/node.hpp"
+#include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
 
-template <class F, class T, class R>
+// It hides the type of the function. So the compiler generates a node and its coroutines only once for each T and R.
+template <class T, class R>
 class AwaitedCall {
  public:
-  explicit AwaitedCall(F function) : function_(std::move(function)) {}
+  template <class F>
+  explicit AwaitedCall(F function) : function_(new FunctionOf<F>(std::move(function))) {}
 
   // Awaits the function for `value`, then calls use(result), or use() if there is no result. Returns null, or the error
   // of the last attempt. All arguments must outlive the coroutine.
@@ -32,10 +35,10 @@ class AwaitedCall {
         }
         T& argument = copy ? *copy : value;
         if constexpr (std::is_void_v<R>) {
-          co_await call_with(function_, std::move(argument));
+          co_await function_->call(argument);
           use();
         } else {
-          R result = co_await call_with(function_, std::move(argument));
+          R result = co_await function_->call(argument);
           use(std::move(result));
         }
       } catch (...) {
@@ -56,7 +59,18 @@ class AwaitedCall {
   }
 
  private:
-  const F function_;
+  struct Function {
+    virtual ~Function() = default;
+    virtual asio::awaitable<R> call(T& value) const = 0;  // may move from the value
+  };
+  template <class F>
+  struct FunctionOf final : Function {
+    explicit FunctionOf(F&& given) : function(std::move(given)) {}
+    asio::awaitable<R> call(T& value) const override { return call_with(function, std::move(value)); }
+    const F function;
+  };
+
+  Owned<const Function> function_;
 };
 
 }  // namespace penstock::detail

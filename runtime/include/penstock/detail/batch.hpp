@@ -38,6 +38,12 @@ class AllElements {
   BatchTokens tokens_;
 };
 
+template <class T>
+struct ElementWithToken {
+  T value;
+  Token token;
+};
+
 // Collects elements with distinct keys.
 template <class T, class Key>
 class DistinctElements {
@@ -71,10 +77,7 @@ class DistinctElements {
   }
 
  private:
-  struct Item {
-    T value;
-    Token token;
-  };
+  using Item = ElementWithToken<T>;
   using Items = std::list<Item>;
 
   template <class U>

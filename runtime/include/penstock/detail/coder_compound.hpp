@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "penstock/detail/coder.hpp"
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/pointer_free.hpp"
 
 namespace penstock::detail {
@@ -40,13 +41,13 @@ consteval std::size_t sum_of_min_sizes(Types<Ts...>) {
 
 template <class Tuple>
 void encode_each(const Tuple& values, std::string& out) {
-  std::apply([&](const auto&... value) { (Coder<std::remove_cvref_t<decltype(value)>>::encode(value, out), ...); },
-             values);
+  detail::apply([&](const auto&... value) { (Coder<std::remove_cvref_t<decltype(value)>>::encode(value, out), ...); },
+                values);
 }
 
 template <class Tuple>
 bool decode_each(Decoder& in, Tuple&& values) {
-  return std::apply([&](auto&... value) { return (in.read(value) && ...); }, values);
+  return detail::apply([&](auto&... value) { return (in.read(value) && ...); }, values);
 }
 
 template <class... Ts>

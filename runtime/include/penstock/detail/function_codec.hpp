@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "penstock/detail/encoding.hpp"
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/module.hpp"
 #include "penstock/detail/pointer_free.hpp"
 
@@ -187,11 +188,11 @@ struct [[gnu::visibility("hidden")]] FunctionCodec {
 template <class F, class... Part>
 struct [[gnu::visibility("hidden")]] ComposedFunctionCodec<F, std::tuple<Part...>> {
   static void encode(const F& function, std::string& out) {
-    std::apply([&](const Part&... part) { (FunctionCodec<Part>::encode(part, out), ...); }, function.made_of);
+    detail::apply([&](const Part&... part) { (FunctionCodec<Part>::encode(part, out), ...); }, function.made_of);
   }
   static bool decode(Decoder& in, Kept<F>& out) {
     std::tuple<Kept<Part>...> parts;
-    return std::apply(
+    return detail::apply(
         [&](Kept<Part>&... part) {
           if (!(FunctionCodec<Part>::decode(in, part) && ...)) return false;
           out.emplace(F{{part.get()...}});

@@ -3,6 +3,7 @@
 // static_assert.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <functional>
 #include <string>
@@ -13,7 +14,7 @@
 
 namespace penstock::detail {
 
-// Like std::is_invocable, std::invoke and std::invoke_result, which take the compiler longer.
+// Like std::is_invocable, std::invoke, std::invoke_result and std::apply, which take the compiler longer.
 template <class F, class... Args>
 concept Invocable = requires(F&& function, Args&&... args) {
   static_cast<F&&>(function)(static_cast<Args&&>(args)...);
@@ -29,6 +30,16 @@ template <class F, class... Args>
 
 template <class F, class... Args>
 using InvokeResult = decltype(detail::invoke(std::declval<F>(), std::declval<Args>()...));
+
+template <class F, class Tuple, std::size_t... kIndex>
+[[gnu::always_inline]] constexpr decltype(auto) apply(F&& function, Tuple&& parts, std::index_sequence<kIndex...>) {
+  return function(std::get<kIndex>(static_cast<Tuple&&>(parts))...);
+}
+template <class F, class Tuple>
+[[gnu::always_inline]] constexpr decltype(auto) apply(F&& function, Tuple&& parts) {
+  return detail::apply(function, static_cast<Tuple&&>(parts),
+                       std::make_index_sequence<std::tuple_size_v<std::remove_reference_t<Tuple>>>());
+}
 
 // The default type of the function parameters of nodes and submit(). The compiler falls back to it if it cannot deduce
 // a type, because the function is overloaded or a template. Its error then names this class and shows the constructor

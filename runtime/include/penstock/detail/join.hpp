@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/port.hpp"
 #include "penstock/detail/stream_class.hpp"
@@ -155,7 +156,7 @@ auto join_streams(const std::tuple<const Args&...>& args, NodeArguments&&... nod
   }(std::index_sequence_for<Args...>());
   static_assert(kFits, "join_streams() needs one stream for each input of the node, with the type of that input");
   Joined joined;
-  std::apply([&](const Args&... each) { (joined.add(each), ...); }, args);
+  detail::apply([&](const Args&... each) { (joined.add(each), ...); }, args);
   Node& made = make_node<Node>(joined.join(), std::forward<NodeArguments>(node_arguments)...);
   GraphHold hold(made.graph());
   joined.connect(made);

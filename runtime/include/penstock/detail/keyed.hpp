@@ -55,11 +55,11 @@ void call_key(NodeBase& node, Delivery& delivery, const Key& key, const T& eleme
   using Result = std::invoke_result_t<const Key&, const T&>;
   if constexpr (std::is_lvalue_reference_v<Result>) {
     call_user(
-        node, delivery, [&] { return std::addressof(std::invoke(key, element)); },
+        node, delivery, [&] { return std::addressof(detail::invoke(key, element)); },
         [&](auto* made) { use(std::as_const(*made)); });
   } else {
     call_user(
-        node, delivery, [&] { return std::invoke(key, element); }, [&](auto&& made) { use(std::as_const(made)); });
+        node, delivery, [&] { return detail::invoke(key, element); }, [&](auto&& made) { use(std::as_const(made)); });
   }
 }
 

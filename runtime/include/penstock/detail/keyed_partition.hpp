@@ -11,6 +11,16 @@
 
 namespace penstock::detail {
 
+template <class T, class K>
+struct BatchOfKey {
+  const K* key = nullptr;
+  std::vector<T> elements = {};
+  BatchTokens tokens = {};
+  Loop::Timer timer = {};
+  bool due = false;
+  Flight flight = {};  // set if there is a timeout; without one, drain() does not wait for batches
+};
+
 template <class T, class Key>
 class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::vector<T>> {
   using K = KeyOf<Key, T>;
@@ -43,14 +53,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   }
 
  private:
-  struct Batch {
-    const K* key = nullptr;
-    std::vector<T> elements = {};
-    BatchTokens tokens = {};
-    Loop::Timer timer = {};
-    bool due = false;
-    Flight flight = {};  // set if there is a timeout; without one, drain() does not wait for batches
-  };
+  using Batch = BatchOfKey<T, K>;
   using Batches = std::list<Batch>;
 
   template <class U>

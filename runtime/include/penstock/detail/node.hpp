@@ -295,7 +295,7 @@ class Operator : public NodeBase, public Receiver<Derived, In>, public Outlet<Ou
   NodeBase& node() final { return *this; }
 
   // Called at the end of the stream, before the downstreams end.
-  void flush(Delivery&) {}
+  [[gnu::always_inline]] void flush(Delivery&) {}
 
   void end_now(Delivery& delivery) override {
     auto& self = static_cast<Derived&>(*this);

@@ -40,7 +40,7 @@ struct PluckMember {
   std::tuple<Member> made_of;  // see function_codec.hpp
   template <class T>
   decltype(auto) operator()(const T& element) const {
-    return std::invoke(std::get<0>(made_of), element);
+    return detail::invoke(std::get<0>(made_of), element);
   }
 };
 
@@ -108,7 +108,7 @@ struct Plucker {
       return take(std::get<0>(made_of), element);
     } else {
       // Braces guarantee the order.
-      return std::apply(
+      return detail::apply(
           [&](const Plucks&... pluck) {
             return std::tuple<decltype(take(pluck, element))...>{take(pluck, element)...};
           },

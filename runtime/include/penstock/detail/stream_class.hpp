@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/local_call.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/with_extra.hpp"
@@ -57,8 +58,12 @@ struct VisualizeOptions {
 // A handle to any node of a graph. Stream<T> and Sink derive from it.
 class NodeHandle {
  public:
-  NodeHandle(detail::GraphHold hold, detail::NodeBase* node)
-      : hold_(std::move(hold)), node_(node), life_(node->life()) {}
+  NodeHandle(const detail::GraphHold& hold, detail::NodeBase* node);
+  NodeHandle(const NodeHandle&);
+  NodeHandle(NodeHandle&&) noexcept;
+  NodeHandle& operator=(const NodeHandle&);
+  NodeHandle& operator=(NodeHandle&&) noexcept;
+  ~NodeHandle();
 
   // Returns the name given by named(), or the kind of the node, such as "map".
   std::string name() const { return life_->name(); }
@@ -236,7 +241,7 @@ class Stream : public NodeHandle {
   // Calls op(stream) and returns its result, so that your own functions fit into a chain of nodes.
   template <class Op = Function>
   auto pipe(Op&& op) const {
-    return std::invoke(std::forward<Op>(op), *this);
+    return detail::invoke(std::forward<Op>(op), *this);
   }
 
   // ---- nodes ----
@@ -457,8 +462,8 @@ class Stream : public NodeHandle {
   Stream gather(const GatherOptions&) const { return *this; }
 
   // ---- for nodes ----
-  Stream(detail::GraphHold hold, detail::Outlet<T>* outlet)
-      : NodeHandle(std::move(hold), &outlet->node()), outlet_(outlet) {}
+  Stream(const detail::GraphHold& hold, detail::Outlet<T>* outlet)
+      : NodeHandle(hold, &outlet->node()), outlet_(outlet) {}
   detail::Outlet<T>& outlet() const { return *outlet_; }
   using NodeHandle::pin;
 
@@ -471,14 +476,13 @@ class Stream : public NodeHandle {
     return Sink(hold_, &attach<Node>(std::forward<Arguments>(arguments)...));
   }
   // Returns a handle to a node that attach() has made.
-  template <class Node>
-  auto handle(Node& node) const {
-    return Stream<typename Node::Element>(hold_, &node);
+  template <class Out>
+  [[gnu::noinline]] Stream<Out> handle(detail::Outlet<Out>& node) const {
+    return Stream<Out>(hold_, &node);
   }
 
  private:
-  explicit Stream(std::pair<detail::GraphHold, detail::Outlet<T>*> source)
-      : Stream(std::move(source.first), source.second) {}
+  explicit Stream(std::pair<detail::GraphHold, detail::Outlet<T>*> source) : Stream(source.first, source.second) {}
 
   detail::Outlet<T>* outlet_;
 };

@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/detail/recent_keys.hpp"
 #include "penstock/detail/sliding_aggregate.hpp"
@@ -32,7 +33,7 @@ class OneWindow {
 
   // `now` is ignored without an interval.
   Out add(const T& value, TimePoint now, TokensOfStep& tokens) {
-    return window_.add(aggregate_, bounds_, std::invoke(projection_, value), now, tokens);
+    return window_.add(aggregate_, bounds_, detail::invoke(projection_, value), now, tokens);
   }
 
   // Both require an interval. The first returns when the oldest element with a token arrived, or an earlier time. The
@@ -47,6 +48,13 @@ class OneWindow {
   const A aggregate_;
   const P projection_;
   SlidingAggregate<A, V> window_;
+};
+
+template <class A, class V>
+struct WindowOfKey {
+  using ByTime = std::multimap<TimePoint, WindowOfKey*>;
+  SlidingAggregate<A, V> elements;
+  std::optional<typename ByTime::iterator> time = {};
 };
 
 // A window for each key.
@@ -69,8 +77,8 @@ class WindowOfEachKey {
   const WindowBounds& bounds() const { return bounds_; }
 
   Out add(const T& value, TimePoint now, TokensOfStep& tokens) {
-    Key key = std::invoke(key_, value);
-    const V projected = std::invoke(projection_, value);
+    Key key = detail::invoke(key_, value);
+    const V projected = detail::invoke(projection_, value);
     if (bounds_.interval) drop_empty(now - *bounds_.interval, tokens);
     Window& window = windows_.use(key, [] { return Window(); });
     if (windows_.size() > max_keys_) drop_oldest(tokens);
@@ -98,12 +106,7 @@ class WindowOfEachKey {
   }
 
  private:
-  struct Window;
-  using ByTime = std::multimap<TimePoint, Window*>;
-  struct Window {
-    SlidingAggregate<A, V> elements;
-    std::optional<typename ByTime::iterator> time = {};
-  };
+  using Window = WindowOfKey<A, V>;
 
   void note_time(Window& window) {
     const auto oldest = window.time ? std::nullopt : window.elements.oldest_with_tokens();
@@ -130,7 +133,7 @@ class WindowOfEachKey {
   const P projection_;
   RecentKeys<Key, Window> windows_;
   // Windows that hold tokens, by the arrival of their oldest element or an earlier time. Used only with an interval.
-  ByTime by_time_;
+  typename Window::ByTime by_time_;
 };
 
 // Releases the tokens of elements that expire while no new element arrives.

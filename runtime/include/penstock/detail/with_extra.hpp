@@ -29,9 +29,9 @@ struct WithExtra {
   template <class... Args>
     requires std::is_invocable_v<const F&, Args..., const Extra&...>
   decltype(auto) operator()(Args&&... args) const {
-    return std::apply(
+    return detail::apply(
         [&](const Extra&... extra) -> decltype(auto) {
-          return std::invoke(std::get<0>(made_of), std::forward<Args>(args)..., extra...);
+          return detail::invoke(std::get<0>(made_of), std::forward<Args>(args)..., extra...);
         },
         std::get<1>(made_of));
   }

@@ -33,6 +33,7 @@
 #pragma once
 
 #include "penstock/detail/accumulate_check.hpp"
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/running_state.hpp"
 #include "penstock/detail/stream_class.hpp"
 
@@ -57,9 +58,9 @@ class AccumulateNode : public Operator<AccumulateNode<F, T, State>, T, State> {
           }
           State& state = state_.get();
           if constexpr (InPlace<F, State, T>) {
-            std::invoke(function_, state, std::as_const(value));
+            detail::invoke(function_, state, std::as_const(value));
           } else {
-            state = std::invoke(function_, std::as_const(state), std::as_const(value));
+            state = detail::invoke(function_, std::as_const(state), std::as_const(value));
           }
         },
         [&] { state_.push_down(*this, delivery); });
@@ -81,14 +82,14 @@ struct OutputStep {
   template <class F, class State, class T>
   static Emitted<State> run(const F& function, State& state, const T& value) {
     if constexpr (Form::kReturnsState) {
-      auto result = std::invoke(function, std::as_const(state), value);
+      auto result = detail::invoke(function, std::as_const(state), value);
       state = std::get<0>(std::move(result));
       return emitted(state, std::get<1>(std::move(result)));
     } else if constexpr (InPlace<F, State, T>) {
-      std::invoke(function, state, value);
+      detail::invoke(function, state, value);
       return emitted(state, state);
     } else {
-      state = std::invoke(function, std::as_const(state), value);
+      state = detail::invoke(function, std::as_const(state), value);
       return emitted(state, state);
     }
   }

@@ -34,6 +34,7 @@
 #include <string>
 #include <tuple>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/join.hpp"
 #include "penstock/detail/latest.hpp"
 #include "penstock/nodes/options.hpp"
@@ -107,7 +108,7 @@ template <class T>
 template <class... Others>
 auto Stream<T>::combine_latest(const Others&... others) const {
   const auto [streams, options] = detail::split_options<CombineLatestOptions>(*this, others...);
-  return std::apply(
+  return detail::apply(
       [&options = options]<class... S>(const S&... stream) {
         static_assert((detail::AnyStream<S> && ...), "combine_latest() joins streams only");
         constexpr bool kCanBeCopied = (detail::kCopyable<detail::PartOf<S>> && ...);

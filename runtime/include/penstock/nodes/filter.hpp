@@ -21,6 +21,7 @@
 //   source.filter([](int x) { return x % 2 == 0; }).sink(print);
 #pragma once
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -35,7 +36,7 @@ class FilterNode : public Operator<FilterNode<F, T>, T, T> {
   template <class U>
   void receive(U&& value, Delivery& delivery) noexcept {
     call_user(
-        *this, delivery, [&]() -> bool { return std::invoke(predicate_, std::as_const(value)); },
+        *this, delivery, [&]() -> bool { return detail::invoke(predicate_, std::as_const(value)); },
         [&](bool passes) {
           if (passes) this->push_down(std::forward<U>(value), delivery);
         });

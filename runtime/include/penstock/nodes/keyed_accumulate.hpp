@@ -32,6 +32,7 @@
 #include <limits>
 #include <optional>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/recent_keys.hpp"
 #include "penstock/nodes/accumulate.hpp"
 #include "penstock/nodes/options.hpp"
@@ -57,12 +58,12 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
     call_user(
         *this, delivery,
         [&] {
-          item = &item_of(std::invoke(key_, std::as_const(value)));
+          item = &item_of(detail::invoke(key_, std::as_const(value)));
           State& state = item->get().second;
           if constexpr (InPlace<F, State, T>) {
-            std::invoke(function_, state, std::as_const(value));
+            detail::invoke(function_, state, std::as_const(value));
           } else {
-            state = std::invoke(function_, std::as_const(state), std::as_const(value));
+            state = detail::invoke(function_, std::as_const(state), std::as_const(value));
           }
         },
         [&] {
@@ -109,7 +110,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
 
  private:
   Emitted step(const T& value) {
-    KeyOf<K, T> key = std::invoke(key_, value);
+    KeyOf<K, T> key = detail::invoke(key_, value);
     State& state = states_.use(key, [&] { return start_; });
     if (states_.size() > max_keys_) states_.drop_oldest();
     auto out = Step::run(function_, state, value);

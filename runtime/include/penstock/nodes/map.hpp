@@ -48,12 +48,12 @@ class MapNode : public Operator<MapNode<F, T, R>, T, R> {
 };
 
 // Awaits one call at a time. The arguments of the next calls wait in a queue with the deliveries of their emit() calls,
-// so the queue is never longer than the number of those.
-template <class Derived, class F, class T, class R, class Out>
-class AwaitingNode : public Operator<Derived, T, Out> {
+// so the queue is never longer than the number of those. Out is R, or Nothing for a sink.
+template <class T, class R, class Out>
+class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
  public:
-  AwaitingNode(NodeContext context, const char* kind, F function)
-      : Operator<Derived, T, Out>(std::move(context), kind), call_(std::move(function)) {}
+  AwaitingNode(NodeContext context, const char* kind, AwaitedCall<T, R> call)
+      : Operator<AwaitingNode, T, Out>(std::move(context), kind), call_(std::move(call)) {}
 
   void start() override { this->need_loop({}); }
 
@@ -113,22 +113,14 @@ class AwaitingNode : public Operator<Derived, T, Out> {
 
   static asio::awaitable<void> run_function(AwaitingNode* self) {
     Item& item = self->queue_.front();
-    auto error = co_await self->call_.run(*self, *item.value, [self, &item](auto&&... result) {
-      static_cast<Derived*>(self)->completed(std::forward<decltype(result)>(result)..., item.delivery);
+    auto error = co_await self->call_.run(*self, *item.value, [&]([[maybe_unused]] auto&&... result) {
+      if constexpr (!std::is_same_v<Out, Nothing>) self->push_down(std::move(result)..., item.delivery);
     });
     if (error) self->give_up(std::move(error), self->call_.element(*self, *item.value), item.delivery);
   }
 
-  const AwaitedCall<F, T, R> call_;
+  const AwaitedCall<T, R> call_;
   std::deque<Item> queue_;
-};
-
-template <class F, class T, class R>
-class AwaitingMapNode : public AwaitingNode<AwaitingMapNode<F, T, R>, F, T, R, R> {
- public:
-  AwaitingMapNode(NodeContext context, F function)
-      : AwaitingNode<AwaitingMapNode, F, T, R, R>(std::move(context), "map", std::move(function)) {}
-  void completed(R&& result, Delivery& delivery) { this->push_down(std::move(result), delivery); }
 };
 
 }  // namespace detail
@@ -151,7 +143,8 @@ auto Stream<T>::map(F function, Extra... extra) const {
     if constexpr (std::is_void_v<Value>) {
       return detail::refused_stream();
     } else {
-      return handle(attach<detail::AwaitingMapNode<F, T, Value>>(std::move(function)));
+      return handle(
+          attach<detail::AwaitingNode<T, Value, Value>>("map", detail::AwaitedCall<T, Value>(std::move(function))));
     }
   } else {
     return handle(attach<detail::MapNode<F, T, Result>>(std::move(function)));

@@ -38,13 +38,13 @@
 namespace penstock {
 namespace detail {
 
-template <class F, class T, class R>
-class MapAsyncNode : public Operator<MapAsyncNode<F, T, R>, T, R> {
+template <class T, class R>
+class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
  public:
-  MapAsyncNode(NodeContext context, std::size_t parallelism, F function)
+  MapAsyncNode(NodeContext context, std::size_t parallelism, AwaitedCall<T, R> call)
       : Operator<MapAsyncNode, T, R>(std::move(context), "map_async"),
         parallelism_(parallelism),
-        call_(std::move(function)) {}
+        call_(std::move(call)) {}
 
   void start() override { this->need_loop({}); }
 
@@ -152,7 +152,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<F, T, R>, T, R> {
   }
 
   const std::size_t parallelism_;
-  const AwaitedCall<F, T, R> call_;
+  const AwaitedCall<T, R> call_;
   std::deque<Item> items_;   // may exceed parallelism_ by the number of emit() calls that wait
   std::size_t started_ = 0;  // how many of them, from the front, have a running or finished function
   InHand in_hand_;
@@ -180,7 +180,8 @@ auto Stream<T>::map_async(F function, Size parallelism, Extra... extra) const {
   } else if constexpr (sizeof...(Extra) > 0) {
     return map_async(detail::with_extra(std::move(function), std::move(extra)...), parallelism);
   } else {
-    return handle(attach<detail::MapAsyncNode<F, T, typename Awaitable::Value>>(calls, std::move(function)));
+    using Value = typename Awaitable::Value;
+    return handle(attach<detail::MapAsyncNode<T, Value>>(calls, detail::AwaitedCall<T, Value>(std::move(function))));
   }
 }
 

@@ -35,21 +35,15 @@ class SinkNode : public Operator<SinkNode<F, T>, T, Nothing> {
 
   template <class U>
   void receive(U&& value, Delivery& delivery) noexcept {
-    call_user(
-        *this, delivery, [&] { static_cast<void>(call_with(function_, std::forward<U>(value))); }, [] {});
+    try {
+      static_cast<void>(call_with(function_, std::forward<U>(value)));
+    } catch (...) {
+      this->handle_error(std::current_exception(), delivery);
+    }
   }
 
  private:
   [[no_unique_address]] const F function_;
-};
-
-template <class F, class T, class R>
-class AwaitingSinkNode : public AwaitingNode<AwaitingSinkNode<F, T, R>, F, T, R, Nothing> {
- public:
-  AwaitingSinkNode(NodeContext context, F function)
-      : AwaitingNode<AwaitingSinkNode, F, T, R, Nothing>(std::move(context), "sink", std::move(function)) {}
-  template <class... Ignored>
-  void completed(Ignored&&...) {}
 };
 
 }  // namespace detail
@@ -62,7 +56,8 @@ Sink Stream<T>::sink(F function, Extra... extra) const {
     return sink(detail::with_extra(std::move(function), std::move(extra)...));
   } else if constexpr (detail::IsAwaitable<Result>::value) {
     using Value = typename detail::IsAwaitable<Result>::Value;
-    return attach_sink<detail::AwaitingSinkNode<F, T, Value>>(std::move(function));
+    return attach_sink<detail::AwaitingNode<T, Value, detail::Nothing>>(
+        "sink", detail::AwaitedCall<T, Value>(std::move(function)));
   } else {
     return attach_sink<detail::SinkNode<F, T>>(std::move(function));
   }

@@ -20,6 +20,7 @@
 //   prices.zip(amounts).starmap([](double price, int amount) { return price * amount; }).sink(print);
 #pragma once
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/nodes/map.hpp"
 
 namespace penstock {
@@ -47,17 +48,17 @@ struct Starred {
   template <class T, class... Extra>
     requires requires { std::tuple_size<T>::value; } && (!takes_own_parts<F, T, Extra...>())
   decltype(auto) operator()(const T& value, const Extra&... extra) const {
-    return std::apply([&](const auto&... parts) -> decltype(auto) { return std::invoke(function, parts..., extra...); },
-                      value);
+    return detail::apply(
+        [&](const auto&... parts) -> decltype(auto) { return detail::invoke(function, parts..., extra...); }, value);
   }
 
   // Passes rvalues, so that the function can move the parts.
   template <class T, class... Extra>
     requires(takes_own_parts<F, T, Extra...>())
   decltype(auto) operator()(T&& value, const Extra&... extra) const {
-    return std::apply(
+    return detail::apply(
         [&](auto&&... parts) -> decltype(auto) {
-          return std::invoke(function, std::forward<decltype(parts)>(parts)..., extra...);
+          return detail::invoke(function, std::forward<decltype(parts)>(parts)..., extra...);
         },
         std::move(value));
   }

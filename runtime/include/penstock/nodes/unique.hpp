@@ -45,13 +45,11 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
   }
 
  private:
-  struct Known {};
-
   bool is_new(const KeyOf<Key, T>& key) {
     bool is_new = false;
     known_.use(key, [&is_new] {
       is_new = true;
-      return Known{};
+      return Nothing{};
     });
     if (known_.size() > maxsize_) known_.drop_oldest();
     return is_new;
@@ -59,7 +57,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
 
   const Key key_;
   const std::size_t maxsize_;
-  RecentKeys<KeyOf<Key, T>, Known> known_;
+  RecentKeys<KeyOf<Key, T>, Nothing> known_;
 };
 
 }  // namespace detail

@@ -37,6 +37,7 @@
 #include <array>
 #include <tuple>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/join.hpp"
 #include "penstock/detail/side.hpp"
 #include "penstock/nodes/options.hpp"
@@ -76,11 +77,12 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
   }
 
   NodeBase::Holdup holdup() const override {
-    const bool any = std::apply([&](const auto&... side) { return (side.any_waits(options_.maxsize) || ...); }, sides_);
+    const bool any =
+        detail::apply([&](const auto&... side) { return (side.any_waits(options_.maxsize) || ...); }, sides_);
     return {.why = any ? "waits for its other inputs" : nullptr};
   }
   bool refuse_vain_waits() override {
-    return std::apply([&](auto&... side) { return (side.refuse_waiting(options_.maxsize, *this) | ...); }, sides_);
+    return detail::apply([&](auto&... side) { return (side.refuse_waiting(options_.maxsize, *this) | ...); }, sides_);
   }
 
  private:
@@ -157,7 +159,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
   void end_if_over(Delivery& delivery) {
     if (!any_over(Indices{}) || std::exchange(over_, true)) return;
     this->end_down(delivery);
-    std::apply([](auto&... sides) { (sides.drop(), ...); }, sides_);
+    detail::apply([](auto&... sides) { (sides.drop(), ...); }, sides_);
   }
 
   const ZipOptions options_;
@@ -174,7 +176,7 @@ auto zip(const Args&... args) {
   static_assert((detail::AnyStream<Args> || ...), "zip() needs at least one stream");
   const auto [parts, options] = detail::split_options<ZipOptions>(args...);
   options.maxsize.at_least(1, "zip(): maxsize");
-  return std::apply(
+  return detail::apply(
       [&options = options]<class... Parts>(const Parts&... part) {
         static_assert(((detail::AnyStream<Parts> || detail::kCopyable<detail::Stored<Parts>>)&&...),
                       "zip() copies a value that is no stream into every tuple: give it one that can "

@@ -31,6 +31,7 @@
 #include <tuple>
 
 #include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/join.hpp"
 #include "penstock/detail/latest.hpp"
 #include "penstock/detail/side.hpp"
@@ -129,7 +130,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
 
   template <class U>
   void emit(U&& value, const Token& token, Delivery& delivery) {
-    std::apply(
+    detail::apply(
         [&](const auto&... latest) {
           Token tokens = token;
           ((tokens = Token::join(std::move(tokens), latest.token)), ...);
@@ -141,7 +142,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
 
   void end_if_over(Delivery& delivery) {
     const bool hopeless =
-        std::apply([](const auto&... latest) { return ((latest.ended && !latest.value) || ...); }, latest_);
+        detail::apply([](const auto&... latest) { return ((latest.ended && !latest.value) || ...); }, latest_);
     if (!hopeless && (!lossless_.is_over() || this->template port<0>().open() || emitting_)) return;
     if (std::exchange(over_, true)) return;
     this->end_down(delivery);
@@ -163,7 +164,7 @@ template <class... Others>
 auto Stream<T>::zip_latest(const Others&... others) const {
   const auto [streams, options] = detail::split_options<ZipOptions>(*this, others...);
   options.maxsize.at_least(1, "zip_latest(): maxsize");
-  return std::apply(
+  return detail::apply(
       [&options = options]<class First, class... S>(const First& first, const S&... stream) {
         static_assert((detail::AnyStream<S> && ...), "zip_latest() joins streams only");
         static_assert((detail::kCopyable<detail::PartOf<S>> && ...),

@@ -26,6 +26,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 
 namespace penstock {
@@ -37,7 +38,7 @@ asio::awaitable<void> emit_periodically(Emitter<T> out, F* function, Duration in
   for (TimePoint next = loop->now();;) {
     std::optional<T> value;
     try {
-      value.emplace(std::invoke(*function));
+      value.emplace(detail::invoke(*function));
     } catch (...) {
       out.report(std::current_exception());
     }
