@@ -2,8 +2,6 @@
 // uses Client::local().
 #pragma once
 
-#include <grpcpp/grpcpp.h>
-
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -13,6 +11,10 @@
 #include "absl/status/statusor.h"
 #include "proto/limits.hpp"
 #include "scheduler/core/types.hpp"
+
+namespace grpc {
+class Channel;
+}
 
 namespace penstock::scheduler {
 

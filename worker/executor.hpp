@@ -13,10 +13,12 @@
 #include <memory>
 #include <string>
 
-#include <grpcpp/grpcpp.h>
-
 #include "worker/black_box.hpp"
 #include "worker/driver.hpp"
+
+namespace grpc {
+class Channel;
+}
 
 namespace penstock::worker {
 

@@ -4,8 +4,6 @@
 // Heartbeats come from a thread that never runs users' functions, so they are sent however busy the worker is.
 #pragma once
 
-#include <grpcpp/grpcpp.h>
-
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -20,6 +18,10 @@
 #include "worker/process_stat.hpp"
 #include "worker/value_server.hpp"
 #include "worker/wire.hpp"
+
+namespace grpc {
+class Channel;
+}
 
 namespace penstock::worker {
 

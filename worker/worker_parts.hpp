@@ -3,10 +3,12 @@
 
 #include <memory>
 
-#include <grpcpp/grpcpp.h>
-
 #include "worker/black_box.hpp"
 #include "worker/wire.hpp"
+
+namespace grpc {
+class Channel;
+}
 
 namespace penstock::worker {
 
