@@ -1,32 +1,25 @@
 #include "tests/support/simulation/event_queue.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace penstock::simulation {
 
 void EventQueue::after(Duration delay, LifePtr life, Callback callback) {
-  push(now_ + delay, std::move(life), std::move(callback));
-}
-
-void EventQueue::push(TimePoint at, LifePtr&& life, Callback&& callback) {
-  heap_.push_back({at, scheduled_++, std::move(life), std::move(callback)});
-  std::push_heap(heap_.begin(), heap_.end(), is_later);
+  events_.emplace((now_ + delay).time_since_epoch().count(), Event{std::move(life), std::move(callback)});
 }
 
 bool EventQueue::run_next() {
-  if (heap_.empty()) return false;
-  std::pop_heap(heap_.begin(), heap_.end(), is_later);
-  Entry entry = std::move(heap_.back());
-  heap_.pop_back();
-  now_ = entry.at;
-  if (entry.life && !entry.life->alive) return true;
-  if (entry.life && entry.life->frozen_until > now_) {
-    const TimePoint thaw = entry.life->frozen_until;
-    push(thaw, std::move(entry.life), std::move(entry.callback));
+  if (events_.empty()) return false;
+  auto next = events_.extract(events_.begin());
+  now_ = TimePoint(TimePoint::duration(next.key()));
+  const auto& [life, callback] = next.mapped();
+  if (life && !life->alive) return true;
+  if (life && life->frozen_until > now_) {
+    next.key() = life->frozen_until.time_since_epoch().count();
+    events_.insert(std::move(next));
     return true;
   }
-  entry.callback();
+  callback();
   return true;
 }
 

@@ -3,10 +3,9 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
-#include <vector>
 
 #include "scheduler/core/types.hpp"
 
@@ -27,7 +26,7 @@ class EventQueue {
   using Callback = std::function<void()>;
 
   TimePoint now() const { return now_; }
-  std::size_t size() const { return heap_.size(); }
+  std::size_t size() const { return events_.size(); }
 
   // With a null life, the event always happens.
   void after(Duration delay, LifePtr life, Callback callback);
@@ -36,18 +35,13 @@ class EventQueue {
   bool run_next();
 
  private:
-  struct Entry {
-    TimePoint at;
-    std::uint64_t number;
+  struct Event {
     LifePtr life;
     Callback callback;
   };
-  static bool is_later(const Entry& a, const Entry& b) { return a.at != b.at ? a.at > b.at : a.number > b.number; }
-  void push(TimePoint at, LifePtr&& life, Callback&& callback);
 
   TimePoint now_{};
-  std::uint64_t scheduled_ = 0;
-  std::vector<Entry> heap_;
+  std::multimap<Duration::rep, Event> events_;  // by time; plain numbers are compared faster in debug builds
 };
 
 }  // namespace penstock::simulation
