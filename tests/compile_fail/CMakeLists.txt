@@ -94,17 +94,17 @@ set(compile_fail_cases
   wrong_argument
   wrong_call_argument
   wrong_extra_argument)
-set(compile_fail_flags -std=c++20 -DASIO_STANDALONE -I${PROJECT_SOURCE_DIR}/runtime/include
+set(compile_fail_flags -std=c++20 -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION -I${PROJECT_SOURCE_DIR}/runtime/include
     -I${PROJECT_SOURCE_DIR}/client/include)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   list(APPEND compile_fail_flags -DASIO_HAS_CO_AWAIT)
 endif()
 
 # Precompiled versions of the headers that most cases include. With them, g++ needs one second for a case instead of
-# four.
+# four. It uses them only for the first #include of a file.
 set(compiled_headers)
 foreach(header runtime/include/penstock/runtime.hpp client/include/penstock/penstock.hpp
-               runtime/include/penstock/task.hpp runtime/include/penstock/codec.hpp)
+               runtime/include/penstock/task.hpp)
   get_filename_component(name ${header} NAME)
   set(compiled ${CMAKE_CURRENT_BINARY_DIR}/compiled/penstock/${name}.gch)
   add_custom_command(OUTPUT ${compiled}

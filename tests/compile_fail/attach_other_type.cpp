@@ -1,6 +1,7 @@
 // expect: invalid initialization of reference
-#include <penstock/own_node.hpp>
 #include <penstock/runtime.hpp>
+
+#include <penstock/own_node.hpp>
 
 struct Halve : penstock::Operator<Halve, std::string, std::string> {
   explicit Halve(penstock::NodeContext context) : Operator(std::move(context), "halve") {}

@@ -1,5 +1,5 @@
 // expect: an aggregate with a base class; add
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 struct Base {
   int a = 0;

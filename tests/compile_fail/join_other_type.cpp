@@ -1,6 +1,7 @@
 // expect: join_streams() needs one stream for each input of the node, with the type of that input
-#include <penstock/own_node.hpp>
 #include <penstock/runtime.hpp>
+
+#include <penstock/own_node.hpp>
 
 struct Sum : penstock::Join<Sum, double, double, std::string> {
   explicit Sum(penstock::NodeContext context) : Join(std::move(context), "sum") {}

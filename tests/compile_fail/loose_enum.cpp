@@ -1,5 +1,5 @@
 // expect: an enum without a fixed underlying type cannot be checked when it is decoded
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 enum Color { kRed, kGreen };
 

@@ -1,5 +1,5 @@
 // expect: type is not an aggregate and has no serialiser; add
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 #include <map>
 #include <vector>

@@ -1,5 +1,5 @@
 // expect: type has no default constructor
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 struct Id {
   explicit Id(int id) : value(id) {}

@@ -1,5 +1,5 @@
 // expect: type is not an aggregate and has no serialiser; add `static auto penstock_fields(auto&
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 class Account {
  public:

@@ -1,6 +1,7 @@
 // expect only: OverloadedFunctionNeedsALambda
-#include <cmath>
 #include <penstock/runtime.hpp>
+
+#include <cmath>
 
 int main() {
   penstock::Stream<double>().map(std::sqrt).sink([](double) {});

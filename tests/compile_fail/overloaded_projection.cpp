@@ -1,5 +1,6 @@
 // expect only: ElementItselfOrALambda
-#include <cmath>
 #include <penstock/runtime.hpp>
+
+#include <cmath>
 
 int main() { penstock::Stream<double>().window(10).mean(std::sqrt); }

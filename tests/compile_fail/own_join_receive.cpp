@@ -1,6 +1,7 @@
 // expect: a node with several inputs needs a public function template <std::size_t kIndex, class U>
-#include <penstock/own_node.hpp>
 #include <penstock/runtime.hpp>
+
+#include <penstock/own_node.hpp>
 
 class Sum : public penstock::Join<Sum, int, int, int> {
  public:

@@ -1,6 +1,7 @@
 // expect only: flush() of a node must be public and take a penstock::Delivery&
-#include <penstock/own_node.hpp>
 #include <penstock/runtime.hpp>
+
+#include <penstock/own_node.hpp>
 
 class Last : public penstock::Operator<Last, int, int> {
  public:

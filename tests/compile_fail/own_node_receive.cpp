@@ -1,6 +1,7 @@
 // expect only: a node needs a public function template <class U> void receive(U&& value, penstock::Delivery& delivery)
-#include <penstock/own_node.hpp>
 #include <penstock/runtime.hpp>
+
+#include <penstock/own_node.hpp>
 
 class Halves : public penstock::Operator<Halves, int, int> {
  public:

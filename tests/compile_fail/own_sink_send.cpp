@@ -1,6 +1,7 @@
 // expect only: a SendingSink needs a public function void send(const T& value, Sent sent)
-#include <penstock/own_node.hpp>
 #include <penstock/runtime.hpp>
+
+#include <penstock/own_node.hpp>
 
 class ToDisk : public penstock::SendingSink<ToDisk, int> {
  public:

@@ -1,5 +1,5 @@
 // expect: a pointer means nothing in another process
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 int main() {
   std::string out;

@@ -1,5 +1,6 @@
 // expect only: verloaded
-#include <cmath>
 #include <penstock/penstock.hpp>
+
+#include <cmath>
 
 int main() { penstock::Client().submit(std::sqrt, 2.0); }

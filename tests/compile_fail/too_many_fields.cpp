@@ -1,5 +1,5 @@
 // expect: type has more than 32 fields
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 struct Wide {
   int a0, a1, a2, a3, a4, a5, a6, a7, a8, a9, b0, b1, b2, b3, b4, b5, b6, b7, b8, b9;

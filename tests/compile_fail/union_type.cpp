@@ -1,5 +1,5 @@
 // expect: a union does not say which member is alive
-#include <penstock/codec.hpp>
+#include <penstock/task.hpp>
 
 union Either {
   int a;
