@@ -4,7 +4,7 @@ project(penstock VERSION 0.1.0 LANGUAGES CXX
 
 option(PENSTOCK_BUILD_CLUSTER "Build client, scheduler and worker, which need gRPC. OFF builds only local streams" ON)
 option(PENSTOCK_INSTALL "Install headers, libraries and programs with the project" ${PROJECT_IS_TOP_LEVEL})
-option(PENSTOCK_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+option(PENSTOCK_BUILD_TESTS "Build the tests, and the examples that they run" ${PROJECT_IS_TOP_LEVEL})
 option(PENSTOCK_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(PENSTOCK_BUILD_BENCHMARKS "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 set(PENSTOCK_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
@@ -26,7 +26,7 @@ if(PENSTOCK_BUILD_CLUSTER)
   add_subdirectory(client)
 endif()
 
-if(PENSTOCK_BUILD_EXAMPLES)
+if(PENSTOCK_BUILD_EXAMPLES OR PENSTOCK_BUILD_TESTS)
   add_subdirectory(examples)
 endif()
 if(PENSTOCK_BUILD_BENCHMARKS)

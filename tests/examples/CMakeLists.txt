@@ -3,12 +3,10 @@ penstock_test(five_ways_test LABEL unit
   SOURCES five_ways_test.cpp
   LIBRARIES penstock::runtime)
 
-if(PENSTOCK_BUILD_EXAMPLES)
-  get_directory_property(examples DIRECTORY ${PROJECT_SOURCE_DIR}/examples BUILDSYSTEM_TARGETS)
-  foreach(example IN LISTS examples)
-    penstock_compile_quickly(${example} program_header)
-  endforeach()
-endif()
+get_directory_property(examples DIRECTORY ${PROJECT_SOURCE_DIR}/examples BUILDSYSTEM_TARGETS)
+foreach(example IN LISTS examples)
+  penstock_compile_quickly(${example} program_header)
+endforeach()
 
 # penstock_example_test(NAME PROGRAM ARGUMENTS...) runs the program with run_example.py, which gets the arguments. Does
 # nothing if the program is not built.
