@@ -16,7 +16,7 @@ endfunction()
 #
 # - BUSY: for tests that use much CPU time or measure time. The presets run seven tests in parallel, because most tests
 #   wait most of the time, but at most three of these. For other tests, set PROCESSORS 2 instead.
-# - EACH_ALONE: compiles each source on its own. By default, 16 sources are compiled together, which takes half of
+# - EACH_ALONE: compiles each source on its own. By default, 32 sources are compiled together, which takes half of
 #   the time. Then names in their unnamed namespaces must differ.
 # - OPTIMISED: for tests whose own code runs for a long time. See programs.cmake.
 function(penstock_test name)
@@ -28,7 +28,7 @@ function(penstock_test name)
   if(arg_EACH_ALONE)
     set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   else()
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
+    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
   endif()
   target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} GTest::gmock GTest::gtest_main)
   set(processors 1)

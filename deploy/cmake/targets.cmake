@@ -5,8 +5,8 @@ target_compile_options(penstock_warnings INTERFACE
   -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
   # GCC 12 reports false overlaps in "text" + std::to_string(...).
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized -Wno-subobject-linkage -Wno-restrict>
-  # GCC collects no garbage in its first 512 MiB of memory, and compiles faster.
-  $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>
+  # GCC collects no garbage in its first GiB of memory, and compiles faster.
+  $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>
   # A program that is built in two folders must have the same build-id in both. Otherwise workers refuse its tasks.
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
 if(PENSTOCK_SANITIZE)

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
@@ -68,7 +69,7 @@ TEST(Client, KeepsTheOutputOfTasksOutOfStandardOutput) {
   set_log_handler({});
   EXPECT_EQ(testing::internal::GetCapturedStdout(), "");
   const std::string worker = "local-" + std::to_string(getpid()) + "-1: ";
-  EXPECT_THAT(lines, testing::ElementsAre(worker + "one", worker + "two"));
+  EXPECT_THAT(lines, penstock::matchers::ElementsAre(worker + "one", worker + "two"));
 }
 
 TEST(Client, GivesItsTokenToItsOwnWorkers) {
@@ -127,7 +128,7 @@ TEST(Client, SendsPathsTimesAndDates) {
                    .sink_to_vector();
   files.emit(result.file);
   files.drain();
-  EXPECT_THAT(names.values(), testing::ElementsAre(latin1));
+  EXPECT_THAT(names.values(), penstock::matchers::ElementsAre(latin1));
 }
 
 TEST(Client, SendsAggregatesAndContainersWithNothingToWrite) {

@@ -14,12 +14,13 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::HasSubstr;
 using testing::SizeIs;
 using testing::UnorderedElementsAre;

@@ -10,12 +10,13 @@
 #include <vector>
 
 #include "proto/limits.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock::client {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::IsEmpty;
 
 // The text of an action, without the ids that tests do not need.

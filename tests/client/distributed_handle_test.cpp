@@ -6,11 +6,12 @@
 #include <utility>
 
 #include "tests/client/local_cluster_case.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 
 template <class Handle>
 constexpr bool kNamedKeepsItsType = std::is_same_v<decltype(std::declval<Handle>().named("")), Handle> &&

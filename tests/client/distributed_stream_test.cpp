@@ -16,12 +16,13 @@
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::HasSubstr;
 
 int add_one(int x) { return x + 1; }

@@ -18,12 +18,13 @@
 #include <vector>
 
 #include "tests/client/local_cluster_case.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 

@@ -10,10 +10,12 @@
 #include <stdexcept>
 #include <string>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::HasSubstr;
 
 template <class T>

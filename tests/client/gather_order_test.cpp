@@ -8,11 +8,12 @@
 
 #include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::SizeIs;
 
 struct GatherOrder : LocalClusterCase {};

@@ -6,6 +6,7 @@
 
 #include "penstock/worker.hpp"
 #include "tests/client/local_cluster_case.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
@@ -49,7 +50,7 @@ TEST_F(UnlimitedTime, ATaskWithAnUnlimitedTimeoutRuns) {
                  .sink_to_vector();
   emit(1, 3);
   source.drain();
-  EXPECT_THAT(out.values(), testing::ElementsAre(1, 2, 3));
+  EXPECT_THAT(out.values(), penstock::matchers::ElementsAre(1, 2, 3));
 }
 
 TEST_F(UnlimitedTime, OtherClientsConnectAndWaitForWorkersAndValues) {

@@ -4,11 +4,13 @@
 
 #include <penstock/penstock.hpp>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::HasSubstr;
 
 struct Quote {

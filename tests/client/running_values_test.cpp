@@ -11,11 +11,12 @@
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/local_cluster_case.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::Pair;
 
 struct RunningValues : LocalClusterCase {};

@@ -18,6 +18,7 @@
 
 #include "scheduler/server.hpp"
 #include "tests/client/becomes_true.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 
@@ -42,8 +43,8 @@ struct Codec<Table> {
 namespace {
 
 using namespace std::chrono_literals;
+using penstock::matchers::ElementsAre;
 using testing::Each;
-using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::Le;
 using testing::SizeIs;
@@ -289,7 +290,7 @@ TEST_F(PublishedValues, InCoroutines) {
     co_await owner.async_wait_for_workers(1, 10s, asio::use_awaitable);
     co_await owner.async_publish(name, 7, asio::use_awaitable);
     const auto names = co_await other.async_published(asio::use_awaitable);
-    EXPECT_THAT(names, testing::ElementsAre(name));
+    EXPECT_THAT(names, penstock::matchers::ElementsAre(name));
     const int seven = co_await other.async_get<int>(name, 10s, asio::use_awaitable);
     std::string error;
     try {

@@ -6,10 +6,12 @@
 #include <memory>
 #include <string>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock::client {
 namespace {
 
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::IsEmpty;
 using Need = StoredState::Need;
 

@@ -14,12 +14,13 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::HasSubstr;
 using Workers = LocalOptions::Workers;
 
@@ -85,7 +86,7 @@ TEST_P(TasksOfTasks, AStreamInATaskUsesTheClusterThatRunsIt) {
 INSTANTIATE_TEST_SUITE_P(On, TasksOfTasks, testing::Values(Workers::kThreads, Workers::kProcesses),
                          [](const auto& mode) { return mode.param == Workers::kThreads ? "Threads" : "Processes"; });
 
-int endless() {
+int endless_task() {
   const auto stop = this_task::stop_token();
   while (!stop.stop_requested()) std::this_thread::sleep_for(1ms);
   return 1;
@@ -112,7 +113,7 @@ TEST(TasksThatWait, ReleaseTheirThreads) {
 
 TEST(TasksThatWait, AreAskedToStopAsOthers) {
   const Client client = local(Workers::kThreads, 1, 1);
-  const auto waits_for_ever = [] { return Client::current().submit(endless).get(); };
+  const auto waits_for_ever = [] { return Client::current().submit(endless_task).get(); };
   EXPECT_THAT([&] { client.with({.timeout = 100ms}).submit(waits_for_ever).get(); },
               testing::ThrowsMessage<TaskTimedOut>(HasSubstr("longer than 100 ms")));
   // The task that it waited for was cancelled too.

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 using testing::HasSubstr;
 using testing::MatchesRegex;
 
-int increment(int x) { return x + 1; }
+int next_number(int x) { return x + 1; }
 
 class WaitingTasks : public testing::Test {
  protected:
@@ -57,7 +57,7 @@ class WaitingTasks : public testing::Test {
 
 TEST_F(WaitingTasks, AreLoggedWithTheReasonAndACommandThatHelps) {
   const Client client = Client::connect(address());
-  const auto future = client.submit(increment, 1);
+  const auto future = client.submit(next_number, 1);
   EXPECT_TRUE(
       is_logged("tasks wait: no worker is connected to the scheduler. Start a worker that can run them: "
                 "penstock-worker --scheduler " +
@@ -74,7 +74,7 @@ TEST_F(WaitingTasks, NameTheResourcesThatNoWorkerHas) {
   worker.start();
   const Client client = Client::connect(address());
   client.wait_for_workers(1);
-  const auto future = client.with({.resources = "gpu=1"}).submit(increment, 1);
+  const auto future = client.with({.resources = "gpu=1"}).submit(next_number, 1);
   EXPECT_TRUE(is_logged("--resources gpu=1")) << log();
   future.cancel();
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "penstock/runtime.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
@@ -114,7 +115,7 @@ TEST_F(FiveWays, NothingIsWrittenBeforeTimePasses) {
   loop_.run_pending();
   EXPECT_TRUE(written_.empty());
   loop_.advance(4 * kInterval + 5ms);
-  EXPECT_THAT(written_, testing::ElementsAre(1, 2, 3, 4, 5));
+  EXPECT_THAT(written_, penstock::matchers::ElementsAre(1, 2, 3, 4, 5));
   loop_.run();
   EXPECT_EQ(written_.size(), kNumbers);
 }

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock::proto_frame {
 namespace {
 
@@ -131,7 +133,7 @@ TEST(Frame, ContainsFailuresAndValues) {
   Frame<v1::ClientInbox> read;
   ASSERT_TRUE(decode(encode(frame), read));
   EXPECT_EQ(read.batch.outcomes(0).failure().text(), "no");
-  EXPECT_THAT(read.payloads, ::testing::ElementsAre(absl::Cord(), absl::Cord("yes")));
+  EXPECT_THAT(read.payloads, penstock::matchers::ElementsAre(absl::Cord(), absl::Cord("yes")));
 }
 
 TEST(Frame, ThatIsCutShortIsNoBatch) {
@@ -168,7 +170,7 @@ TEST(Frame, FailsAnItemThatCannotBeReadAndKeepsTheOthers) {
     Frame<v1::WorkerBatch> read;
     ASSERT_TRUE(decode(pieces_of(whole + bad + whole, piece), read));
     ASSERT_EQ(read.batch.done_size(), 3);
-    EXPECT_THAT(read.payloads, ::testing::ElementsAre(absl::Cord("one"), absl::Cord(), absl::Cord("one")));
+    EXPECT_THAT(read.payloads, penstock::matchers::ElementsAre(absl::Cord("one"), absl::Cord(), absl::Cord("one")));
     EXPECT_FALSE(read.batch.done(0).has_failure());
     EXPECT_EQ(read.batch.done(1).task(), 2u);
     EXPECT_EQ(read.batch.done(1).attempt(), 3u);

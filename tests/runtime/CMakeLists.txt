@@ -36,6 +36,7 @@ penstock_test(runtime_test LABEL unit
                       options_test.cpp ownership_test.cpp partition_test.cpp rate_limit_test.cpp
                       sink_test.cpp sink_to_vector_test.cpp source_test.cpp starmap_test.cpp
                       retry_test.cpp stream_test.cpp timed_window_test.cpp token_test.cpp virtual_loop_test.cpp
+                      ../support/elements_are_test.cpp
               LIBRARIES penstock_runtime)
 penstock_test(more_nodes_test LABEL unit
               SOURCES collect_test.cpp concat_test.cpp debounce_test.cpp latest_test.cpp own_node_test.cpp

@@ -6,11 +6,12 @@
 #include <utility>
 
 #include "penstock/runtime.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 
 // Whether named() and on_error() return the same type of handle by value.
 template <class Handle>
@@ -56,7 +57,7 @@ TEST(Handle, KeepsItsTypeWhenItIsNamed) {
   const auto all = batches.sink_to_vector();
   batches.flush();
   numbers.start();
-  EXPECT_THAT(all.values(), ElementsAre(ElementsAre(), ElementsAre(1, 2, 3)));
+  EXPECT_THAT(all.values(), ElementsAre(IsEmpty(), ElementsAre(1, 2, 3)));
 }
 
 }  // namespace

@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "penstock/error.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock::detail {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::IsEmpty;
 
 constexpr const char* kTooLong = "test: skipped a line with more than max_line_bytes (4) bytes";

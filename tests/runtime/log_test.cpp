@@ -6,11 +6,12 @@
 #include <vector>
 
 #include "penstock/runtime.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::internal::CaptureStderr;
 using ::testing::internal::GetCapturedStderr;
@@ -61,7 +62,7 @@ TEST_F(Log, ReturnsToStandardErrorWithoutAHandler) {
   CaptureStderr();
   detail::log(LogLevel::kWarning, "stream", "slow");
   EXPECT_THAT(GetCapturedStderr(), HasSubstr("slow"));
-  EXPECT_THAT(lines, ElementsAre());
+  EXPECT_THAT(lines, ::testing::IsEmpty());
 }
 
 TEST_F(Log, KeepsTheLevelOfLinesFromAnotherProcess) {

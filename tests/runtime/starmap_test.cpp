@@ -7,11 +7,11 @@ namespace {
 
 using namespace testing;  // NOLINT: for tests
 
-int add(int a, int b) { return a + b; }
+int add_two(int a, int b) { return a + b; }
 
 TEST(Starmap, SpreadsATuple) {
   Stream<std::tuple<int, int>> source;
-  auto out = source.starmap(add).sink_to_vector();
+  auto out = source.starmap(add_two).sink_to_vector();
   source.emit({1, 2});
   source.emit({3, 4});
   EXPECT_THAT(out.values(), ElementsAre(3, 7));
@@ -46,7 +46,7 @@ TEST(Starmap, MayReturnAnAwaitable) {
 
 TEST(Starmap, IsNamedAfterItself) {
   Stream<std::pair<int, int>> source;
-  EXPECT_EQ(source.starmap(add).name(), "starmap");
+  EXPECT_EQ(source.starmap(add_two).name(), "starmap");
 }
 
 TEST(Starmap, ObeysItsErrorPolicy) {

@@ -22,11 +22,12 @@
 
 #include "penstock/runtime.hpp"
 #include "penstock/virtual_loop.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock::testing {
 
 using namespace std::chrono_literals;  // NOLINT: for tests
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::IsEmpty;
 
 // How long a test waits for another thread.

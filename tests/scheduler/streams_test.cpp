@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "scheduler/core/core.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -121,9 +122,9 @@ TEST_F(StreamFigures, AreToldOnceWhenAStreamIsHeldUpForTenSeconds) {
     slow.nodes[4].busy = 990ms * second;
     report({slow}, second);
   }
-  EXPECT_THAT(told_, ::testing::ElementsAre("held up: waits for sink"));
+  EXPECT_THAT(told_, penstock::matchers::ElementsAre("held up: waits for sink"));
   for (; second < 60; ++second) report(second);
-  EXPECT_THAT(told_, ::testing::ElementsAre("held up: waits for sink", "over: keeps up"));
+  EXPECT_THAT(told_, penstock::matchers::ElementsAre("held up: waits for sink", "over: keeps up"));
 }
 
 TEST_F(StreamFigures, SurviveAnImpossibleReport) {

@@ -23,5 +23,4 @@ penstock_test(cluster_simulation_test LABEL sim BUSY OPTIMISED
     ${simulation}/worker_process.cpp
     ${simulation}/world.cpp
   LIBRARIES penstock_scheduler_core penstock_worker penstock_worker_core penstock_client penstock_client_core penstock_transport)
-set_target_properties(cluster_simulation_test PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
 set_tests_properties(cluster_simulation_test PROPERTIES COST 50)  # long tests start first

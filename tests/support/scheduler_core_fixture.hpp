@@ -22,12 +22,13 @@
 #include <vector>
 
 #include "scheduler/core/core.hpp"
+#include "tests/support/elements_are.hpp"
 #include "tests/support/scheduler_core_text.hpp"
 
 namespace penstock::scheduler::testing {
 
 using namespace std::chrono_literals;  // NOLINT: for tests only
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 

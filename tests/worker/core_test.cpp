@@ -8,10 +8,12 @@
 #include <variant>
 #include <vector>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock::worker {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::IsEmpty;
 
 // Writes actions as text, so that tests are easy to read.

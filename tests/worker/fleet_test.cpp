@@ -3,11 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock::worker::fleet {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::IsEmpty;
 
 class LaunchedWorkers : public ::testing::Test {

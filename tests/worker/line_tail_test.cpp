@@ -6,10 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock::worker {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 
 class WorkerLineTail : public ::testing::Test {
  protected:

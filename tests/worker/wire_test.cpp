@@ -9,11 +9,12 @@
 
 #include "proto/limits.hpp"
 #include "proto/value_reader.hpp"
+#include "tests/support/elements_are.hpp"
 
 namespace penstock::worker {
 namespace {
 
-using ::testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using ::testing::SizeIs;
 
 PlanFunction bind_echo(std::span<const detail::Stage>) {

@@ -7,10 +7,12 @@
 #include <algorithm>
 #include <random>
 
+#include "tests/support/elements_are.hpp"
+
 namespace penstock::kafka {
 namespace {
 
-using testing::ElementsAre;
+using penstock::matchers::ElementsAre;
 using testing::IsEmpty;
 
 struct Tracker : testing::Test {
