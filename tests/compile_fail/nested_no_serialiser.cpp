@@ -1,5 +1,5 @@
 // expect: type is not an aggregate and has no serialiser; add
-#include <penstock/task.hpp>
+#include <penstock/codec.hpp>
 
 #include <map>
 #include <vector>

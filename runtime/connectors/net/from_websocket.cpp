@@ -68,7 +68,7 @@ class MessageConnection : public net::Connection, public std::enable_shared_from
   }
 
   beast::tcp_stream socket_;
-  // It compiles much faster on a plain socket and without compression.
+  // A WebSocket compiles much faster on a plain socket and without compression.
   websocket::stream<tcp::socket&, false> stream_{socket_.socket()};
   const std::string peer_;
   const std::size_t max_bytes_;

@@ -15,7 +15,7 @@
 
 namespace penstock::detail {
 
-// It hides the type of the function. So the compiler generates a node and its coroutines only once for each T and R.
+// Hides the type of the function. So the compiler generates a node and its coroutines only once for each T and R.
 template <class T, class R>
 class AwaitedCall {
  public:

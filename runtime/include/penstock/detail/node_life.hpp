@@ -28,6 +28,7 @@ struct Method;
 
 // The graph and the loop that a node belongs to.
 struct NodeContext {
+  NodeContext() = default;
   // Not inline, because a program would compile them for each type of node.
   NodeContext(Shared<Graph> its_graph, Shared<LoopDomain> its_domain);
   NodeContext(const NodeContext&);
