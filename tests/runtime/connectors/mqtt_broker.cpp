@@ -70,8 +70,10 @@ void MqttBroker::start() {
 
 void MqttBroker::stop() {
   if (pid_ == 0) return;
-  ::kill(pid_, SIGTERM);
-  ::waitpid(pid_, nullptr, 0);
+  // Mosquitto forgets a signal that arrives just after it has opened its port, so one signal is not enough.
+  const bool exited =
+      eventually([this] { return ::waitpid(pid_, nullptr, WNOHANG) != 0 || ::kill(pid_, SIGTERM) != 0; });
+  if (!exited) throw std::runtime_error("mosquitto does not exit");
   pid_ = 0;
 }
 
