@@ -52,6 +52,7 @@
 #include "penstock/future.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/named_task.hpp"
+#include "penstock/stream.hpp"
 #include "penstock/task.hpp"
 
 namespace penstock {

@@ -24,6 +24,7 @@
 #pragma once
 
 #include <algorithm>
+#include <asio/use_awaitable.hpp>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -38,7 +39,9 @@
 #include "penstock/detail/task_host.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/detail/when_done.hpp"
-#include "penstock/stream.hpp"
+#include "penstock/error.hpp"
+#include "penstock/interval.hpp"
+#include "penstock/loop.hpp"
 #include "penstock/task_error.hpp"
 
 namespace penstock {
