@@ -33,5 +33,9 @@ fi
 
 # Builds and runs the README's first program with the commands that the README shows.
 python3 "$source/tests/install/readme_program.py" "$source/README.md" "$work/first"
+if command -v ccache >/dev/null; then
+  CCACHE_DIR=$(ccache --get-config cache_dir)  # because HOME changes
+  export CCACHE_DIR CMAKE_CXX_COMPILER_LAUNCHER=ccache
+fi
 sums=$(cd "$work/first" && HOME=$work CXX=$cxx sh build.sh 2>"$work.log" | tail -5 | tr '\n' ' ') || { cat "$work.log"; exit 1; }
 expect "the README's first program" "$sums" "17.3885 18.0816 18.4871 18.7748 18.9979 "

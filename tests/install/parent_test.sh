@@ -17,7 +17,7 @@ configure() {
 launcher=$(command -v ccache || true)
 mkdir -p "$work"
 
-configure whole "$source/tests/install/parent"
+configure whole "$source/tests/install/parent" -DFETCH=ON
 cmake --install "$work/whole" --prefix "$work/nothing" >"$work/log" 2>&1 || { cat "$work/log"; fail "install"; }
 [ ! -e "$work/nothing" ] || fail "the parent project installs Penstock"
 [ "$(ctest --test-dir "$work/whole" -N | tail -1)" = "Total Tests: 0" ] || fail "the parent project has our tests"

@@ -1,8 +1,26 @@
-# A project that contains Penstock's sources. FetchContent calls add_subdirectory() in the same way.
+# A project that contains Penstock's sources.
 cmake_minimum_required(VERSION 3.25)
 project(parent LANGUAGES CXX)
 enable_testing()
-add_subdirectory(${PENSTOCK_SOURCE} penstock)
+
+function(get_settings result)
+  set(all ${CMAKE_BUILD_TYPE} ${CMAKE_CXX_FLAGS} ${CMAKE_CXX_STANDARD} ${CMAKE_EXE_LINKER_FLAGS} ${BUILD_SHARED_LIBS}
+          ${CMAKE_CXX_VISIBILITY_PRESET} ${CMAKE_POSITION_INDEPENDENT_CODE} ${CMAKE_INSTALL_PREFIX})
+  set(${result} "${all}" PARENT_SCOPE)
+endfunction()
+
+get_settings(before)
+if(FETCH)
+  include(FetchContent)
+  FetchContent_Declare(penstock SOURCE_DIR ${PENSTOCK_SOURCE})
+  FetchContent_MakeAvailable(penstock)
+else()
+  add_subdirectory(${PENSTOCK_SOURCE} penstock)
+endif()
+get_settings(after)
+if(NOT before STREQUAL after)
+  message(FATAL_ERROR "Penstock changed the settings of its parent from '${before}' to '${after}'")
+endif()
 
 add_executable(parent ${PENSTOCK_SOURCE}/tests/install/consumer/local.cpp)
 target_link_libraries(parent PRIVATE penstock::runtime)
