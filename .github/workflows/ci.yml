@@ -2,6 +2,7 @@
 #
 # The container has no Docker. So these tests are skipped:
 # - deploy_base and deploy_test, which build the container images and run a cluster of them
+# - packages, which installs the Debian packages in a container
 # - some cluster.* tests, which need separate PID namespaces
 # On a machine with Docker, ./test.sh runs all of them.
 name: CI
