@@ -3,7 +3,8 @@
 # With a sanitizer, such programs would be too slow.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
   add_library(penstock_quick INTERFACE)
-  target_compile_options(penstock_quick INTERFACE -O0 -ffold-simple-inlines -pthread)  # some libraries add -pthread
+  # Some libraries add the last two options, so the precompiled headers need them too.
+  target_compile_options(penstock_quick INTERFACE -O0 -ffold-simple-inlines -pthread -DNOMINMAX)
   target_include_directories(penstock_quick INTERFACE ${PROJECT_SOURCE_DIR}/client/include)
   target_link_libraries(penstock_quick INTERFACE penstock_runtime)
   find_program(PENSTOCK_MOLD mold)
