@@ -129,11 +129,7 @@ class MqttSink : public detail::SendingSink<MqttSink<T>, T> {
   void send(const T& value, typename Base::Sent sent) {
     Outgoing outgoing = outgoing_of(value);
     outgoing.sent = [sent = std::move(sent)](std::exception_ptr error) mutable { sent(std::move(error)); };
-    try {
-      publisher_->send(this->context().domain->shared_loop(), std::move(outgoing));
-    } catch (...) {
-      if (outgoing.sent) outgoing.sent(std::current_exception());
-    }
+    publisher_->send(this->context().domain->shared_loop(), std::move(outgoing));
   }
 
   void end_now(detail::Delivery& delivery) override {

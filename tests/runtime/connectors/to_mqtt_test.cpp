@@ -144,7 +144,8 @@ TEST_F(ToMqttSink, ABadTopicFailsItsElementOnly) {
   broker.keep("check", "#");
   messages.pipe(to_mqtt(options()));
   messages.emit({.topic = "a/#", .payload = "no"});
-  EXPECT_THROW(messages.drain(), Error);
+  EXPECT_THAT([&] { messages.drain(); },
+              ::testing::ThrowsMessage<Error>(::testing::HasSubstr("'a/#' is not a valid topic")));
   messages.emit({.topic = "a", .payload = "yes"});
   messages.drain();
   EXPECT_THAT(broker.kept("check", "#", 1), ElementsAre("yes"));
