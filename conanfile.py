@@ -43,8 +43,7 @@ class Penstock(ConanFile):
         toolchain = CMakeToolchain(self)
         toolchain.cache_variables.update(
             PENSTOCK_BUILD_CLUSTER=bool(self.options.cluster), PENSTOCK_BUILD_CONNECTORS=bool(self.options.connectors),
-            PENSTOCK_BUILD_TESTS=False, PENSTOCK_BUILD_EXAMPLES=False, PENSTOCK_BUILD_BENCHMARKS=False,
-            CMAKE_UNITY_BUILD=True)
+            PENSTOCK_BUILD_TESTS=False, PENSTOCK_BUILD_EXAMPLES=False, PENSTOCK_BUILD_BENCHMARKS=False)
         toolchain.generate()
 
     def build(self):

@@ -13,7 +13,7 @@ if [ $# = 0 ]; then
   tests/integration/deploy_test.sh --base >/dev/null 2>&1 &
   trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 fi
-cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_UNITY_BUILD=ON
+cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF
 cmake --build --preset dev
 wait
 say "testing"

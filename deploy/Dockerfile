@@ -33,9 +33,9 @@ STOPSIGNAL SIGTERM
 FROM tools AS sdk
 COPY . .
 ARG CONNECTORS
-# The preset "demo" compiles in half of the time, and so does a unity build.
+# The preset "demo" compiles in half of the time.
 ARG PRESET=release
-RUN cmake --preset $PRESET -DCMAKE_UNITY_BUILD=ON -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF \
+RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF \
       -DPENSTOCK_BUILD_CONNECTORS=$CONNECTORS \
  && cmake --build --preset $PRESET --target penstock-scheduler penstock-worker penstock-cli penstock-demo \
       penstock_stream_dashboard penstock-connectors \

@@ -12,6 +12,6 @@ deploy/install-packages.sh build test engines
 command -v kubectl >/dev/null || deploy/install-packages.sh kubectl
 [ -x build/engines/bin/pip ] || python3 -m venv build/engines
 build/engines/bin/pip install --quiet --requirement tests/engines/requirements.txt
-cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_UNITY_BUILD=ON
+cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF
 cmake --build --preset dev --target penstock-scheduler penstock-worker penstock-cli checked_stream
 PATH=$PWD/build/engines/bin:$PATH ctest --preset dev -C engines -L engines "$@"

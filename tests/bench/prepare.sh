@@ -10,7 +10,7 @@ build_benchmarks() {
   say "installing missing packages"
   deploy/install-packages.sh build bench
   say "building (release)"
-  cmake --preset release -DCMAKE_UNITY_BUILD=ON -DPENSTOCK_BUILD_BENCHMARKS=ON -DPENSTOCK_BUILD_TESTS=OFF >"$logs/configure" 2>&1 ||
+  cmake --preset release -DPENSTOCK_BUILD_BENCHMARKS=ON -DPENSTOCK_BUILD_TESTS=OFF >"$logs/configure" 2>&1 ||
     { cat "$logs/configure" >&2; exit 1; }
   cmake --build --preset release --target "$@" >&2
 }

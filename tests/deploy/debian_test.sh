@@ -29,6 +29,6 @@ chroot "$root" /bin/bash -euc '
   deploy/install-packages.sh build
   apt-get install -y -q --no-install-recommends libgtest-dev libgmock-dev python3 python3-markdown graphviz >/dev/null
   g++ --version | head -1
-  cmake --preset dev -DCMAKE_UNITY_BUILD=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
+  cmake --preset dev -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
   cmake --build --preset dev -- -k 0
   ctest --preset dev -L unit -E "^(tidy|release)$"'

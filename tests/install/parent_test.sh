@@ -11,7 +11,7 @@ configure() {
   name=$1 folder=$2
   shift 2
   cmake -S "$folder" -B "$work/$name" -G Ninja -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_CXX_COMPILER_LAUNCHER="$launcher" \
-    -DPENSTOCK_SOURCE="$source" -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=64 "$@" >"$work/log" 2>&1 ||
+    -DPENSTOCK_SOURCE="$source" "$@" >"$work/log" 2>&1 ||
     { cat "$work/log"; fail "configure $name"; }
 }
 launcher=$(command -v ccache || true)
