@@ -89,7 +89,7 @@ until_true() {
   shift 2
   until "$@" >/dev/null 2>&1; do
     [ "$SECONDS" -lt "$end" ] || fail "still not so: $what"
-    sleep 0.2
+    sleep 0.5
   done
   say "$what"
 }
@@ -163,23 +163,14 @@ remove_old_images() {
 
 scheduler() { "${compose[@]}" ps -q scheduler; }
 
-# dashboard PATH EXPRESSION: evaluates a Python expression on the answer.
+# dashboard PATH EXPRESSION: evaluates a jq expression on the answer.
 dashboard() {
-  local address
-  address=$(docker port "$scheduler" 8787/tcp | head -1)
-  python3 - "http://$address$1" "$2" <<'END'
-import json, sys, urllib.request
-opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-answer = json.load(opener.open(sys.argv[1], timeout=3))
-print(eval(sys.argv[2], {"answer": answer}))
-END
+  curl --silent --fail --noproxy '*' --max-time 3 "http://$(docker port "$scheduler" 8787/tcp | head -1)$1" | jq "$2"
 }
-has_workers() { [ "$(dashboard /health 'answer["workers"]')" = "$1" ]; }
-newest_worker() {
-  dashboard /api/v1/status 'max(worker["id"] for worker in answer["workers"])'
-}
+has_workers() { [ "$(dashboard /health .workers)" = "$1" ]; }
+newest_worker() { dashboard /api/v1/status '[.workers[].id] | max'; }
 is_back() { has_workers "$1" && [ "$(newest_worker)" -gt "$2" ]; }
-done_files() { dashboard /api/v1/status 'sum(client["done"] for client in answer["clients"])'; }
+done_files() { dashboard /api/v1/status '[0, .clients[].done] | add'; }
 has_counted() {
   kill -0 "$demo" || fail "the job ended too early: nothing was tested"
   [ "$(done_files)" -ge "$1" ]
@@ -229,6 +220,8 @@ if timeout --foreground 60 "${compose[@]}" run --rm -T -e PENSTOCK_TOKEN=other d
 grep -i "token" "$scratch/log" || fail "it was not turned away because of its token"
 
 say "counting"
+# Each worker gets a tenth of a core until two of them are killed. Otherwise a fast machine would finish too early.
+quietly 60 docker update --cpu-quota 10000 "${containers[@]}"
 "${compose[@]}" run --rm -T demo --wait-for-workers "$workers" --json --no-single /data \
   >"$scratch/got.json" 2>"$scratch/log" &
 demo=$!
@@ -240,6 +233,7 @@ newest=$(newest_worker)
 kill_from_host "${containers[1]}"
 [ "$(done_files)" -lt "$files" ] || fail "the job ended before the workers died"
 until_true 30 "a worker that died was restarted" was_restarted "${containers[1]}"
+quietly 60 docker update --cpu-quota -1 "${containers[@]}"
 until_true 30 "and is back" is_back $((workers - 1)) "$newest"
 say "$(done_files) of $files files are counted"
 wait "$demo" || { demo=; fail "the demo"; }

@@ -16,7 +16,7 @@ import string
 import sys
 
 CONTENTS = 8
-NAMES = 100  # files with each content
+NAMES = 30  # files with each content
 WORDS = 150_000  # in each content, about 1 MB
 
 
