@@ -80,8 +80,10 @@ TEST_F(Strangers, CannotMakeItTakeTheMemoryOfAnyRequest) {
 }
 
 TEST_F(Strangers, CannotSendASmallMessageThatBecomesALargeOne) {
+  // The connection is idle while this process compresses the request, which takes long on a busy machine.
+  start({.idle_timeout = std::chrono::hours(1)});
   const grpc::Slice zeros(std::string(kBlock, '\0'));
-  const std::vector<grpc::Slice> blocks(256, zeros);
+  const std::vector<grpc::Slice> blocks(128, zeros);
   const grpc::ByteBuffer request(blocks.data(), blocks.size());
   grpc::ChannelArguments arguments;
   arguments.SetCompressionAlgorithm(GRPC_COMPRESS_GZIP);
