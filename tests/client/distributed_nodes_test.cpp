@@ -23,6 +23,13 @@ using testing::SizeIs;
 
 struct DistributedNodes : LocalClusterCase {};
 
+struct LargeState {
+  std::string bytes = std::string(1 << 20, 'x');
+  int position = 0;       // of the last element in its task
+  int since_decoded = 0;  // is not sent
+  static auto penstock_fields(auto& state) { return std::tie(state.bytes, state.position); }
+};
+
 TEST_F(DistributedNodes, FilterKeepsOrderBetweenMaps) {
   auto out = scattered.map(uneven)
                  .filter([](int x) { return x % 3 == 0; })
@@ -427,16 +434,14 @@ TEST_F(DistributedNodes, ALargeStateIsSentWithFewElementsAtATime) {
   Stream<std::vector<int>> batches;
   auto out = batches.scatter(client)
                  .flatten()
-                 .frequencies()
-                 .map([](const Frequencies<int>& counts) { return counts.size(); })
+                 .accumulate([](LargeState& state, int) { state.position = ++state.since_decoded; }, LargeState{})
+                 .map([](const LargeState& state) { return state.position; })
                  .gather()
                  .sink_to_vector();
-  std::vector<int> distinct(6000);
-  std::iota(distinct.begin(), distinct.end(), 0);
-  batches.emit(distinct);
+  batches.emit(std::vector<int>(60));
   batches.drain();
-  ASSERT_THAT(out.values(), SizeIs(6000));
-  EXPECT_EQ(out.values().back(), 6000u);
+  ASSERT_THAT(out.values(), SizeIs(60));
+  EXPECT_LE(std::ranges::max(out.values()), 4) << "a task returns 4 MiB, and each result is a copy of the state";
 }
 
 TEST_F(DistributedNodes, AnEndlessSourceStopsAfterASliceBeforeOrAfterGather) {
