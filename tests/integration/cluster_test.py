@@ -18,7 +18,6 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import time
 import urllib.request
@@ -428,25 +427,6 @@ def outlives_garbage_on_its_ports(cluster):
     words = Words(cluster.folder.name, 50)
     cluster.workers()
     words.check(cluster.demo(words.path))
-
-
-def shows_a_running_stream_in_a_browser(cluster):
-    words = Words(cluster.folder.name, 2000)
-    cluster.scheduler()
-    cluster.workers()
-    test = SOURCE / "tests/integration/dashboard_browser_test.py"
-    demo = cluster.demo(words.path, "--no-single")
-    cluster.wait_for_done(50)
-    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard + "/"])
-    end = time.monotonic() + 100
-    while browser.process.poll() is None and time.monotonic() < end:
-        # A stream may end before the browser has seen enough of it.
-        if demo.process.poll() is not None:
-            words.check(demo)
-            demo = cluster.demo(words.path, "--no-single")
-        time.sleep(0.05)
-    assert browser.wait(0) == 0, browser.out() + browser.log()
-    words.check(demo)
 
 
 def cases_of(names):

@@ -20,6 +20,7 @@ import os
 import re
 import select
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -43,7 +44,10 @@ class Failure(Exception):
 class Browser:
     """One page in Chromium without a window. Commands and events are JSON, separated by NUL bytes."""
 
-    def __init__(self, program):
+    def __init__(self):
+        program = next(filter(None, map(shutil.which, ("chromium-headless-shell", "chromium", "google-chrome"))), None)
+        if not program:
+            raise Failure("Chromium was not found; install the package chromium-headless-shell")
         self.profile = tempfile.mkdtemp(prefix="dashboard-browser-")
         self.events = []
         self.buffer = b""
@@ -64,7 +68,7 @@ class Browser:
                    "--disable-background-networking", "--hide-scrollbars",
                    "--user-data-dir=" + self.profile, "--remote-debugging-pipe", "about:blank"]
         process = subprocess.Popen(command, pass_fds=(to_read, to_write), stdin=subprocess.DEVNULL,
-                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, process_group=0)
         for descriptor in (to_read, to_write):
             os.close(descriptor)
         return process
@@ -120,12 +124,8 @@ class Browser:
         return json.loads(message)
 
     def close(self):
-        self.process.terminate()
-        try:
-            self.process.wait(10)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
+        os.killpg(self.process.pid, signal.SIGKILL)  # the program may be a script that passes no signals on
+        self.process.wait()
         shutil.rmtree(self.profile, ignore_errors=True)
 
 
@@ -326,7 +326,6 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("url", nargs="?", help="of the dashboard")
     parser.add_argument("--serve", metavar="PROGRAM", help="start this program and test its page")
-    parser.add_argument("--chromium", metavar="PROGRAM", default=None)
     parser.add_argument("--screenshot", metavar="FILE", help="write a PNG of the page")
     parser.add_argument("--dark", action="store_true", help="the screenshot in dark colours")
     arguments = parser.parse_args()
@@ -337,14 +336,10 @@ def parse_arguments():
 
 def main():
     arguments = parse_arguments()
-    program = arguments.chromium or shutil.which("chromium") or shutil.which("google-chrome")
-    if not program:
-        print("FAILED: no Chromium here; install the package chromium", file=sys.stderr)
-        return 1
     server = browser = None
     try:
         server = Server(arguments.serve) if arguments.serve else None
-        browser = Browser(program)
+        browser = Browser()
         check_page(browser, (server.url if server else arguments.url) + "#/workers", arguments, server)
     except Failure as failure:
         print(f"FAILED: {failure}", file=sys.stderr)

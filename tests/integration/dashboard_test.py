@@ -7,7 +7,6 @@ import json
 import os
 import random
 import re
-import shutil
 import subprocess
 import sys
 import threading
@@ -16,6 +15,17 @@ import cluster_test
 from cluster_test import SOURCE, Words, free_port, wait_until
 from dashboard_browser_test import Browser, check_quiet, wait_for
 from streams_browser_test import check_widths
+
+
+def shows_a_running_stream_in_a_browser(cluster):
+    cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
+    cluster.scheduler()
+    cluster.workers()
+    cluster.start("slows_down", [cluster.demo_bin, cluster.address, "slows_down"])
+    cluster.wait_for_done(50)
+    test = SOURCE / "tests/integration/dashboard_browser_test.py"
+    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard + "/"])
+    assert browser.wait(100) == 0, browser.out() + browser.log()
 
 
 def says_in_a_browser_what_holds_each_stream_up(cluster):
@@ -28,7 +38,7 @@ def says_in_a_browser_what_holds_each_stream_up(cluster):
     for kind in kinds:
         cluster.start(kind, [cluster.demo_bin, cluster.address, kind])
     test = SOURCE / "tests/integration/streams_browser_test.py"
-    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard, cluster.folder.name])
+    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard])
     assert browser.wait(200) == 0, browser.out() + browser.log()
 
 
@@ -38,13 +48,13 @@ def shows_in_a_browser_which_task_kills_workers(cluster):
     cluster.workers(3)
     cluster.start("kills_workers", [cluster.demo_bin, cluster.address, "kills_workers"])
     test = SOURCE / "tests/integration/lost_workers_browser_test.py"
-    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard, cluster.folder.name])
+    browser = cluster.start("browser", [sys.executable, test, cluster.dashboard])
     assert browser.wait(100) == 0, browser.out() + browser.log()
 
 
 @contextlib.contextmanager
 def browser_at(url):
-    with contextlib.closing(Browser(shutil.which("chromium"))) as browser:
+    with contextlib.closing(Browser()) as browser:
         browser.open_page()
         browser.call("Emulation.setDeviceMetricsOverride", width=1280, height=1000, deviceScaleFactor=1, mobile=False)
         browser.call("Page.navigate", url=url + "/")

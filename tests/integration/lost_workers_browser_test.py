@@ -5,14 +5,13 @@ Finds out from the dashboard alone which task kills workers again and again: "ki
 tests/integration/bottlenecks.cpp, which must run. Writes screenshots into FOLDER.
 """
 import pathlib
-import shutil
 import sys
 
 from dashboard_browser_test import Browser, Failure, check_quiet, connection_says, wait_for, write_screenshot
 
 
 def main(url, folder=None):
-    browser = Browser(shutil.which("chromium") or shutil.which("google-chrome"))
+    browser = Browser()
 
     def shows(selector, *texts):
         for text in texts:

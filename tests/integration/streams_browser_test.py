@@ -5,7 +5,6 @@ Reads from the dashboard what holds up each stream of tests/integration/bottlene
 screenshots into FOLDER.
 """
 import pathlib
-import shutil
 import sys
 import time
 
@@ -29,7 +28,7 @@ SECONDS = 60
 
 
 def main(url, folder=None):
-    browser = Browser(shutil.which("chromium") or shutil.which("google-chrome"))
+    browser = Browser()
     try:
         browser.open_page()
         browser.call("Emulation.setDeviceMetricsOverride", width=1280, height=1000, deviceScaleFactor=1, mobile=False)

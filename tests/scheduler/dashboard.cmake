@@ -12,10 +12,7 @@ target_compile_definitions(dashboard_test PRIVATE PENSTOCK_SOURCE_DIR="${PROJECT
 penstock_test_program(dashboard_preview ${CMAKE_CURRENT_LIST_DIR}/dashboard_preview.cpp)
 target_link_libraries(dashboard_preview PRIVATE penstock_dashboard)
 
-find_program(PENSTOCK_CHROMIUM NAMES chromium chromium-browser google-chrome)
-if(PENSTOCK_CHROMIUM)
-  add_test(NAME dashboard_browser_test
-    COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/dashboard_browser_test.py
-            --chromium ${PENSTOCK_CHROMIUM} --serve $<TARGET_FILE:dashboard_preview>)
-  set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser TIMEOUT 120 PROCESSORS 2)
-endif()
+add_test(NAME dashboard_browser_test
+  COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/dashboard_browser_test.py
+          --serve $<TARGET_FILE:dashboard_preview>)
+set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser TIMEOUT 120 PROCESSORS 2)
