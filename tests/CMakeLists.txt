@@ -1,5 +1,7 @@
 # The folders of the tests correspond to those of the sources. Labels: unit, sim, integration, browser, deploy.
 find_package(GTest REQUIRED)
+# Prefers the system's Python, because only that one finds packages such as python3-markdown.
+find_program(Python3_EXECUTABLE python3 HINTS /usr/bin REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(programs.cmake)
 

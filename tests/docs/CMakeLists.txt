@@ -1,14 +1,12 @@
 # Checks the documentation: the site is complete, the examples in the guide print what the guide shows, and the examples
 # in header comments compile.
 
-# Debian's python3-markdown works only with Debian's python3.
-find_program(PENSTOCK_DEBIAN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 add_custom_target(docs
-  COMMAND ${PENSTOCK_DEBIAN_PYTHON} ${PROJECT_SOURCE_DIR}/docs/build.py ${PROJECT_BINARY_DIR}/docs
+  COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/build.py ${PROJECT_BINARY_DIR}/docs
   COMMENT "Documentation in ${PROJECT_BINARY_DIR}/docs/index.html" VERBATIM)
 
 add_test(NAME docs
-         COMMAND ${PENSTOCK_DEBIAN_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docs_test.py
                  ${CMAKE_CURRENT_BINARY_DIR}/site)
 set_tests_properties(docs PROPERTIES LABELS unit)
 
@@ -27,7 +25,7 @@ set(snippets)
 foreach(page IN LISTS pages)
   add_custom_command(
     OUTPUT ${page}.cpp
-    COMMAND ${PENSTOCK_DEBIAN_PYTHON} ${PROJECT_SOURCE_DIR}/docs/snippets.py
+    COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/snippets.py
             ${PROJECT_SOURCE_DIR}/docs/guide/${page}.md ${page}.cpp
     DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/${page}.md ${PROJECT_SOURCE_DIR}/docs/snippets.py
     VERBATIM)

@@ -4,7 +4,8 @@
 # local streams links no network library.
 set -eu
 build=$1 source=$2 work=$3 cxx=$4
-rm -rf "$work"
+# The consumers' build stays. Installing keeps the times of files, so only changed programs are built again.
+rm -rf "$work/prefix" "$work/penstock" "$work/first" "$work/build/CMakeCache.txt"
 mkdir -p "$work"
 ln -s prefix "$work/penstock"  # the README installs to ~/penstock
 cmake --install "$build" --prefix "$work/prefix" >"$work.log" 2>&1 || { cat "$work.log"; exit 1; }

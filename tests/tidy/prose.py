@@ -37,6 +37,7 @@ PHRASES = {
     r"\bmeanwhile,? goes on\b": "continues",
     r"^(?-i:True|False|Null|None|Empty): ": "a whole sentence, such as: returns null if",
 }
+PATTERNS = [(re.compile(phrase, re.I), instead) for phrase, instead in PHRASES.items()]
 # Sentences and clauses whose subject is a question word. Questions are fine.
 CLAUSE = "|".join(rf"(?<=\b{word} )" for word in ("since", "because", "so", "but", "while", "when", "if", "until"))
 SUBJECT = re.compile(rf"(?:^|(?<=[.;:!] )|{CLAUSE})([Ww]ho|[Ww]hat)\b(?!['(])((?:[^.;!?]|[.;!?]\b)*)([.;!?]|$)")
@@ -114,8 +115,7 @@ def paragraphs(path):
 
 def unclear(text):
     """Returns what is wrong with a paragraph: a list of messages."""
-    found = [f'"{match.group(0)}": {instead}'
-             for pattern, instead in PHRASES.items() for match in re.finditer(pattern, text, re.I)]
+    found = [f'"{match.group(0)}": {instead}' for pattern, instead in PATTERNS for match in pattern.finditer(text)]
     found += [f'"{match.group(1)}{match.group(2)[:50]}": say who does what, subject first'
               for match in SUBJECT.finditer(text) if match.group(3) != "?" and len(match.group(2).split()) > 2]
     return found

@@ -7,13 +7,11 @@ penstock_test(mqtt_test LABEL integration
               SOURCES from_mqtt_test.cpp mqtt_broker.cpp to_mqtt_test.cpp
               LIBRARIES penstock::mqtt)
 if(TARGET penstock::net)
-  # Debian's Python, because only that one finds Debian's packages.
-  find_program(DEBIAN_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
   penstock_test(net_test LABEL integration BUSY
                 SOURCES from_http_server_test.cpp from_tcp_test.cpp from_websocket_test.cpp
                         to_websocket_test.cpp
                 LIBRARIES penstock::net)
-  target_compile_definitions(net_test PRIVATE DEBIAN_PYTHON="${DEBIAN_PYTHON}"
+  target_compile_definitions(net_test PRIVATE PYTHON="${Python3_EXECUTABLE}"
                              PEERS="${CMAKE_CURRENT_SOURCE_DIR}/peers")
 endif()
 

@@ -115,7 +115,10 @@ TEST_P(KafkaCrash, OnlyUncommittedMessagesAreReadAgain) {
 
   auto second = program("second");
   for (int partition = 0; partition < kPartitions; ++partition) {
-    EXPECT_TRUE(eventually([&] { return committed(partition) == kEach; }));
+    EXPECT_TRUE(eventually([&] {
+      std::this_thread::sleep_for(200ms);  // committed() is expensive: it starts a client
+      return committed(partition) == kEach;
+    }));
   }
   second.end(SIGKILL);
   EXPECT_EQ(offsets_in(folder / "second"), rest) << "it must read all messages that were not committed, and no others";

@@ -246,7 +246,7 @@ class Program {
 };
 
 inline Program peer(const std::string& script, const std::string& arguments) {
-  return Program("timeout 60 " DEBIAN_PYTHON " " PEERS "/" + script + " " + arguments);
+  return Program("timeout 60 " PYTHON " " PEERS "/" + script + " " + arguments);
 }
 
 }  // namespace penstock::testing
