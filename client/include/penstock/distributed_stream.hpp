@@ -104,7 +104,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
   // Calls op(stream) and returns its result, so that your own functions fit into a chain of nodes.
   template <class Op = Function>
   auto pipe(Op&& op) const {
-    return std::invoke(std::forward<Op>(op), *this);
+    return detail::invoke(std::forward<Op>(op), *this);
   }
 
   // Calls function(x, extra...) on a worker for each element x and emits the result. See nodes/map.hpp.
