@@ -10,7 +10,8 @@
 #include <spdlog/fmt/fmt.h>
 #include "absl/functional/function_ref.h"
 
-#include "client/client_state.hpp"
+#include "client/connect.hpp"
+#include "client/driver.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/task_host.hpp"
 #include "penstock/error.hpp"
@@ -23,6 +24,18 @@
 
 namespace penstock {
 namespace detail {
+
+// The state that all handles of one client share. Members are destroyed in reverse order, so that the connection closes before the local cluster stops.
+class ClientState {
+ public:
+  ClientState(std::shared_ptr<Loop> client_loop, std::shared_ptr<void> local_cluster)
+      : loop(std::move(client_loop)), cluster(std::move(local_cluster)) {}
+
+  const std::shared_ptr<Loop> loop;
+  const std::shared_ptr<void> cluster;  // null unless made by Client::local()
+  std::shared_ptr<client::Driver> driver;
+};
+
 namespace {
 
 Mutex current_mutex;

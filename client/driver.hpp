@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "client/change_signal.hpp"
 #include "client/core/core.hpp"
+#include "client/driver_options.hpp"
 #include "client/fetcher.hpp"
 #include "client/handles.hpp"
 #include "client/own_program.hpp"
@@ -30,21 +31,6 @@
 #include "proto/link/link.hpp"
 
 namespace penstock::client {
-
-struct DriverOptions {
-  std::string address;                     // host:port
-  std::shared_ptr<grpc::Channel> channel;  // instead of the address: inside one process
-  std::string name;                        // shown in the dashboard
-  unsigned weight = 1;
-  std::string token;
-  std::chrono::milliseconds connect_timeout{5000};
-  std::size_t max_tasks = 1'000'000;  // see wait_for_room()
-  std::size_t max_bytes = std::size_t{2} << 30;
-  bool shared_memory = true;     // for large arguments, if the scheduler is on this machine
-  bool upload = false;           // offers this program to workers that do not have it
-  bool has_own_workers = false;  // of a local cluster: users do not start others for it
-  std::shared_ptr<Loop> loop;
-};
 
 using ClientLink = proto_link::Link<v1::ClientBatch, v1::ClientInbox>;
 

@@ -11,8 +11,10 @@ add_custom_command(
           --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} -I ${CMAKE_CURRENT_SOURCE_DIR} ${protos}
   DEPENDS ${protos}
   VERBATIM)
-add_library(penstock_proto STATIC ${generated})
-set_target_properties(penstock_proto PROPERTIES UNITY_BUILD OFF)  # generated names are equal
+penstock_library(penstock_proto ${generated})
+target_compile_options(penstock_proto PRIVATE -w)
+# These files define the same names as cluster.pb.cc.
+set_source_files_properties(${out}/launchers.pb.cc ${out}/streams.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(penstock_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(penstock_proto PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 penstock_library(penstock_transport frame.cpp listener.cpp sha256.cpp shared_bytes.cpp value_reader.cpp)
@@ -21,6 +23,3 @@ target_link_libraries(penstock_transport
   PRIVATE absl::strings fmt::fmt OpenSSL::Crypto)
 # OpenSSL is updated often. Then only this file is compiled again.
 set_source_files_properties(sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-if(PENSTOCK_SANITIZE)
-  target_compile_options(penstock_proto PRIVATE -fsanitize=${PENSTOCK_SANITIZE})
-endif()

@@ -29,6 +29,9 @@ inline std::string letters(std::size_t count) {
   return text;
 }
 
+// Returns a new secret with 160 random bits.
+inline std::string token() { return letters(32); }
+
 // Returns a name such as "host-4711-k3x9q2", which is unique even among containers that reuse process ids.
 inline std::string name_of_process(std::string_view what) {
   constexpr std::size_t kMostOfIt = 200;

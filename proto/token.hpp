@@ -9,8 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "proto/random.hpp"
-
 namespace penstock::proto_token {
 
 inline constexpr const char* kMetadataKey = "penstock-token-bin";  // the suffix "-bin" lets gRPC accept any bytes
@@ -24,9 +22,6 @@ inline std::string from_environment() {
 
 // Returns the value of an option if it is set, and otherwise that of the environment variable.
 inline std::string given_or_from_environment(std::string given) { return given.empty() ? from_environment() : given; }
-
-// Returns a new secret with 160 random bits.
-inline std::string make() { return proto_random::letters(32); }
 
 // Takes the same time for all texts of the same length, so that measuring it does not reveal the secret.
 inline bool equal(std::string_view shown, std::string_view secret) {

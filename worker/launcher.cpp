@@ -13,6 +13,7 @@
 #include "cluster.grpc.pb.h"
 #include "proto/channel.hpp"
 #include "proto/descriptors.hpp"
+#include "proto/random.hpp"
 #include "proto/token.hpp"
 #include "worker/core/fleet.hpp"
 #include "worker/launched.hpp"

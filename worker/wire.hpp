@@ -10,6 +10,7 @@
 
 #include "proto/frame.hpp"
 #include "proto/resources.hpp"
+#include "worker/binder.hpp"
 #include "worker/core/types.hpp"
 #include "worker/driver.hpp"
 
@@ -28,12 +29,6 @@ struct Identity {
   Duration leave_when_idle{0};           // as in WorkerOptions
   std::string launcher = {};             // as in WorkerParts
 };
-
-// Turns the stages of a plan into a function. If they cannot run, the function returns the reason.
-using Binder = std::function<PlanFunction(std::span<const detail::Stage> stages)>;
-
-// Uses the functions that are registered in this process.
-PlanFunction bind_stages(std::span<const detail::Stage> stages);
 
 namespace wire {
 

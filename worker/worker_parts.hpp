@@ -3,8 +3,8 @@
 
 #include <memory>
 
+#include "worker/binder.hpp"
 #include "worker/black_box.hpp"
-#include "worker/wire.hpp"
 
 namespace grpc {
 class Channel;

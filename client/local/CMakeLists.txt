@@ -3,7 +3,7 @@
 penstock_public_library(penstock init.cpp local_cluster.cpp)
 target_link_libraries(penstock
   PUBLIC penstock_client penstock_runtime
-  PRIVATE penstock_scheduler penstock_worker penstock_proto spdlog::spdlog)
+  PRIVATE penstock_scheduler penstock_worker)
 
 # For tasks or pipelines in shared libraries that a program loads. The library links penstock::plugin, which has headers
 # only. The program links penstock::plugin_host, which exports all of Penstock, so that there is only one copy.

@@ -1,14 +1,13 @@
 // Client::local(): starts a scheduler in this process, and workers in threads or in further processes of this program.
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
-#include "client/client_state.hpp"
+#include "client/connect.hpp"
 #include "client/local/init.hpp"
 #include "penstock/client.hpp"
 #include "penstock/error.hpp"
 #include "penstock/worker.hpp"
+#include "proto/random.hpp"
 #include "proto/resources.hpp"
-#include "proto/token.hpp"
 #include "scheduler/server.hpp"
 #include "worker/control_groups.hpp"
 #include "worker/launcher.hpp"
@@ -135,7 +134,7 @@ Client Client::local(LocalOptions options) {
   if (options.workers.at_least(0, "LocalOptions::workers") == 0) options.workers = worker::usable_cpus();
   auto connection = detail::driver_options(options.client);
   if (connection.token.empty())
-    connection.token = proto_token::make();  // other users of this machine can reach the port, too
+    connection.token = proto_random::token();  // other users of this machine can reach the port, too
   if (const auto resources = proto_resources::parse(options.resources); !resources.ok()) {
     throw Error("LocalOptions::resources: " + std::string(resources.status().message()));
   }

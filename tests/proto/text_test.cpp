@@ -30,9 +30,9 @@ TEST(ProcessName, IsReadableAndNewEachTime) {
 }
 
 TEST(Token, IsEqualToItselfOnly) {
-  const std::string token = proto_token::make();
+  const std::string token = proto_random::token();
   EXPECT_EQ(token.size(), 32u);
-  EXPECT_NE(token, proto_token::make());
+  EXPECT_NE(token, proto_random::token());
   EXPECT_TRUE(proto_token::equal(token, token));
   for (const std::string& other : {std::string(), token.substr(1), token + token, token + "a", "X" + token.substr(1)}) {
     EXPECT_FALSE(proto_token::equal(other, token)) << other;

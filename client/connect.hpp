@@ -1,24 +1,14 @@
-// The state that all handles of one client share.
+// Creates clients, for Client::connect() and Client::local().
 #pragma once
 
+#include <exception>
+#include <functional>
 #include <memory>
-#include <utility>
 
-#include "client/driver.hpp"
+#include "client/driver_options.hpp"
 #include "penstock/client.hpp"
 
 namespace penstock::detail {
-
-// Members are destroyed in reverse order, so that the connection closes before the local cluster stops.
-class ClientState {
- public:
-  ClientState(std::shared_ptr<Loop> client_loop, std::shared_ptr<void> local_cluster)
-      : loop(std::move(client_loop)), cluster(std::move(local_cluster)) {}
-
-  const std::shared_ptr<Loop> loop;
-  const std::shared_ptr<void> cluster;  // null unless made by Client::local()
-  std::shared_ptr<client::Driver> driver;
-};
 
 // Whether a new client is the one that Client::current() returns.
 enum class Current { kBecomes, kStays };
