@@ -3,17 +3,18 @@
 #
 # Prints how much processor time the compiler needs for programs that use Penstock, without optimisation. Each figure is
 # the best of RUNS runs (default: 3). The ratio compares it with the standard headers of the first row.
+# The last line has time and memory of one run with optimisation.
 #
 # Installs missing packages. Set CXX to use another compiler than g++.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 case ${1:-3} in
-  -h | --help) sed -n '2,7s/^# \{0,1\}//p' tests/bench/compile.sh; exit 0 ;;
+  -h | --help) sed -n '2,8s/^# \{0,1\}//p' tests/bench/compile.sh; exit 0 ;;
   *[!0-9]* | 0) echo "tests/bench/compile.sh: RUNS must be a positive number, not '$1'" >&2; exit 2 ;;
 esac
 runs=${1:-3}
-deploy/install-packages.sh build >&2
+deploy/install-packages.sh build bench >&2
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -61,3 +62,6 @@ for i in "${!names[@]}"; do
   awk -v name="${names[i]}" -v s="${best[i]}" -v base="${best[0]}" \
     'BEGIN { printf "| %-61s | %7.2f | %5.1f |\n", name, s, s / base }'
 done
+
+/usr/bin/time -o "$work/used" -f '%U %S %M' "${compile[@]}" -O2 -c -o "$work/out.o" tests/bench/many_pipelines.cpp
+awk '{ printf "\n41 small pipelines with -O2: %.1f seconds, %d MB of memory\n", $1 + $2, $3 / 1000 }' "$work/used"
