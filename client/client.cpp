@@ -25,7 +25,8 @@
 namespace penstock {
 namespace detail {
 
-// The state that all handles of one client share. Members are destroyed in reverse order, so that the connection closes before the local cluster stops.
+// The state that all handles of one client share.
+// Members are destroyed in reverse order, so that the connection closes before the local cluster stops.
 class ClientState {
  public:
   ClientState(std::shared_ptr<Loop> client_loop, std::shared_ptr<void> local_cluster)

@@ -3,7 +3,7 @@
 #
 # Prints how much processor time the compiler needs for programs that use Penstock, without optimisation. Each figure is
 # the best of RUNS runs (default: 3). The ratio compares it with the standard headers of the first row.
-# The last line has time and memory of one run with optimisation.
+# The last line shows the time and memory of compiling 41 pipelines with -O2.
 #
 # Installs missing packages. Set CXX to use another compiler than g++.
 set -euo pipefail

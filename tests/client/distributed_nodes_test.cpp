@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <numeric>
 #include <ranges>
 #include <thread>
 
@@ -441,6 +440,7 @@ TEST_F(DistributedNodes, ALargeStateIsSentWithFewElementsAtATime) {
   batches.emit(std::vector<int>(60));
   batches.drain();
   ASSERT_THAT(out.values(), SizeIs(60));
+  EXPECT_EQ(out.values().front(), 1);
   EXPECT_LE(std::ranges::max(out.values()), 4) << "a task returns 4 MiB, and each result is a copy of the state";
 }
 

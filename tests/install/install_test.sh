@@ -4,7 +4,7 @@
 # local streams links no network library.
 set -eu
 build=$1 source=$2 work=$3 cxx=$4
-# The consumers' build stays. Installing keeps the times of files, so only changed programs are built again.
+# Keeps the consumers' build folder. Installing preserves modification times, so only changed programs are rebuilt.
 rm -rf "$work/prefix" "$work/penstock" "$work/first" "$work/build/CMakeCache.txt"
 mkdir -p "$work"
 ln -s prefix "$work/penstock"  # the README installs to ~/penstock

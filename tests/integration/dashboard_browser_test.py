@@ -45,7 +45,8 @@ class Browser:
     """One page in Chromium without a window. Commands and events are JSON, separated by NUL bytes."""
 
     def __init__(self):
-        program = next(filter(None, map(shutil.which, ("chromium-headless-shell", "chromium", "google-chrome"))), None)
+        names = "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"
+        program = next(filter(None, map(shutil.which, names)), None)
         if not program:
             raise Failure("Chromium was not found; install the package chromium-headless-shell")
         self.profile = tempfile.mkdtemp(prefix="dashboard-browser-")

@@ -188,6 +188,11 @@ kill_from_host() {
     -c "kill -KILL $pid"
 }
 
+# limit_workers MICROSECONDS: sets their processor time in each 100 ms. -1 means unlimited.
+limit_workers() {
+  timeout 60 docker update --cpu-quota "$1" "${containers[@]}" >/dev/null || say "this engine cannot limit processor time"
+}
+
 copy_sources "${1:-}"
 if [ -z "${PENSTOCK_BASE:-}" ]; then
   make_base
@@ -221,7 +226,7 @@ grep -i "token" "$scratch/log" || fail "it was not turned away because of its to
 
 say "counting"
 # Each worker gets a tenth of a core until two of them are killed. Otherwise a fast machine would finish too early.
-quietly 60 docker update --cpu-quota 10000 "${containers[@]}"
+limit_workers 10000
 "${compose[@]}" run --rm -T demo --wait-for-workers "$workers" --json --no-single /data \
   >"$scratch/got.json" 2>"$scratch/log" &
 demo=$!
@@ -233,7 +238,7 @@ newest=$(newest_worker)
 kill_from_host "${containers[1]}"
 [ "$(done_files)" -lt "$files" ] || fail "the job ended before the workers died"
 until_true 30 "a worker that died was restarted" was_restarted "${containers[1]}"
-quietly 60 docker update --cpu-quota -1 "${containers[@]}"
+limit_workers -1
 until_true 30 "and is back" is_back $((workers - 1)) "$newest"
 say "$(done_files) of $files files are counted"
 wait "$demo" || { demo=; fail "the demo"; }

@@ -35,7 +35,7 @@ class SinkNode : public Operator<SinkNode<F, T>, T, Nothing> {
 
   template <class U>
   void receive(U&& value, Delivery& delivery) noexcept {
-    // Not call_user(), because almost every pipeline has a sink, and this compiles faster.
+    // Does not use call_user(), because almost every pipeline has a sink, and this compiles faster.
     try {
       static_cast<void>(call_with(function_, std::forward<U>(value)));
     } catch (...) {
