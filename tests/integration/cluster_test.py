@@ -249,42 +249,47 @@ def counts_files_and_skips_bad_ones(cluster):
     assert "not a gzip file" in demo.log()
 
 
-def survives_kill_9_of_a_workers_child(cluster):
-    words = Words(cluster.folder.name, 2500)
-    cluster.scheduler()
-    workers = cluster.workers()
+def start_stuck_job(cluster, words):
+    """Starts two workers and the demo. One worker is frozen, so the job cannot end before the test kills something.
+
+    Returns the demo, the supervisor of that worker, and the frozen process.
+    """
+    supervisor = cluster.workers()[0]
+    cluster.wait_for_workers(2)
+    frozen = supervisor.children()[0]
+    os.kill(frozen, signal.SIGSTOP)
     demo = cluster.demo(words.path, "--no-single")
-    cluster.wait_for_done(200)
-    victim = workers[0].children()[0]
-    os.kill(victim, signal.SIGKILL)
-    workers[0].wait_for_log("signal 9")
+    cluster.wait_for_done(2)
     assert demo.process.poll() is None, "the demo was over before the kill"
+    return demo, supervisor, frozen
+
+
+def survives_kill_9_of_a_workers_child(cluster):
+    words = Words(cluster.folder.name, 300)
+    cluster.scheduler("--silence", 200)
+    demo, supervisor, frozen = start_stuck_job(cluster, words)
+    os.kill(frozen, signal.SIGKILL)
+    supervisor.wait_for_log("signal 9")
     words.check(demo)
 
 
 def survives_kill_9_of_a_worker_and_its_supervisor(cluster):
-    words = Words(cluster.folder.name, 2500)
-    cluster.scheduler()
-    workers = cluster.workers()
-    demo = cluster.demo(words.path, "--no-single")
-    cluster.wait_for_done(200)
-    children = workers[1].children()
-    workers[1].kill()
-    wait_until(lambda: not any(alive(pid) for pid in children), "the child to die with it")
-    assert demo.process.poll() is None, "the demo was over before the kill"
+    words = Words(cluster.folder.name, 300)
+    cluster.scheduler("--silence", 200)
+    demo, supervisor, frozen = start_stuck_job(cluster, words)
+    supervisor.kill()
+    wait_until(lambda: not alive(frozen), "the child to die with it")
     words.check(demo)
 
 
 def survives_kill_9_of_the_scheduler(cluster):
-    words = Words(cluster.folder.name, 2500)
+    words = Words(cluster.folder.name, 300)
     port = free_port()
-    scheduler = cluster.scheduler(port=port)
-    cluster.workers()
-    demo = cluster.demo(words.path, "--no-single")
-    cluster.wait_for_done(200)
+    scheduler = cluster.scheduler("--silence", 200, port=port)
+    demo, _, frozen = start_stuck_job(cluster, words)
     scheduler.kill()
     scheduler.wait()
-    assert demo.process.poll() is None, "the demo was over before the kill"
+    os.kill(frozen, signal.SIGCONT)
     cluster.scheduler(port=port)
     words.check(demo)
     assert "lost the scheduler" in demo.log(), demo.log()
