@@ -59,9 +59,9 @@ TEST(FromTcp, DropsTheUnfinishedLastLineOfAConnection) {
 }
 
 TEST(FromTcp, ASlowStreamMakesTheSenderWait) {
-  const std::string line = std::string(1023, 'x') + "\n";
+  const std::string line = std::string(16'383, 'x') + "\n";
   std::string text;
-  for (int x = 0; x < 48 * 1024; ++x) text += line;
+  for (int x = 0; x < 3 * 1024; ++x) text += line;
   Running<std::string> server(tcp_with());
   server.valve->shut();
   TcpClient client(server.port);
@@ -70,7 +70,7 @@ TEST(FromTcp, ASlowStreamMakesTheSenderWait) {
   EXPECT_EQ(server.elements->size(), 0u);
   server.valve->open();
   client.send(std::string_view(text).substr(sent));
-  EXPECT_EQ(server.elements->next(48 * 1024).back().size(), 1023u);
+  EXPECT_EQ(server.elements->next(3 * 1024).back().size(), 16'383u);
 }
 
 TEST(FromTcp, StopFreesThePortAndStartListensThereAgain) {
