@@ -153,6 +153,9 @@ TEST(TasksThatWait, MayCloseTheirClient) {
 }
 
 TEST(TasksThatWait, AreOfALimitedNumber) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "after a thousand threads, ThreadSanitizer makes all later tests many times slower";
+#endif
   const Client client = local(Workers::kThreads, 1, 1);
   std::vector<Future<int>> all;
   for (int i = 0; i < 1010; ++i) {
