@@ -255,7 +255,9 @@ class Launcher::Thread {
 Launcher::Launcher(LauncherOptions options)
     : end_(std::async(std::launch::async, [this, with = std::move(options)] { return Thread(with).run(*this); })) {}
 
-Launcher::~Launcher() {
+Launcher::~Launcher() { stop(); }
+
+void Launcher::stop() {
   request_stop();
   end_.wait();
 }

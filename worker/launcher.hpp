@@ -27,11 +27,13 @@ class Launcher {
  public:
   // Starts a thread that does all the work.
   explicit Launcher(LauncherOptions options);
-  // Stops the workers and waits for the end of their commands.
+  // Calls stop().
   ~Launcher();
   Launcher(const Launcher&) = delete;
   Launcher& operator=(const Launcher&) = delete;
 
+  // Stops the workers and waits for the end of their commands.
+  void stop();
   // Retires the workers. Their running tasks get the grace period, unless `at_once`. Does not block.
   void request_stop(bool at_once = false);
   // Returns nothing if the launcher has not ended within the timeout.

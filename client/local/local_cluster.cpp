@@ -1,9 +1,13 @@
 // Client::local(): starts a scheduler in this process, and workers in threads or in further processes of this program.
 #include <unistd.h>
 
+#include <cstdlib>
+
 #include "client/connect.hpp"
 #include "client/local/init.hpp"
 #include "penstock/client.hpp"
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "penstock/worker.hpp"
 #include "proto/random.hpp"
@@ -22,7 +26,7 @@ struct LocalCluster {
   std::unique_ptr<scheduler::Server> server;
   std::vector<std::unique_ptr<Worker>> workers;
   std::vector<std::unique_ptr<worker::Supervisor>> supervisors;
-  std::unique_ptr<worker::Launcher> launcher;
+  std::shared_ptr<worker::Launcher> launcher;
 
   // Tells all workers to stop before it waits for the first, so that they stop at the same time.
   ~LocalCluster() {
@@ -31,7 +35,7 @@ struct LocalCluster {
     for (auto& each : supervisors) each->request_stop();
     workers.clear();
     supervisors.clear();
-    launcher.reset();
+    if (launcher) launcher->stop();  // not by its destructor, because retire_at_exit() must still find it
     server.reset();
   }
 };
@@ -80,12 +84,35 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
   cluster.supervisors.back()->start();
 }
 
+// Workers on other machines do not die with this process. And its client may still exist when it exits: after exit(), or
+// if main() returns while a callback on another thread holds the last reference.
+void retire_at_exit(const std::shared_ptr<worker::Launcher>& launcher) {
+  static auto& mutex = *new detail::Mutex;
+  static auto& launchers = *new std::vector<std::weak_ptr<worker::Launcher>>;
+  const detail::MutexLock lock(mutex);
+  if (launchers.empty()) {
+    std::atexit([] {
+      if (detail::cluster_stayed_in_parent()) return;
+      const detail::MutexLock same(mutex);
+      for (const auto& each : launchers) {
+        const auto running = each.lock();
+        if (!running) continue;
+        running->request_stop(true);
+        running->wait_for(kOrphanTimeout);
+      }
+    });
+  }
+  std::erase_if(launchers, [](const auto& each) { return each.expired(); });
+  launchers.push_back(launcher);
+}
+
 void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std::string& token) {
   worker::LauncherOptions with{process_options(cluster, options, token), options.through};
   with.worker.name = "worker";
   with.worker.reconnect_timeout = kOrphanTimeout;
   with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
-  cluster.launcher = std::make_unique<worker::Launcher>(std::move(with));
+  cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
+  retire_at_exit(cluster.launcher);
 }
 
 std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token) {

@@ -3,7 +3,8 @@
 //   checked_stream MILLISECONDS ELEMENTS [WORKERS PREFIX]
 //
 // Each element takes MILLISECONDS. SIGTERM ends the stream early. The scheduler is at PENSTOCK_SCHEDULER, or with a
-// prefix in this process. Logs each machine that has run an element, and prints the totals.
+// prefix in this process. Logs each machine that has run an element, and prints the totals. If TEST_EXIT is set, it
+// then calls exit(), which destroys neither the stream nor the client.
 #include <unistd.h>
 
 #include <atomic>
@@ -61,7 +62,9 @@ int main(int argc, char** argv) try {
   while (!stopped && emitted < std::atoi(argv[2])) source.emit(emitted++);
   source.drain();
   std::cout << emitted << " elements, " << emitted - delivered << " lost, " << wrong << " wrong" << std::endl;
-  return emitted > 0 && emitted == delivered && wrong == 0 ? 0 : 1;
+  const int code = emitted > 0 && emitted == delivered && wrong == 0 ? 0 : 1;
+  if (std::getenv("TEST_EXIT") != nullptr) std::exit(code);
+  return code;
 } catch (const penstock::Error& error) {
   std::cerr << error.what() << '\n';
   return 2;

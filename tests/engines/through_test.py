@@ -149,6 +149,12 @@ def starts_the_workers_of_a_local_client(cluster):
     wait_until(lambda: not cluster.app_processes(), "the workers of a killed program to exit")
 
 
+def retires_the_workers_of_a_local_client_that_exists_at_exit(cluster):
+    cluster.env["TEST_EXIT"] = "1"
+    assert cluster.stream(1, 20, 2, PREFIX).wait() == 0
+    assert_all_were_retired(cluster.app_processes())
+
+
 def reads_options_from_standard_input_and_leaves_when_idle(cluster):
     cluster.env["PENSTOCK_TOKEN"] = "piped"
     scheduler = cluster.open_scheduler(port=8786)
