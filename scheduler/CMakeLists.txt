@@ -12,19 +12,14 @@ target_link_libraries(penstock_scheduler PUBLIC
   penstock_scheduler_core penstock_dashboard penstock_transport penstock_runtime
   absl::status absl::statusor spdlog::spdlog)
 
-find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
 penstock_library(penstock_scheduler_options options.cpp)
-target_link_libraries(penstock_scheduler_options PUBLIC penstock_scheduler PRIVATE CLI11::CLI11)
-set_source_files_properties(options.cpp PROPERTIES
-  COMPILE_DEFINITIONS PENSTOCK_VERSION="${PROJECT_VERSION}"
-  COMPILE_OPTIONS -O0)  # saves half of the compile time of CLI11
+target_link_libraries(penstock_scheduler_options PUBLIC penstock_scheduler PRIVATE penstock_command_line)
 penstock_program(penstock-scheduler main.cpp)
 target_link_libraries(penstock-scheduler PRIVATE penstock_scheduler_options)
 
 # The dashboard in a terminal.
 penstock_program(penstock-cli cli/http.cpp cli/main.cpp cli/report.cpp)
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
-target_link_libraries(penstock-cli PRIVATE penstock_asio fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
-target_compile_definitions(penstock-cli PRIVATE PENSTOCK_VERSION="${PROJECT_VERSION}")
-target_compile_options(penstock-cli PRIVATE -O0)  # as above
+find_package(nlohmann_json REQUIRED)
+target_link_libraries(penstock-cli PRIVATE penstock_asio penstock_command_line fmt::fmt nlohmann_json::nlohmann_json)
+target_compile_options(penstock-cli PRIVATE -O0)  # its speed does not matter

@@ -1,82 +1,61 @@
 #include "scheduler/options.hpp"
 
-#include <CLI/CLI.hpp>
 #include <cstdlib>
-#include <memory>
+#include <iostream>
 
-#include "proto/config_file.hpp"
+#include "proto/command_line.hpp"
 
 namespace penstock::scheduler {
 
 ProgramOptions parse_options(int argc, const char* const* argv) {
   ProgramOptions options;
   ServerOptions& server = options.server;
-  CLI::App app("The scheduler of a Penstock cluster. It sends the tasks of clients to workers.", "penstock-scheduler");
-  app.set_version_flag("--version", PENSTOCK_VERSION, "Print the version and exit");
-  proto_config::add_config_file(app);
-  app.formatter(std::make_shared<proto_config::HelpFormatter>());
+  proto_command_line::CommandLine line(
+      "penstock-scheduler", "The scheduler of a Penstock cluster. It sends the tasks of clients to workers.");
+  line.add_config_file();
 
-  app.add_option("--address", server.address, "Address to listen on for clients and workers")
-      ->type_name("ADDRESS")
-      ->envname("PENSTOCK_ADDRESS")
-      ->capture_default_str();
-  app.add_option("--port", server.port, "Port for clients and workers. 0 means any free port")
-      ->type_name("PORT")
-      ->envname("PENSTOCK_PORT")
-      ->capture_default_str();
-  app.add_option("--dashboard-address", server.dashboard_address, "Address to listen on for the dashboard")
-      ->type_name("ADDRESS")
-      ->envname("PENSTOCK_DASHBOARD_ADDRESS")
-      ->capture_default_str();
-  app.add_option("--dashboard-port", server.dashboard_port,
-                 "Port of the dashboard. 0 means any free port\nDefault: 8787, or the next free port")
-      ->type_name("PORT")
-      ->envname("PENSTOCK_DASHBOARD_PORT");
-  bool no_dashboard = false;  // a normal flag, because CLI11 ignores the negation of negated flags in the environment
-  app.add_flag("--no-dashboard", no_dashboard, "Do not serve the dashboard")->envname("PENSTOCK_NO_DASHBOARD");
-  app.add_option("--token", server.token,
+  line.add_text({"--address", "ADDRESS", "PENSTOCK_ADDRESS", "Address to listen on for clients and workers"},
+                server.address);
+  line.add_port({"--port", "PORT", "PENSTOCK_PORT", "Port for clients and workers. 0 means any free port"},
+                server.port);
+  line.add_text(
+      {"--dashboard-address", "ADDRESS", "PENSTOCK_DASHBOARD_ADDRESS", "Address to listen on for the dashboard"},
+      server.dashboard_address);
+  line.add_port({"--dashboard-port", "PORT", "PENSTOCK_DASHBOARD_PORT",
+                 "Port of the dashboard. 0 means any free port\nDefault: 8787, or the next free port"},
+                server.dashboard_port);
+  bool no_dashboard = false;
+  line.add_flag({"--no-dashboard", "", "PENSTOCK_NO_DASHBOARD", "Do not serve the dashboard"}, no_dashboard);
+  line.add_text({"--token", "SECRET", "PENSTOCK_TOKEN",
                  "Secret that clients and workers must know. Better set the environment variable:\n"
-                 "other users of this machine can read command lines")
-      ->type_name("SECRET")
-      ->envname("PENSTOCK_TOKEN");
-  app.add_flag("--allow-insecure", server.allow_insecure,
-               "Listen on addresses that other machines can reach, even without a token")
-      ->envname("PENSTOCK_ALLOW_INSECURE");
+                 "other users of this machine can read command lines"},
+                server.token);
+  line.add_flag({"--allow-insecure", "", "PENSTOCK_ALLOW_INSECURE",
+                 "Listen on addresses that other machines can reach, even without a token"},
+                server.allow_insecure);
 
-  using proto_config::add_seconds;
-  constexpr double kLeast = 0.001;
+  constexpr std::chrono::milliseconds kLeast{1};
   CoreOptions& core = server.core;
-  add_seconds(app, "--heartbeat", "PENSTOCK_HEARTBEAT", core.heartbeat, "Time between heartbeats", kLeast);
-  add_seconds(app, "--silence", "PENSTOCK_SILENCE", core.silence,
-              "Disconnect a client or worker that has sent nothing for this long", kLeast);
-  add_seconds(app, "--code-timeout", "PENSTOCK_CODE_TIMEOUT", core.code_timeout,
-              "Fail a task if none of the workers has had its code and resources for this long", kLeast);
-  add_seconds(app, "--no-worker-timeout", "PENSTOCK_NO_WORKER_TIMEOUT", core.no_worker_timeout,
-              "Fail a task if no worker has been connected for this long. 0 means unlimited");
-  app.add_option("--max-lost-workers", core.max_lost_workers,
-                 "Fail a task when this many workers have died while running it")
-      ->type_name("N")
-      ->check(CLI::Range(1, 1000))
-      ->envname("PENSTOCK_MAX_LOST_WORKERS")
-      ->capture_default_str();
-  app.add_option("--max-program-bytes", core.max_program_bytes,
-                 "Maximum size of a program that a client uploads, such as 1GiB. The scheduler keeps up to 4")
-      ->type_name("SIZE")
-      ->transform(CLI::AsSizeValue(true))
-      ->transform(proto_config::plain_number())  // runs first
-      ->envname("PENSTOCK_MAX_PROGRAM_BYTES")
-      ->default_str("256MiB");
-  app.add_option("--log-level", options.log_level, "Least severe messages to log: debug, info, warn, error or off")
-      ->type_name("LEVEL")
-      ->check(CLI::IsMember({"debug", "info", "warn", "error", "off"}))
-      ->envname("PENSTOCK_LOG_LEVEL")
-      ->capture_default_str();
+  line.add_duration({"--heartbeat", "SECONDS", "PENSTOCK_HEARTBEAT", "Time between heartbeats"}, core.heartbeat,
+                    kLeast);
+  line.add_duration(
+      {"--silence", "SECONDS", "PENSTOCK_SILENCE", "Disconnect a client or worker that has sent nothing for this long"},
+      core.silence, kLeast);
+  line.add_duration({"--code-timeout", "SECONDS", "PENSTOCK_CODE_TIMEOUT",
+                     "Fail a task if none of the workers has had its code and resources for this long"},
+                    core.code_timeout, kLeast);
+  line.add_duration({"--no-worker-timeout", "SECONDS", "PENSTOCK_NO_WORKER_TIMEOUT",
+                     "Fail a task if no worker has been connected for this long. 0 means unlimited"},
+                    core.no_worker_timeout);
+  line.add_number({"--max-lost-workers", "N", "PENSTOCK_MAX_LOST_WORKERS",
+                   "Fail a task when this many workers have died while running it"},
+                  core.max_lost_workers, 1, 1000);
+  line.add_size({"--max-program-bytes", "SIZE", "PENSTOCK_MAX_PROGRAM_BYTES",
+                 "Maximum size of a program that a client uploads, such as 1GiB. The scheduler keeps up to 4"},
+                core.max_program_bytes);
+  line.add_log_level(options.log_level);
 
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    std::exit(app.exit(error));
-  }
+  if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) std::exit(*code);
   server.dashboard = !no_dashboard;
   return options;
 }

@@ -15,7 +15,6 @@ penstock_library(penstock_worker
   link.cpp
   local_address.cpp
   log.cpp
-  options.cpp
   orphans.cpp
   pinned_file.cpp
   process.cpp
@@ -30,9 +29,6 @@ penstock_library(penstock_worker
   value_store.cpp
   wire.cpp
   worker.cpp)
-set_source_files_properties(options.cpp PROPERTIES
-  COMPILE_DEFINITIONS PENSTOCK_VERSION="${PROJECT_VERSION}"
-  COMPILE_OPTIONS -O0)  # saves half of the compile time of CLI11
 target_include_directories(penstock_worker
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_worker
@@ -40,7 +36,10 @@ target_link_libraries(penstock_worker
   PRIVATE penstock_worker_core penstock_transport gRPC::grpc++ spdlog::spdlog fmt::fmt
           absl::status absl::statusor absl::strings Threads::Threads ${CMAKE_DL_LIBS})
 
+penstock_library(penstock_worker_options options.cpp)
+target_link_libraries(penstock_worker_options PUBLIC absl::statusor PRIVATE penstock_command_line absl::strings)
+
 penstock_program(penstock-worker main.cpp)
 target_link_libraries(penstock-worker
-  PRIVATE penstock_worker penstock_proto gRPC::grpc++ spdlog::spdlog fmt::fmt
+  PRIVATE penstock_worker penstock_worker_options penstock_proto gRPC::grpc++ spdlog::spdlog fmt::fmt
           penstock_plugin_host)  # --load

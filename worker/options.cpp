@@ -3,8 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
-#include <memory>
+#include <algorithm>
 #include <sstream>
 
 #include "absl/status/status.h"
@@ -15,7 +14,7 @@
 #include "absl/strings/string_view.h"
 
 #include "proto/address.hpp"
-#include "proto/config_file.hpp"
+#include "proto/command_line.hpp"
 #include "proto/limits.hpp"
 #include "proto/resources.hpp"
 
@@ -27,106 +26,79 @@ constexpr unsigned kMaxThreads = 1024;
 constexpr unsigned kMaxPrograms = 64;
 constexpr std::chrono::seconds kIdleInRange{60};
 
-using proto_config::add_seconds;
+using proto_command_line::CommandLine;
 
-// Reads "4" or "2..32".
-void read_workers(const std::string& text, ProgramOptions& options) {
+// Reads "4" or "2..32". Returns the reason if the text is invalid.
+std::string read_workers(const std::string& text, ProgramOptions& options) {
   const std::vector<std::string> ends = absl::StrSplit(text, "..");
   if (ends.size() > 2 || !absl::SimpleAtoi(ends.front(), &options.workers) ||
       !absl::SimpleAtoi(ends.back(), &options.max_workers) || options.max_workers < std::max(options.workers, 1U) ||
       options.max_workers > kMaxWorkers) {
-    throw CLI::ValidationError("--workers", absl::StrCat("must be a number from 1 to ", kMaxWorkers,
-                                                         " or a range such as 2..32, but is ", text));
+    return absl::StrCat("must be a number from 1 to ", kMaxWorkers, " or a range such as 2..32, but is ", text);
   }
+  return "";
 }
 
-void declare(CLI::App& app, ProgramOptions& options) {
-  app.set_version_flag("--version", PENSTOCK_VERSION, "Print the version and exit");
-  app.formatter(std::make_shared<proto_config::HelpFormatter>());
-  proto_config::add_config_file(app);
-  app.add_option("--scheduler", options.scheduler, "Address of the scheduler, host:port")
-      ->type_name("ADDRESS")
-      ->envname("PENSTOCK_SCHEDULER")
-      ->default_val("127.0.0.1:8786");
-  app.add_option("--app", options.app,
-                 "Program whose tasks the workers run. Its main() must begin with penstock::init()")
-      ->type_name("PROGRAM")
-      ->envname("PENSTOCK_APP");
-  app.add_option("app_args", options.app_args, "Arguments for the program. Write -- before arguments that begin with -")
-      ->type_name("...");
-  app.add_option("--load", options.load,
-                 "Shared library with tasks. Can be repeated; separate paths by : in the environment")
-      ->type_name("LIBRARY")
-      ->envname("PENSTOCK_LOAD")
-      ->delimiter(':')
-      ->allow_extra_args(false);
-  app.add_option("--threads", options.threads, "Threads of each worker. 0 means one for each CPU that it may use")
-      ->type_name("N")
-      ->capture_default_str()
-      ->envname("PENSTOCK_WORKER_THREADS")
-      ->check(CLI::Range(0u, kMaxThreads));
-  app.add_option("--name", options.name,
+void declare(CommandLine& line, ProgramOptions& options) {
+  line.add_config_file();
+  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER", "Address of the scheduler, host:port"},
+                options.scheduler);
+  line.add_text({"--app", "PROGRAM", "PENSTOCK_APP",
+                 "Program whose tasks the workers run. Its main() must begin with penstock::init()"},
+                options.app);
+  line.add_arguments({"app_args", "...", "", "Arguments for the program. Write -- before arguments that begin with -"},
+                     options.app_args);
+  line.add_list({"--load", "LIBRARY", "PENSTOCK_LOAD",
+                 "Shared library with tasks. Can be repeated; separate paths by : in the environment"},
+                options.load, ':');
+  line.add_number(
+      {"--threads", "N", "PENSTOCK_WORKER_THREADS", "Threads of each worker. 0 means one for each CPU that it may use"},
+      options.threads, 0, kMaxThreads);
+  line.add_text({"--name", "NAME", "PENSTOCK_WORKER_NAME",
                  "Name of the worker in logs and the dashboard. It must be unique\n"
-                 "Default: host name, process id and random letters")
-      ->type_name("NAME")
-      ->envname("PENSTOCK_WORKER_NAME");
-  app.add_option("--memory-limit", options.memory_limit,
+                 "Default: host name, process id and random letters"},
+                options.name);
+  line.add_size({"--memory-limit", "SIZE", "PENSTOCK_WORKER_MEMORY_LIMIT",
                  "Memory limit of each worker, such as 4GiB. A worker that exceeds it by 20 % is restarted.\n"
-                 "0 means unlimited")
-      ->type_name("SIZE")
-      ->capture_default_str()
-      ->envname("PENSTOCK_WORKER_MEMORY_LIMIT")
-      ->transform(CLI::AsSizeValue(true))
-      ->transform(proto_config::plain_number());  // runs first
-  app.add_option("--resources", options.resources,
+                 "0 means unlimited"},
+                options.memory_limit);
+  line.add_text({"--resources", "RESOURCES", "PENSTOCK_WORKER_RESOURCES",
                  "Resources of each worker that tasks can request, such as \"gpu=1, licence=2\".\n"
-                 "The worker also has its memory limit as \"memory\", unless you set that here")
-      ->type_name("RESOURCES")
-      ->envname("PENSTOCK_WORKER_RESOURCES");
-  app.add_option("--max-value-bytes", options.max_value_bytes,
+                 "The worker also has its memory limit as \"memory\", unless you set that here"},
+                options.resources);
+  line.add_size({"--max-value-bytes", "SIZE", "PENSTOCK_WORKER_MAX_VALUE_BYTES",
                  "Maximum size of all results that are stored on each worker, such as 4GiB\n"
-                 "Default: half of its memory limit, or of its share of the machine's memory")
-      ->type_name("SIZE")
-      ->envname("PENSTOCK_WORKER_MAX_VALUE_BYTES")
-      ->transform(CLI::AsSizeValue(true))
-      ->transform(proto_config::plain_number());  // runs first
-  app.add_option("--token", options.token,
+                 "Default: half of its memory limit, or of its share of the machine's memory"},
+                options.max_value_bytes);
+  line.add_text({"--token", "SECRET", "PENSTOCK_TOKEN",
                  "Secret of the scheduler. Better set the environment variable:\n"
-                 "other users of this machine can read command lines")
-      ->type_name("SECRET")
-      ->envname("PENSTOCK_TOKEN");
-  add_seconds(app, "--grace", "PENSTOCK_GRACE", options.grace,
-              "Time for running tasks to finish after SIGTERM or SIGINT. After that they run again on other workers");
-  add_seconds(app, "--reconnect-timeout", "PENSTOCK_RECONNECT_TIMEOUT", options.reconnect_timeout,
-              "Exit if the scheduler has been unreachable for this long. 0 means unlimited");
-  app.add_option_function<std::string>(
-         "--workers", [&options](const std::string& text) { read_workers(text, options); },
-         "Number of worker processes. With a range such as 2..32, the number follows the load")
-      ->type_name("N")
-      ->default_str("1")
-      ->envname("PENSTOCK_WORKERS");
-  app.add_option("--through", options.through,
+                 "other users of this machine can read command lines"},
+                options.token);
+  line.add_duration(
+      {"--grace", "SECONDS", "PENSTOCK_GRACE",
+       "Time for running tasks to finish after SIGTERM or SIGINT. After that they run again on other workers"},
+      options.grace);
+  line.add_duration({"--reconnect-timeout", "SECONDS", "PENSTOCK_RECONNECT_TIMEOUT",
+                     "Exit if the scheduler has been unreachable for this long. 0 means unlimited"},
+                    options.reconnect_timeout);
+  line.add_custom({"--workers", "N", "PENSTOCK_WORKERS",
+                   "Number of worker processes. With a range such as 2..32, the number follows the load"},
+                  "1", [&options](const std::string& text) { return read_workers(text, options); });
+  line.add_text({"--through", "COMMAND", "PENSTOCK_THROUGH",
                  "Start each worker with this command before its own, such as \"srun -n1 -c8\" or \"ssh HOST\".\n"
-                 "The program must have the same path on the other machine")
-      ->type_name("COMMAND")
-      ->envname("PENSTOCK_THROUGH");
-  add_seconds(app, "--leave-when-idle", "PENSTOCK_LEAVE_WHEN_IDLE", options.leave_when_idle,
-              "A worker exits after this time without tasks and stored values, such as 60s. 0 means never.\n"
-              "With a range for --workers, the minimum stays, and 0 means 60s for the others");
-  app.add_flag("--accept-uploads", options.accept_uploads,
-               "Run programs that clients upload. Anyone who can submit tasks can then run any program here")
-      ->envname("PENSTOCK_ACCEPT_UPLOADS");
-  app.add_option("--max-programs", options.max_programs,
-                 "Maximum number of uploaded programs that run at the same time")
-      ->type_name("N")
-      ->envname("PENSTOCK_MAX_PROGRAMS")
-      ->check(CLI::Range(1u, kMaxPrograms))
-      ->capture_default_str();
-  app.add_option("--log-level", options.log_level, "Least severe messages to log: debug, info, warn, error or off")
-      ->type_name("LEVEL")
-      ->capture_default_str()
-      ->envname("PENSTOCK_LOG_LEVEL")
-      ->check(CLI::IsMember({"debug", "info", "warn", "error", "off"}));
+                 "The program must have the same path on the other machine"},
+                options.through);
+  line.add_duration({"--leave-when-idle", "SECONDS", "PENSTOCK_LEAVE_WHEN_IDLE",
+                     "A worker exits after this time without tasks and stored values, such as 60s. 0 means never.\n"
+                     "With a range for --workers, the minimum stays, and 0 means 60s for the others"},
+                    options.leave_when_idle);
+  line.add_flag({"--accept-uploads", "", "PENSTOCK_ACCEPT_UPLOADS",
+                 "Run programs that clients upload. Anyone who can submit tasks can then run any program here"},
+                options.accept_uploads);
+  line.add_number(
+      {"--max-programs", "N", "PENSTOCK_MAX_PROGRAMS", "Maximum number of uploaded programs that run at the same time"},
+      options.max_programs, 1, kMaxPrograms);
+  line.add_log_level(options.log_level);
 }
 
 absl::Status check_program(const std::string& path) {
@@ -182,14 +154,12 @@ absl::Status check(ProgramOptions& options) {
 ParsedOptions parse_options(int argc, const char* const* argv) {
   ParsedOptions parsed;
   ProgramOptions options;
-  CLI::App app("Runs tasks for a Penstock scheduler, in worker processes that are restarted when they die.",
-               "penstock-worker");
-  declare(app, options);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    std::ostringstream text;
-    parsed.exit_code = app.exit(error, text, text);
+  CommandLine line("penstock-worker",
+                   "Runs tasks for a Penstock scheduler, in worker processes that are restarted when they die.");
+  declare(line, options);
+  std::ostringstream text;
+  if (const auto code = line.parse(argc, argv, text, text)) {
+    parsed.exit_code = *code;
     parsed.text = text.str();
     return parsed;
   }

@@ -12,8 +12,8 @@
 namespace penstock::worker {
 
 struct ProgramOptions {
-  std::string scheduler;  // host:port, with the default port added
-  std::string app;        // empty: only libraries or uploaded programs
+  std::string scheduler = "127.0.0.1:8786";  // host:port, with the default port added
+  std::string app;                           // empty: only libraries or uploaded programs
   std::vector<std::string> app_args;
   std::vector<std::string> load;
   unsigned threads = 0;            // of each worker; 0: one for each CPU that it may use

@@ -1,6 +1,5 @@
-find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(ZLIB REQUIRED)
 penstock_program(penstock-demo main.cpp word_count.cpp)
 target_link_libraries(penstock-demo PRIVATE
-  penstock::penstock CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt ZLIB::ZLIB absl::flat_hash_map)
+  penstock::penstock penstock_command_line nlohmann_json::nlohmann_json fmt::fmt ZLIB::ZLIB absl::flat_hash_map)

@@ -6,9 +6,9 @@
 // them and count the words. The results come back in order, and the program adds them up.
 #include <fmt/core.h>
 
-#include <CLI/CLI.hpp>
 #include <atomic>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -17,6 +17,7 @@
 #include <unordered_set>
 
 #include "examples/demo/word_count.hpp"
+#include "proto/command_line.hpp"
 
 using namespace std::chrono_literals;
 
@@ -159,20 +160,15 @@ void print_json(const Run& run, const std::optional<Run>& single) {
 
 Options parse(int argc, char** argv) {
   Options options;
-  CLI::App app("Counts the words of files on a Penstock cluster.");
-  app.add_option("--scheduler", options.scheduler, "HOST:PORT of the scheduler")
-      ->envname("PENSTOCK_SCHEDULER")
-      ->capture_default_str();
-  app.add_option("--wait-for-workers", options.workers, "Start when this many workers are connected")
-      ->capture_default_str();
-  app.add_flag("--json", options.json, "End with the totals as one JSON object on standard output");
-  app.add_flag("--no-single", options.no_single, "Do not count again on one thread");
-  app.add_option("paths", options.paths, "Files and folders (default: /usr/include /usr/share/doc)");
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    std::exit(app.exit(error));
-  }
+  penstock::proto_command_line::CommandLine line("penstock-demo", "Counts the words of files on a Penstock cluster.");
+  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER", "Address of the scheduler, host:port"},
+                options.scheduler);
+  line.add_number({"--wait-for-workers", "N", "", "Start when this many workers are connected"}, options.workers, 0,
+                  1'000'000);
+  line.add_flag({.name = "--json", .help = "End with the totals as one JSON object on standard output"}, options.json);
+  line.add_flag({.name = "--no-single", .help = "Do not count again on one thread"}, options.no_single);
+  line.add_arguments({"paths", "...", "", "Files and folders\nDefault: /usr/include /usr/share/doc"}, options.paths);
+  if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) std::exit(*code);
   if (options.paths.empty()) {
     for (const char* path : {"/usr/include", "/usr/share/doc"}) {
       if (std::filesystem::exists(path)) options.paths.push_back(path);

@@ -1,7 +1,6 @@
 // penstock: shows what the dashboard shows, in a terminal.
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -9,12 +8,14 @@
 #include <iostream>
 #include <thread>
 
+#include "proto/command_line.hpp"
 #include "scheduler/cli/http.hpp"
 #include "scheduler/cli/report.hpp"
 
 namespace {
 
 using namespace penstock::cli;
+using penstock::proto_command_line::CommandLine;
 
 constexpr const char* kOverview = "/api/v2/overview";
 constexpr const char* kStatus = "/api/v1/status";
@@ -47,43 +48,36 @@ json trace(const std::string& dashboard, unsigned seconds) {
 }
 
 int run(int argc, char** argv) {
-  CLI::App app(
-      "Shows what a Penstock cluster does.\n\n"
-      "Exit codes: 0 if all is well, 1 if `status` finds a problem, 2 after an error",
-      "penstock");
-  app.set_version_flag("--version", PENSTOCK_VERSION, "Print the version and exit");
-  app.require_subcommand(1);
+  CommandLine line("penstock",
+                   "Shows what a Penstock cluster does.\n\n"
+                   "Exit codes: 0 if all is well, 1 if `status` finds a problem, 2 after an error");
   std::string dashboard = "127.0.0.1:8787";
   bool as_json = false;
   std::uint64_t id = 0;
   unsigned seconds = 10;
-  app.add_option("--dashboard", dashboard, "Address of the scheduler's dashboard, HOST:PORT")
-      ->envname("PENSTOCK_DASHBOARD")
-      ->capture_default_str();
-  const auto command = [&](const char* name, const char* text) {
-    CLI::App* const made = app.add_subcommand(name, text);
-    made->fallthrough();
-    return made;
+  line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD", "Address of the scheduler's dashboard, HOST:PORT"},
+                dashboard);
+  const auto with_json = [&](const char* name, const char* help) {
+    CommandLine command = line.add_subcommand(name, help);
+    command.add_flag({.name = "--json", .help = "Print JSON"}, as_json);
+    return command;
   };
-  const auto with_json = [&](CLI::App* made) {
-    made->add_flag("--json", as_json, "Print JSON");
-    return made;
-  };
-  const CLI::App* const of_status = with_json(command("status", "Print a summary, and what holds streams up"));
-  const CLI::App* const of_streams = with_json(command("streams", "List the streams"));
-  const CLI::App* const of_workers = with_json(command("workers", "List the workers"));
-  CLI::App* const of_errors = with_json(command("errors", "List the last errors, or show one of them"));
-  of_errors->add_option("id", id, "ID of an error in the list")->check(CLI::PositiveNumber);
-  const CLI::App* const of_top = with_json(command("top", "Show streams and workers, and update them each second"));
-  CLI::App* const of_trace = command("trace", "Print what the worker threads run, for Perfetto or chrome://tracing");
-  of_trace->add_option("--seconds", seconds, "How long to record")->check(CLI::Range(1U, 3600U))->capture_default_str();
-  const CLI::App* const of_save = command("save", "Print an HTML page with the present state");
-  CLI11_PARSE(app, argc, argv);
+  const CommandLine of_status = with_json("status", "Print a summary, and what holds streams up");
+  const CommandLine of_streams = with_json("streams", "List the streams");
+  const CommandLine of_workers = with_json("workers", "List the workers");
+  CommandLine of_errors = with_json("errors", "List the last errors, or show one of them");
+  of_errors.add_id({.name = "id", .help = "ID of an error in the list"}, id);
+  const CommandLine of_top = with_json("top", "Show streams and workers, and update them each second");
+  CommandLine of_trace =
+      line.add_subcommand("trace", "Print what the worker threads run, for Perfetto or chrome://tracing");
+  of_trace.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, seconds, 1, 3600);
+  const CommandLine of_save = line.add_subcommand("save", "Print an HTML page with the present state");
+  if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) return *code;
 
-  if (of_top->parsed()) top(dashboard, as_json);
-  if (of_trace->parsed()) std::cout << trace(dashboard, seconds) << "\n";
-  if (of_save->parsed()) std::cout << page(ask(dashboard, kOverview), ask(dashboard, kStatus));
-  if (of_errors->parsed()) {
+  if (of_top.is_chosen()) top(dashboard, as_json);
+  if (of_trace.is_chosen()) std::cout << trace(dashboard, seconds) << "\n";
+  if (of_save.is_chosen()) std::cout << page(ask(dashboard, kOverview), ask(dashboard, kStatus));
+  if (of_errors.is_chosen()) {
     const json status = ask(dashboard, kStatus);
     const json& all = status["errors"];
     const auto one = std::find_if(all.begin(), all.end(), [&](const json& each) { return each["id"] == id; });
@@ -95,11 +89,11 @@ int run(int argc, char** argv) {
       std::cout << (id > 0 ? error(*one, status["at"]) : errors(status));
     }
   }
-  if (!of_status->parsed() && !of_streams->parsed() && !of_workers->parsed()) return 0;
+  if (!of_status.is_chosen() && !of_streams.is_chosen() && !of_workers.is_chosen()) return 0;
   const json overview = ask(dashboard, kOverview);
-  if (of_streams->parsed()) std::cout << (as_json ? overview["streams"].dump(1) + "\n" : streams(overview));
-  if (of_workers->parsed()) std::cout << (as_json ? overview["workers"].dump(1) + "\n" : workers(overview));
-  if (!of_status->parsed()) return 0;
+  if (of_streams.is_chosen()) std::cout << (as_json ? overview["streams"].dump(1) + "\n" : streams(overview));
+  if (of_workers.is_chosen()) std::cout << (as_json ? overview["workers"].dump(1) + "\n" : workers(overview));
+  if (!of_status.is_chosen()) return 0;
   std::cout << (as_json ? overview.dump(1) + "\n" : summary(overview));
   return is_well(overview) ? 0 : kHeldUp;
 }
