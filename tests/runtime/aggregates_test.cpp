@@ -61,11 +61,13 @@ auto naive_variance(unsigned ddof) {
 
 auto naive_quantile(long double q) {
   return [q](std::vector<long double> window) {
-    std::sort(window.begin(), window.end());
     const long double position = q * static_cast<long double>(window.size() - 1);
     const auto below = static_cast<std::size_t>(position);
-    const auto above = std::min(below + 1, window.size() - 1);
-    return window[below] + (position - static_cast<long double>(below)) * (window[above] - window[below]);
+    long double* const lower = &window[below];
+    long double* const end = window.data() + window.size();
+    std::nth_element(window.data(), lower, end);
+    const long double upper = lower + 1 == end ? *lower : *std::min_element(lower + 1, end);
+    return *lower + (position - static_cast<long double>(below)) * (upper - *lower);
   };
 }
 
