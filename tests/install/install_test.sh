@@ -21,7 +21,6 @@ cmake --build "$work/build"
 expect() {
   [ "$2" = "$3" ] || { echo "$1 printed '$2', not '$3'"; exit 1; }
 }
-expect consumer "$("$work/build/consumer")" "1 2 3 4 5 6 7 8 9 10 "
 expect precompiled_consumer "$("$work/build/precompiled_consumer")" "1 2 3 4 5 6 7 8 9 10 "
 expect local_consumer "$("$work/build/local_consumer")" "0 1 4 9 16 "
 expect host "$("$work/build/host" "$work/build/libtasks.so")" "42 "

@@ -109,11 +109,11 @@ make_base() {
   command -v mmdebstrap >/dev/null || skip "mmdebstrap is not installed"
   "${as_root[@]}" true 2>/dev/null || skip "mmdebstrap needs root"
   say "building the base image"
-  # The options of dpkg also apply to packages that are installed later.
-  # shellcheck disable=SC2086 # an empty $mirror must not become an argument
+  # The options of dpkg apply to packages that are installed later. mmdebstrap itself is slow if it must exclude paths.
+  # shellcheck disable=SC2016,SC2086 # the hook expands $1; an empty $mirror must not become an argument
   quietly 600 "${as_root[@]}" mmdebstrap --variant=apt --include=ccache,passwd --dpkgopt=force-unsafe-io \
-    --dpkgopt=path-exclude=/usr/share/{doc,man,locale}/\* --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
-    "$suite" "$scratch/base.tar" $mirror
+    --customize-hook='printf "path-exclude=/usr/share/%s/*\n" doc man locale >"$1/etc/dpkg/dpkg.cfg.d/small"' \
+    --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr "$suite" "$scratch/base.tar" $mirror
   docker import -c "LABEL penstock.base=\"$stamp\"" -c 'CMD ["bash"]' "$scratch/base.tar" "$base_image" >/dev/null
 }
 

@@ -1,9 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 find_package(penstock ${PENSTOCK_VERSION} REQUIRED)
-add_executable(consumer main.cpp)
-target_link_libraries(consumer PRIVATE penstock::penstock)
-# The same program with a precompiled header.
+# The README's first program tests the same library without a precompiled header.
 add_executable(precompiled_consumer main.cpp)
 target_link_libraries(precompiled_consumer PRIVATE penstock::penstock_pch)
 add_executable(local_consumer local.cpp)
