@@ -13,6 +13,9 @@ if [ $# = 0 ]; then
   tests/integration/deploy_test.sh --base >/dev/null 2>&1 &
   trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 fi
+mkdir -p build/preload
+gcc -O2 -shared -fPIC tests/compiler/huge_pages.c -o build/preload/huge_pages.so
+export PATH=$PATH:$PWD/tests/compiler CCACHE_PREFIX=${CCACHE_PREFIX:-with-fast-memory}
 cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF
 cmake --build --preset dev
 wait
