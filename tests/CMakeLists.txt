@@ -13,44 +13,51 @@ function(penstock_sanitized_test name)
   endif()
 endfunction()
 
-# penstock_test(NAME LABEL label [BUSY] [EACH_ALONE] [OPTIMISED] [SHARDS n] SOURCES ... LIBRARIES ...) defines a
-# GoogleTest program and a ctest test, or one ctest test for each shard.
+# The compiler needs up to 4 GB for a test program. This limits how many of them Ninja compiles at the same time.
+cmake_host_system_information(RESULT megabytes QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR jobs "1 + ${megabytes} / 6000")
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS penstock_tests=${jobs})
+
+# penstock_test(NAME LABEL label [BUSY] [COST n] [EACH_ALONE] [OPTIMISED] [SHARDS n] SOURCES ... LIBRARIES ...) defines
+# a GoogleTest program and a ctest test, or one ctest test for each shard. Prefer adding a source to an existing program:
+# each program compiles the same templates again.
 #
 # - BUSY: for tests that use much CPU time or measure time. The presets run seven tests in parallel, because most tests
 #   wait most of the time, but at most three of these. For other tests, set PROCESSORS 2 instead.
-# - EACH_ALONE: compiles each source on its own. By default, 32 sources are compiled together, which takes half of
+# - COST: for long tests, their seconds. Tests with a higher cost start first.
+# - EACH_ALONE: compiles each source on its own. By default, the sources are compiled together, which takes half of
 #   the time. Then names in their unnamed namespaces must differ.
 # - OPTIMISED: for tests whose own code runs for a long time. See programs.cmake.
 function(penstock_test name)
-  cmake_parse_arguments(arg "EACH_ALONE;BUSY;OPTIMISED" "LABEL;SHARDS" "SOURCES;LIBRARIES" ${ARGN})
+  cmake_parse_arguments(arg "EACH_ALONE;BUSY;OPTIMISED" "LABEL;COST;SHARDS" "SOURCES;LIBRARIES" ${ARGN})
   penstock_program(${name} ${arg_SOURCES})
+  set_target_properties(${name} PROPERTIES JOB_POOL_COMPILE penstock_tests)
   if(NOT arg_OPTIMISED)
     penstock_compile_quickly(${name} test_header)
   endif()
   if(arg_EACH_ALONE)
     set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
-  else()
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
   endif()
   target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} GTest::gmock GTest::gtest_main)
-  set(processors 1)
-  if(arg_BUSY)
-    set(processors 2)
-  endif()
-  if(NOT arg_SHARDS)
+  if(arg_SHARDS)
+    math(EXPR last "${arg_SHARDS} - 1")
+    foreach(shard RANGE ${last})
+      add_test(NAME ${name}_${shard} COMMAND ${CMAKE_COMMAND} -E env GTEST_TOTAL_SHARDS=${arg_SHARDS}
+                                             GTEST_SHARD_INDEX=${shard} $<TARGET_FILE:${name}>)
+      list(APPEND tests ${name}_${shard})
+    endforeach()
+  else()
     add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300 PROCESSORS ${processors})
-    penstock_sanitized_test(${name})
-    return()
+    set(tests ${name})
   endif()
-  math(EXPR last "${arg_SHARDS} - 1")
-  foreach(shard RANGE ${last})
-    add_test(NAME ${name}_${shard} COMMAND ${CMAKE_COMMAND} -E env GTEST_TOTAL_SHARDS=${arg_SHARDS}
-                                           GTEST_SHARD_INDEX=${shard} $<TARGET_FILE:${name}>)
-    set_tests_properties(${name}_${shard} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300
-                                             PROCESSORS ${processors})
-    penstock_sanitized_test(${name}_${shard})
-  endforeach()
+  set_tests_properties(${tests} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
+  if(arg_BUSY)
+    set_tests_properties(${tests} PROPERTIES PROCESSORS 2)
+  endif()
+  if(arg_COST)
+    set_tests_properties(${tests} PROPERTIES COST ${arg_COST})
+  endif()
+  penstock_sanitized_test("${tests}")
 endfunction()
 
 add_subdirectory(compile_fail)
@@ -62,7 +69,6 @@ if(PENSTOCK_BUILD_CLUSTER)
   add_subdirectory(proto)
   add_subdirectory(client)
   add_subdirectory(scheduler)
-  include(scheduler/dashboard.cmake)
   add_subdirectory(worker)
   add_subdirectory(sim)
   add_subdirectory(integration)

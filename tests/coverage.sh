@@ -35,7 +35,7 @@ say "building (coverage)"
 cmake --preset coverage >/dev/null
 # Builds and runs all tests of the folders, so that a new test needs no change here.
 folders='runtime'
-targets='tests/runtime/all five_ways_test docs_snippets'
+targets='tests/runtime/all docs_snippets'
 if [ -n "$all" ]; then
   folders='runtime runtime/connectors client worker scheduler proto'
   targets='all'
@@ -48,9 +48,9 @@ find $build -name '*.gcda' -delete  # the counters of earlier runs
 if [ -n "$all" ]; then
   ctest --preset coverage --parallel "$jobs"
 else
-  for tests in runtime examples docs; do
+  for tests in runtime docs; do
     ctest --test-dir "$build/tests/$tests" --parallel "$jobs" --output-on-failure --no-tests=error \
-          --exclude-regex '^(example_.*|docs)$'
+          --exclude-regex '^docs$'
   done
 fi
 

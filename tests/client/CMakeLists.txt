@@ -2,7 +2,7 @@ penstock_test(client_core_test LABEL unit
   SOURCES batching_test.cpp cell_test.cpp core_test.cpp hold_test.cpp ledger_test.cpp ordered_queue_test.cpp random_events_test.cpp scatter_gate_test.cpp in_flight_test.cpp stored_state_test.cpp
   LIBRARIES penstock_client penstock_client_core)
 
-penstock_test(client_test LABEL integration BUSY
+penstock_test(client_test LABEL integration BUSY COST 100
   SOURCES arrays_test.cpp as_completed_test.cpp client_test.cpp cluster_control_test.cpp distributed_stream_test.cpp distributed_handle_test.cpp distributed_nodes_test.cpp distributed_window_test.cpp future_chain_test.cpp futures_test.cpp gather_order_test.cpp limits_test.cpp large_values_test.cpp named_task_test.cpp shared_data_test.cpp short_tasks_test.cpp tasks_of_tasks_test.cpp back_pressure_test.cpp running_values_test.cpp waiting_tasks_test.cpp stage_figures_test.cpp foreign_text_test.cpp reachable_test.cpp ../support/cluster_main.cpp
   LIBRARIES penstock::penstock penstock_scheduler penstock_worker)
 
@@ -31,4 +31,3 @@ if(clang_program)
     set_tests_properties(locks_${part} PROPERTIES LABELS unit PROCESSORS 2)
   endforeach()
 endif()
-set_tests_properties(client_test PROPERTIES COST 50)  # long tests start first

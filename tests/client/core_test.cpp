@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "proto/limits.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::client {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/runtime/temp_folder.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

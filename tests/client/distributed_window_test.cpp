@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "tests/client/local_cluster_case.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

@@ -10,7 +10,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "penstock/worker.hpp"
 #include "tests/client/local_cluster_case.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

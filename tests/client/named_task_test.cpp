@@ -4,7 +4,7 @@
 
 #include <penstock/penstock.hpp>
 
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

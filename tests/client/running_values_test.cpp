@@ -11,13 +11,12 @@
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/local_cluster_case.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {
 
 using penstock::matchers::ElementsAre;
-using testing::Pair;
 
 struct RunningValues : LocalClusterCase {};
 
@@ -35,7 +34,8 @@ TEST_F(RunningValues, KeyedAccumulateHasAStateForEachKeyAndKeepsTheOrder) {
                  .sink_to_vector();
   emit(1, 6);
   source.drain();
-  EXPECT_THAT(out.values(), ElementsAre(Pair(1, 1), Pair(0, 2), Pair(1, 4), Pair(0, 6), Pair(1, 9), Pair(0, 12)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair(1, 1), std::pair(0, 2), std::pair(1, 4), std::pair(0, 6),
+                                        std::pair(1, 9), std::pair(0, 12)));
 }
 
 TEST_F(RunningValues, KeyedAccumulateEvictsKeysBeyondTheLimit) {
@@ -47,7 +47,8 @@ TEST_F(RunningValues, KeyedAccumulateEvictsKeysBeyondTheLimit) {
     source.emit(x);
     source.drain();
   }
-  EXPECT_THAT(out.values(), ElementsAre(Pair(1, 1), Pair(2, 1), Pair(2, 2), Pair(3, 1), Pair(1, 1)));
+  EXPECT_THAT(out.values(),
+              ElementsAre(std::pair(1, 1), std::pair(2, 1), std::pair(2, 2), std::pair(3, 1), std::pair(1, 1)));
 }
 
 TEST_F(RunningValues, AccumulateChangesItsStateInPlace) {
@@ -68,8 +69,8 @@ TEST_F(RunningValues, AccumulateWithStateEmitsBoth) {
                    .sink_to_vector();
   emit(2, 3);
   source.drain();
-  EXPECT_THAT(sums.values(), ElementsAre(Pair(3, 3), Pair(6, 6)));
-  EXPECT_THAT(texts.values(), ElementsAre(Pair(2, "2"), Pair(3, "1")));
+  EXPECT_THAT(sums.values(), ElementsAre(std::pair(3, 3), std::pair(6, 6)));
+  EXPECT_THAT(texts.values(), ElementsAre(std::pair(2, "2"), std::pair(3, "1")));
 }
 
 TEST_F(RunningValues, NeedNoStartValueToReturnTheirState) {
@@ -80,8 +81,8 @@ TEST_F(RunningValues, NeedNoStartValueToReturnTheirState) {
   emit(1, 2);
   source.drain();
   EXPECT_THAT(halves.values(), ElementsAre(1, 1.5));
-  EXPECT_THAT(both.values(), ElementsAre(Pair(1, 1), Pair(3, 1.5)));
-  EXPECT_THAT(sums.values(), ElementsAre(Pair(1, 1), Pair(3, 3)));
+  EXPECT_THAT(both.values(), ElementsAre(std::pair(1, 1), std::pair(3, 1.5)));
+  EXPECT_THAT(sums.values(), ElementsAre(std::pair(1, 1), std::pair(3, 3)));
 }
 
 TEST_F(RunningValues, PassExtraArgumentsToTheirFunctions) {
@@ -93,7 +94,7 @@ TEST_F(RunningValues, PassExtraArgumentsToTheirFunctions) {
   emit(1, 3);
   source.drain();
   EXPECT_THAT(sums.values(), ElementsAre(10, 30, 60));
-  EXPECT_THAT(keyed.values(), ElementsAre(Pair(1, 100), Pair(0, 200), Pair(1, 400)));
+  EXPECT_THAT(keyed.values(), ElementsAre(std::pair(1, 100), std::pair(0, 200), std::pair(1, 400)));
 }
 
 TEST_F(RunningValues, OfKeysReturnTheirStateToo) {
@@ -103,7 +104,7 @@ TEST_F(RunningValues, OfKeysReturnTheirStateToo) {
                      .sink_to_vector();
   emit(1, 4);
   source.drain();
-  EXPECT_THAT(changes.values(), ElementsAre(Pair(1, 1), Pair(0, 2), Pair(1, 2), Pair(0, 2)));
+  EXPECT_THAT(changes.values(), ElementsAre(std::pair(1, 1), std::pair(0, 2), std::pair(1, 2), std::pair(0, 2)));
 }
 
 TEST_F(RunningValues, AnAccumulateCanBeReset) {

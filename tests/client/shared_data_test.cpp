@@ -18,7 +18,7 @@
 
 #include "scheduler/server.hpp"
 #include "tests/client/becomes_true.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 

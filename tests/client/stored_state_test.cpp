@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::client {
 namespace {

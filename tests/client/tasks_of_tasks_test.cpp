@@ -14,7 +14,7 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

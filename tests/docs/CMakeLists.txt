@@ -36,7 +36,6 @@ target_link_libraries(docs_snippets PRIVATE penstock::penstock penstock::dashboa
 if(connectors)
   target_compile_definitions(docs_snippets PRIVATE PENSTOCK_DOCS_CONNECTORS)
 endif()
-set_target_properties(docs_snippets PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
 add_test(NAME docs_snippets COMMAND docs_snippets)
 set_tests_properties(docs_snippets PROPERTIES LABELS unit TIMEOUT 120 PROCESSORS 2)
 penstock_sanitized_test(docs_snippets)

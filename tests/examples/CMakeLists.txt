@@ -1,8 +1,4 @@
-# Runs every example program, and the pipeline of the "five ways" examples in virtual time.
-penstock_test(five_ways_test LABEL unit
-  SOURCES five_ways_test.cpp
-  LIBRARIES penstock::runtime)
-
+# Runs every example program. five_ways_test.cpp is a part of runtime_test.
 get_directory_property(examples DIRECTORY ${PROJECT_SOURCE_DIR}/examples BUILDSYSTEM_TARGETS)
 foreach(example IN LISTS examples)
   penstock_compile_quickly(${example} program_header)

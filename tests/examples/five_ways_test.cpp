@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "penstock/runtime.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {
@@ -33,7 +33,7 @@ asio::awaitable<void> pause(Duration time) {
       asio::use_awaitable, time);
 }
 
-class FiveWays : public testing::Test {
+class FiveWays : public ::testing::Test {
  protected:
   // Builds the pipeline with a sink that needs `write_time` for each element.
   void build(Duration write_time) {

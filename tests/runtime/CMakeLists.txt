@@ -1,7 +1,38 @@
-penstock_test(codec_test LABEL unit SOURCES codec_test.cpp array_test.cpp LIBRARIES penstock_runtime)
-penstock_test(aggregate_test LABEL unit SOURCES aggregate_test.cpp LIBRARIES penstock_runtime)
-penstock_test(signature_test LABEL unit SOURCES signature_test.cpp LIBRARIES penstock_runtime)
-penstock_test(task_test LABEL unit SOURCES task_test.cpp LIBRARIES penstock_runtime)
+# Nodes with one input.
+penstock_test(nodes_test LABEL unit
+  SOURCES
+    accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
+    delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp keyed_accumulate_test.cpp latest_test.cpp
+    map_test.cpp map_async_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
+    partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
+    sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
+    throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp
+  LIBRARIES penstock_runtime)
+
+# Graphs, joins, sources, loops, and the encoding of values and functions.
+penstock_test(runtime_test LABEL unit
+  SOURCES
+    aggregate_test.cpp array_test.cpp async_emit_test.cpp codec_test.cpp combine_latest_test.cpp cycle_test.cpp
+    dead_letter_test.cpp delivery_test.cpp describe_test.cpp destroy_test.cpp drain_test.cpp error_policy_test.cpp
+    filenames_test.cpp from_coroutine_test.cpp from_periodic_test.cpp from_queue_test.cpp from_textfile_test.cpp
+    graph_report_test.cpp handle_test.cpp interval_test.cpp line_splitter_test.cpp log_test.cpp loop_test.cpp
+    loop_end_test.cpp options_test.cpp ownership_test.cpp reconnect_test.cpp retry_test.cpp sending_sink_test.cpp
+    signature_test.cpp size_test.cpp source_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
+    token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp
+    zip_latest_test.cpp
+    ../examples/five_ways_test.cpp ../support/matchers_test.cpp
+  LIBRARIES penstock_runtime)
+
+# Real processes, and real event loops: strands of a thread pool, libuv and GLib.
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(penstock_test_loops REQUIRED IMPORTED_TARGET libuv glib-2.0)
+penstock_test(runtime_integration_test LABEL integration BUSY
+  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp strand_test.cpp
+  LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)
+
+# Separate programs, because they replace operator new.
+penstock_test(allocation_test LABEL unit SOURCES allocation_test.cpp LIBRARIES penstock_runtime)
+penstock_test(reclaim_test LABEL unit SOURCES reclaim_test.cpp LIBRARIES penstock_runtime)
 
 penstock_test(task_registry_test LABEL unit EACH_ALONE
               SOURCES function_name_test.cpp task_registry_test.cpp same_name_a.cpp same_name_b.cpp
@@ -28,51 +59,3 @@ target_link_options(plugin_without_build_id PRIVATE LINKER:--build-id=none)
 add_dependencies(task_registry_test plugin_without_build_id)
 target_compile_definitions(task_registry_test PRIVATE
                            PLUGIN_WITHOUT_BUILD_ID="$<TARGET_FILE:plugin_without_build_id>")
-
-penstock_test(runtime_test LABEL unit
-              SOURCES accumulate_test.cpp async_emit_test.cpp buffer_test.cpp cycle_test.cpp dead_letter_test.cpp
-                      delay_test.cpp delivery_test.cpp drain_test.cpp error_policy_test.cpp
-                      filter_test.cpp flatten_test.cpp handle_test.cpp loop_test.cpp map_test.cpp
-                      options_test.cpp ownership_test.cpp partition_test.cpp rate_limit_test.cpp
-                      sink_test.cpp sink_to_vector_test.cpp source_test.cpp starmap_test.cpp
-                      retry_test.cpp stream_test.cpp timed_window_test.cpp token_test.cpp virtual_loop_test.cpp
-                      ../support/elements_are_test.cpp
-              LIBRARIES penstock_runtime)
-penstock_test(more_nodes_test LABEL unit
-              SOURCES collect_test.cpp concat_test.cpp debounce_test.cpp latest_test.cpp own_node_test.cpp
-                      map_async_test.cpp partition_key_test.cpp partition_unique_test.cpp
-                      pluck_test.cpp remove_test.cpp scan_test.cpp sink_to_textfile_test.cpp
-                      slice_test.cpp throttle_test.cpp timed_window_unique_test.cpp unique_test.cpp
-              LIBRARIES penstock_runtime)
-penstock_test(sources_test LABEL unit
-              SOURCES from_coroutine_test.cpp from_periodic_test.cpp from_queue_test.cpp interval_test.cpp log_test.cpp
-                      loop_end_test.cpp reconnect_test.cpp sending_sink_test.cpp size_test.cpp unheard_source_test.cpp
-              LIBRARIES penstock_runtime)
-penstock_test(file_sources_test LABEL unit
-              SOURCES filenames_test.cpp from_textfile_test.cpp line_splitter_test.cpp
-                      tail_test.cpp
-              LIBRARIES penstock_runtime)
-# Starts real programs.
-penstock_test(from_process_test LABEL integration BUSY SOURCES from_process_test.cpp LIBRARIES penstock_runtime)
-# Replaces operator new.
-penstock_test(allocation_test LABEL unit SOURCES allocation_test.cpp LIBRARIES penstock_runtime)
-# Joins, and graphs that are changed or described at run time.
-penstock_test(graph_test LABEL unit
-              SOURCES combine_latest_test.cpp describe_test.cpp destroy_test.cpp graph_report_test.cpp surgery_test.cpp
-                      union_with_test.cpp waiting_test.cpp zip_latest_test.cpp zip_test.cpp
-              LIBRARIES penstock_runtime)
-# Replaces operator new.
-penstock_test(reclaim_test LABEL unit SOURCES reclaim_test.cpp LIBRARIES penstock_runtime)
-
-# Nodes with state: windows, and states for each key.
-penstock_test(window_nodes_test LABEL unit
-              SOURCES aggregates_test.cpp frequencies_test.cpp keyed_accumulate_test.cpp
-                      sliding_window_test.cpp window_test.cpp
-              LIBRARIES penstock_runtime)
-
-# Event loops: strands of a thread pool, libuv and GLib.
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(penstock_test_loops REQUIRED IMPORTED_TARGET libuv glib-2.0)
-penstock_test(loops_test LABEL integration BUSY
-              SOURCES foreign_loops_test.cpp fork_test.cpp strand_test.cpp
-              LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)

@@ -107,7 +107,7 @@ TEST(Accumulate, WithStateNeedsNoStartValue) {
   auto sums = source.accumulate(add, with_state).sink_to_vector();
   auto in_place = source.accumulate([](int& sum, int x) { sum += x; }, with_state).sink_to_vector();
   for (int x : {1, 2}) source.emit(x);
-  EXPECT_THAT(sums.values(), ElementsAre(Pair(1, 1), Pair(3, 3)));
+  EXPECT_THAT(sums.values(), ElementsAre(std::pair(1, 1), std::pair(3, 3)));
   EXPECT_EQ(in_place.values(), sums.values());
 }
 
@@ -123,7 +123,7 @@ TEST(Accumulate, PassesExtraArgumentsToItsFunction) {
   auto scanned = source.scan(weighted, 0, 2).sink_to_vector();
   for (int x : {1, 2}) source.emit(x);
   EXPECT_THAT(sums.values(), ElementsAre(110, 130));
-  EXPECT_THAT(without_start.values(), ElementsAre(Pair(1, 1), Pair(21, 21)));
+  EXPECT_THAT(without_start.values(), ElementsAre(std::pair(1, 1), std::pair(21, 21)));
   EXPECT_THAT(texts.values(), ElementsAre("1 m", "2 m"));
   EXPECT_THAT(scanned.values(), ElementsAre(2, 6));
 }

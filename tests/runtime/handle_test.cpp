@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "penstock/runtime.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {
@@ -30,13 +30,13 @@ static_assert(kKeepsItsType<Sink>);
 static_assert(kKeepsItsType<VectorSink<int>>);
 static_assert(std::is_same_v<decltype(std::declval<const Stream<int>&>().gather()), Stream<int>>);
 
-int increment(int x) { return x + 1; }
+int add_one(int x) { return x + 1; }
 
 TEST(Handle, StaysValidWhenItWasMadeOfATemporary) {
   const Stream<int> source;
-  const auto& gathered = source.map(increment).gather();
-  const auto& named = source.map(increment).named("increment");
-  auto&& careful = source.map(increment).on_error(ErrorPolicy::skip());
+  const auto& gathered = source.map(add_one).gather();
+  const auto& named = source.map(add_one).named("increment");
+  auto&& careful = source.map(add_one).on_error(ErrorPolicy::skip());
   const auto& all = gathered.union_with(named, careful).sink_to_vector().named("all").on_error(ErrorPolicy::raise());
   source.emit(1);
   EXPECT_EQ(named.name(), "increment");

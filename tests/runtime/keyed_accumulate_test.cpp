@@ -13,15 +13,15 @@ struct Sale {
   int amount = 0;
 };
 
-int add(int sum, const Sale& sale) { return sum + sale.amount; }
+int add_sale(int sum, const Sale& sale) { return sum + sale.amount; }
 
 TEST(KeyedAccumulate, KeepsOneStateForEachKey) {
   Stream<Sale> source;
-  auto out = source.keyed_accumulate(&Sale::shop, add, 100).sink_to_vector();
+  auto out = source.keyed_accumulate(&Sale::shop, add_sale, 100).sink_to_vector();
   source.emit({"a", 1});
   source.emit({"b", 5});
   source.emit({"a", 2});
-  EXPECT_THAT(out.values(), ElementsAre(Pair("a", 101), Pair("b", 105), Pair("a", 103)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair("a", 101), std::pair("b", 105), std::pair("a", 103)));
 }
 
 TEST(KeyedAccumulate, ReturnsStateEmitsTheOutputOfEachKey) {
@@ -31,8 +31,9 @@ TEST(KeyedAccumulate, ReturnsStateEmitsTheOutputOfEachKey) {
   auto both =
       source.keyed_accumulate(&Sale::shop, change, 0, {.max_keys = 1}, returns_state, with_state).sink_to_vector();
   for (const Sale& sale : {Sale{"a", 5}, Sale{"b", 2}, Sale{"a", 7}}) source.emit(sale);
-  EXPECT_THAT(changes.values(), ElementsAre(Pair("a", 5), Pair("b", 2), Pair("a", 2)));
-  EXPECT_THAT(both.values(), ElementsAre(Pair("a", Pair(5, 5)), Pair("b", Pair(2, 2)), Pair("a", Pair(7, 7))));
+  EXPECT_THAT(changes.values(), ElementsAre(std::pair("a", 5), std::pair("b", 2), std::pair("a", 2)));
+  EXPECT_THAT(both.values(), ElementsAre(std::pair("a", std::pair(5, 5)), std::pair("b", std::pair(2, 2)),
+                                         std::pair("a", std::pair(7, 7))));
 }
 
 TEST(KeyedAccumulate, PassesExtraArgumentsToItsFunction) {
@@ -43,8 +44,8 @@ TEST(KeyedAccumulate, PassesExtraArgumentsToItsFunction) {
   source.emit({"a", 2});
   source.emit({"b", 4});
   source.emit({"a", 2});
-  EXPECT_THAT(all.values(), ElementsAre(Pair("a", 3), Pair("b", 6), Pair("a", 6)));
-  EXPECT_THAT(few.values(), ElementsAre(Pair("a", 4), Pair("b", 8), Pair("a", 4)));
+  EXPECT_THAT(all.values(), ElementsAre(std::pair("a", 3), std::pair("b", 6), std::pair("a", 6)));
+  EXPECT_THAT(few.values(), ElementsAre(std::pair("a", 4), std::pair("b", 8), std::pair("a", 4)));
 }
 
 TEST(KeyedAccumulate, AgreesWithATableForThousandsOfKeys) {
@@ -104,20 +105,20 @@ TEST(KeyedAccumulate, KeepsItsStateWhenAFunctionThrows) {
   EXPECT_THROW(source.emit(11), std::runtime_error);
   EXPECT_THROW(source.emit(-1), std::runtime_error);
   source.emit(3);
-  EXPECT_THAT(out.values(), ElementsAre(Pair(false, 1), Pair(false, 4)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair(false, 1), std::pair(false, 4)));
 }
 
 TEST(KeyedAccumulate, ForgetsTheKeyThatWasNotUsedForTheLongestTime) {
   Stream<Sale> source;
-  auto out = source.keyed_accumulate(&Sale::shop, add, 0, {.max_keys = 2}).sink_to_vector();
+  auto out = source.keyed_accumulate(&Sale::shop, add_sale, 0, {.max_keys = 2}).sink_to_vector();
   for (const char* shop : {"a", "b", "a", "c", "a", "b"}) source.emit({shop, 1});
-  EXPECT_THAT(out.values(),
-              ElementsAre(Pair("a", 1), Pair("b", 1), Pair("a", 2), Pair("c", 1), Pair("a", 3), Pair("b", 1)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair("a", 1), std::pair("b", 1), std::pair("a", 2), std::pair("c", 1),
+                                        std::pair("a", 3), std::pair("b", 1)));
 }
 
 TEST(KeyedAccumulate, RefusesALimitOfZeroKeys) {
   Stream<Sale> source;
-  EXPECT_THROW(source.keyed_accumulate(&Sale::shop, add, 0, {.max_keys = 0}), Error);
+  EXPECT_THROW(source.keyed_accumulate(&Sale::shop, add_sale, 0, {.max_keys = 0}), Error);
 }
 
 TEST(KeyedAccumulate, InACycleAForgottenStateStaysWhileItIsRead) {
@@ -130,7 +131,8 @@ TEST(KeyedAccumulate, InACycleAForgottenStateStaysWhileItIsRead) {
   });
   auto out = states.sink_to_vector();
   source.emit(1);
-  EXPECT_THAT(out.values(), ElementsAre(Pair(3, start + "3"), Pair(2, start + "2"), Pair(1, start + "1")));
+  EXPECT_THAT(out.values(),
+              ElementsAre(std::pair(3, start + "3"), std::pair(2, start + "2"), std::pair(1, start + "1")));
   source.emit(3);
   source.emit(1);
   EXPECT_EQ(out.values().back(), std::pair(1, start + "1"));  // the key had been forgotten

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "penstock/error.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "penstock/runtime.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock {
 namespace {

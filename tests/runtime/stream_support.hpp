@@ -22,7 +22,7 @@
 
 #include "penstock/runtime.hpp"
 #include "penstock/virtual_loop.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::testing {
 

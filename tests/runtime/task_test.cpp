@@ -210,7 +210,7 @@ TEST(CallTask, ReportsBytesThatAreNoInput) {
   }
 }
 
-class AccumulateTaskTest : public testing::Test {
+class AccumulateTaskTest : public ::testing::Test {
  protected:
   static AccumulateInput<int> input(std::optional<double> start, const std::vector<int>& elements) {
     AccumulateInput<int> input;

@@ -64,7 +64,7 @@ TEST(Waiting, ALoopMayWaitForAnotherOne) {
 }
 
 TEST(Waiting, LoopsMayEmitIntoEachOtherWhenABufferHasTakenTheElement) {
-  constexpr int kRounds = 2'000;
+  constexpr int kEmits = 2'000;
   const LoopThread one;
   const LoopThread two;
   const Stream<int> a(one);
@@ -72,7 +72,7 @@ TEST(Waiting, LoopsMayEmitIntoEachOtherWhenABufferHasTakenTheElement) {
   std::promise<std::string> over;
   const auto emit_into = [&](const Stream<int>& next) {
     return [&](int x) {
-      std::string error = x < kRounds ? error_of([&] { next.emit(x + 1); }) : "none";
+      std::string error = x < kEmits ? error_of([&] { next.emit(x + 1); }) : "none";
       if (!error.empty()) over.set_value(std::move(error));
     };
   };

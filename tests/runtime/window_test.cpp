@@ -7,7 +7,6 @@ namespace penstock {
 namespace {
 
 using namespace testing;  // NOLINT: for tests
-using ::testing::Pair;
 using ::testing::UnorderedElementsAre;
 
 struct Order {
@@ -188,7 +187,8 @@ TEST(KeyedWindow, EachKeyHasAWindowOfItsOwn) {
   source.emit({"a", 2});
   source.emit({"a", 3});
   source.emit({"b", 20});
-  EXPECT_THAT(out.values(), ElementsAre(Pair("a", 1), Pair("b", 10), Pair("a", 3), Pair("a", 5), Pair("b", 30)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair("a", 1), std::pair("b", 10), std::pair("a", 3), std::pair("a", 5),
+                                        std::pair("b", 30)));
 }
 
 TEST(KeyedWindow, AgreesWithAWindowForEachKey) {
@@ -218,15 +218,16 @@ TEST(KeyedWindow, KeysMayBeOrderedInsteadOfHashed) {
   Stream<int> source;
   auto out = source.window(2).by([](int x) { return std::pair(x % 2, 'k'); }).count().sink_to_vector();
   for (int x = 0; x < 3; ++x) source.emit(x);
-  EXPECT_THAT(out.values(), ElementsAre(Pair(Pair(0, 'k'), 1U), Pair(Pair(1, 'k'), 1U), Pair(Pair(0, 'k'), 2U)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair(std::pair(0, 'k'), 1U), std::pair(std::pair(1, 'k'), 1U),
+                                        std::pair(std::pair(0, 'k'), 2U)));
 }
 
 TEST(KeyedWindow, ForgetsTheKeyThatWasNotUsedForTheLongestTime) {
   Stream<std::string> source;
   auto out = source.window(10).by(std::identity(), {.max_keys = 2}).count().sink_to_vector();
   for (const char* key : {"a", "b", "a", "c", "a", "b"}) source.emit(key);
-  EXPECT_THAT(out.values(),
-              ElementsAre(Pair("a", 1U), Pair("b", 1U), Pair("a", 2U), Pair("c", 1U), Pair("a", 3U), Pair("b", 1U)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair("a", 1U), std::pair("b", 1U), std::pair("a", 2U), std::pair("c", 1U),
+                                        std::pair("a", 3U), std::pair("b", 1U)));
 }
 
 TEST(KeyedWindow, FreesKeysWhoseElementsHaveAllLeft) {
@@ -251,7 +252,7 @@ TEST(KeyedWindow, RefusesAKeyThatDoesNotEqualItself) {
   auto out = source.window(10).by(std::identity()).count().sink_to_vector();
   EXPECT_THROW(source.emit(std::nan("")), Error);
   source.emit(1);
-  EXPECT_THAT(out.values(), ElementsAre(Pair(1, 1U)));
+  EXPECT_THAT(out.values(), ElementsAre(std::pair(1, 1U)));
 }
 
 // ---- tokens, errors, the end --------------------------------------------------------------------
@@ -417,7 +418,7 @@ TEST(WindowErrors, OfProjectionsAndKeysObeyThePolicy) {
   auto counts = window.by(positive).count().on_error(ErrorPolicy::skip()).sink_to_vector();
   for (const int x : {1, -1, 2, -2, 3}) source.emit(x);
   EXPECT_THAT(sums.values(), ElementsAre(1, 3, 5));
-  EXPECT_THAT(counts.values(), ElementsAre(Pair(1, 1U), Pair(2, 1U), Pair(3, 1U)));
+  EXPECT_THAT(counts.values(), ElementsAre(std::pair(1, 1U), std::pair(2, 1U), std::pair(3, 1U)));
   EXPECT_THAT(failures.values(), ElementsAre(-1, -2));
 }
 

@@ -1,36 +1,24 @@
-penstock_test(scheduler_core_test LABEL unit BUSY
+find_package(nlohmann_json REQUIRED)
+penstock_test(scheduler_test LABEL unit BUSY
   SOURCES
-    clients_test.cpp
-    diagnosis_test.cpp
-    dispatch_test.cpp
-    histogram_test.cpp
-    loss_test.cpp
-    names_test.cpp
-    plans_test.cpp
-    random_events_test.cpp
-    resources_test.cpp
-    scaling_test.cpp
-    scenario_test.cpp
-    snapshot_test.cpp
-    streams_test.cpp
-    structures_test.cpp
-    tasks_test.cpp
-    ticks_test.cpp
-    timeline_test.cpp
-    waits_test.cpp
-    workers_test.cpp
-  LIBRARIES penstock_scheduler_core)
-target_compile_definitions(scheduler_core_test PRIVATE
+    clients_test.cpp dashboard_json_test.cpp dashboard_metrics_test.cpp dashboard_server_test.cpp diagnosis_test.cpp
+    dispatch_test.cpp histogram_test.cpp loss_test.cpp names_test.cpp options_test.cpp plans_test.cpp
+    random_events_test.cpp resources_test.cpp scaling_test.cpp scenario_test.cpp snapshot_test.cpp streams_test.cpp
+    structures_test.cpp tasks_test.cpp ticks_test.cpp timeline_test.cpp waits_test.cpp workers_test.cpp
+  LIBRARIES penstock_scheduler_core penstock_scheduler_options penstock_dashboard nlohmann_json::nlohmann_json
+            absl::strings)
+target_compile_definitions(scheduler_test PRIVATE
+  PENSTOCK_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
   PENSTOCK_SCENARIO_DIR="${PROJECT_SOURCE_DIR}/tests/scenarios/scheduler")
 
 penstock_test(scheduler_server_test LABEL integration
-  SOURCES driver_test.cpp program_store_test.cpp server_test.cpp strangers_test.cpp
-  LIBRARIES penstock_scheduler penstock_transport)
+  SOURCES driver_test.cpp local_dashboard_test.cpp program_store_test.cpp server_test.cpp strangers_test.cpp
+  LIBRARIES penstock_scheduler penstock_transport penstock::dashboard)
 
-penstock_test(scheduler_options_test LABEL unit
-  SOURCES options_test.cpp
-  LIBRARIES penstock_scheduler_options)
-
-penstock_test(local_dashboard_test LABEL integration
-  SOURCES local_dashboard_test.cpp
-  LIBRARIES penstock::dashboard)
+# Serves the dashboard with example data.
+penstock_test_program(dashboard_preview dashboard_preview.cpp)
+target_link_libraries(dashboard_preview PRIVATE penstock_dashboard)
+add_test(NAME dashboard_browser_test
+  COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/dashboard_browser_test.py
+          --serve $<TARGET_FILE:dashboard_preview>)
+set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser TIMEOUT 120 PROCESSORS 2)

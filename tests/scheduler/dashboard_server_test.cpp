@@ -19,9 +19,9 @@ namespace penstock::scheduler {
 namespace {
 
 using std::chrono::milliseconds;
-using testing::HasSubstr;
-using testing::Not;
-using testing::StartsWith;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
 
 sockaddr_in loopback(std::uint16_t port) {
   sockaddr_in address{};
@@ -101,7 +101,7 @@ int listening_socket(std::uint16_t port) {
   return -1;
 }
 
-class DashboardServer : public testing::Test {
+class DashboardServer : public ::testing::Test {
  protected:
   void start(DashboardOptions options = any_port()) {
     auto started = Dashboard::start(std::move(options), [] { return sample_snapshot(); });

@@ -13,8 +13,7 @@
 namespace penstock::scheduler {
 namespace {
 
-using std::chrono::milliseconds;
-using std::chrono::seconds;
+using namespace std::chrono_literals;
 
 ProgramOptions parse(std::vector<const char*> arguments) {
   arguments.insert(arguments.begin(), "penstock-scheduler");
@@ -56,9 +55,9 @@ TEST(SchedulerOptions, ListenOnLoopbackOnlyByDefault) {
 }
 
 TEST(SchedulerOptions, LetTasksWaitForWorkersWithoutLimitByDefault) {
-  EXPECT_EQ(parse({}).server.core.no_worker_timeout, seconds(0));
-  EXPECT_EQ(parse({"--no-worker-timeout", "600"}).server.core.no_worker_timeout, seconds(600));
-  EXPECT_EQ(parse({"--no-worker-timeout", "0"}).server.core.no_worker_timeout, seconds(0));
+  EXPECT_EQ(parse({}).server.core.no_worker_timeout, 0s);
+  EXPECT_EQ(parse({"--no-worker-timeout", "600"}).server.core.no_worker_timeout, 600s);
+  EXPECT_EQ(parse({"--no-worker-timeout", "0"}).server.core.no_worker_timeout, 0s);
 }
 
 TEST(SchedulerOptions, ReadFlags) {
@@ -66,8 +65,8 @@ TEST(SchedulerOptions, ReadFlags) {
                               "--max-lost-workers", "7", "--no-dashboard"});
   EXPECT_EQ(options.server.port, 0);
   EXPECT_EQ(options.server.dashboard_port, 1);
-  EXPECT_EQ(options.server.core.silence, milliseconds(2500));
-  EXPECT_EQ(options.server.core.code_timeout, milliseconds(250));
+  EXPECT_EQ(options.server.core.silence, 2500ms);
+  EXPECT_EQ(options.server.core.code_timeout, 250ms);
   EXPECT_EQ(options.server.core.max_lost_workers, 7u);
   EXPECT_FALSE(options.server.dashboard);
 }
@@ -95,10 +94,10 @@ TEST(SchedulerOptions, ReadTheEnvironment) {
   EXPECT_FALSE(options.server.dashboard);
   EXPECT_EQ(options.server.token, "sesame");
   EXPECT_TRUE(options.server.allow_insecure);
-  EXPECT_EQ(options.server.core.heartbeat, seconds(3));
-  EXPECT_EQ(options.server.core.silence, seconds(4));
-  EXPECT_EQ(options.server.core.code_timeout, seconds(5));
-  EXPECT_EQ(options.server.core.no_worker_timeout, seconds(6));
+  EXPECT_EQ(options.server.core.heartbeat, 3s);
+  EXPECT_EQ(options.server.core.silence, 4s);
+  EXPECT_EQ(options.server.core.code_timeout, 5s);
+  EXPECT_EQ(options.server.core.no_worker_timeout, 6s);
   EXPECT_EQ(options.server.core.max_lost_workers, 7u);
   EXPECT_EQ(options.server.core.max_program_bytes, 8u << 20);
   EXPECT_EQ(options.log_level, "debug");
@@ -108,7 +107,7 @@ TEST(SchedulerOptions, ReadAFile) {
   const File file("port = 3\nsilence = 9\nno-dashboard = true\n");
   const auto options = parse({"--config", file.path.c_str()});
   EXPECT_EQ(options.server.port, 3);
-  EXPECT_EQ(options.server.core.silence, seconds(9));
+  EXPECT_EQ(options.server.core.silence, 9s);
   EXPECT_FALSE(options.server.dashboard);
 }
 
@@ -117,8 +116,8 @@ TEST(SchedulerOptions, PreferAFlagToTheEnvironmentAndThatToAFile) {
   const Variables variables({{"PENSTOCK_PORT", "2"}, {"PENSTOCK_SILENCE", "8"}});
   const auto options = parse({"--config", file.path.c_str(), "--port", "1"});
   EXPECT_EQ(options.server.port, 1);
-  EXPECT_EQ(options.server.core.silence, seconds(8));
-  EXPECT_EQ(options.server.core.heartbeat, seconds(4));
+  EXPECT_EQ(options.server.core.silence, 8s);
+  EXPECT_EQ(options.server.core.heartbeat, 4s);
 }
 
 TEST(SchedulerOptionsDeathTest, PrintTheVersion) {

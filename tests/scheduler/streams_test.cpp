@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "scheduler/core/core.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::scheduler {
 namespace {

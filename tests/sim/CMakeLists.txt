@@ -2,7 +2,7 @@ add_test(NAME faults_can_be_planted COMMAND Python3::Interpreter ${CMAKE_CURRENT
 set_tests_properties(faults_can_be_planted PROPERTIES LABELS unit)
 
 set(simulation ${PROJECT_SOURCE_DIR}/tests/support/simulation)
-penstock_test(cluster_simulation_test LABEL sim BUSY OPTIMISED
+penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
   SOURCES
     cluster_simulation_test.cpp
     scaling_test.cpp
@@ -23,4 +23,3 @@ penstock_test(cluster_simulation_test LABEL sim BUSY OPTIMISED
     ${simulation}/worker_process.cpp
     ${simulation}/world.cpp
   LIBRARIES penstock_scheduler_core penstock_worker penstock_worker_core penstock_client penstock_client_core penstock_transport)
-set_tests_properties(cluster_simulation_test PROPERTIES COST 50)  # long tests start first

@@ -1,7 +1,6 @@
 # Runs a graph with every node for minutes, and checks results and memory. The test is a short run.
 penstock_program(soak main.cpp plain.cpp stateful.cpp joins.cpp windows.cpp timed.cpp awaiting.cpp failing.cpp
                  changing.cpp)
-set_target_properties(soak PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
 target_link_libraries(soak PRIVATE penstock_runtime)
 add_test(NAME soak_short COMMAND soak --elements 1000000)
 set_tests_properties(soak_short PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)

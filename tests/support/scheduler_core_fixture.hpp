@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "scheduler/core/core.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 #include "tests/support/scheduler_core_text.hpp"
 
 namespace penstock::scheduler::testing {

@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::worker {
 namespace {

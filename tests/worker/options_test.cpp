@@ -1,9 +1,9 @@
 #include "worker/options.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
-#include <regex>
 #include <string>
 #include <vector>
 
@@ -172,7 +172,7 @@ TEST(WorkerOptions, PrintsTheVersion) {
   const auto parsed = parse({"--version"});
   EXPECT_FALSE(parsed.options);
   EXPECT_EQ(parsed.exit_code, 0);
-  EXPECT_TRUE(std::regex_match(parsed.text, std::regex("[0-9]+\\.[0-9]+\\.[0-9]+\n"))) << parsed.text;
+  EXPECT_THAT(parsed.text, ::testing::MatchesRegex("[0-9]+\\.[0-9]+\\.[0-9]+\n"));
 }
 
 TEST(WorkerAddress, AcceptsAddressesOfSchedulers) {

@@ -9,7 +9,7 @@
 
 #include "proto/limits.hpp"
 #include "proto/value_reader.hpp"
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -124,7 +124,6 @@ TEST_P(KafkaCrash, OnlyUncommittedMessagesAreReadAgain) {
   EXPECT_EQ(offsets_in(folder / "second"), rest) << "it must read all messages that were not committed, and no others";
 }
 
-#ifdef KAFKA_WORD_COUNT
 TEST(KafkaWordCount, CountsCommitsAndExitsOnASignal) {
   MockKafka kafka;
   kafka.create("lines", 1);
@@ -142,7 +141,6 @@ TEST(KafkaWordCount, CountsCommitsAndExitsOnASignal) {
   EXPECT_TRUE(eventually([&] { return kafka.committed("word-count", "lines", 0) == 1; }));
   EXPECT_EQ(program.end(SIGTERM), 0);
 }
-#endif
 
 }  // namespace
 }  // namespace penstock

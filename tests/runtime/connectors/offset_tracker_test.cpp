@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <random>
 
-#include "tests/support/elements_are.hpp"
+#include "tests/support/matchers.hpp"
 
 namespace penstock::kafka {
 namespace {

@@ -1,5 +1,5 @@
-// A replacement for ElementsAre() of gMock, which generates hundreds of functions for each number and type of arguments.
-// The tests use it more than a thousand times.
+// Replacements for EXPECT_THAT(), ASSERT_THAT() and ElementsAre() of gMock, which generate about a hundred functions for
+// each combination of a matcher and a type. The tests use them more than a thousand times.
 #pragma once
 
 #include <gmock/gmock.h>
@@ -7,6 +7,8 @@
 #include <concepts>
 #include <initializer_list>
 #include <ostream>
+#include <sstream>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -71,4 +73,39 @@ inline constexpr struct ElementsAreFunction {
   }
 } ElementsAre;
 
+template <class Matcher>
+::testing::AssertionResult mismatch(const char* text, const Matcher& matcher, const std::string& actual) {
+  std::ostringstream expected;
+  matcher.DescribeTo(&expected);
+  return ::testing::AssertionFailure() << "Value of: " << text << "\nExpected: " << expected.str()
+                                       << "\n  Actual: " << actual;
+}
+
+// Calls the matcher directly if that is possible. gMock always converts it to a Matcher<T> first.
+template <class T, class Matcher>
+::testing::AssertionResult check(const char* text, const char*, const T& value, const Matcher& matcher) {
+  return ::testing::internal::MakePredicateFormatterFromMatcher(matcher)(text, value);
+}
+template <class T, class Value>
+::testing::AssertionResult check(const char* text, const char*, const T& value, const EqualElements<Value>& matcher) {
+  if (matcher.MatchAndExplain(value, nullptr)) return ::testing::AssertionSuccess();
+  return mismatch(text, matcher, ::testing::PrintToString(value));
+}
+template <class T, class Impl>
+::testing::AssertionResult check(const char* text, const char*, const T& value,
+                                 const ::testing::PolymorphicMatcher<Impl>& matcher) {
+  ::testing::StringMatchResultListener reason;
+  if (matcher.impl().MatchAndExplain(value, &reason)) return ::testing::AssertionSuccess();
+  if constexpr (std::is_invocable_v<const T&>) {
+    return mismatch(text, matcher.impl(), "a function " + reason.str());
+  } else {
+    return mismatch(text, matcher.impl(), ::testing::PrintToString(value) + " " + reason.str());
+  }
+}
+
 }  // namespace penstock::matchers
+
+#undef EXPECT_THAT
+#undef ASSERT_THAT
+#define EXPECT_THAT(value, matcher) EXPECT_PRED_FORMAT2(::penstock::matchers::check, value, matcher)
+#define ASSERT_THAT(value, matcher) ASSERT_PRED_FORMAT2(::penstock::matchers::check, value, matcher)
