@@ -1,8 +1,6 @@
 // Client::local(): starts a scheduler in this process, and workers in threads or in further processes of this program.
 #include <unistd.h>
 
-#include <cstdlib>
-
 #include "client/connect.hpp"
 #include "client/local/init.hpp"
 #include "penstock/client.hpp"
@@ -35,7 +33,7 @@ struct LocalCluster {
     for (auto& each : supervisors) each->request_stop();
     workers.clear();
     supervisors.clear();
-    if (launcher) launcher->stop();  // not by its destructor, because retire_at_exit() must still find it
+    if (launcher) launcher->stop();  // before the pointer is reset, so that ~RetireAtExit() can wait too
     server.reset();
   }
 };
@@ -84,27 +82,36 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
   cluster.supervisors.back()->start();
 }
 
-// Workers on other machines do not die with this process. And its client may still exist when it exits: after exit(), or
-// if main() returns while a callback on another thread holds the last reference.
-void retire_at_exit(const std::shared_ptr<worker::Launcher>& launcher) {
-  static auto& mutex = *new detail::Mutex;
-  static auto& launchers = *new std::vector<std::weak_ptr<worker::Launcher>>;
-  const detail::MutexLock lock(mutex);
-  if (launchers.empty()) {
-    std::atexit([] {
-      if (detail::cluster_stayed_in_parent()) return;
-      const detail::MutexLock same(mutex);
-      for (const auto& each : launchers) {
-        const auto running = each.lock();
-        if (!running) continue;
-        running->request_stop(true);
-        running->wait_for(kOrphanTimeout);
-      }
-    });
+// Stops the workers on other machines, which would outlive this process. The destructor of their client may not run: after
+// exit(), or if main() returns while a callback on another thread holds the last reference to the client.
+class RetireAtExit {
+ public:
+  void add(const std::shared_ptr<worker::Launcher>& launcher) {
+    const detail::MutexLock lock(mutex_);
+    std::erase_if(launchers_, [](const auto& each) { return each.expired(); });
+    launchers_.push_back(launcher);
   }
-  std::erase_if(launchers, [](const auto& each) { return each.expired(); });
-  launchers.push_back(launcher);
-}
+
+  ~RetireAtExit() {
+    if (detail::cluster_stayed_in_parent()) return;
+    const detail::MutexLock lock(mutex_);
+    for (const auto& each : launchers_) {
+      if (const auto launcher = each.lock()) launcher->request_stop(/*at_once=*/true);
+    }
+    for (const auto& each : launchers_) {
+      if (const auto launcher = each.lock()) launcher->wait_for(kRetireTimeout);
+    }
+  }
+
+ private:
+  // Longer than a launcher needs to kill a command that ignores SIGTERM.
+  static constexpr std::chrono::seconds kRetireTimeout{15};
+
+  detail::Mutex mutex_;
+  std::vector<std::weak_ptr<worker::Launcher>> launchers_ PENSTOCK_GUARDED_BY(mutex_);
+};
+// Destroyed after the program's global variables, whose destructors may still wait for tasks.
+[[gnu::init_priority(101)]] RetireAtExit retire_at_exit;
 
 void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std::string& token) {
   worker::LauncherOptions with{process_options(cluster, options, token), options.through};
@@ -112,7 +119,7 @@ void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std:
   with.worker.reconnect_timeout = kOrphanTimeout;
   with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
   cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
-  retire_at_exit(cluster.launcher);
+  retire_at_exit.add(cluster.launcher);
 }
 
 std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token) {

@@ -4,13 +4,14 @@
 //
 // Each element takes MILLISECONDS. SIGTERM ends the stream early. The scheduler is at PENSTOCK_SCHEDULER, or with a
 // prefix in this process. Logs each machine that has run an element, and prints the totals. If TEST_EXIT is set, it
-// then calls exit(), which destroys neither the stream nor the client.
+// then calls exit(), which destroys neither the stream nor the client, and a global destructor waits for a last task.
 #include <unistd.h>
 
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
+#include <optional>
 #include <penstock/penstock.hpp>
 #include <set>
 #include <string>
@@ -42,6 +43,13 @@ Result work(int number, int milliseconds) {
   return {number, this_machine(), padding_of(number)};
 }
 
+struct LastTask {
+  std::optional<penstock::Future<Result>> future;
+  ~LastTask() {
+    if (future) std::cout << "last task: " << future->get().number << std::endl;
+  }
+} last_task;
+
 }  // namespace
 
 int main(int argc, char** argv) try {
@@ -63,8 +71,9 @@ int main(int argc, char** argv) try {
   source.drain();
   std::cout << emitted << " elements, " << emitted - delivered << " lost, " << wrong << " wrong" << std::endl;
   const int code = emitted > 0 && emitted == delivered && wrong == 0 ? 0 : 1;
-  if (std::getenv("TEST_EXIT") != nullptr) std::exit(code);
-  return code;
+  if (std::getenv("TEST_EXIT") == nullptr) return code;
+  last_task.future = client.submit(work, 7, 1000);
+  std::exit(code);
 } catch (const penstock::Error& error) {
   std::cerr << error.what() << '\n';
   return 2;

@@ -149,9 +149,10 @@ def starts_the_workers_of_a_local_client(cluster):
     wait_until(lambda: not cluster.app_processes(), "the workers of a killed program to exit")
 
 
-def retires_the_workers_of_a_local_client_that_exists_at_exit(cluster):
+def retires_the_workers_when_the_program_calls_exit(cluster):
     cluster.env["TEST_EXIT"] = "1"
-    assert cluster.stream(1, 20, 2, PREFIX).wait() == 0
+    stream = cluster.stream(1, 20, 2, PREFIX)
+    assert stream.wait() == 0 and "last task: 7" in stream.out()
     assert_all_were_retired(cluster.app_processes())
 
 

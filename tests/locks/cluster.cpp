@@ -5,6 +5,7 @@
 #include "client/driver_tasks.cpp"
 #include "client/fetcher.cpp"
 #include "client/local/dashboard.cpp"
+#include "client/local/local_cluster.cpp"
 #include "client/ordered_queue.cpp"
 #include "client/own_program.cpp"
 #include "client/plans.cpp"
