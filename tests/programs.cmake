@@ -1,6 +1,6 @@
 # Most of the time of test.sh goes into compiling programs that run for less than a second. So debug builds with GCC
-# compile them without optimisation and with a precompiled header, and link all programs with mold if it is
-# installed. With a sanitizer, such programs would be too slow.
+# compile them without optimisation and with a precompiled header, and link them with mold if it is installed.
+# With a sanitizer, such programs would be too slow.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
   add_library(penstock_quick INTERFACE)
   # Some libraries add the last two options, so the precompiled headers need them too.
@@ -9,7 +9,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AN
   target_link_libraries(penstock_quick INTERFACE penstock_runtime)
   find_program(PENSTOCK_MOLD mold)
   if(PENSTOCK_MOLD)
-    target_link_options(penstock_warnings INTERFACE -fuse-ld=mold)
+    target_link_options(penstock_quick INTERFACE -fuse-ld=mold)
   endif()
 
   # These are programs, because only targets with the same options can share a precompiled header.
