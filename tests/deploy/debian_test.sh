@@ -1,8 +1,15 @@
 #!/usr/bin/env bash
-# Usage: tests/deploy/debian_test.sh [SUITE]
+# Usage: tests/deploy/debian_test.sh [--local] [SUITE]
 # Builds Penstock in a clean root of another Debian release (default: trixie, which is Debian 13), with warnings as
-# errors, and runs its unit tests there. Needs root, debootstrap and about half an hour on two cores.
+# errors, and runs its unit tests there. Needs root, debootstrap and about a quarter of an hour on two cores.
+#
+#   --local   install only the packages for local streams, build without the cluster, and run all of its tests
 set -euo pipefail
+export KIND=build CLUSTER=ON LABELS=unit
+if [ "${1:-}" = --local ]; then
+  KIND=local CLUSTER=OFF LABELS='unit|integration'
+  shift
+fi
 suite=${1:-trixie}
 source=$(cd "$(dirname "$0")/../.." && pwd)
 "$source/deploy/install-packages.sh" test
@@ -26,9 +33,10 @@ tar -C "$source" --exclude=./build --exclude=./.git -c . | tar -C "$root/source"
 chroot "$root" /bin/bash -euc '
   export DEBIAN_FRONTEND=noninteractive
   cd /source
-  deploy/install-packages.sh build
-  apt-get install -y -q --no-install-recommends libgtest-dev libgmock-dev python3 python3-markdown graphviz >/dev/null
+  deploy/install-packages.sh $KIND
+  [ $KIND = local ] ||
+    apt-get install -y -q --no-install-recommends libgtest-dev libgmock-dev python3 python3-markdown graphviz >/dev/null
   g++ --version | head -1
-  cmake --preset dev -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
+  cmake --preset dev -DPENSTOCK_BUILD_CLUSTER=$CLUSTER -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
   cmake --build --preset dev -- -k 0
-  ctest --preset dev -L unit -E "^(tidy|release)$"'
+  ctest --preset dev -L "$LABELS" -E "^(tidy|release)$"'

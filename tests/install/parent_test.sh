@@ -1,7 +1,8 @@
 #!/bin/sh
 # parent_test.sh SOURCE_DIR WORK_DIR CXX
-# Builds Penstock inside of another project: with everything (which is only configured), and then only local streams, on
-# a machine that seems to have no gRPC. Installs the latter, and builds a program with find_package(COMPONENTS runtime).
+# Adds all of Penstock to another project with add_subdirectory(), and configures that. Then builds only local streams with
+# FetchContent, on a machine that seems to have no gRPC. Installs those, and builds a program with
+# find_package(COMPONENTS runtime).
 set -eu
 source=$1 work=$2 cxx=$3
 rm -rf "$work"
@@ -17,7 +18,7 @@ configure() {
 launcher=$(command -v ccache || true)
 mkdir -p "$work"
 
-configure whole "$source/tests/install/parent" -DFETCH=ON
+configure whole "$source/tests/install/parent"
 cmake --install "$work/whole" --prefix "$work/nothing" >"$work/log" 2>&1 || { cat "$work/log"; fail "install"; }
 [ ! -e "$work/nothing" ] || fail "the parent project installs Penstock"
 [ "$(ctest --test-dir "$work/whole" -N | tail -1)" = "Total Tests: 0" ] || fail "the parent project has our tests"
@@ -27,7 +28,7 @@ for package in Protobuf gRPC OpenSSL fmt spdlog restinio prometheus-cpp nlohmann
   hidden="$hidden -DCMAKE_DISABLE_FIND_PACKAGE_$package=ON"
 done
 # shellcheck disable=SC2086 # a list of options
-configure local "$source/tests/install/parent" $hidden -DPENSTOCK_BUILD_CLUSTER=OFF -DPENSTOCK_INSTALL=ON
+configure local "$source/tests/install/parent" $hidden -DFETCH=ON -DPENSTOCK_BUILD_CLUSTER=OFF -DPENSTOCK_INSTALL=ON
 cmake --build "$work/local"
 [ "$("$work/local/parent")" = "0 1 4 9 16 " ] || fail "the program of the parent project"
 
