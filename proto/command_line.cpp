@@ -87,7 +87,7 @@ void add_seconds(CLI::App& app, const Option& option, Seconds now, Seconds least
       ->check(CLI::Range(least.count(), 86'400.0))
       ->transform(CLI::AsNumberWithUnit(units))
       ->transform(plain_number())  // runs first
-      ->default_str(CLI::detail::to_string(now.count()));
+      ->default_str(absl::StrCat(now.count()));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ struct Option {
   const char* help;
 };
 
-// The add_...() functions take a variable that parse() sets. --help shows its present value as the default.
+// parse() writes the value of each option to its `target`. --help shows the initial value of `target` as the default.
 class CommandLine {
  public:
   // Adds --help and --version.

@@ -15,7 +15,10 @@ endfunction()
 
 # The compiler needs up to 4 GB for a test program. This limits how many of them Ninja compiles at the same time.
 cmake_host_system_information(RESULT megabytes QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR jobs "1 + ${megabytes} / 6000")
+math(EXPR jobs "${megabytes} / 4000")
+if(jobs EQUAL 0)
+  set(jobs 1)
+endif()
 set_property(GLOBAL APPEND PROPERTY JOB_POOLS penstock_tests=${jobs})
 
 # penstock_test(NAME LABEL label [BUSY] [COST n] [EACH_ALONE] [OPTIMISED] [SHARDS n] SOURCES ... LIBRARIES ...) defines
@@ -24,7 +27,7 @@ set_property(GLOBAL APPEND PROPERTY JOB_POOLS penstock_tests=${jobs})
 #
 # - BUSY: for tests that use much CPU time or measure time. The presets run seven tests in parallel, because most tests
 #   wait most of the time, but at most three of these. For other tests, set PROCESSORS 2 instead.
-# - COST: for long tests, their seconds. Tests with a higher cost start first.
+# - COST: the approximate run time of a long test, in seconds. Tests with a higher cost start first.
 # - EACH_ALONE: compiles each source on its own. By default, the sources are compiled together, which takes half of
 #   the time. Then names in their unnamed namespaces must differ.
 # - OPTIMISED: for tests whose own code runs for a long time. See programs.cmake.
@@ -34,6 +37,9 @@ function(penstock_test name)
   set_target_properties(${name} PROPERTIES JOB_POOL_COMPILE penstock_tests)
   if(NOT arg_OPTIMISED)
     penstock_compile_quickly(${name} test_header)
+  endif()
+  if(PENSTOCK_SANITIZE)
+    set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 24)  # more would need too much memory
   endif()
   if(arg_EACH_ALONE)
     set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)

@@ -17,7 +17,6 @@ using namespace std::chrono_literals;
 using penstock::matchers::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
-using testing::Pair;
 using testing::SizeIs;
 
 struct DistributedNodes : LocalClusterCase {};

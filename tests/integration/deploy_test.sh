@@ -109,7 +109,7 @@ make_base() {
   command -v mmdebstrap >/dev/null || skip "mmdebstrap is not installed"
   "${as_root[@]}" true 2>/dev/null || skip "mmdebstrap needs root"
   say "building the base image"
-  # The options of dpkg apply to packages that are installed later. mmdebstrap itself is slow if it must exclude paths.
+  # The hook excludes paths only for packages that are installed later, because --dpkgopt would slow mmdebstrap down.
   # shellcheck disable=SC2016,SC2086 # the hook expands $1; an empty $mirror must not become an argument
   quietly 600 "${as_root[@]}" mmdebstrap --variant=apt --include=ccache,passwd --dpkgopt=force-unsafe-io \
     --customize-hook='printf "path-exclude=/usr/share/%s/*\n" doc man locale >"$1/etc/dpkg/dpkg.cfg.d/small"' \

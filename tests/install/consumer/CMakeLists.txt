@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 find_package(penstock ${PENSTOCK_VERSION} REQUIRED)
-# The README's first program tests the same library without a precompiled header.
+# Uses the precompiled header. install_test.sh also builds the README's first program, which does not.
 add_executable(precompiled_consumer main.cpp)
 target_link_libraries(precompiled_consumer PRIVATE penstock::penstock_pch)
 add_executable(local_consumer local.cpp)
