@@ -21,7 +21,7 @@ namespace penstock {
 namespace {
 
 struct LocalCluster {
-  std::unique_ptr<scheduler::Server> server;
+  std::shared_ptr<scheduler::Server> server;
   std::vector<std::unique_ptr<Worker>> workers;
   std::vector<std::unique_ptr<worker::Supervisor>> supervisors;
   std::shared_ptr<worker::Launcher> launcher;
@@ -86,20 +86,21 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
 // exit(), or if main() returns while a callback on another thread holds the last reference to the client.
 class RetireAtExit {
  public:
-  void add(const std::shared_ptr<worker::Launcher>& launcher) {
+  void add(const LocalCluster& cluster) {
     const detail::MutexLock lock(mutex_);
-    std::erase_if(launchers_, [](const auto& each) { return each.expired(); });
-    launchers_.push_back(launcher);
+    std::erase_if(clusters_, [](const auto& each) { return each.launcher.expired(); });
+    clusters_.push_back({cluster.server, cluster.launcher});
   }
 
   ~RetireAtExit() {
     if (detail::cluster_stayed_in_parent()) return;
     const detail::MutexLock lock(mutex_);
-    for (const auto& each : launchers_) {
-      if (const auto launcher = each.lock()) launcher->request_stop(/*at_once=*/true);
+    for (const auto& each : clusters_) {
+      if (const auto server = each.server.lock()) server->expect_end();
+      if (const auto launcher = each.launcher.lock()) launcher->request_stop(/*at_once=*/true);
     }
-    for (const auto& each : launchers_) {
-      if (const auto launcher = each.lock()) launcher->wait_for(kRetireTimeout);
+    for (const auto& each : clusters_) {
+      if (const auto launcher = each.launcher.lock()) launcher->wait_for(kRetireTimeout);
     }
   }
 
@@ -107,8 +108,13 @@ class RetireAtExit {
   // Longer than a launcher needs to kill a command that ignores SIGTERM.
   static constexpr std::chrono::seconds kRetireTimeout{15};
 
+  struct Parts {
+    std::weak_ptr<scheduler::Server> server;
+    std::weak_ptr<worker::Launcher> launcher;
+  };
+
   detail::Mutex mutex_;
-  std::vector<std::weak_ptr<worker::Launcher>> launchers_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<Parts> clusters_ PENSTOCK_GUARDED_BY(mutex_);
 };
 // Destroyed after the program's global variables, whose destructors may still wait for tasks.
 [[gnu::init_priority(101)]] RetireAtExit retire_at_exit;
@@ -119,7 +125,7 @@ void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std:
   with.worker.reconnect_timeout = kOrphanTimeout;
   with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
   cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
-  retire_at_exit.add(cluster.launcher);
+  retire_at_exit.add(cluster);
 }
 
 std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token) {
