@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <cstdlib>
 #include <iostream>
+#include <limits>
 #include <map>
 
 #include "absl/strings/str_cat.h"
@@ -26,7 +27,8 @@ class AfterEnvironment final : public CLI::ConfigTOML {
         throw CLI::ConfigError("--config: unknown option, or no `=`, in the line that begins with " +
                                item.name.substr(0, item.name.find_first_of(" \t:")));
       }
-      return !option->get_envname().empty() && std::getenv(option->get_envname().c_str()) != nullptr;
+      const char* const value = std::getenv(option->get_envname().c_str());
+      return value != nullptr && *value != '\0';  // CLI11 ignores empty variables
     });
     return lines;
   }
@@ -61,7 +63,8 @@ class HelpFormatter final : public CLI::Formatter {
 CLI::Validator plain_number() {
   return CLI::Validator(
       [](const std::string& text) {
-        const bool fine = text.find_first_of("0123456789") != std::string::npos && text.front() != '-';
+        const std::size_t digit = text.find_first_of("0123456789");
+        const bool fine = digit != std::string::npos && text.find_first_not_of(" +.") == digit;
         return fine ? std::string() : "must be a number and not negative, but is " + text;
       },
       "");
@@ -138,7 +141,7 @@ void CommandLine::add_number(const Option& option, unsigned& target, unsigned le
 }
 
 void CommandLine::add_id(const Option& option, std::uint64_t& target) {
-  add(*app_, option, target)->check(CLI::PositiveNumber);
+  add(*app_, option, target)->check(CLI::Range(std::int64_t{1}, std::numeric_limits<std::int64_t>::max()));
 }
 
 void CommandLine::add_port(const Option& option, std::uint16_t& target) {

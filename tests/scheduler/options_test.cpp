@@ -120,6 +120,12 @@ TEST(SchedulerOptions, PreferAFlagToTheEnvironmentAndThatToAFile) {
   EXPECT_EQ(options.server.core.heartbeat, 4s);
 }
 
+TEST(SchedulerOptions, PreferAFileToAnEmptyVariable) {
+  const File file("token = \"sesame\"\n");
+  const Variables variables({std::pair("PENSTOCK_TOKEN", "")});
+  EXPECT_EQ(parse({"--config", file.path.c_str()}).server.token, "sesame");
+}
+
 TEST(SchedulerOptionsDeathTest, PrintTheVersion) {
   // The version goes to standard output, which a death test does not check.
   EXPECT_EXIT((dup2(STDERR_FILENO, STDOUT_FILENO), parse({"--version"})), ::testing::ExitedWithCode(0),
@@ -130,6 +136,8 @@ TEST(SchedulerOptionsDeathTest, ReportErrors) {
   EXPECT_EXIT(parse({"--port", "seven"}), ::testing::ExitedWithCode(104), "--port");
   EXPECT_EXIT(parse({"--silence", "-1"}), ::testing::ExitedWithCode(105), "--silence");
   EXPECT_EXIT(parse({"--silence", "nan"}), ::testing::ExitedWithCode(105), "--silence");
+  EXPECT_EXIT(parse({"--heartbeat", "nan(1)"}), ::testing::ExitedWithCode(105), "--heartbeat");
+  EXPECT_EXIT(parse({"--max-program-bytes", " -1"}), ::testing::ExitedWithCode(105), "--max-program-bytes");
   EXPECT_EXIT(parse({"--max-program-bytes=-1"}), ::testing::ExitedWithCode(105), "--max-program-bytes");
   EXPECT_EXIT(parse({"--prot", "1"}), ::testing::ExitedWithCode(109), "--prot");
   const File file("prot = 1\n");
