@@ -33,9 +33,8 @@ tar -C "$source" --exclude=./build --exclude=./.git -c . | tar -C "$root/source"
 chroot "$root" /bin/bash -euc '
   export DEBIAN_FRONTEND=noninteractive
   cd /source
-  deploy/install-packages.sh $KIND
-  [ $KIND = local ] ||
-    apt-get install -y -q --no-install-recommends libgtest-dev libgmock-dev python3 python3-markdown graphviz >/dev/null
+  deploy/install-packages.sh local $KIND
+  [ $KIND = local ] || apt-get install -y -q --no-install-recommends python3-markdown >/dev/null
   g++ --version | head -1
   cmake --preset dev -DPENSTOCK_BUILD_CLUSTER=$CLUSTER -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
   cmake --build --preset dev -- -k 0
