@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -214,14 +215,13 @@ TEST(Client, OfALocalClusterHasNothingToUpload) {
 }
 
 TEST(Client, CancelsATask) {
+  const Door door;
   auto client = threads(1);
-  auto slow = client.submit([] {
-    std::this_thread::sleep_for(200ms);
-    return 1;
-  });
+  auto slow = client.submit(when_open, 1, door.name());
   auto waiting = client.submit(increment, 1);
   waiting.cancel();
   EXPECT_THROW(waiting.get(), TaskCancelled);
+  door.open();
   EXPECT_EQ(slow.get(), 1);
 }
 
@@ -229,10 +229,7 @@ TEST(Client, SettlesFuturesWithAnErrorWhenItIsDestroyed) {
   Future<int> future;
   {
     auto client = threads(1);
-    future = client.submit([] {
-      std::this_thread::sleep_for(300ms);
-      return 1;
-    });
+    future = client.submit(until_stopped, 1);
   }
   EXPECT_THROW(future.get(), TaskCancelled);
 }

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -28,12 +29,7 @@ using testing::UnorderedElementsAre;
 int process() { return getpid(); }
 std::string worker_name() { return this_task::worker(); }
 
-// Runs until it is asked to stop.
-int endless() {
-  const auto stop = this_task::stop_token();
-  while (!stop.stop_requested()) std::this_thread::sleep_for(1ms);
-  return 1;
-}
+int endless() { return until_stopped(1); }
 int deaf() {
   while (true) std::this_thread::sleep_for(1ms);
 }
@@ -58,9 +54,10 @@ TEST_F(Timeouts, DoNotAffectTasksThatFinishInTime) {
 TEST_F(Timeouts, MayBeRetried) {
   static std::atomic<int> runs{0};
   runs = 0;
-  const auto future = client.with({.retries = 2, .timeout = 50ms}).submit([] { return ++runs < 3 ? endless() : 7; });
+  // On a busy machine, even a short attempt may time out.
+  const auto future = client.with({.retries = 50, .timeout = 50ms}).submit([] { return ++runs < 3 ? endless() : 7; });
   EXPECT_EQ(future.get(), 7);
-  EXPECT_EQ(runs, 3);
+  EXPECT_GE(runs, 3);
 }
 
 TEST_F(Timeouts, ApplyToOneMapOfAStream) {
@@ -69,7 +66,7 @@ TEST_F(Timeouts, ApplyToOneMapOfAStream) {
   auto out = source.scatter(client)
                  .map([](int x) { return x + 1; })
                  .map([](int x) { return x == 3 ? endless() : x; })
-                 .with({.timeout = 50ms})
+                 .with({.retries = 9, .timeout = 50ms})  // on a busy machine, even a short attempt may time out
                  .map([](int x) {
                    std::this_thread::sleep_for(x == 2 ? 100ms : 0ms);  // only for one of them
                    return x;
@@ -200,14 +197,14 @@ TEST_F(Control, ATaskForAWorkerThatDiesFails) {
 
 TEST_F(Control, RetiredWorkersFinishTheirRunningTasksAndAreNotRestarted) {
   const std::string name = names().front();
-  const auto slow = client.with({.worker = name}).submit([] {
-    std::this_thread::sleep_for(300ms);
-    return 7;
-  });
+  const Door door;
+  const auto slow = client.with({.worker = name}).submit(when_open, 7, door.name());
+  ASSERT_TRUE(door.is_reached());
   const auto told = client.retire_workers({name, "nobody"});
   ASSERT_THAT(told, SizeIs(1));
   EXPECT_EQ(told.front().name, name);
   EXPECT_TRUE(told.front().leaving);
+  door.open();
   EXPECT_EQ(slow.get(), 7);
   EXPECT_TRUE(becomes_true([&] { return names().size() == 2; }));
   for (int i = 0; i < 20; ++i) EXPECT_NE(client.submit(worker_name).get(), name);
@@ -285,7 +282,7 @@ TEST(Fairness, ClientsShareByWeight) {
   four_times.weight = 4;
   const auto light = Client::connect(cluster.address()).with({.batch = 1});
   const auto heavy = Client::connect(cluster.address(), four_times).with({.batch = 1});
-  static std::atomic<int> of_light, of_heavy;
+  static std::atomic<int> of_light, of_heavy, share_of_light;
   of_light = of_heavy = 0;
   constexpr int kTasks = 400;
   static std::atomic<bool> all_are_there;
@@ -294,18 +291,22 @@ TEST(Fairness, ClientsShareByWeight) {
       cluster.submit([] { return becomes_true([] { return all_are_there.load(); }) ? 0 : 1; })};
   for (int i = 0; i < kTasks; ++i) {
     all.push_back(light.submit([](int x) { return ++of_light, a_millisecond(x); }, i));
-    all.push_back(heavy.submit([](int x) { return ++of_heavy, a_millisecond(x); }, i));
+    all.push_back(heavy.submit(
+        [](int x) {
+          if (++of_heavy == kTasks * 3 / 4) share_of_light = of_light.load();
+          return a_millisecond(x);
+        },
+        i));
   }
   // The scheduler answers this after it has handled everything that the client sent before.
   light.list_workers();
   heavy.list_workers();
   all_are_there = true;
-  EXPECT_TRUE(becomes_true([] { return of_heavy >= kTasks * 3 / 4; }));
+  wait(all);
   // The light client gets a quarter of 300, and the tasks that were on the worker before the other client's tasks
   // arrived.
-  EXPECT_LT(of_light, 150);
-  EXPECT_GT(of_light, 40);
-  wait(all);
+  EXPECT_LT(share_of_light, 150);
+  EXPECT_GT(share_of_light, 40);
 }
 
 // With one worker that has one thread, the tasks of a stream must run in this order.

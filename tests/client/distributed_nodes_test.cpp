@@ -138,9 +138,11 @@ TEST_F(DistributedNodes, APartitionMayBeLargerThanTheInFlightLimit) {
 
 TEST_F(DistributedNodes, PartitionsTimeOut) {
   auto out = scattered.partition(10, {.timeout = 20ms}).gather().sink_to_vector();
-  emit(1, 2);
-  source.drain();
-  EXPECT_THAT(out.values(), ElementsAre(ElementsAre(1, 2)));
+  for (int x : {1, 2}) {
+    source.emit(x);
+    source.drain();
+  }
+  EXPECT_THAT(out.values(), ElementsAre(ElementsAre(1), ElementsAre(2)));
 }
 
 TEST_F(DistributedNodes, PartitionsByKey) {

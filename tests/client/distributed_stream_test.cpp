@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/runtime/temp_folder.hpp"
 #include "tests/support/matchers.hpp"
 
@@ -359,37 +360,22 @@ TEST_F(DistributedStreamTest, NeverBlocksTheLoopOfACoroutine) {
   asio::io_context io;
   Stream<int> source{LoopRef(io)};
   std::vector<int> out;
-  int ticks = 0;
-  source.scatter(client, {.max_in_flight = 1})
-      .map([](int x) {
-        std::this_thread::sleep_for(10ms);
-        return x;
-      })
-      .gather()
-      .sink([&](int x) { out.push_back(x); });
-  bool done = false;
+  const Door door;
+  source.scatter(client, {.max_in_flight = 1}).map(when_open, door.name()).gather().sink([&](int x) {
+    out.push_back(x);
+  });
+  asio::steady_timer timer(io);
   asio::co_spawn(
       io,
       [&]() -> asio::awaitable<void> {
+        timer.expires_after(20ms);
+        timer.async_wait([&](asio::error_code) { door.open(); });  // runs only if the loop is not blocked
         for (int x = 0; x < 5; ++x) co_await source.async_emit(x);
         co_await source.async_drain();
-        done = true;
-      },
-      asio::detached);
-  asio::co_spawn(
-      io,
-      [&]() -> asio::awaitable<void> {
-        asio::steady_timer timer(io);
-        while (!done) {
-          timer.expires_after(2ms);
-          co_await timer.async_wait(asio::use_awaitable);
-          ++ticks;
-        }
       },
       asio::detached);
   io.run();
   EXPECT_THAT(out, ElementsAre(0, 1, 2, 3, 4));
-  EXPECT_GT(ticks, 5);
 }
 
 TEST_F(DistributedStreamTest, RunsOnTheLoopOfTheStreamBeforeIt) {
@@ -415,13 +401,6 @@ TEST_F(DistributedStreamTest, MayBeDroppedWithTasksInFlight) {
     for (int x = 0; x < 10; ++x) source.emit(x);
   }
   EXPECT_EQ(client.submit(add_one, 1).get(), 2);
-}
-
-// Runs until it is asked to stop.
-int until_stopped(int x) {
-  const auto stop = this_task::stop_token();
-  while (!stop.stop_requested()) std::this_thread::sleep_for(1ms);
-  return x;
 }
 
 TEST_F(DistributedStreamTest, CancelsItsTasksWhenItIsDestroyed) {

@@ -1,8 +1,12 @@
-// Blocks tasks on worker processes until the test opens the door.
+// Blocks tasks until the test lets them end. Unlike a sleep, this also works if a busy machine delays the test.
 #pragma once
 
+#include <chrono>
 #include <filesystem>
+#include <fstream>
+#include <penstock/this_task.hpp>
 #include <string>
+#include <thread>
 
 #include "tests/client/becomes_true.hpp"
 #include "tests/runtime/temp_folder.hpp"
@@ -14,6 +18,10 @@ class Door {
   // A task gets this value, and waits with it.
   std::string name() const { return (folder_ / "open").string(); }
   void open() const { folder_.write("open", ""); }
+  // Waits until a task has called wait_at(). Returns false after 20 s.
+  bool is_reached() const {
+    return becomes_true([&] { return std::filesystem::exists(name() + ".reached"); });
+  }
 
  private:
   const TempFolder folder_;
@@ -21,7 +29,18 @@ class Door {
 
 // Returns false if the door did not open within 20 s.
 inline bool wait_at(const std::string& door) {
+  std::ofstream(door + ".reached").close();
   return becomes_true([&] { return std::filesystem::exists(door); });
+}
+
+// Returns x when the door opens, or -1 after 20 s.
+inline int when_open(int x, const std::string& door) { return wait_at(door) ? x : -1; }
+
+// Returns x when the task is asked to stop.
+inline int until_stopped(int x) {
+  const auto stop = this_task::stop_token();
+  while (!stop.stop_requested()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  return x;
 }
 
 }  // namespace penstock

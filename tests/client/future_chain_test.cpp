@@ -12,6 +12,8 @@ namespace {
 constexpr int kLength = 100'000;
 
 struct FutureChain : testing::Test {
+  FutureChain() { built = false; }
+
   static Future<int> behind(Future<int> last) {
     for (int i = 0; i < kLength; ++i) last = last.then([](int x) { return x + 1; });
     return last;

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -30,7 +31,13 @@ int slow(int milliseconds) {
 }
 
 struct Futures : testing::Test {
+  const Door door;
   Client client = Client::local({.workers = 2, .threads = 2, .dashboard = false});
+
+  // Returns the futures of 1 and 2. The first task waits at the door.
+  std::vector<Future<int>> late_and_early() const {
+    return {client.submit(when_open, 1, door.name()), client.submit(add, 1, 1)};
+  }
 };
 // These functions run on threads and share the memory of the test.
 struct FuturesHere : testing::Test {
@@ -73,15 +80,17 @@ TEST_F(Futures, ATaskThatNeverRanCannotBeRetried) {
   EXPECT_THROW(sum.retry(), Error);
 }
 
-TEST_F(Futures, ACancelledTaskDoesNotRunWhenItsArgumentsCome) {
+TEST_F(FuturesHere, ACancelledTaskDoesNotRunWhenItsArgumentsCome) {
   static std::atomic<int> runs{0};
   runs = 0;
-  const auto late = client.submit(slow, 50);
+  const Door door;
+  const auto late = client.submit(when_open, 1, door.name());
   const auto counted = late.then([](int x) {
     ++runs;
     return x;
   });
   counted.cancel();
+  door.open();
   late.wait();
   client.close();
   EXPECT_EQ(runs, 0);
@@ -114,7 +123,7 @@ TEST(FuturesAlone, DoNotKeepTheirClient) {
   Future<int> sum;
   {
     auto client = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 1, .dashboard = false});
-    sum = client.submit(add, client.submit(slow, 200), 1);
+    sum = client.submit(add, client.submit(until_stopped, 1), 1);
   }
   EXPECT_THROW(sum.get(), TaskCancelled);
   EXPECT_TRUE(no_client_is_left());
@@ -145,10 +154,10 @@ TEST(FuturesAlone, SubmitWaitsForRoomForArgumentsToo) {
       {.mode = LocalOptions::Workers::kThreads, .workers = 1, .dashboard = false, .client = {.max_bytes = 1'000'000}});
   const auto late = client.submit(slow, 100);
   const auto size = [](int, const std::string& text) { return text.size(); };
-  const auto start = std::chrono::steady_clock::now();
   const auto first = client.submit(size, late, std::string(1'000'000, 'x'));
-  EXPECT_EQ(client.submit(size, late, std::string(10, 'x')).get(), 10u);
-  EXPECT_GE(std::chrono::steady_clock::now() - start, 90ms);
+  const auto second = client.submit(size, late, std::string(10, 'x'));
+  EXPECT_EQ(late.status(), FutureStatus::kReady) << "submit() did not wait";
+  EXPECT_EQ(second.get(), 10u);
   EXPECT_EQ(first.get(), 1'000'000u);
 }
 
@@ -170,24 +179,17 @@ TEST_F(Futures, ThenPassesTheValueToTheNextTask) {
 }
 
 TEST_F(Futures, ATaskThatWaitsForItsArgumentsCanBeCancelled) {
-  const auto late = client.submit(slow, 300);
+  const auto late = client.submit(when_open, 300, door.name());
   const auto sum = client.submit(add, late, 1);
   sum.cancel();
   EXPECT_THROW(sum.get(), TaskCancelled);
+  door.open();
   EXPECT_EQ(late.get(), 300);
 }
 
 TEST_F(Futures, CancelsMany) {
-  static std::atomic<bool> over{false};
-  over = false;
-  const auto futures = client.map(
-      [](int x) {
-        while (!over) std::this_thread::sleep_for(1ms);
-        return x;
-      },
-      std::vector<int>(50));
+  const auto futures = client.map(until_stopped, std::vector<int>(50));
   client.cancel(futures);
-  over = true;
   int cancelled = 0;
   for (const auto& future : futures) {
     try {
@@ -201,10 +203,11 @@ TEST_F(Futures, CancelsMany) {
 
 TEST_F(Futures, ComeInTheOrderOfCompletion) {
   std::vector<int> order;
-  for (const auto& future : as_completed(client.map(slow, std::vector{400, 1, 200}))) {
+  for (const auto& future : as_completed(late_and_early())) {
     order.push_back(future.get());
+    door.open();
   }
-  EXPECT_THAT(order, ElementsAre(1, 200, 400));
+  EXPECT_THAT(order, ElementsAre(2, 1));
 }
 
 TEST_F(Futures, ManyComeEachOnce) {
@@ -219,14 +222,15 @@ TEST_F(Futures, ManyComeEachOnce) {
 
 TEST_F(Futures, AnEmptyListIsCompletedAtOnce) {
   EXPECT_EQ(as_completed(std::vector<Future<int>>()).next(), std::nullopt);
-  EXPECT_EQ(wait_first(client.map(slow, std::vector{2000, 1})), 1u);
+  EXPECT_EQ(wait_first(late_and_early()), 1u);
+  door.open();
   EXPECT_THAT([] { wait_first(std::vector<Future<int>>()); },
               testing::ThrowsMessage<Error>(testing::HasSubstr("the vector of futures is empty")));
 }
 
 TEST_F(Futures, AreWaitedForWithoutBlockingToo) {
   asio::io_context io;
-  const auto one_is_slow = client.map(slow, std::vector{2000, 1});
+  const auto one_is_slow = late_and_early();
   auto all = client.map(slow, std::vector{20, 1});
   all.push_back(client.submit([]() -> int { throw std::runtime_error("no number"); }));
   auto done = asio::co_spawn(
@@ -250,23 +254,27 @@ TEST_F(Futures, AreWaitedForWithoutBlockingToo) {
   io.run();
   done.get();
   EXPECT_EQ(one_is_slow.front().status(), FutureStatus::kPending) << "it blocked the loop";
-  EXPECT_EQ(async_wait_first(client.map(slow, std::vector{1, 500}), asio::use_future).get(), 0u);
+  EXPECT_EQ(async_wait_first(std::vector{all[0], one_is_slow[0]}, asio::use_future).get(), 0u);
+  door.open();
 }
 
 TEST_F(Futures, AreAwaitedInTheOrderOfCompletionInACoroutine) {
   asio::io_context io;
-  auto futures = client.map(slow, std::vector{400, 1});
+  auto futures = late_and_early();
   auto order = asio::co_spawn(
       io,
       [&]() -> asio::awaitable<std::vector<int>> {
         std::vector<int> values;
         auto completed = as_completed(futures);
-        while (auto future = co_await completed.async_next()) values.push_back(future->get());
+        while (auto future = co_await completed.async_next()) {
+          values.push_back(future->get());
+          door.open();
+        }
         co_return values;
       },
       asio::use_future);
   io.run();
-  EXPECT_THAT(order.get(), ElementsAre(1, 400));
+  EXPECT_THAT(order.get(), ElementsAre(2, 1));
 }
 
 TEST_F(Futures, AreGatheredInACoroutine) {
@@ -396,12 +404,11 @@ TEST_F(Futures, OfAHigherPriorityStartFirst) {
   std::vector<Future<int>> all;
   for (int i = 0; i < 3; ++i) all.push_back(one.submit(note, 'a'));
   for (int i = 0; i < 3; ++i) all.push_back(one.with({.priority = 1}).submit(note, 'b'));
-  // The last task with a low priority may already be on the worker.
-  const auto known = one.submit([] { return 0; });
+  one.list_workers();  // the scheduler answers after it has read all tasks
   over = true;
   wait(all);
-  known.wait();
   const std::lock_guard lock(mutex);
+  // The first tasks with a low priority may have been on the worker already.
   EXPECT_LT(order.find_last_of('b'), order.find_last_of('a')) << order;
 }
 

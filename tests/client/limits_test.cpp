@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "penstock/worker.hpp"
+#include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
 #include "tests/support/matchers.hpp"
 
@@ -34,8 +35,10 @@ TEST_F(UnlimitedTime, AWaitForAFutureLastsUntilItSettles) {
 }
 
 TEST_F(UnlimitedTime, AWaitThatIsOverAlreadyReturnsAtOnce) {
-  const auto future = client.submit(takes_a_moment, 1);
+  const Door door;
+  const auto future = client.submit(when_open, 1, door.name());
   EXPECT_FALSE(future.wait_for(-1s));
+  door.open();
   future.wait();
   EXPECT_TRUE(future.wait_for(-1s));
 }

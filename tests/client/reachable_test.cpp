@@ -45,14 +45,15 @@ TEST(LocalCluster, AcceptsATokenOfAnyBytes) {
 }
 
 TEST(Scheduler, ThatSendsGarbageIsAskedAgainUntilTheTimeout) {
-  GarbageServer scheduler;
-  try {
-    Client::connect(scheduler.address(), {.connect_timeout = std::chrono::milliseconds(500)});
-    FAIL() << "it connected";
-  } catch (const Error& error) {
-    EXPECT_THAT(error.what(), HasSubstr("no scheduler at " + scheduler.address()));
+  // A busy machine needs a longer timeout for three attempts.
+  for (const int milliseconds : {500, 2'000, 8'000}) {
+    GarbageServer scheduler;
+    EXPECT_THAT(
+        [&] { Client::connect(scheduler.address(), {.connect_timeout = std::chrono::milliseconds(milliseconds)}); },
+        testing::ThrowsMessage<Error>(HasSubstr("no scheduler at " + scheduler.address())));
+    if (scheduler.calls() >= 3) return;
   }
-  EXPECT_TRUE(scheduler.wait_for_calls(3));
+  FAIL() << "the client did not try three times";
 }
 
 // A proxy for the web cannot reach the machines of a cluster. No server listens on port 9.

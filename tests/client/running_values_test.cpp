@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
 #include "tests/support/matchers.hpp"
 
@@ -260,9 +261,7 @@ TEST_F(KeysOnWorkers, StayOnTheirWorkerAndMoveWhenItLeaves) {
 
 TEST_F(KeysOnWorkers, MoveToAnIdleWorkerWhileTheirsIsBusy) {
   const std::string other = client.list_workers().at(0).name;
-  auto blocker = client.with({.worker = other}).submit([] {
-    while (!this_task::stop_token().stop_requested()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  });
+  auto blocker = client.with({.worker = other}).submit(until_stopped, 0);
   EXPECT_TRUE(becomes_true([&] { return client.list_workers().at(0).running == 1; }));
   const std::string home = trail_after({0}).worker;
   EXPECT_NE(home, other);

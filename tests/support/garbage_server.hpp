@@ -27,6 +27,11 @@ class GarbageServer final : public grpc::CallbackGenericService {
 
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
+  int calls() {
+    const std::lock_guard lock(mutex_);
+    return calls_;
+  }
+
   // Returns false if the calls have not arrived within 20 s.
   bool wait_for_calls(int count) {
     std::unique_lock lock(mutex_);
