@@ -175,7 +175,7 @@ Client client_of_tasks(detail::TaskCluster& cluster) {
     options.token = cluster.token;
     auto connection = detail::driver_options(options);
     connection.address = cluster.scheduler;
-    connection.channel = std::static_pointer_cast<grpc::Channel>(cluster.channel);
+    connection.channel = std::static_pointer_cast<proto_channel::InProcessChannel>(cluster.channel);
     connection.has_own_workers = cluster.channel != nullptr;
     cluster.client =
         std::make_shared<Client>(detail::connect_client(std::move(connection), nullptr, detail::Current::kStays));

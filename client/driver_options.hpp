@@ -8,16 +8,16 @@
 
 #include "penstock/loop.hpp"
 
-namespace grpc {
-class Channel;
+namespace penstock::proto_channel {
+class InProcessChannel;
 }
 
 namespace penstock::client {
 
 struct DriverOptions {
-  std::string address;                     // host:port
-  std::shared_ptr<grpc::Channel> channel;  // instead of the address: inside one process
-  std::string name;                        // shown in the dashboard
+  std::string address;                                       // host:port
+  std::shared_ptr<proto_channel::InProcessChannel> channel;  // instead of the address: inside one process
+  std::string name;                                          // shown in the dashboard
   unsigned weight = 1;
   std::string token;
   std::chrono::milliseconds connect_timeout{5000};

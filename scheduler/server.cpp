@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "proto/channel.hpp"
 #include "proto/guarded_service.hpp"
+#include "proto/in_process_channel.hpp"
 #include "proto/listener.hpp"
 #include "proto/random.hpp"
 #include "scheduler/dashboard/server.hpp"
@@ -41,6 +42,7 @@ struct Server::Parts {
 
   ~Parts() {
     driver.expect_end();
+    if (in_process) in_process->close();
     listener->stop();
     driver.shut_down();
     if (server) {
@@ -54,6 +56,7 @@ struct Server::Parts {
   const std::unique_ptr<proto_service::Listener> listener;
   proto_service::GuardedService service;
   std::unique_ptr<grpc::Server> server;
+  std::shared_ptr<proto_channel::InProcessChannel> in_process;
   std::unique_ptr<Dashboard> dashboard;
   std::string dashboard_url;
 };
@@ -79,6 +82,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
       grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, grpc::InsecureServerCredentials());
   parts->server = builder.BuildAndStart();
   if (!parts->server) return absl::InternalError("gRPC could not start a server. Its own messages above say why");
+  parts->in_process = std::make_shared<proto_channel::InProcessChannel>(*parts->server);
   parts->listener->start(std::move(acceptor), [driver = &parts->driver] { driver->dropped_connection(); });
 
   if (options.dashboard) {
@@ -95,8 +99,6 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
 void Server::expect_end() { parts_->driver.expect_end(); }
 std::uint16_t Server::port() const { return parts_->listener->port(); }
 const std::string& Server::dashboard_url() const { return parts_->dashboard_url; }
-std::shared_ptr<grpc::Channel> Server::in_process_channel() {
-  return parts_->server->InProcessChannel(proto_channel::client_arguments());
-}
+std::shared_ptr<proto_channel::InProcessChannel> Server::in_process_channel() { return parts_->in_process; }
 
 }  // namespace penstock::scheduler

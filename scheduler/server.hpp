@@ -12,8 +12,8 @@
 #include "proto/limits.hpp"
 #include "scheduler/core/types.hpp"
 
-namespace grpc {
-class Channel;
+namespace penstock::proto_channel {
+class InProcessChannel;
 }
 
 namespace penstock::scheduler {
@@ -46,8 +46,8 @@ class Server {
   std::uint16_t port() const;
   const std::string& dashboard_url() const;  // empty without a dashboard
 
-  // Returns a connection without sockets for clients and workers in this process.
-  std::shared_ptr<grpc::Channel> in_process_channel();
+  // For clients and workers in this process. It may outlive the server.
+  std::shared_ptr<proto_channel::InProcessChannel> in_process_channel();
 
  private:
   struct Parts;

@@ -172,16 +172,17 @@ void Executor::Threads::start(std::uint32_t thread) {
 }
 
 void Executor::Threads::ended() {
-  std::shared_ptr<void> client;
-  {
-    const detail::MutexLock lock(mutex);
-    if (alive == 1) {
+  detail::UniqueLock lock(mutex);
+  if (alive == 1) {
+    std::shared_ptr<void> client;
+    {
       const detail::MutexLock none_uses_it(cluster.mutex);
       client = std::move(cluster.client);
     }
+    lock.unlock();
+    client.reset();  // before the destructor of the Executor can return
+    lock.lock();
   }
-  client.reset();  // before the destructor of the Executor can return
-  const detail::MutexLock lock(mutex);
   --alive;
   one_ended.notify_all();
 }

@@ -16,8 +16,8 @@
 #include "worker/black_box.hpp"
 #include "worker/driver.hpp"
 
-namespace grpc {
-class Channel;
+namespace penstock::proto_channel {
+class InProcessChannel;
 }
 
 namespace penstock::worker {
@@ -29,7 +29,7 @@ struct WorkerAddress {
   std::string worker;     // the worker's name
   std::string scheduler;  // host:port
   std::string token;
-  std::shared_ptr<grpc::Channel> channel;  // used instead of the address; can be null
+  std::shared_ptr<proto_channel::InProcessChannel> channel;  // used instead of the address; can be null
 };
 
 class Executor {

@@ -19,15 +19,15 @@
 #include "worker/value_server.hpp"
 #include "worker/wire.hpp"
 
-namespace grpc {
-class Channel;
+namespace penstock::proto_channel {
+class InProcessChannel;
 }
 
 namespace penstock::worker {
 
 struct LinkOptions {
-  std::string scheduler;                   // host:port; only for the log if there is a channel
-  std::shared_ptr<grpc::Channel> channel;  // null: a new one for each connection
+  std::string scheduler;                                     // host:port; only for the log if there is a channel
+  std::shared_ptr<proto_channel::InProcessChannel> channel;  // can be null
   Identity identity;
   Binder bind = bind_stages;
   std::shared_ptr<BlackBox> black_box = nullptr;  // is told how much shared memory there is; can be null

@@ -111,7 +111,7 @@ struct Worker::State {
 
   const WorkerOptions options;
   const std::shared_ptr<worker::Driver> driver;
-  const std::shared_ptr<grpc::Channel> channel;  // to a scheduler in this process, or null
+  const std::shared_ptr<proto_channel::InProcessChannel> channel;  // to a scheduler in this process, or null
   const std::shared_ptr<worker::BlackBox> black_box;
   worker::Link link;
   detail::Mutex mutex;

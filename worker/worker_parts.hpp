@@ -6,15 +6,15 @@
 #include "worker/binder.hpp"
 #include "worker/black_box.hpp"
 
-namespace grpc {
-class Channel;
+namespace penstock::proto_channel {
+class InProcessChannel;
 }
 
 namespace penstock::worker {
 
 struct WorkerParts {
-  std::shared_ptr<grpc::Channel> channel;  // can be null; then the worker connects to the address
-  std::shared_ptr<BlackBox> black_box;     // can be null
+  std::shared_ptr<proto_channel::InProcessChannel> channel;  // can be null; then the worker connects to the address
+  std::shared_ptr<BlackBox> black_box;                       // can be null
   Binder bind = bind_stages;
   std::string launcher = {};  // the name of the launcher that has started this worker, if any
 };

@@ -15,6 +15,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/channel.hpp"
+#include "proto/in_process_channel.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/link/connection.hpp"
@@ -23,8 +24,8 @@
 namespace penstock::proto_link {
 
 struct LinkOptions {
-  std::string address;                     // host:port
-  std::shared_ptr<grpc::Channel> channel;  // instead of the address; null: a new one for each connection
+  std::string address;                                       // host:port
+  std::shared_ptr<proto_channel::InProcessChannel> channel;  // used instead of the address; may be null
   std::string token;
   const char* method;   // the path of the call
   std::string refused;  // begins the text of a refusal
@@ -148,13 +149,21 @@ class Link final : private Connection<Up, Down>::Owner {
   }
 
   void carry_out(const Dial&) {
-    connection_ =
-        Connection::create(options_.channel ? options_.channel : proto_channel::connect(options_.address), *this);
     Outgoing hello;
     owner_.hello(hello);
-    connection_->start(options_.method, options_.token, hello);
+    const auto start = [&](std::shared_ptr<grpc::Channel> channel) {
+      connection_ = Connection::create(std::move(channel), *this);
+      connection_->start(options_.method, options_.token, hello);
+    };
+    if (!options_.channel) return start(proto_channel::connect(options_.address));
+    if (!options_.channel->start_call(start)) {
+      post(Ended{Ending::kRefused,
+                 "the local cluster has stopped: keep the result of Client::local() while you use the cluster", 0});
+    }
   }
-  void carry_out(const Close&) { connection_->cancel(); }
+  void carry_out(const Close&) {
+    if (connection_) connection_->cancel();
+  }
   void carry_out(const Beat&) { owner_.beat(); }
   void carry_out(const Lost& action) { owner_.lost(action); }
   void carry_out(const Over& action) {

@@ -12,8 +12,10 @@
 #include <numeric>
 #include <penstock/penstock.hpp>
 #include <thread>
+#include <utility>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -86,12 +88,6 @@ TEST_P(TasksOfTasks, AStreamInATaskUsesTheClusterThatRunsIt) {
 INSTANTIATE_TEST_SUITE_P(On, TasksOfTasks, testing::Values(Workers::kThreads, Workers::kProcesses),
                          [](const auto& mode) { return mode.param == Workers::kThreads ? "Threads" : "Processes"; });
 
-int endless_task() {
-  const auto stop = this_task::stop_token();
-  while (!stop.stop_requested()) std::this_thread::sleep_for(1ms);
-  return 1;
-}
-
 long threads_here() {
   const std::filesystem::directory_iterator tasks("/proc/self/task");
   return std::distance(begin(tasks), end(tasks));
@@ -113,7 +109,7 @@ TEST(TasksThatWait, ReleaseTheirThreads) {
 
 TEST(TasksThatWait, AreAskedToStopAsOthers) {
   const Client client = local(Workers::kThreads, 1, 1);
-  const auto waits_for_ever = [] { return Client::current().submit(endless_task).get(); };
+  const auto waits_for_ever = [] { return Client::current().submit(until_stopped, 1).get(); };
   EXPECT_THAT([&] { client.with({.timeout = 100ms}).submit(waits_for_ever).get(); },
               testing::ThrowsMessage<TaskTimedOut>(HasSubstr("longer than 100 ms")));
   // The task that it waited for was cancelled too.
@@ -150,6 +146,14 @@ TEST(TasksThatWait, MayCloseTheirClient) {
   };
   EXPECT_EQ(client.submit(careless).get(), 9);
   EXPECT_EQ(client.submit(careless).get(), 9);
+}
+
+TEST(TasksThatWait, TheirClientMayOutliveTheLocalCluster) {
+  static Client kept;
+  local(Workers::kThreads, 1, 1).submit([] { kept = Client::current(); }).get();
+  const Client client = std::exchange(kept, Client());
+  EXPECT_THAT([&] { client.submit(square, 3L).get(); },
+              testing::ThrowsMessage<Error>(HasSubstr("the local cluster has stopped")));
 }
 
 TEST(TasksThatWait, AreOfALimitedNumber) {
@@ -198,10 +202,12 @@ TEST(TasksThatWait, RunAgainWithTheTasksThatTheySubmittedWhenTheirWorkerDies) {
 std::atomic<int> at_a_time{0};
 std::atomic<int> most{0};
 
-int counted() {
+// Waits until `at_least` tasks have run at the same time.
+int counted(int at_least) {
   const int now = ++at_a_time;
   for (int seen = most; now > seen && !most.compare_exchange_weak(seen, now);) {
   }
+  becomes_true([&] { return most >= at_least; });
   std::this_thread::sleep_for(5ms);
   return --at_a_time;
 }
@@ -213,14 +219,14 @@ TEST(Resources, NoMoreTasksRunThanTheyAllow) {
               ElementsAre(std::pair("gpu", 1.0), std::pair("memory", 4.0 * (1 << 30))));
   at_a_time = most = 0;
   std::vector<Future<int>> all;
-  for (int i = 0; i < 20; ++i) all.push_back(client.with({.resources = "gpu=0.5, memory=1GiB"}).submit(counted));
+  for (int i = 0; i < 20; ++i) all.push_back(client.with({.resources = "gpu=0.5, memory=1GiB"}).submit(counted, 2));
   client.gather(all);
   EXPECT_LE(most, 4);
   EXPECT_GE(most, 2);
 
   Stream<int> source;
   auto out =
-      source.scatter(client).map([](int) { return counted(); }).with({.resources = "gpu=1"}).gather().sink_to_vector();
+      source.scatter(client).map([](int) { return counted(1); }).with({.resources = "gpu=1"}).gather().sink_to_vector();
   at_a_time = most = 0;
   for (int i = 0; i < 20; ++i) source.emit(i);
   source.drain();
@@ -233,9 +239,9 @@ TEST(Resources, OfConsecutiveMapsApplyToEachOfThem) {
   const auto run = [&](const std::string& first, const std::string& second) {
     Stream<int> source;
     auto out = source.scatter(client)
-                   .map([](int x) { return x + counted(); })
+                   .map([](int x) { return x + counted(1); })
                    .with({.resources = first})
-                   .map([](int x) { return x + counted(); })
+                   .map([](int x) { return x + counted(1); })
                    .with({.resources = second})
                    .gather()
                    .sink_to_vector();
@@ -251,9 +257,9 @@ TEST(Resources, OfConsecutiveMapsApplyToEachOfThem) {
 
 TEST(Resources, ThatAreMalformedAreRefused) {
   const Client client = local(Workers::kThreads, 1, 1);
-  EXPECT_THAT([&] { client.with({.resources = "gpu"}).submit(counted); },
+  EXPECT_THAT([&] { client.with({.resources = "gpu"}).submit(counted, 1); },
               testing::ThrowsMessage<Error>(HasSubstr("\"gpu\" is not a resource: write name=amount")));
-  EXPECT_THAT([&] { client.with({.resources = "gpu=1", .worker = "x"}).submit(counted); },
+  EXPECT_THAT([&] { client.with({.resources = "gpu=1", .worker = "x"}).submit(counted, 1); },
               testing::ThrowsMessage<Error>(HasSubstr("give one of the two")));
   EXPECT_THAT([&] { Client::local({.mode = Workers::kThreads, .resources = "gpu=-1", .dashboard = false}); },
               testing::ThrowsMessage<Error>(HasSubstr("LocalOptions::resources")));

@@ -19,6 +19,7 @@
 
 #include "cluster.grpc.pb.h"
 
+#include "proto/in_process_channel.hpp"
 #include "proto/limits.hpp"
 
 namespace penstock::worker {
@@ -142,13 +143,17 @@ class FakeScheduler final : public v1::Cluster::Service {
     builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
     builder.RegisterService(this);
     server_ = builder.BuildAndStart();
+    in_process_ = std::make_shared<proto_channel::InProcessChannel>(*server_);
     port_ = port;
   }
-  ~FakeScheduler() override { server_->Shutdown(std::chrono::system_clock::now()); }
+  ~FakeScheduler() override {
+    in_process_->close();
+    server_->Shutdown(std::chrono::system_clock::now());
+  }
 
   int port() const { return port_; }
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
-  std::shared_ptr<grpc::Channel> in_process_channel() { return server_->InProcessChannel(grpc::ChannelArguments()); }
+  std::shared_ptr<proto_channel::InProcessChannel> in_process_channel() { return in_process_; }
 
   // These set the answer to the next hello: a welcome, a refusal or nothing.
   void welcome_with(v1::Welcome welcome) {
@@ -251,6 +256,7 @@ class FakeScheduler final : public v1::Cluster::Service {
   v1::Welcome welcome_ = default_welcome();
   std::optional<grpc::Status> refusal_;
   std::unique_ptr<grpc::Server> server_;
+  std::shared_ptr<proto_channel::InProcessChannel> in_process_;
   int port_ = 0;
 };
 

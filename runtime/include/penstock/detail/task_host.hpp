@@ -21,7 +21,7 @@ struct TaskCluster {
   std::string worker;             // the worker's name
   std::string scheduler;          // host:port
   std::string token;              // the scheduler's secret
-  std::shared_ptr<void> channel;  // a grpc::Channel that is used instead of the address; may be null
+  std::shared_ptr<void> channel;  // an InProcessChannel that is used instead of the address; may be null
 
   Mutex mutex;
   std::shared_ptr<void> client PENSTOCK_GUARDED_BY(mutex);  // shared by all tasks and created by the first

@@ -1,0 +1,37 @@
+// Connects clients and workers to a scheduler in the same process, without sockets.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+
+#include "penstock/detail/mutex.hpp"
+#include "proto/channel.hpp"
+
+namespace penstock::proto_channel {
+
+// Unlike gRPC's own in-process channel, it may outlive its server. gRPC crashes if a call starts on such a channel after
+// the server has shut down. Thread-safe.
+class InProcessChannel {
+ public:
+  explicit InProcessChannel(grpc::Server& server) : server_(&server) {}
+
+  // Passes a new gRPC channel to start(), which starts a call on it. After close(), it only returns false.
+  template <class Start>
+  bool start_call(Start start) {
+    const detail::MutexLock lock(mutex_);
+    if (server_ == nullptr) return false;
+    start(server_->InProcessChannel(client_arguments()));
+    return true;
+  }
+
+  // Call it before the server shuts down.
+  void close() {
+    const detail::MutexLock lock(mutex_);
+    server_ = nullptr;
+  }
+
+ private:
+  detail::Mutex mutex_;
+  grpc::Server* server_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::proto_channel
