@@ -131,6 +131,8 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
   }
   for (const auto id : batch.cancels()) events.emplace_back(TaskCancelled{client, id});
   for (const auto plan : batch.forget_plans()) events.emplace_back(PlanForgotten{client, plan});
+  // Before the requests, so that published() after withdraw() does not list the name.
+  for (auto& name : *batch.mutable_withdraw()) events.emplace_back(NameWithdrawn{client, std::move(name)});
   for (auto& request : *batch.mutable_requests()) {
     if (request.has_publish()) {
       auto& publish = *request.mutable_publish();
@@ -150,7 +152,6 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     events.emplace_back(std::move(event));
   }
   for (const auto request : batch.forget_requests()) events.emplace_back(QuestionForgotten{client, request});
-  for (auto& name : *batch.mutable_withdraw()) events.emplace_back(NameWithdrawn{client, std::move(name)});
   for (auto& given : *batch.mutable_given()) {
     events.emplace_back(ValueGiven{client, ClientId{given.asker()}, given.request(), std::move(*given.mutable_error()),
                                    absl::Cord(std::move(*given.mutable_value())), given.kept()});

@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <variant>
 #include <vector>
+
+#include "scheduler/wire.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -26,6 +29,17 @@ TEST(SchedulerDriver, AnswersTheReportOfAHostOnceWhenItStops) {
   report();  // the core answers the first report now, and not with the next heartbeat
   driver.shut_down();
   EXPECT_EQ(answers, (std::vector{grpc::StatusCode::UNAVAILABLE, grpc::StatusCode::UNAVAILABLE}));
+}
+
+// A client that calls withdraw() and then published() may send both in one message.
+TEST(SchedulerWire, WithdrawsNamesBeforeItAnswersRequests) {
+  wire::ClientFrame frame;
+  frame.batch.add_withdraw("name");
+  frame.batch.add_requests()->set_published(true);
+  const std::vector<Event> events = wire::events_of(ClientId{1}, std::move(frame));
+  ASSERT_GE(events.size(), 2u);
+  EXPECT_TRUE(std::holds_alternative<NameWithdrawn>(events[events.size() - 2]));
+  EXPECT_TRUE(std::holds_alternative<NamesAsked>(events.back()));
 }
 
 }  // namespace
