@@ -11,6 +11,8 @@
 namespace penstock::proto_command_line {
 namespace {
 
+static_assert(kInvalidValue == static_cast<int>(CLI::ExitCodes::ValidationError));
+
 using Seconds = std::chrono::duration<double>;
 
 // CLI11 prefers the file to the environment. But a variable is set for one process and a file for a whole installation,
@@ -79,6 +81,11 @@ CLI::Option* add(CLI::App& app, const Option& option, T& target) {
   return describe(app.add_option(option.name, target, option.help), option);
 }
 
+// CLI11 reads an empty text as 0, which means any free port. A shell passes that for a variable that is not set.
+CLI::Option* as_port(CLI::Option* option) {
+  return option->check([](const std::string& text) { return text.empty() ? "must be a number, but is empty" : ""; });
+}
+
 CLI::Option* as_size(CLI::Option* option) {
   return option->transform(CLI::AsSizeValue(true))->transform(plain_number());  // the last one runs first
 }
@@ -145,10 +152,12 @@ void CommandLine::add_id(const Option& option, std::uint64_t& target) {
 }
 
 void CommandLine::add_port(const Option& option, std::uint16_t& target) {
-  add(*app_, option, target)->capture_default_str();
+  as_port(add(*app_, option, target))->capture_default_str();
 }
 
-void CommandLine::add_port(const Option& option, std::optional<std::uint16_t>& target) { add(*app_, option, target); }
+void CommandLine::add_port(const Option& option, std::optional<std::uint16_t>& target) {
+  as_port(add(*app_, option, target));
+}
 
 void CommandLine::add_size(const Option& option, std::uint64_t& target) {
   constexpr std::uint64_t kMiB = 1 << 20;
@@ -191,6 +200,10 @@ std::optional<int> CommandLine::parse(int argc, const char* const* argv, std::os
   try {
     app_->parse(argc, argv);
     return std::nullopt;
+  } catch (const CLI::RequiredError& error) {
+    // CLI11 says only that a subcommand is required, even if it is misspelt.
+    const std::vector<std::string> unknown = app_->remaining();
+    return unknown.empty() ? app_->exit(error, out, errors) : app_->exit(CLI::ExtrasError(unknown), out, errors);
   } catch (const CLI::ParseError& error) {
     return app_->exit(error, out, errors);
   }

@@ -16,6 +16,8 @@ class App;
 
 namespace penstock::proto_command_line {
 
+constexpr int kInvalidValue = 105;  // the exit code after an option with an invalid value
+
 struct Option {
   const char* name;           // "--port". Without dashes, it is a positional argument
   const char* value = "";     // the name of its value in --help: "PORT"

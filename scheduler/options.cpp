@@ -36,8 +36,8 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
 
   constexpr std::chrono::milliseconds kLeast{1};
   CoreOptions& core = server.core;
-  line.add_duration({"--heartbeat", "SECONDS", "PENSTOCK_HEARTBEAT", "Time between heartbeats"}, core.heartbeat,
-                    kLeast);
+  line.add_duration({"--heartbeat", "SECONDS", "PENSTOCK_HEARTBEAT", "Time between heartbeats, less than --silence"},
+                    core.heartbeat, kLeast);
   line.add_duration(
       {"--silence", "SECONDS", "PENSTOCK_SILENCE", "Disconnect a client or worker that has sent nothing for this long"},
       core.silence, kLeast);
@@ -56,6 +56,12 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
   line.add_log_level(options.log_level);
 
   if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) std::exit(*code);
+  if (core.heartbeat >= core.silence) {
+    const auto seconds = [](Duration time) { return std::chrono::duration<double>(time).count(); };
+    std::cerr << "--silence (" << seconds(core.silence) << " s) must be longer than --heartbeat ("
+              << seconds(core.heartbeat) << " s). Otherwise the scheduler disconnects healthy clients and workers\n";
+    std::exit(proto_command_line::kInvalidValue);
+  }
   server.dashboard = !no_dashboard;
   return options;
 }

@@ -21,8 +21,11 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path) {
   asio::ip::tcp::iostream stream;
   stream.expires_after(std::chrono::seconds(10));
   stream.connect(name, port);
-  stream << "GET " << path << " HTTP/1.1\r\nHost: " << host << "\r\nConnection: close\r\n\r\n" << std::flush;
-  const std::string answer(std::istreambuf_iterator<char>(stream), {});
+  std::string answer;
+  if (stream) {  // otherwise reading would overwrite the error
+    stream << "GET " << path << " HTTP/1.1\r\nHost: " << host << "\r\nConnection: close\r\n\r\n" << std::flush;
+    answer.assign(std::istreambuf_iterator<char>(stream), {});
+  }
   const std::size_t body = answer.find("\r\n\r\n");
   if (body == std::string::npos) {
     throw std::runtime_error("no dashboard at " + host + ": " + stream.error().message() +

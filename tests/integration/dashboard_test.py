@@ -150,7 +150,8 @@ def answers_in_a_terminal(cluster):
     wait_until(lambda: "waits for d" in ask("streams"), "a stream that is held up")
     assert "limited by 'd'" in ask("status", code=1)
     cluster.dashboard = "127.0.0.1:" + str(free_port())
-    assert "no dashboard at" in ask("status", code=2)
+    assert f"no dashboard at {cluster.dashboard}: Connection refused" in ask("status", code=2)
+    assert "not expected: stauts" in ask("stauts", code=2)
 
 
 def shows_any_error_in_a_terminal(cluster):

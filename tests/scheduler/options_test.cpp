@@ -134,6 +134,10 @@ TEST(SchedulerOptionsDeathTest, PrintTheVersion) {
 
 TEST(SchedulerOptionsDeathTest, ReportErrors) {
   EXPECT_EXIT(parse({"--port", "seven"}), ::testing::ExitedWithCode(104), "--port");
+  EXPECT_EXIT(parse({"--port", ""}), ::testing::ExitedWithCode(105), "--port: must be a number, but is empty");
+  EXPECT_EXIT(parse({"--dashboard-port", ""}), ::testing::ExitedWithCode(105), "--dashboard-port");
+  EXPECT_EXIT(parse({"--heartbeat", "5"}), ::testing::ExitedWithCode(105), "must be longer than --heartbeat");
+  EXPECT_EXIT(parse({"--silence", "500ms"}), ::testing::ExitedWithCode(105), "--silence \\(0.5 s\\) must be longer");
   EXPECT_EXIT(parse({"--silence", "-1"}), ::testing::ExitedWithCode(105), "--silence");
   EXPECT_EXIT(parse({"--silence", "nan"}), ::testing::ExitedWithCode(105), "--silence");
   EXPECT_EXIT(parse({"--heartbeat", "nan(1)"}), ::testing::ExitedWithCode(105), "--heartbeat");
