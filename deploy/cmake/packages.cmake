@@ -26,4 +26,11 @@ list(JOIN dev_packages ", " CPACK_DEBIAN_DEV_PACKAGE_DEPENDS)
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libpenstock-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_COMPONENT_DEV_DESCRIPTION "Time-aware streams whose heavy functions run on a cluster: headers and libraries")
+
+# Debian expects the licence of each package at this path. `cmake --install` leaves these files out.
+foreach(component IN LISTS CPACK_COMPONENTS_ALL)
+  string(TOUPPER ${component} upper)
+  install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/${CPACK_DEBIAN_${upper}_PACKAGE_NAME}
+          RENAME copyright COMPONENT ${component} EXCLUDE_FROM_ALL)
+endforeach()
 include(CPack)
