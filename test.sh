@@ -20,4 +20,4 @@ cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMA
 cmake --build --preset dev
 wait
 say "testing"
-ctest --preset dev "$@" | python3 tests/slowest.py
+ctest --preset dev "$@" | python3 tests/report.py
