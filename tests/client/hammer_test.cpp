@@ -65,6 +65,8 @@ bool is_value_or_cancelled(const Future<int>& future, int value) {
 }
 
 struct Hammer : testing::Test {
+  Hammer() { std::fill(attempts.begin(), attempts.end(), 0); }
+
   Client client =
       Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 2, .threads = 2, .dashboard = false});
   // Shared by all threads.

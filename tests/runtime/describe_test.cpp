@@ -10,6 +10,7 @@
 
 #include "penstock/own_node.hpp"
 #include "tests/runtime/join_support.hpp"
+#include "tests/runtime/temp_folder.hpp"
 
 namespace penstock {
 namespace {
@@ -52,14 +53,7 @@ std::map<std::string, std::string> roles(const NodeHandle& node) {
 
 class Describe : public ::testing::Test {
  protected:
-  Describe() {
-    fs::remove_all(folder);
-    fs::create_directories(folder);
-  }
-  ~Describe() override {
-    ::setenv("PATH", path.c_str(), 1);
-    fs::remove_all(folder);
-  }
+  ~Describe() override { ::setenv("PATH", path.c_str(), 1); }
 
   // Installs a script that replaces graphviz.
   void put_program(const std::string& script) {
@@ -76,7 +70,8 @@ class Describe : public ::testing::Test {
     return "";
   }
 
-  const fs::path folder = fs::path(::testing::TempDir()) / "penstock-describe-test";
+  const TempFolder temporary;
+  const fs::path folder = temporary.string();
   const std::string path = std::getenv("PATH");
 };
 
