@@ -236,14 +236,17 @@ def check_preview(browser):
             raise Failure(f"the page does not show {text!r}: {page!r}")
 
 
+def check_fits(browser, width, height):
+    browser.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+    browser.collect(0.7)  # so that the old layout does not pass
+    # On a busy machine, the new layout takes longer.
+    wait_for(browser, f"innerWidth == {width} && document.documentElement.scrollWidth <= {width}",
+             f"a layout of the page {browser.evaluate('location.hash')!r} that fits into {width} px")
+
+
 def check_widths(browser):
     for width in (390, 820, 1280):
-        browser.call("Emulation.setDeviceMetricsOverride", width=width, height=1400,
-                     deviceScaleFactor=1, mobile=False)
-        browser.collect(0.5)
-        needed = browser.evaluate("document.documentElement.scrollWidth")
-        if needed > width:
-            raise Failure(f"at {width} px the page needs {needed} px")
+        check_fits(browser, width, 1400)
 
 
 def origin(url):

@@ -8,7 +8,7 @@ import pathlib
 import sys
 import time
 
-from dashboard_browser_test import Browser, Failure, check_quiet, connection_says, write_screenshot
+from dashboard_browser_test import Browser, Failure, check_fits, check_quiet, connection_says, wait_for, write_screenshot
 
 # For each program: the state of its stream on the page, and the nodes that may be shown as the slowest one.
 EXPECTED = {
@@ -95,7 +95,7 @@ def has_errors(browser, node):
 def check_errors(browser):
     """All errors of one function are one entry, which leads to them."""
     browser.evaluate("document.getElementById('errors').click()")
-    browser.collect(1.5)
+    wait_for(browser, "document.querySelector('.alike tr:nth-child(2) a') !== null", "a list of errors")
     groups = browser.evaluate("[...document.querySelectorAll('.errors li')].map((one) => one.textContent)")
     if len(groups) != 1 or "std::out_of_range" not in groups[0] or "no price for" not in groups[0]:
         raise Failure(f"the page of errors shows {groups}")
@@ -104,21 +104,15 @@ def check_errors(browser):
       second.click();
       return second.textContent;
     })()""")
-    browser.collect(1.5)
-    shown = browser.evaluate("[document.querySelector('.what').textContent, document.querySelector('.story .quiet').textContent]")
-    if shown[0] != text or "throws" not in shown[1]:
-        raise Failure(f"the page of the error {text!r} shows {shown}")
+    wait_for(browser, f"document.querySelector('.what')?.textContent === {text!r} && "
+             "document.querySelector('.story .quiet')?.textContent.includes('throws')", f"the page of the error {text!r}")
 
 
 def check_widths(browser, *pages):
     for page in pages:
         browser.evaluate(f"location.hash = {page!r}")
         for width in (390, 820, 1440):
-            browser.call("Emulation.setDeviceMetricsOverride", width=width, height=900, deviceScaleFactor=1, mobile=False)
-            browser.collect(0.7)
-            needed = browser.evaluate("document.documentElement.scrollWidth")
-            if needed > width:
-                raise Failure(f"at {width} px the page {page} needs {needed} px")
+            check_fits(browser, width, 900)
 
 
 if __name__ == "__main__":
