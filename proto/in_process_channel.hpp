@@ -8,13 +8,14 @@
 
 namespace penstock::proto_channel {
 
-// Unlike gRPC's own in-process channel, it may outlive its server. gRPC crashes if a call starts on such a channel after
-// the server has shut down. Thread-safe.
+// Starts calls to a server, and refuses them once the server has shut down. gRPC's own in-process channel crashes in
+// that case. Thread-safe.
 class InProcessChannel {
  public:
   explicit InProcessChannel(grpc::Server& server) : server_(&server) {}
 
   // Passes a new gRPC channel to start(), which starts a call on it. After close(), it only returns false.
+  // start() runs under a lock, so it must not call close().
   template <class Start>
   bool start_call(Start start) {
     const detail::MutexLock lock(mutex_);

@@ -15,6 +15,8 @@ for line in sys.stdin:
     result = re.search(r"Test +#\d+: (\S+) [ .]*.*?([\d.]+) sec", line)
     is_closing = "tests passed," in line
     if "[       OK ]" in line:
+        if "Sanitizer" in case or "runtime error:" in case:  # such a report fails the program, but not the case
+            print(case + line, end="")
         case = ""
     elif line.startswith("[----------]") or (line == "\n" and before.startswith("[----------]")):
         pass

@@ -138,10 +138,12 @@ TEST_F(DistributedNodes, APartitionMayBeLargerThanTheInFlightLimit) {
 
 TEST_F(DistributedNodes, PartitionsTimeOut) {
   auto out = scattered.partition(10, {.timeout = 20ms}).gather().sink_to_vector();
+  const auto start = std::chrono::steady_clock::now();
   for (int x : {1, 2}) {
     source.emit(x);
     source.drain();
   }
+  EXPECT_GE(std::chrono::steady_clock::now() - start, 40ms);
   EXPECT_THAT(out.values(), ElementsAre(ElementsAre(1), ElementsAre(2)));
 }
 

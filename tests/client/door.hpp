@@ -30,7 +30,10 @@ class Door {
 // Returns false if the door did not open within a minute.
 inline bool wait_at(const std::string& door) {
   std::ofstream(door + ".reached").close();
-  return becomes_true([&] { return std::filesystem::exists(door); });
+  if (std::filesystem::exists(door + ".stuck")) return false;
+  if (becomes_true([&] { return std::filesystem::exists(door); })) return true;
+  std::ofstream(door + ".stuck").close();  // so that later tasks do not wait too
+  return false;
 }
 
 // Returns x when the door opens, or -1 after a minute.

@@ -254,7 +254,7 @@ TEST_F(Futures, AreWaitedForWithoutBlockingToo) {
   io.run();
   done.get();
   EXPECT_EQ(one_is_slow.front().status(), FutureStatus::kPending) << "it blocked the loop";
-  EXPECT_EQ(async_wait_first(std::vector{all[0], one_is_slow[0]}, asio::use_future).get(), 0u);
+  EXPECT_EQ(async_wait_first(late_and_early(), asio::use_future).get(), 1u);
   door.open();
 }
 
@@ -357,10 +357,11 @@ TEST_F(FuturesHere, ARetriedTaskRunsBeforeThoseSubmittedAfterIt) {
     if (x == 0 && this_task::attempt() == 1) throw std::runtime_error("the first time");
     return finished++;
   };
-  std::vector<int> numbers(50);
+  std::vector<int> numbers(500);
   std::iota(numbers.begin(), numbers.end(), 0);
-  const auto order = one.gather(one.with({.retries = 1}).map(run, numbers));
-  EXPECT_LT(order.front(), 25);  // 1 or 2, unless this process was suspended
+  const auto order = one.with({.retries = 1}).map(run, numbers);
+  EXPECT_LT(order.front().get(), 250);  // 1 or 2, unless this process was suspended
+  one.cancel(order);
 }
 
 TEST_F(Futures, OneThatWaitsForItsNextAttemptCanBeCancelled) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -294,12 +295,11 @@ TEST_F(LargeValuesOfOneWorker, AreFreedWhenTheyWereGathered) {
 }
 
 TEST_F(LargeValuesOfOneWorker, AreFreedWhenTheirTaskWasCancelled) {
-  const auto slow = client.submit([] {
-    std::this_thread::sleep_for(100ms);
-    return count_from(1);
-  });
-  std::this_thread::sleep_for(20ms);
+  const Door door;
+  const auto slow = client.submit([](const std::string& name) { return count_from(when_open(1, name)); }, door.name());
+  ASSERT_TRUE(door.is_reached());
   slow.cancel();
+  door.open();
   EXPECT_TRUE(becomes_true([&] { return values() == 0; }));
 }
 

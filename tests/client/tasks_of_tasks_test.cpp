@@ -219,7 +219,8 @@ TEST(Resources, NoMoreTasksRunThanTheyAllow) {
               ElementsAre(std::pair("gpu", 1.0), std::pair("memory", 4.0 * (1 << 30))));
   at_a_time = most = 0;
   std::vector<Future<int>> all;
-  for (int i = 0; i < 20; ++i) all.push_back(client.with({.resources = "gpu=0.5, memory=1GiB"}).submit(counted, 2));
+  const Client sharing = client.with({.resources = "gpu=0.5, memory=1GiB"});
+  for (int i = 0; i < 20; ++i) all.push_back(sharing.submit(counted, i == 0 ? 2 : 1));
   client.gather(all);
   EXPECT_LE(most, 4);
   EXPECT_GE(most, 2);
