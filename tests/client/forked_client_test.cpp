@@ -100,7 +100,7 @@ TEST_F(ForkedClient, StreamsCanBeDestroyedInTheChildIfTheForkingThreadRunsTheirL
     const auto wait = [](bool, const std::string& name) { return wait_at(name); };
     scattered.map(wait_at).gather().sink(note);
     scattered.accumulate(wait, false).gather().sink(note);
-    scattered.keyed_accumulate(&std::string::size, wait, false).gather().sink([&](const auto& pair) {
+    scattered.keyed_accumulate(&std::string::size, wait, false).gather().sink([note](const auto& pair) {
       note(pair.second);
     });
   }
