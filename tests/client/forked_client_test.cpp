@@ -17,6 +17,10 @@
 #include "tests/client/door.hpp"
 #include "tests/support/in_child.hpp"
 
+// A child lacks the threads of its parent, so LeakSanitizer would report their memory when the child exits.
+static const pid_t parent_process = getpid();
+extern "C" [[gnu::visibility("default")]] int __lsan_is_turned_off() { return getpid() != parent_process; }
+
 namespace penstock {
 namespace {
 
