@@ -35,4 +35,12 @@ class TimeoutError : public Error {
   using Error::Error;
 };
 
+// An element could not be delivered, and that is not the fault of the element: for example, a broker is unreachable or
+// a disk is full. The policies skip() and dead_letter() raise this error instead of dropping the element, and
+// from_kafka() does not commit the element. Your own functions can throw it too.
+class Unavailable : public Error {
+ public:
+  using Error::Error;
+};
+
 }  // namespace penstock
