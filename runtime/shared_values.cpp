@@ -10,14 +10,17 @@
 namespace penstock::detail {
 namespace {
 
-struct Entry {
-  std::uint64_t size = 0;  // of the encoded value
-  std::uint64_t used = 0;  // value of Table::moment_ at the last use
+// All entries that have had a name share this, because they have the same value.
+struct Decoded {
+  Mutex mutex;
+  std::map<const void*, DecodedValue> by_tag PENSTOCK_GUARDED_BY(mutex);
+};
 
-  Mutex decoding;
-  std::string_view bytes PENSTOCK_GUARDED_BY(decoding);
-  std::shared_ptr<const void> owner PENSTOCK_GUARDED_BY(decoding);  // of `bytes`; null after they were decoded
-  std::map<const void*, DecodedValue> decoded PENSTOCK_GUARDED_BY(decoding);  // by type tag
+struct Entry {
+  std::string_view bytes;
+  std::shared_ptr<const void> owner;  // of `bytes`; null after they were decoded. Requires the lock of `decoded`.
+  std::uint64_t used = 0;             // value of Table::moment_ at the last use
+  std::shared_ptr<Decoded> decoded = {};
 };
 using EntryPtr = std::shared_ptr<Entry>;
 
@@ -35,19 +38,11 @@ class Table {
     std::vector<EntryPtr> gone;  // destroyed without the lock
     const MutexLock lock(mutex_);
     entry->used = ++moment_;
-    bytes_ += entry->size;
-    if (auto& slot = entries_[name]; slot) {
-      bytes_ -= slot->size;
-      // The value is the same, so decoded objects stay valid.
-      if (slot->decoding.try_lock()) {
-        const MutexLock its_lock(slot->decoding, std::adopt_lock);
-        entry->decoding.assume_held();  // no other thread has the new entry yet
-        entry->decoded = slot->decoded;
-      }
-      gone.push_back(std::exchange(slot, std::move(entry)));
-    } else {
-      slot = std::move(entry);
-    }
+    bytes_ += entry->bytes.size();
+    EntryPtr& slot = entries_[name];
+    entry->decoded = slot ? slot->decoded : std::make_shared<Decoded>();
+    if (slot) bytes_ -= slot->bytes.size();
+    gone.push_back(std::exchange(slot, std::move(entry)));
     while (bytes_ > most_ && entries_.size() > 1) gone.push_back(remove(least_used()));
   }
 
@@ -79,7 +74,7 @@ class Table {
   }
   EntryPtr remove(Entries::iterator at) PENSTOCK_REQUIRES(mutex_) {
     EntryPtr entry = std::move(at->second);
-    bytes_ -= entry->size;
+    bytes_ -= entry->bytes.size();
     entries_.erase(at);
     return entry;
   }
@@ -104,8 +99,8 @@ DecodedValue shared_value(const std::string& name, const void* tag,
   if (name.empty()) throw Error("this Broadcast is empty: assign the result of client.broadcast() to it");
   const EntryPtr entry = shared_table().find(name);
   if (!entry) throw MissingSharedValue(name);
-  const MutexLock lock(entry->decoding);
-  auto& value = entry->decoded[tag];
+  const MutexLock lock(entry->decoded->mutex);
+  auto& value = entry->decoded->by_tag[tag];
   if (!value) {
     if (!entry->owner) throw MissingSharedValue(name);
     value = decode(Decoder(entry->bytes, entry->owner));
@@ -115,17 +110,12 @@ DecodedValue shared_value(const std::string& name, const void* tag,
 }
 
 void SharedValue::put(std::string_view bytes, std::shared_ptr<const void> owner) const {
-  auto entry = std::make_shared<Entry>();
   if (!owner) {
     auto copy = std::make_shared<const std::string>(bytes);
     bytes = *copy;
     owner = std::move(copy);
   }
-  entry->decoding.assume_held();  // no other thread has the entry yet
-  entry->size = bytes.size();
-  entry->bytes = bytes;
-  entry->owner = std::move(owner);
-  shared_table().put(name_, std::move(entry));
+  shared_table().put(name_, std::make_shared<Entry>(Entry{bytes, std::move(owner)}));
 }
 
 SharedValue::~SharedValue() { shared_table().drop(name_); }
