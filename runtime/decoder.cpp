@@ -1,6 +1,7 @@
 #include "penstock/detail/decoder.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include "penstock/detail/coder.hpp"
@@ -37,6 +38,11 @@ bool Decoder::too_long(std::uint64_t count, std::size_t min_size) {
 bool Decoder::too_deep() { return fail("nested deeper than " + std::to_string(kMaxDecodeDepth) + " levels"); }
 
 namespace detail {
+
+void throw_too_deep() {
+  throw std::invalid_argument("a value cannot be encoded, because it is nested deeper than " +
+                              std::to_string(kMaxDecodeDepth) + " levels: store its parts in a vector instead");
+}
 
 std::string error_of(const Decoder& in, bool ok) {
   const std::string error = in.error();

@@ -166,9 +166,32 @@ TEST(Codec, RefusesAMessageThatCannotBeWritten) { EXPECT_THROW(encoded(values::U
 
 TEST(Codec, CapsTheDepth) {
   const std::string fits = encoded(values::chain_of(kMaxDecodeDepth + 1));
-  const std::string deep = encoded(values::chain_of(kMaxDecodeDepth + 2));
+  const std::string deep = encoded(std::pair(0, true)) + fits;
   EXPECT_EQ(error_of<values::Chain>(fits), "");
   EXPECT_EQ(error_of<values::Chain>(deep), "nested deeper than 500 levels");
+}
+
+struct Nest {
+  std::vector<Nest> list;
+  std::map<int, Nest> map;
+  std::optional<std::variant<int, std::unique_ptr<Nest>>> other;
+};
+
+TEST(Codec, EncodesNoValueThatIsTooDeepToDecode) {
+  EXPECT_THROW(encoded(values::chain_of(kMaxDecodeDepth + 2)), std::invalid_argument);
+  // Each step adds this number of levels. The empty containers of the innermost value are one more.
+  const std::pair<int, Nest* (*)(Nest&)> steps[] = {
+      {1, [](Nest& nest) { return &nest.list.emplace_back(); }},
+      {1, [](Nest& nest) { return &nest.map[0]; }},
+      {3, [](Nest& nest) { return std::get<1>(nest.other.emplace(std::make_unique<Nest>())).get(); }}};
+  for (const auto& [levels, step] : steps) {
+    Nest root;
+    Nest* last = &root;
+    for (int i = 0; i < (kMaxDecodeDepth - 1) / levels; ++i) last = step(*last);
+    EXPECT_EQ(error_of<Nest>(encoded(root)), "");
+    step(*last);
+    EXPECT_THROW(encoded(root), std::invalid_argument);
+  }
 }
 
 TEST(Codec, KeepsTheUnusedBytesOfLongDoubleClear) {

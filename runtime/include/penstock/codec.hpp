@@ -13,8 +13,9 @@
 //
 // Only programs of the same build can read each other's bytes. The encoding has no versions and no field names.
 //
-// Errors: decode() returns an error status if the bytes do not fit the type. A type that cannot be encoded does not
-// compile.
+// Errors: decode() returns an error status if the bytes do not fit the type. encode() throws std::invalid_argument
+// if containers, optionals, variants and pointers are nested deeper than 500 levels. A type that cannot be encoded does
+// not compile.
 //
 // Thread safety: all functions are thread-safe.
 //

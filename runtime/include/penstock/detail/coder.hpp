@@ -31,6 +31,24 @@ struct Types {};
 template <class T, Kind kKind = kind_of<T>()>
 struct Coder;
 
+[[noreturn]] PENSTOCK_EXPORT void throw_too_deep();
+
+// Counts one level of a value while it is encoded, wherever the decoder calls enter(). Throws std::invalid_argument if
+// the value could not be decoded. A much deeper value would use up the stack.
+class [[gnu::visibility("hidden")]] Nesting {
+ public:
+  Nesting() {
+    if (depth == kMaxDecodeDepth) throw_too_deep();
+    ++depth;
+  }
+  ~Nesting() { --depth; }
+  Nesting(const Nesting&) = delete;
+  Nesting& operator=(const Nesting&) = delete;
+
+ private:
+  static inline constinit thread_local int depth = 0;
+};
+
 template <class T>
 struct Coder<T, Kind::kRejected> {
   using Parts = Types<>;

@@ -115,7 +115,9 @@ struct Coder<T, Kind::kOptional> {
 
   static void encode(const T& value, std::string& out) {
     out.push_back(value ? '\1' : '\0');
-    if (value) Coder<Element>::encode(*value, out);
+    if (!value) return;
+    const Nesting level;
+    Coder<Element>::encode(*value, out);
   }
   static bool decode(Decoder& in, T& out) {
     bool present = false;
@@ -139,7 +141,9 @@ struct Coder<T, Kind::kPointer> {
     static_assert(!std::is_polymorphic_v<Element>,
                   "a pointer to a polymorphic type would lose the derived part: use std::variant.");
     out.push_back(value ? '\1' : '\0');
-    if (value) Coder<Element>::encode(*value, out);
+    if (!value) return;
+    const Nesting level;
+    Coder<Element>::encode(*value, out);
   }
   static bool decode(Decoder& in, T& out) {
     bool present = false;
@@ -168,6 +172,7 @@ struct Coder<std::variant<Ts...>, Kind::kVariant> {
     static_assert(sizeof...(Ts) < 256, "a variant has at most 255 alternatives here.");
     out.push_back(static_cast<char>(value.index()));
     if (value.valueless_by_exception()) return;
+    const Nesting level;
     std::visit([&](const auto& part) { Coder<std::remove_cvref_t<decltype(part)>>::encode(part, out); }, value);
   }
   static bool decode(Decoder& in, T& out) {

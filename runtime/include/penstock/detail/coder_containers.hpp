@@ -80,8 +80,10 @@ struct Coder<T, Kind::kSequence> {
     if constexpr (kRun) {
       encode_run(values.data(), values.size(), out);
     } else if constexpr (std::is_reference_v<decltype(*values.begin())>) {
+      const Nesting level;
       for (const auto& value : values) Coder<Element>::encode(value, out);
     } else {
+      const Nesting level;
       const LargeRuns::Noting none;
       for (const auto& value : values) Coder<Element>::encode(value, out);
     }
@@ -153,6 +155,7 @@ struct Coder<T, Kind::kSet> {
 
   static void encode(const T& values, std::string& out) {
     encode_length(values.size(), out);
+    const Nesting level;
     for (const Element& value : values) Coder<Element>::encode(value, out);
   }
   static bool decode(Decoder& in, T& out) {
@@ -179,6 +182,7 @@ struct Coder<T, Kind::kMap> {
 
   static void encode(const T& values, std::string& out) {
     encode_length(values.size(), out);
+    const Nesting level;
     for (const auto& [key, mapped] : values) {
       Coder<Key>::encode(key, out);
       Coder<Mapped>::encode(mapped, out);
