@@ -34,7 +34,9 @@ struct SortedWindow<R>::State {
     const R below = entry->first;
     const auto fraction = static_cast<R>(position - whole);
     if (fraction == 0) return below;  // returns early, because the next value may be infinite or missing
-    return std::lerp(below, (++entry)->first, fraction);
+    const R above = (++entry)->first;
+    if (std::isinf(below) || std::isinf(above)) return below + above;  // std::lerp() is only for finite numbers
+    return std::lerp(below, above, fraction);
   }
 
   Tree tree;

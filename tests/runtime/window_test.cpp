@@ -459,5 +459,23 @@ TEST(WindowErrors, AFailedElementIsRetried) {
   EXPECT_THAT(out.values(), ElementsAre(1, 3, 5));
 }
 
+TEST(WindowQuantile, NextToAnInfinityIsThatInfinity) {
+  constexpr double kInf = std::numeric_limits<double>::infinity();
+  const auto median = [](double a, double b) {
+    Stream<double> source;
+    auto out = source.window(2).quantile(0.5).sink_to_vector();
+    source.emit(a);
+    source.emit(b);
+    return out.values().back();
+  };
+  for (const double x : {-3.0, 0.0, 3.0}) {
+    EXPECT_EQ(median(-kInf, x), -kInf);
+    EXPECT_EQ(median(x, kInf), kInf);
+  }
+  EXPECT_EQ(median(kInf, kInf), kInf);
+  EXPECT_EQ(median(-kInf, -kInf), -kInf);
+  EXPECT_TRUE(std::isnan(median(-kInf, kInf)));
+}
+
 }  // namespace
 }  // namespace penstock
