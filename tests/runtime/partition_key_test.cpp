@@ -253,5 +253,17 @@ TEST_F(KeyedPartition, ReleasesItsElementsWhenItsGraphIsDestroyed) {
   loop.advance(5s);  // the timer fires, but the batch is gone
 }
 
+TEST(PartitionWithMaxKeys, EmitsTheOldestVectorWhenOneMoreKeyArrives) {
+  Stream<int> source;
+  const auto tens = [](int x) { return x / 10; };
+  auto out = source.partition(3, tens, {.max_keys = 2}).sink_to_vector();
+  for (int x : {10, 20, 11, 21}) source.emit(x);
+  EXPECT_THAT(out.values(), IsEmpty());
+  for (int x : {30, 22, 12}) source.emit(x);
+  source.close();
+  EXPECT_EQ(out.values(), (std::vector<std::vector<int>>{{10, 11}, {20, 21, 22}, {30}, {12}}));
+  EXPECT_THROW(Stream<int>().partition(3, tens, {.max_keys = 0}), Error);
+}
+
 }  // namespace
 }  // namespace penstock

@@ -239,5 +239,32 @@ TEST_F(TimedWindow, AnElementThatCannotBeCopiedIsNotInFlight) {
   EXPECT_EQ(loop.elapsed(), 0s);
 }
 
+TEST(TimedWindowWithALimit, EmitsAFullWindowAtOnceAndTheRestAtTheEndOfTheInterval) {
+  using Windows = std::vector<std::vector<int>>;
+  VirtualLoop loop;
+  Stream<int> source(loop);
+  auto all = source.timed_window(10s, {.emit_empty = false, .limit = 2}).sink_to_vector();
+  auto distinct = source.timed_window_unique(10s, {.emit_empty = false, .limit = 2}).sink_to_vector();
+  for (int x : {1, 1, 2, 3, 4}) source.emit(x);
+  EXPECT_EQ(all.values(), (Windows{{1, 1}, {2, 3}}));
+  EXPECT_EQ(distinct.values(), (Windows{{1, 2}, {3, 4}}));
+  source.drain();
+  EXPECT_EQ(loop.elapsed(), 10s);
+  EXPECT_EQ(all.values(), (Windows{{1, 1}, {2, 3}, {4}}));
+  EXPECT_THROW(source.timed_window(10s, {.limit = 0}), Error);
+}
+
+TEST(TimedWindowWithALimit, KeepsTheOrderBeforeASlowSink) {
+  VirtualLoop loop;
+  Stream<int> source(loop);
+  auto out = source.timed_window(1s, {.emit_empty = false, .limit = 3}).rate_limit(5s).flatten().sink_to_vector();
+  for (int x = 1; x <= 9; ++x) {
+    source.emit(x);
+    if (x % 4 == 1) loop.advance(1s);
+  }
+  source.close();
+  EXPECT_THAT(out.values(), ElementsAre(1, 2, 3, 4, 5, 6, 7, 8, 9));
+}
+
 }  // namespace
 }  // namespace penstock

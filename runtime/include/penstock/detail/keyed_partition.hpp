@@ -69,6 +69,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     batch->tokens.add(delivery.token());
     if (batch->elements.size() == n_) return send(take(batch), delivery);
     if (batch->elements.size() == 1 && options_.timeout) start_clock(batch);
+    if (options_.max_keys && by_key_.size() > *options_.max_keys) return send(take(batches_.begin()), delivery);
     due_batches_.wait_while_busy(delivery);
   }
 

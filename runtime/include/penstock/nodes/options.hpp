@@ -37,6 +37,8 @@ struct TimedWindowOptions {
   // Windows end at multiples of the interval on the wall clock. If false, they are counted from the creation of the
   // node.
   bool align = true;
+  // Emits a window early when it has this number of elements. At least 1. By default a window is unlimited.
+  std::optional<Size> limit = {};
 };
 
 // The options of partition().
@@ -45,6 +47,9 @@ struct PartitionOptions {
   std::optional<Interval> timeout = {};
   // The event loop of the graph. It is used only with a timeout.
   LoopRef loop = {};
+  // With a key: the number of keys that may have an incomplete vector. If there is one more, the oldest vector is
+  // emitted early. At least 1. By default it is unlimited.
+  std::optional<Size> max_keys = {};
 };
 
 // Which of several elements with the same key a window keeps.

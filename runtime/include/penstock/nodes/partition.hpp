@@ -17,12 +17,14 @@
 //   memory for keys without waiting elements.
 // - options.timeout: emits a smaller vector when its first element has waited this long. Each key has its own timeout.
 //   Default: unlimited.
+// - options.max_keys: the number of keys that may have an incomplete vector. If there is one more, the oldest vector is
+//   emitted early. Default: unlimited.
 // - options.loop: the event loop for the timeout. Default: the graph's loop or, if it has none, default_loop().
 //
-// Errors: throws Error if n is 0 or negative, or if the timeout is negative. If key throws, the node's error policy
-// handles the exception (failure.hpp), and the element is left out. The emit() that completes a vector throws the
-// exceptions of nodes downstream. After a timeout, the graph's error handler receives them, and the next drain() throws
-// the first one.
+// Errors: throws Error if n or max_keys is 0 or negative, or if the timeout is negative. If key throws, the node's
+// error policy handles the exception (failure.hpp), and the element is left out. The emit() that completes a vector
+// throws the exceptions of nodes downstream. After a timeout, the graph's error handler receives them, and the next
+// drain() throws the first one.
 //
 // Thread safety: without a loop, only one thread at a time may call emit(). In a graph with a loop, any thread except
 // the loop's own may call it. The emit() that completes a vector blocks until the vector has been delivered. The others
@@ -109,6 +111,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
 inline void check_partition(Size n, const PartitionOptions& options) {
   n.at_least(1, "partition(): n");
   if (options.timeout) options.timeout->not_negative("partition(): timeout");
+  if (options.max_keys) options.max_keys->at_least(1, "partition(): max_keys");
 }
 
 }  // namespace detail

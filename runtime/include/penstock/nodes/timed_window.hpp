@@ -20,11 +20,14 @@
 //   not divide a day, such as 7 s, are always counted that way. Default: true.
 // - options.emit_empty: false emits nothing if no element has arrived. An idle stream then needs no timer. Default:
 //   true.
+// - options.limit: emits a window early when it has this number of elements. The rest of its interval becomes another
+//   window. The emit() that fills the window blocks until it has been delivered, and throws its errors. Default:
+//   unlimited.
 // - options.loop: the event loop of the graph. A second, different loop throws LoopError. Default: the graph's loop or,
 //   if it has none, default_loop().
 //
-// Errors: throws Error if the interval is 0 or negative. Exceptions of nodes downstream do not reach emit(): the
-// graph's error handler receives them, and the next drain() throws the first one.
+// Errors: throws Error if the interval or the limit is 0 or negative. Exceptions of nodes downstream do not reach
+// emit(): the graph's error handler receives them, and the next drain() throws the first one.
 //
 // Thread safety: any thread except the loop's own may call emit(). emit() blocks only while the previous window is
 // being delivered.
@@ -50,6 +53,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   TimedWindowNode(NodeContext context, Duration interval, const TimedWindowOptions& options, Elements window = {})
       : Operator<TimedWindowNode, T, std::vector<T>>(std::move(context), "timed_window"),
         interval_(interval),
+        limit_(options.limit ? options.limit->at_least(1, "timed_window(): limit") : 0),
         window_(std::move(window)),
         emit_empty_(options.emit_empty),
         aligned_(options.align && kDay % interval == Duration::zero()) {
@@ -65,6 +69,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   void receive(U&& value, Delivery& delivery) {
     const bool was_empty = window_.size() == 0;
     if (!window_.add(*this, std::forward<U>(value), delivery)) return;
+    if (window_.size() == limit_) return send_now(delivery);
     if (was_empty) flight_ = Flight(this->graph());
     windows_.wait_while_busy(delivery);
     if (finished_ || !ended_) arm();
@@ -127,20 +132,24 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     arm_if_needed();
   }
 
+  void send_now(Delivery& delivery) {
+    const auto flight = std::move(flight_);
+    Batch<T> window = window_.take();
+    const WithToken all(delivery, std::move(window.token));
+    this->push_down(std::move(window.elements), delivery);
+  }
+
   void finish(Delivery& delivery) {
     finished_ = true;
     const auto flight = std::move(flight_);
-    if (window_.size() > 0) {
-      Batch<T> window = window_.take();
-      const WithToken all(delivery, std::move(window.token));
-      this->push_down(std::move(window.elements), delivery);
-    }
+    if (window_.size() > 0) send_now(delivery);
     this->end_down(delivery);
     end_.reset();
   }
 
   const Duration interval_;
-  TimePoint next_{};  // the end of the current window or, between windows, of the last one
+  const std::size_t limit_;  // 0: unlimited
+  TimePoint next_{};         // the end of the current window or, between windows, of the last one
   Loop::Timer timer_;
   Elements window_;
   Flight flight_;                           // while the window is not empty
