@@ -141,7 +141,18 @@ TEST(Token, OfAPartitionIsThatOfAllItsElements) {
   EXPECT_EQ(tokens.released().back(), 3);
 }
 
-TEST(Token, StaysWithTheLastItemOfAFlattenedElement) {
+TEST(Token, StaysWithAnEarlierItemIfTheLastOneIsDropped) {
+  VirtualLoop loop;
+  Tokens tokens;
+  Stream<std::vector<int>> source(loop);
+  source.flatten().filter([](int x) { return x == 1; }).delay(1s).sink([](int) {});
+  source.emit({1, 2}, tokens(1));
+  EXPECT_THAT(tokens.released(), IsEmpty());
+  source.drain();
+  EXPECT_THAT(tokens.released(), ElementsAre(1));
+}
+
+TEST(Token, StaysUntilTheLastItemOfAFlattenedElement) {
   VirtualLoop loop;
   Tokens tokens;
   Stream<std::vector<int>> source(loop);

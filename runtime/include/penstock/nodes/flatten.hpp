@@ -3,7 +3,7 @@
 //   in   -[1,2]----[3]--|
 //   out  -12-------3----|
 //
-// The last item carries the token (token.hpp) of the element. An element without items releases its token.
+// Each item carries the token (token.hpp) of the element. An element without items releases its token.
 //
 // Errors: if an item fails downstream, the other items are still delivered, and emit() throws the exception afterwards.
 // If iterating over an element throws, the node's error policy handles the exception (failure.hpp). ErrorPolicy::retry
@@ -17,7 +17,6 @@
 //   lines.map(split_words).flatten().sink(print_word);
 #pragma once
 
-#include <optional>
 #include <ranges>
 
 #include "penstock/detail/stream_class.hpp"
@@ -35,7 +34,6 @@ class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
     if constexpr (std::is_lvalue_reference_v<U> && !std::ranges::range<const T>) {
       receive(T(value), delivery);  // some views change while they are iterated
     } else {
-      if (delivery.token()) return with_token(std::forward<U>(value), delivery);
       for (auto&& item : value) this->push_down(own<U>(item), delivery);
     }
   }
@@ -49,20 +47,6 @@ class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
     } else {
       return Item(std::move(item));
     }
-  }
-
-  // The last item carries the token. Only the end of the range shows which one is the last, so one item is held back.
-  template <class U>
-  void with_token(U&& value, Delivery& delivery) {
-    std::optional<Item> held;
-    {
-      const WithToken none(delivery, {});
-      for (auto&& item : value) {
-        if (held) this->push_down(std::move(*held), delivery);
-        held.emplace(own<U>(item));
-      }
-    }
-    if (held) this->push_down(std::move(*held), delivery);
   }
 };
 
