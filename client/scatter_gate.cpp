@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core/in_flight.hpp"
+#include "penstock/error.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -260,7 +261,9 @@ const Origin& origin_of(const TicketPtr& ticket) {
 }
 
 void observe(const TicketPtr& ticket, const Outcome& outcome) {
-  if (ticket) ticket->observe(outcome.run, outcome.bytes().size());
+  if (!ticket) return;
+  ticket->observe(outcome.run, outcome.bytes().size());
+  if (outcome.error && is_outage(outcome.error)) ticket->token().mark_not_done();
 }
 
 std::shared_ptr<ScatterGate> ScatterGate::create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push,

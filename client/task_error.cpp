@@ -19,6 +19,21 @@ std::string in_words(const TaskErrorInfo& info) {
 
 TaskError::TaskError(TaskErrorInfo info) : Error(in_words(info)), info_(std::move(info)) {}
 
+bool TaskError::is_outage() const {
+  switch (info_.kind) {
+    case TaskErrorKind::kCodeNotAvailable:
+    case TaskErrorKind::kNoWorker:
+    case TaskErrorKind::kCancelled:
+      return true;
+    case TaskErrorKind::kRaised:
+      // The last two come from tasks that the function has submitted.
+      return info_.type == "penstock::Unavailable" || info_.type == "penstock::CodeNotAvailable" ||
+             info_.type == "penstock::NoWorker";
+    default:
+      return info_.outage;
+  }
+}
+
 std::exception_ptr make_task_error(TaskErrorInfo info) {
   switch (info.kind) {
     case TaskErrorKind::kRaised:

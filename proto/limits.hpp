@@ -52,5 +52,8 @@ inline constexpr std::chrono::milliseconds kLongestHold{2};
 
 // The exception type in a failure that means: the worker does not have the broadcast value that `text` names.
 inline constexpr const char* kSharedValue = "broadcast";
+// The exception type in a refusal that means: the arguments or the result of this task are too large. Other refusals
+// are not the fault of the task.
+inline constexpr const char* kTooLarge = "too large";
 
 }  // namespace penstock::proto_limits

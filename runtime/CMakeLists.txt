@@ -23,6 +23,7 @@ penstock_public_library(penstock_runtime
   downstreams.cpp
   elf_symbols.cpp
   emit_lines.cpp
+  error_log.cpp
   filenames.cpp
   followed_file.cpp
   fork.cpp

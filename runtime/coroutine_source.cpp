@@ -17,10 +17,27 @@ bool is_abort(const std::exception_ptr& error) {
   }
 }
 
+// How often a source that winds down looks at its graph.
+constexpr auto kWindDownLook = std::chrono::milliseconds{10};
+
+class WindingDown {
+ public:
+  explicit WindingDown(Shared<Graph> graph) : graph_(std::move(graph)) { graph_->begin_wind_down(); }
+  ~WindingDown() { graph_->end_wind_down(); }
+  WindingDown(const WindingDown&) = delete;
+  WindingDown& operator=(const WindingDown&) = delete;
+
+ private:
+  const Shared<Graph> graph_;
+};
+
 }  // namespace
 
 CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Options& options)
-    : NodeBase(std::move(context), kind), finite_(options.finite), on_start_(options.on_start) {
+    : NodeBase(std::move(context), kind),
+      finite_(options.finite),
+      winds_down_(options.winds_down),
+      on_start_(options.on_start) {
   if (options.loop) need_loop(options.loop);
 }
 
@@ -32,6 +49,34 @@ void CoroutineNode::start_source() {
       while_alive([this, hold = GraphHold(graph()), flight = finite_ ? Flight(graph()) : Flight()]() mutable {
         begin(std::move(flight));
       }));
+}
+
+void CoroutineNode::end_source(OutletBase& outlet, Delivery& delivery) {
+  if (!winds_down_ || !running_) return outlet.end_down(delivery);
+  closing_ = delivery.hold();
+  Delivery end;
+  outlet.end_down(end);
+  std::move(end).finish([on = context().domain->shared_loop(), close = delivery.hold(),
+                         note = while_alive([this] { end_delivered_ = true; })](std::exception_ptr error) mutable {
+    if (error) close.fail(std::move(error));
+    on->post(std::move(note));
+  });
+}
+
+asio::awaitable<void> CoroutineNode::wind_down(std::function<bool()> all_released, Duration patience) {
+  const WindingDown keeps_drain_waiting(graph());
+  TimePoint last_busy = loop()->now();
+  while (!all_released() && !end_delivered_ && !life()->destroyed() && !(stopped_ && wanted_)) {
+    stopping_ = {};  // otherwise the graph would always be busy
+    const Graph::Activity activity = graph()->activity();
+    if (activity == Graph::Activity::kBusy || life()->closed()) {
+      last_busy = loop()->now();
+    } else if (activity == Graph::Activity::kDrained || loop()->now() - last_busy >= patience) {
+      break;
+    }
+    co_await wait_for(context().domain->shared_loop(), kWindDownLook);
+  }
+  stopping_ = Flight(graph());
 }
 
 void CoroutineNode::dismantle() {
@@ -100,6 +145,7 @@ void CoroutineNode::cancel(Flight flight) {
 
 void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
   const Flight stopping = std::move(stopping_);
+  const Delivery closing = std::move(closing_);
   running_ = false;
   if (stopped_ || life()->closed()) {
     if (error && !is_abort(error)) report(std::move(error));

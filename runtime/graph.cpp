@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <atomic>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -10,6 +12,7 @@
 #include "penstock/detail/node.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/error_log.hpp"
 
 namespace penstock::detail {
 
@@ -47,8 +50,11 @@ struct Graph::Nodes : absl::btree_set<NodePtr, ById> {};
 
 struct Graph::Errors {
   std::exception_ptr first;
+  bool first_is_logged = false;
   ErrorHandler handler;
   std::vector<Waiter> waiters;
+  std::optional<ErrorLog> log;  // from the first unhandled error on
+  unsigned winding_down = 0;    // sources; see begin_wind_down()
 };
 
 Shared<Graph> Graph::create() { return Shared(new Graph); }
@@ -112,7 +118,12 @@ void Graph::join(Graph& other) {
   if (!errors) return;
   Errors& all = to.errors();
   for (auto& waiter : errors->waiters) all.waiters.push_back(std::move(waiter));
-  if (!all.first) all.first = errors->first;
+  if (!all.first) {
+    all.first = errors->first;
+    all.first_is_logged = errors->first_is_logged;
+  }
+  if (!all.log) all.log = errors->log;
+  all.winding_down += errors->winding_down;
   if (!all.handler) all.handler = std::move(errors->handler);
 }
 
@@ -140,14 +151,19 @@ void Graph::release() {
   if (holds_.take_from_several()) return;
   std::vector<NodePtr> freed;  // freed without the lock, because nodes may hold graphs
   std::exception_ptr unseen;
+  std::uint64_t unlogged = 0;
   {
     const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::holds_)) return;
     Graph& whole = root();
     freed.assign(whole.nodes_->begin(), whole.nodes_->end());
     whole.nodes_->clear();
-    if (whole.errors_ && !whole.errors_->handler) unseen = std::exchange(whole.errors_->first, nullptr);
+    if (Errors* const errors = whole.errors_.get()) {
+      if (!errors->handler && !errors->first_is_logged) unseen = std::exchange(errors->first, nullptr);
+      if (errors->log) unlogged = errors->log->unlogged();
+    }
   }
+  if (unlogged > 0) log(LogLevel::kError, "stream", "errors that were not logged: " + std::to_string(unlogged));
   if (unseen) {
     log(LogLevel::kError, "stream",
         "destroyed with an unhandled error: " + Failure{unseen, ""}.text() +
@@ -178,23 +194,53 @@ void Graph::end_flight() {
     const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::in_flight_)) return;
     auto& errors = root().errors_;
-    if (!errors || errors->waiters.empty()) return;
+    if (!errors || errors->waiters.empty() || errors->winding_down > 0) return;
     waiters.swap(errors->waiters);
     error = std::exchange(errors->first, nullptr);
-    if (!errors->handler) errors.reset();
+    if (!errors->handler && !errors->log) errors.reset();
   }
   for (auto& waiter : waiters) waiter(error);
 }
 
 void Graph::report(std::exception_ptr error) {
+  // The rate limit uses the real clock, so the log of a test in virtual time would depend on the machine.
+  const bool logs = Loop::current() == nullptr || !Loop::current()->has_virtual_time();
   ErrorHandler handler;
+  std::optional<std::string> remark;
   {
     const MutexLock lock(shape_mutex());
     Errors& errors = this->errors();
-    if (!errors.first) errors.first = error;
     handler = errors.handler;
+    if (!handler && logs) remark = (errors.log ? *errors.log : errors.log.emplace()).admit(ErrorLog::Clock::now());
+    if (!errors.first) {
+      errors.first = error;
+      errors.first_is_logged = remark.has_value();
+    }
   }
+  if (remark) log(LogLevel::kError, "stream", "unhandled error: " + Failure{error, ""}.text() + *remark);
   if (handler) handler(std::move(error));
+}
+
+void Graph::begin_wind_down() {
+  const MutexLock lock(shape_mutex());
+  ++errors().winding_down;
+}
+
+void Graph::end_wind_down() {
+  const Flight last{Shared(this)};  // its end releases the waiters
+  const MutexLock lock(shape_mutex());
+  --errors().winding_down;
+}
+
+Graph::Activity Graph::activity() {
+  const MutexLock lock(shape_mutex());
+  if (root().in_flight_.any()) return Activity::kBusy;
+  return errors().waiters.empty() ? Activity::kIdle : Activity::kDrained;
+}
+
+bool Graph::keeps_drain_waiting() {
+  const Graph& whole = root();
+  return whole.in_flight_.any() || (whole.errors_ && whole.errors_->winding_down > 0);
 }
 
 void Graph::set_error_handler(ErrorHandler handler) {
@@ -216,14 +262,14 @@ void Graph::when_drained(Waiter waiter, Loop* loop) {
   }
   const auto is_busy = [this] {
     const MutexLock lock(shape_mutex());
-    return root().in_flight_.any();
+    return keeps_drain_waiting();
   };
   if (loop != nullptr && is_busy()) waiter = loop->while_lasts(std::move(waiter));
   std::exception_ptr error;
   {
     const MutexLock lock(shape_mutex());
     Graph& whole = root();
-    if (whole.in_flight_.any()) {
+    if (keeps_drain_waiting()) {
       errors().waiters.push_back(std::move(waiter));
       return;
     }

@@ -20,6 +20,17 @@ std::string Failure::text() const {
   }
 }
 
+bool is_outage(const std::exception_ptr& error) {
+  if (!error) return false;
+  try {
+    std::rethrow_exception(error);
+  } catch (const Error& known) {
+    return known.is_outage();
+  } catch (...) {
+    return false;
+  }
+}
+
 namespace detail {
 
 NodeBase::NodeBase(NodeContext context, const char* kind) : life_(new NodeLife(this, std::move(context), kind)) {}
@@ -49,6 +60,8 @@ Loop& NodeBase::need_loop(const LoopRef& option) {
   domain.loop()->check_after_fork();
   return *domain.loop();
 }
+
+void SourceControl::end_source(OutletBase& outlet, Delivery& delivery) { outlet.end_down(delivery); }
 
 void OutletBase::close() {
   if (node().life()->close()) on_close();
@@ -147,6 +160,10 @@ void NodeBase::handle_error(std::exception_ptr error, Delivery& delivery) {
 
 void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& delivery) {
   if (meter() != nullptr) meter()->failed(error);
+  if (is_outage(error)) {
+    delivery.token().mark_not_done();
+    return delivery.fail(std::move(error));
+  }
   switch (life_->error_kind()) {
     case ErrorPolicy::Kind::kRaise:
       delivery.fail(std::move(error));

@@ -10,24 +10,31 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 
 namespace penstock::detail {
 
 TextFile::TextFile(std::string path, bool truncate)
     : path_(std::move(path)),
       file_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (truncate ? O_TRUNC : 0), 0666)) {
-  if (file_ < 0) throw_error("open");
+  if (file_ < 0) throw Error(cannot("open"));
 }
 
 TextFile::~TextFile() {
-  write_waiting();
+  if (write_waiting() < waiting_.size()) {
+    log(LogLevel::kError, "stream", cannot("write the last lines to"));
+    for (const Token& token : tokens_) token.mark_not_done();
+  }
   ::close(file_);
 }
 
-bool TextFile::append(std::string_view text, std::string_view end_of_line, std::size_t wait_bytes) {
+void TextFile::append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes) {
   const std::size_t before = waiting_.size();
   waiting_.append(text).append(end_of_line);
-  if (waiting_.size() <= wait_bytes) return waiting_.empty();
+  if (!waiting_.empty() && waiting_.size() <= wait_bytes) {
+    if (token) tokens_.push_back(token);
+    return;
+  }
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   const int reason = errno;
@@ -36,16 +43,17 @@ bool TextFile::append(std::string_view text, std::string_view end_of_line, std::
     waiting_.resize(before);
   }
   waiting_.erase(0, std::min(written, waiting_.size()));
-  if (all) return true;
+  if (all) return std::exchange(tokens_, {}).clear();
   errno = reason;
-  throw_error("write to");
+  throw Unavailable(cannot("write to"));
 }
 
 void TextFile::flush() {
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   waiting_.erase(0, written);
-  if (!all) throw_error("write to");
+  if (!all) throw Unavailable(cannot("write to"));
+  std::exchange(tokens_, {}).clear();
 }
 
 std::size_t TextFile::write_waiting() {
@@ -68,9 +76,9 @@ void TextFile::take_back(std::size_t bytes) {
   if (::ftruncate(file_, status.st_size - static_cast<off_t>(bytes)) != 0) return;
 }
 
-void TextFile::throw_error(const char* what) const {
-  throw Error("sink_to_textfile(): cannot " + std::string(what) + " '" + path_ +
-              "': " + std::generic_category().message(errno));
+std::string TextFile::cannot(const char* what) const {
+  const std::string reason = std::generic_category().message(errno);
+  return "sink_to_textfile(): cannot " + std::string(what) + " '" + path_ + "': " + reason;
 }
 
 }  // namespace penstock::detail

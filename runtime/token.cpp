@@ -4,12 +4,24 @@ namespace penstock {
 
 struct Token::State {
   std::atomic<std::size_t> holders{1};
+  std::atomic<bool> done{true};  // read by the last holder
   absl::AnyInvocable<void()> released;
+  absl::AnyInvocable<void(bool)> released_with_result = nullptr;
   std::vector<Token> parts;    // the tokens that were joined; none of them is empty
   State* next_gone = nullptr;  // a list of states to be released
 };
 
 Token::Token(absl::AnyInvocable<void()> released) : state_(new State{.released = std::move(released), .parts = {}}) {}
+
+Token Token::with_result(absl::AnyInvocable<void(bool)> released) {
+  Token token;
+  token.state_ = new State{.released = {}, .released_with_result = std::move(released), .parts = {}};
+  return token;
+}
+
+void Token::mark_not_done() const {
+  if (state_ != nullptr) state_->done.store(false, std::memory_order_relaxed);
+}
 
 Token Token::join(std::vector<Token> tokens) {
   std::erase_if(tokens, [](const Token& token) { return !token; });
@@ -37,8 +49,11 @@ void Token::release() {
   State* gone = let_go(*this, nullptr);
   while (gone != nullptr) {
     State* state = std::exchange(gone, gone->next_gone);
+    const bool done = state->done.load(std::memory_order_relaxed);
     if (state->released) state->released();
+    if (state->released_with_result) state->released_with_result(done);
     for (auto part = state->parts.rbegin(); part != state->parts.rend(); ++part) {
+      if (!done) part->mark_not_done();
       gone = let_go(*part, gone);
     }
     delete state;

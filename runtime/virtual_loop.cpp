@@ -11,6 +11,8 @@ class VirtualLoop::Impl : public Loop {
   // The clock stops here, and later timers never run. So adding an interval to the time cannot overflow.
   static constexpr TimePoint kEndOfTime{Duration::max() / 2};
 
+  bool has_virtual_time() const override { return true; }
+
   TimePoint now() const override {
     const detail::MutexLock lock(mutex_);
     return now_;

@@ -55,7 +55,7 @@ inline Failure timed_out(const RunnablePlan& plan) {
 
 // The failure of a task whose result must be sent in a message but is too large for one. `why` follows "can be sent".
 inline Failure too_large_to_travel(std::size_t bytes, std::string_view why, const std::string& last) {
-  return Failure{FailureKind::kRefused, "",
+  return Failure{FailureKind::kRefused, proto_limits::kTooLarge,
                  absl::StrCat("the result has ", bytes, " bytes, but at most ", proto_limits::kMaxValueBytes,
                               " can be sent", std::string(why), ". Return smaller parts from several tasks"),
                  last};

@@ -114,6 +114,10 @@ bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
       pause(id, task, kLookForWorker);
       return true;
     }
+    case FailureKind::kWorkerLost:
+      // All tasks of that worker fail, also those that have never run.
+      if (task.plan->terms.worker != nullptr) failure.type = kOnlyWorker;
+      return false;
     case FailureKind::kRefused:
       // The worker that needs a broadcast value has its limit of tasks. Those that miss the value pause meanwhile.
       if (!gifts_.contains(id) || !failure.worker.empty() || task.failed == kMostFull) return false;

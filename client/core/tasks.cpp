@@ -136,13 +136,13 @@ std::string Core::refusal_of(const Input& input) const {
 bool Core::refuse_too_large(TaskId id, Task& task, Actions& out) {
   std::string refusal = refusal_of(task.input);
   if (refusal.empty()) return false;
-  fail(id, task, FailureKind::kRefused, std::move(refusal), out);
+  fail(id, task, FailureKind::kRefused, std::move(refusal), out, proto_limits::kTooLarge);
   return true;
 }
 
-void Core::fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out) {
+void Core::fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out, const char* type) {
   const std::string label = task.plan != nullptr ? task.plan->terms.label : "";
-  settle(id, task, std::make_unique<Failure>(Failure{kind, "", std::move(text), label}), {}, out);
+  settle(id, task, std::make_unique<Failure>(Failure{kind, type, std::move(text), label}), {}, out);
 }
 
 // ---- tasks that are sent again ------------------------------------------------------------------

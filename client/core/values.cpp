@@ -86,7 +86,7 @@ void Core::on(ValueRead&& event, Actions& out) {
     value.failed_reads = 0;
     settle(event.task, *task, std::move(event.bytes), value.run, out);
   } else if (++task->lost_inputs > kMostLostInputs) {
-    fail(event.task, *task, FailureKind::kWorkerLost, "its result cannot be read: " + event.why, out);
+    fail(event.task, *task, FailureKind::kInputLost, "its result cannot be read: " + event.why, out);
   } else {
     lose(value, part.version);
     read(event.task, *task, out);

@@ -107,22 +107,22 @@ TEST_F(SinkToTextfile, AFileThatCannotBeOpenedIsRefusedWithItsPathAndTheReason) 
   source.emit(1);  // no sink was attached
 }
 
-TEST_F(SinkToTextfile, AFullDiskIsAnErrorOfTheElement) {
+TEST_F(SinkToTextfile, AFullDiskIsAnOutage) {
   ASSERT_TRUE(std::filesystem::exists("/dev/full"));
   Stream<int> source;
   source.sink_to_textfile("/dev/full");
   try {
     source.emit(1);
     FAIL();
-  } catch (const Error& error) {
+  } catch (const Unavailable& error) {
     EXPECT_STREQ(error.what(), "sink_to_textfile(): cannot write to '/dev/full': No space left on device");
   }
   Stream<int> failing;
   Stream<Failure> errors;
   auto dead = errors.map([](const Failure& f) { return std::any_cast<int>(f.element); }).sink_to_vector();
   failing.sink_to_textfile("/dev/full").on_error(ErrorPolicy::dead_letter(errors));
-  failing.emit(7);
-  EXPECT_THAT(dead.values(), ElementsAre(7));
+  EXPECT_THROW(failing.emit(7), Unavailable);
+  EXPECT_THAT(dead.values(), IsEmpty());
 }
 
 // Limits the size of files that this process writes.

@@ -11,6 +11,8 @@
 // - TaskCancelled: the task was cancelled, or its client closed.
 // - TaskTimedOut: the task ran for longer than TaskOptions::timeout.
 //
+// In a stream, no error policy drops an element whose error is an outage: see TaskError::is_outage().
+//
 // Example:
 //
 //   try {
@@ -46,6 +48,7 @@ struct TaskErrorInfo {
   std::string task;           // the function's name; "parse | score" if several functions ran as one task
   std::string worker;         // the last worker that ran it; empty if it never ran
   std::uint32_t attempt = 0;  // 1 is the first
+  bool outage = false;        // for kRefused and kWorkerLost: the cluster is at fault, not the task
 };
 
 // The base of all errors of tasks. Its message names the task and the reason.
@@ -66,6 +69,10 @@ class TaskError : public Error {
   const std::string& worker() const { return info_.worker; }
   // The number of the attempt that failed. The first is 1.
   std::uint32_t attempt() const { return info_.attempt; }
+  // Whether the task is not at fault. This is true for CodeNotAvailable, NoWorker and TaskCancelled, for TaskRefused
+  // unless a value is too large, for WorkerLost if the only worker that may run the task is gone or a stored value
+  // cannot be read, and for TaskRaised if the function threw Unavailable.
+  bool is_outage() const override;
 
  private:
   TaskErrorInfo info_;

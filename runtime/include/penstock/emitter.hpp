@@ -63,6 +63,9 @@ class Emitter {
   // The executor to create Asio sockets, files and timers with. The coroutine then continues on the loop.
   asio::any_io_executor executor() const { return source_->loop()->executor(); }
 
+  // For Penstock's own sources.
+  detail::CoroutineSource<T>& node() const { return *source_; }
+
  private:
   detail::CoroutineSource<T>* source_;
 };

@@ -1,6 +1,7 @@
 // The exceptions that Penstock throws. Exceptions of your own functions reach you unchanged.
 #pragma once
 
+#include <exception>
 #include <stdexcept>
 
 namespace penstock {
@@ -9,6 +10,9 @@ namespace penstock {
 class Error : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
+
+  // Whether the element that failed is not at fault: see Unavailable.
+  virtual bool is_outage() const { return false; }
 };
 
 // A call would block its own event loop, the event loop no longer runs, or a graph would have two event loops.
@@ -38,9 +42,14 @@ class TimeoutError : public Error {
 // An element could not be delivered, and that is not the fault of the element: for example, a broker is unreachable or
 // a disk is full. The policies skip() and dead_letter() raise this error instead of dropping the element, and
 // from_kafka() does not commit the element. Your own functions can throw it too.
-class Unavailable : public Error {
+class Unavailable final : public Error {
  public:
   using Error::Error;
+
+  bool is_outage() const override { return true; }
 };
+
+// Whether `error` is an Error whose is_outage() is true. False for null.
+bool is_outage(const std::exception_ptr& error);
 
 }  // namespace penstock

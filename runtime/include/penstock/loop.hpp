@@ -90,6 +90,9 @@ class Loop : public std::enable_shared_from_this<Loop> {
   // The time of day, in UTC. It jumps when the clock is set. Default: the system clock. Any thread.
   virtual std::chrono::system_clock::time_point wall_time() const { return std::chrono::system_clock::now(); }
 
+  // Whether the time of the loop is simulated, as in a VirtualLoop. Any thread.
+  virtual bool has_virtual_time() const { return false; }
+
   // Runs `callback` later, on the loop's thread, in the order of the calls. Any thread.
   virtual void post(Callback callback) = 0;
 

@@ -2,9 +2,12 @@
 //
 // The callback runs once, when no node, queue, worker or sink holds the element or a value computed from it. This
 // happens when the element has left the last sink, when a node dropped it (filter, unique, an error), or when its graph
-// was destroyed. For example, `from_kafka` commits offsets this way.
+// was destroyed.
 //
-// Windows and joins hold the tokens of all their elements. flatten() passes the token on with the last item of a range.
+// To acknowledge or commit an element, use Token::with_result(). Its callback also learns whether the element is done:
+// an element that failed because of an outage (error.hpp) is not. `from_kafka` commits offsets this way.
+//
+// Windows and joins hold the tokens of all their elements. Each item of flatten() holds the token of its range.
 //
 // Errors: the callback must not throw.
 //
@@ -31,6 +34,9 @@ class Token {
   Token() = default;
   // Calls `released` once, when the last copy of the token is destroyed. It must not throw.
   explicit Token(absl::AnyInvocable<void()> released);
+  // The same, and `done` tells whether the element was delivered or failed for a reason of its own. It is false after
+  // mark_not_done().
+  static Token with_result(absl::AnyInvocable<void(bool done)> released);
 
   // Combines tokens into one that holds all of them. Empty tokens are ignored.
   static Token join(std::vector<Token> tokens);
@@ -51,6 +57,10 @@ class Token {
 
   // Whether the token is not empty.
   explicit operator bool() const { return state_ != nullptr; }
+
+  // Records that the element was not delivered, and is not at fault. This applies to all tokens that were joined into
+  // this one. Nodes call it when an element fails because of an outage.
+  void mark_not_done() const;
 
  private:
   struct State;

@@ -52,6 +52,7 @@ struct Origin {
 const Origin& origin_of(const TicketPtr& ticket);
 
 // Tells the gate how long the element's task ran and how large its result is, so that it can adapt its limit.
+// After an outage, it marks the token, because a node may drop the failed element before it reaches gather().
 void observe(const TicketPtr& ticket, const Outcome& outcome);
 
 }  // namespace penstock::detail

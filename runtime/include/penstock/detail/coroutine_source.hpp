@@ -28,6 +28,8 @@ class CoroutineNode : public NodeBase, public SourceControl {
     bool finite = false;
     // Runs inside each start(), on the caller's thread, before the coroutine starts.
     std::function<void()> on_start = {};
+    // Whether the coroutine calls wind_down(). Then close() waits until it has ended.
+    bool winds_down = false;
   };
 
   CoroutineNode(NodeContext context, const char* kind, const Options& options);
@@ -36,7 +38,14 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void start_source() override;
   void stop_source() override { stop(true); }
   void stop_unheard() override { stop(false); }
+  void end_source(OutletBase& outlet, Delivery& delivery) override;
   void dismantle() override;
+
+  // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
+  // all_released() is true, or until the remaining elements will not move soon: a drain() or close() has delivered all
+  // that it can, or nothing has been in flight for `patience`. start() and destroy() end the wait too. drain() and
+  // close() return only after the coroutine has ended.
+  asio::awaitable<void> wind_down(std::function<bool()> all_released, Duration patience);
 
   // ---- called by the Emitter ----
   bool has_delivered() const { return !delivering_; }
@@ -71,13 +80,16 @@ class CoroutineNode : public NodeBase, public SourceControl {
   asio::awaitable<void> over(Delivery delivery);
 
   const bool finite_;
+  const bool winds_down_;
   const std::function<void()> on_start_;
   std::atomic<bool> wanted_{false};
   bool running_ = false;  // this and the members below are used only on the loop's thread
   bool stopped_ = false;
   bool emitting_ = false;
   bool delivering_ = false;
-  Flight stopping_;  // from stop() until the coroutine has ended
+  Flight stopping_;   // from stop() until the coroutine has ended
+  Delivery closing_;  // of a close() that waits until the coroutine has ended
+  bool end_delivered_ = false;
   unsigned in_a_row_ = 0;
   std::optional<asio::cancellation_signal> cancel_;  // cancels the current run
 };

@@ -122,7 +122,18 @@ class Graph : public Counted {
   void begin_flight();
   void end_flight();
 
-  // Passes an error that no emit() reports to the error handler and to the next drain().
+  // Between these calls, drain() waits, but nothing counts as in flight. For a source that has stopped and must act
+  // after its last elements: it ends the wait when activity() is kDrained, at the latest.
+  void begin_wind_down();
+  void end_wind_down();
+  enum class Activity {
+    kBusy,     // elements are in flight
+    kIdle,     // no element is in flight
+    kDrained,  // no element is in flight, and a drain() waits
+  };
+  Activity activity();
+
+  // Passes an error that no emit() reports to the error handler and to the next drain(). Without a handler, logs it.
   void report(std::exception_ptr error);
   void set_error_handler(ErrorHandler handler);
   // Returns the first error since the last drain() or close(), or null.
@@ -144,6 +155,7 @@ class Graph : public Counted {
   Graph();
   Graph& root() PENSTOCK_REQUIRES(shape_mutex());
   Errors& errors() PENSTOCK_REQUIRES(shape_mutex());  // of the root
+  bool keeps_drain_waiting() PENSTOCK_REQUIRES(shape_mutex());
   bool acquire(bool only_if_alive);
   void release();
   // take_up() returns true if the count of the whole graph is 0 now.

@@ -3,6 +3,9 @@
 
 namespace penstock::detail {
 
+class Delivery;
+class OutletBase;
+
 class SourceControl {
  public:
   virtual ~SourceControl() = default;
@@ -10,6 +13,8 @@ class SourceControl {
   virtual void stop_source() = 0;
   // Stops the source because nobody needs its elements any more. Waits for an element that is being delivered.
   virtual void stop_unheard() { stop_source(); }
+  // Ends the stream of the stopped source for a close(), which waits for `delivery`.
+  virtual void end_source(OutletBase& outlet, Delivery& delivery);
 };
 
 }  // namespace penstock::detail

@@ -4,6 +4,9 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "penstock/token.hpp"
 
 namespace penstock::detail {
 
@@ -12,14 +15,14 @@ class TextFile {
  public:
   // Throws Error with the path and the reason if the file cannot be opened.
   TextFile(std::string path, bool truncate);
-  ~TextFile();  // writes buffered lines and ignores errors
+  ~TextFile();  // writes buffered lines, and logs an error
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
 
   // Buffers a line, and writes the buffer if it has more than `wait_bytes`. If writing fails, drops this line, keeps
-  // the earlier ones, and throws Error. Returns true if the buffer is empty.
-  bool append(std::string_view text, std::string_view end_of_line, std::size_t wait_bytes);
-  // Writes the buffer. Throws Error.
+  // the earlier ones, and throws Unavailable. Holds the token until the line is written.
+  void append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes);
+  // Writes the buffer. Throws Unavailable.
   void flush();
 
  private:
@@ -27,11 +30,13 @@ class TextFile {
   std::size_t write_waiting();
   // Removes the last bytes of the file if possible.
   void take_back(std::size_t bytes);
-  [[noreturn]] void throw_error(const char* what) const;
+  // The message for errno.
+  std::string cannot(const char* what) const;
 
   const std::string path_;
   const int file_;
   std::string waiting_;
+  std::vector<Token> tokens_;  // of the lines in waiting_
 };
 
 }  // namespace penstock::detail

@@ -18,8 +18,8 @@
 //   destruction of the graph, write the remaining lines. Default: 0, which writes each line at once.
 //
 // Errors: throws Error with the path and the reason if the file cannot be opened. If a line cannot be written, for
-// example because the disk is full, the sink's error policy handles an Error (failure.hpp). A regular file then
-// contains no part of that line.
+// example because the disk is full, the element fails with Unavailable (error.hpp), which no policy skips. A regular
+// file then contains no part of that line.
 //
 // Thread safety: without a loop, only one thread at a time may call emit(). In a graph with a loop, any thread except
 // the loop's own may call it. Writing blocks the thread that calls emit() or the graph's loop.
@@ -47,23 +47,18 @@ class SinkToTextfileNode : public Operator<SinkToTextfileNode<T>, T, Nothing> {
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     with_text(std::as_const(value), [&](std::string_view text) {
-      if (file_.append(text, options_.end_of_line, options_.buffer_bytes)) {
-        std::exchange(tokens_, {}).clear();
-      } else if (delivery.token()) {
-        tokens_.push_back(delivery.token());
-      }
+      file_.append(text, options_.end_of_line, delivery.token(), options_.buffer_bytes);
     });
   }
 
   void flush(Delivery& delivery) {
     call_user(
-        *this, delivery, [&] { file_.flush(); }, [&] { std::exchange(tokens_, {}).clear(); });
+        *this, delivery, [&] { file_.flush(); }, [] {});
   }
 
  private:
   const TextFileOptions options_;
-  std::vector<Token> tokens_;  // of the lines that are not written yet
-  TextFile file_;              // destroyed first, which writes the remaining lines
+  TextFile file_;
 };
 
 }  // namespace detail
