@@ -10,8 +10,10 @@ penstock_connector(kafka
   consumer_setup.cpp
   event_fd.cpp
   from_kafka.cpp
+  offset_resets.cpp
   offset_tracker.cpp
   producer.cpp
+  records.cpp
   to_kafka.cpp
   tracked_offsets.cpp)
 target_link_libraries(penstock_kafka PRIVATE PkgConfig::rdkafka)

@@ -1,6 +1,17 @@
 #include "runtime/connectors/kafka/brokers.hpp"
 
 namespace penstock::kafka {
+namespace {
+
+// A broker answers these requests of Kafka's protocol even if it then refuses the login.
+bool is_before_login(int16_t request) {
+  constexpr int16_t kSaslHandshake = 17;
+  constexpr int16_t kApiVersions = 18;
+  constexpr int16_t kSaslAuthenticate = 36;
+  return request == kSaslHandshake || request == kApiVersions || request == kSaslAuthenticate;
+}
+
+}  // namespace
 
 void Brokers::watch(rd_kafka_conf_t* conf) {
   rd_kafka_conf_interceptor_add_on_new(conf, "penstock", &Brokers::on_new, this);
@@ -11,10 +22,12 @@ rd_kafka_resp_err_t Brokers::on_new(rd_kafka_t* client, const rd_kafka_conf_t*, 
 }
 
 // Runs on a thread of librdkafka.
-rd_kafka_resp_err_t Brokers::on_response(rd_kafka_t*, int, const char*, int32_t, int16_t, int16_t, int32_t, size_t,
-                                         int64_t, rd_kafka_resp_err_t error, void* opaque) {
+rd_kafka_resp_err_t Brokers::on_response(rd_kafka_t*, int, const char*, int32_t, int16_t request, int16_t, int32_t,
+                                         size_t, int64_t, rd_kafka_resp_err_t error, void* opaque) {
   auto* self = static_cast<Brokers*>(opaque);
-  if (error != RD_KAFKA_RESP_ERR_NO_ERROR || !self->away_) return RD_KAFKA_RESP_ERR_NO_ERROR;
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR || is_before_login(request)) return RD_KAFKA_RESP_ERR_NO_ERROR;
+  self->refuses_login_ = false;
+  if (!self->away_) return RD_KAFKA_RESP_ERR_NO_ERROR;
   if (!self->answered_.exchange(true)) self->wake_->notify();
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
@@ -26,6 +39,10 @@ bool Brokers::take(rd_kafka_resp_err_t error, const char* text) {
     case RD_KAFKA_RESP_ERR__TIMED_OUT:
       reason_ = text;
       return true;
+    case RD_KAFKA_RESP_ERR__AUTHENTICATION:
+      reason_ = text;
+      refuses_login_ = true;
+      return false;
     case RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN:
       if (away_) return true;
       answered_ = false;

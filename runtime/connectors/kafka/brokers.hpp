@@ -25,11 +25,15 @@ class Brokers {
   // Makes the client that is created from `conf` report answers of brokers.
   void watch(rd_kafka_conf_t* conf);
 
-  // Handles an error event. Returns false if the error does not concern the connection.
+  // Handles an error event. Returns false if the caller must report it.
   bool take(rd_kafka_resp_err_t error, const char* text);
   void look();  // call it after a wake-up
 
   bool away() const { return away_; }
+  // Whether a broker has refused the login, and none has answered a request since.
+  bool refuses_login() const { return refuses_login_; }
+  // Why the last connection failed. Empty if none has.
+  const std::string& reason() const { return reason_; }
 
  private:
   static rd_kafka_resp_err_t on_new(rd_kafka_t*, const rd_kafka_conf_t*, void*, char*, size_t);
@@ -44,6 +48,7 @@ class Brokers {
   std::string reason_;                 // why the last connection failed
   std::atomic<bool> away_{false};      // set on the loop's thread, read on librdkafka's
   std::atomic<bool> answered_{false};  // set on librdkafka's thread, read on the loop's
+  std::atomic<bool> refuses_login_{false};
 };
 
 }  // namespace penstock::kafka

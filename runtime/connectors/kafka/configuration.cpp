@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 
 #include "penstock/error.hpp"
 
@@ -19,10 +20,20 @@ std::string in_milliseconds(Duration pause) {
 void set(const char* call, rd_kafka_conf_t* conf, const std::string& key, const std::string& value) {
   char text[kTextSize];
   if (rd_kafka_conf_set(conf, key.c_str(), value.c_str(), text, sizeof text) == RD_KAFKA_CONF_OK) return;
-  throw Error(std::string(call) + ": config {\"" + key + "\", \"" + value + "\"}: " + text);
+  // Without the value, which may be a password.
+  throw Error(std::string(call) + ": config \"" + key + "\": " + text);
 }
 
 }  // namespace
+
+bool wants_log(const Settings& users) { return users.contains("debug") || users.contains("log_level"); }
+
+long number_of(const Conf& conf, const char* key) {
+  char text[32] = {};
+  std::size_t size = sizeof text;
+  rd_kafka_conf_get(conf.get(), key, text, &size);
+  return std::strtol(text, nullptr, 10);
+}
 
 Conf Connection::configure(const Settings& fixed, const Settings& preset, const Settings& users) const {
   if (brokers.empty()) throw Error(std::string(call) + ": .brokers is empty; set it to \"host:port,...\"");
@@ -31,7 +42,7 @@ Conf Connection::configure(const Settings& fixed, const Settings& preset, const 
   all_fixed["bootstrap.servers"] = brokers;
   Conf conf(rd_kafka_conf_new());
   // No log: Brokers sends notices about lost connections, and permanent problems are reported as errors.
-  if (!users.contains("debug") && !users.contains("log_level")) rd_kafka_conf_set_log_cb(conf.get(), nullptr);
+  if (!wants_log(users)) rd_kafka_conf_set_log_cb(conf.get(), nullptr);
   set(call, conf.get(), "reconnect.backoff.ms", in_milliseconds(reconnect.first_pause));
   set(call, conf.get(), "reconnect.backoff.max.ms", in_milliseconds(reconnect.longest_pause));
   for (const auto& [key, value] : all_fixed) set(call, conf.get(), key, value);

@@ -23,6 +23,11 @@ using PartitionList = std::unique_ptr<rd_kafka_topic_partition_list_t, Destroy<r
 
 using Settings = std::map<std::string, std::string>;
 
+// Whether the user has turned on the log of librdkafka.
+bool wants_log(const Settings& users);
+// The value of a setting that is a number.
+long number_of(const Conf& conf, const char* key);
+
 // The common options of consumers and producers.
 struct Connection {
   const char* call;

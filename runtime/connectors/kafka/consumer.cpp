@@ -26,8 +26,8 @@ std::string error_text_of(const rd_kafka_message_t& failed) {
 
 // If the client did not leave the group, librdkafka waits for outstanding answers, up to session.timeout.ms. The loop
 // must not wait for that.
-void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers) {
-  std::thread([client, brokers = std::move(brokers)] {
+void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers, std::shared_ptr<OffsetResets> resets) {
+  std::thread([client, brokers = std::move(brokers), resets = std::move(resets)] {
     rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
   }).detach();
 }
@@ -57,6 +57,7 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
   // The broker removes a member that does not poll within max_poll_interval.
   tick_ = std::min<Duration>(setup_->options.commit_interval, setup_->max_poll_interval() / 3);
   brokers_->watch(conf.get());
+  resets_->watch(conf, setup_->options.config);
   client_ = make_client(setup_->call, RD_KAFKA_CONSUMER, std::move(conf));
   rd_kafka_poll_set_consumer(client_);
   events_.reset(rd_kafka_queue_get_consumer(client_));
@@ -97,7 +98,7 @@ void Consumer::disconnect(TimePoint deadline) {
   const bool closed = close_before(deadline);
   messages_.reset();
   rd_kafka_t* const client = std::exchange(client_, nullptr);
-  closed ? rd_kafka_destroy(client) : destroy_in_background(client, brokers_);
+  closed ? rd_kafka_destroy(client) : destroy_in_background(client, brokers_, resets_);
 }
 
 // Leaves the group. Once this has begun, its events must be handled to the end, because otherwise rd_kafka_destroy()
@@ -125,7 +126,10 @@ bool Consumer::close_before(TimePoint deadline) {
 std::optional<Consumer::Taken> Consumer::take() {
   for (;;) {
     if (failure_) std::rethrow_exception(failure_);
-    if (!offsets_->has_room()) return std::nullopt;
+    if (!offsets_->has_room()) {
+      throw_if_undelivered();
+      return std::nullopt;
+    }
     const Message message(rd_kafka_consume_queue(messages_.get(), 0));
     if (!message) return std::nullopt;
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
@@ -140,6 +144,19 @@ std::optional<Consumer::Taken> Consumer::take() {
     taken.position = *position;
     return taken;
   }
+}
+
+// Nothing after such a message can be committed. So reading on would only make more results that are written twice.
+void Consumer::throw_if_undelivered() const {
+  const auto first = offsets_->undelivered();
+  if (!first) return;
+  const std::string text = "stopping, because the message at offset " + std::to_string(first->offset) + " of " +
+                           first->topic + " [" + std::to_string(first->partition) +
+                           "] could not be delivered. It is not committed: call start() or restart the program to "
+                           "read it again";
+  // Also a notice, because the errors of the elements may have used up the rate limit of the log.
+  detail::notice(setup_->options.reconnect, setup_->call, text);
+  throw Unavailable(std::string(setup_->call) + ": " + text);
 }
 
 asio::awaitable<void> Consumer::ready() {
@@ -169,12 +186,15 @@ asio::awaitable<std::vector<Consumer::Taken>> Consumer::take_batch() {
 }
 
 Token Consumer::token(OffsetTracker::Position position) const {
-  return Token([offsets = offsets_, position] { offsets->done(&position, 1); });
+  offsets_->hold();
+  return Token::with_result([offsets = offsets_, position](bool done) { offsets->release(&position, 1, done); });
 }
 
 Token Consumer::token(std::vector<OffsetTracker::Position> positions) const {
-  return Token(
-      [offsets = offsets_, positions = std::move(positions)] { offsets->done(positions.data(), positions.size()); });
+  offsets_->hold();
+  return Token::with_result([offsets = offsets_, positions = std::move(positions)](bool done) {
+    offsets->release(positions.data(), positions.size(), done);
+  });
 }
 
 // ---- events -------------------------------------------------------------------------------------
@@ -192,6 +212,7 @@ void Consumer::watch_events() {
 
 void Consumer::serve() {
   brokers_->look();
+  for (const auto& text : resets_->take_notices(client_)) detail::notice(setup_->options.reconnect, setup_->call, text);
   while (const Event event{rd_kafka_queue_poll(events_.get(), 0)}) handle(event.get());
 }
 

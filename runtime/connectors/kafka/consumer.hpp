@@ -16,6 +16,7 @@
 #include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
+#include "runtime/connectors/kafka/offset_resets.hpp"
 #include "runtime/connectors/kafka/tracked_offsets.hpp"
 
 namespace penstock::kafka {
@@ -41,16 +42,17 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   ~Consumer();
 
   // Returns the next message, or nothing if there is none or max_outstanding is reached. Throws the fatal error if
-  // there was one.
+  // there was one, and Unavailable if a message was not delivered.
   std::optional<Taken> take();
   // Waits until take() may return a message.
   asio::awaitable<void> ready();
   // Waits for one or more messages.
   asio::awaitable<std::vector<Taken>> take_batch();
 
-  // Returns a token that marks the messages as done when it is released.
+  // Returns a token that marks the messages as done when it is released, unless they failed because of an outage.
   Token token(OffsetTracker::Position position) const;
   Token token(std::vector<OffsetTracker::Position> positions) const;
+  bool all_released() const { return offsets_->all_released(); }
 
   // Commits the messages that are done and leaves the group. Blocks for up to close_timeout, and 6 s more to leave the
   // group.
@@ -64,9 +66,11 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void handle(rd_kafka_event_t* event);
   void handle_error(rd_kafka_resp_err_t error, const std::string& text);
   void fail(std::exception_ptr error);
+  void throw_if_undelivered() const;
 
   // ---- in consumer_offsets.cpp ----
   void tick();
+  void skip_markers();
   void commit();
   void commit_and_wait(TimePoint deadline);
   void confirm(rd_kafka_event_t* event);
@@ -86,6 +90,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   const std::shared_ptr<EventFd> events_ready_ = std::make_shared<EventFd>();
   const std::shared_ptr<TrackedOffsets> offsets_;
   const std::shared_ptr<Brokers> brokers_;
+  const std::shared_ptr<OffsetResets> resets_ = std::make_shared<OffsetResets>(events_ready_);
   rd_kafka_t* client_ = nullptr;
   Queue messages_;
   Queue events_;

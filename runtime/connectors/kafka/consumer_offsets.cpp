@@ -50,8 +50,19 @@ void Consumer::tick() {
   });
 }
 
+// Otherwise the group would keep a lag at the end of a topic with transactions. The position of librdkafka follows the
+// last message that take() has returned, and the markers after it.
+void Consumer::skip_markers() {
+  const auto list = list_of(offsets_->with([](OffsetTracker& tracker) { return tracker.caught_up(); }));
+  if (rd_kafka_position(client_, list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  each(list.get(), [this](const rd_kafka_topic_partition_t& part) {
+    offsets_->with([&](OffsetTracker& tracker) { tracker.skip_to({part.topic, part.partition, part.offset}); });
+  });
+}
+
 void Consumer::commit() {
   if (committing_) return;
+  skip_markers();
   const auto commits = offsets_->with([](OffsetTracker& tracker) { return tracker.take_commits(); });
   if (commits.empty()) return;
   const auto list = list_of(commits);
@@ -64,6 +75,7 @@ void Consumer::commit() {
 }
 
 void Consumer::commit_and_wait(TimePoint deadline) {
+  skip_markers();
   const auto commits = offsets_->with([](OffsetTracker& tracker) { return tracker.take_all_commits(); });
   if (commits.empty() || brokers_->away()) return;
   const auto list = list_of(commits);

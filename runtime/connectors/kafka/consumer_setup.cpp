@@ -1,7 +1,6 @@
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 
 namespace penstock::kafka {
 
@@ -34,10 +33,7 @@ Conf ConsumerSetup::configure() const {
 }
 
 Duration ConsumerSetup::max_poll_interval() const {
-  char text[32];
-  std::size_t size = sizeof text;
-  rd_kafka_conf_get(configure().get(), "max.poll.interval.ms", text, &size);
-  return std::chrono::milliseconds(std::atol(text));
+  return std::chrono::milliseconds(number_of(configure(), "max.poll.interval.ms"));
 }
 
 }  // namespace penstock::kafka

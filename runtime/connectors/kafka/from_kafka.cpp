@@ -27,46 +27,59 @@ asio::awaitable<void> go_on_unless_stopped() {
   }
 }
 
-asio::awaitable<void> emit_messages(Emitter<KafkaMessage> out, SetupPtr setup) {
-  const auto consumer = join(out, std::move(setup));
-  try {
-    for (;;) {
-      co_await go_on_unless_stopped();
-      if (auto taken = consumer->take()) {
-        Token token = consumer->token(taken->position);
-        co_await out.emit(std::move(taken->message), std::move(token));
-      } else {
-        co_await consumer->ready();
-      }
+asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
+  for (;;) {
+    co_await go_on_unless_stopped();
+    if (auto taken = consumer.take()) {
+      Token token = consumer.token(taken->position);
+      co_await out.emit(std::move(taken->message), std::move(token));
+    } else {
+      co_await consumer.ready();
     }
-  } catch (...) {
-    consumer->leave();
-    throw;
   }
 }
 
-asio::awaitable<void> emit_batches(Emitter<std::vector<KafkaMessage>> out, SetupPtr setup) {
-  const auto consumer = join(out, std::move(setup));
-  try {
-    for (;;) {
-      std::vector<Consumer::Taken> taken = co_await consumer->take_batch();
-      co_await go_on_unless_stopped();
-      std::vector<KafkaMessage> messages;
-      std::vector<OffsetTracker::Position> positions;
-      messages.reserve(taken.size());
-      positions.reserve(taken.size());
-      for (auto& each : taken) {
-        messages.push_back(std::move(each.message));
-        positions.push_back(each.position);
-      }
-      taken = {};
-      Token token = consumer->token(std::move(positions));
-      co_await out.emit(std::move(messages), std::move(token));
+asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer& consumer) {
+  for (;;) {
+    std::vector<Consumer::Taken> taken = co_await consumer.take_batch();
+    co_await go_on_unless_stopped();
+    std::vector<KafkaMessage> messages;
+    std::vector<OffsetTracker::Position> positions;
+    messages.reserve(taken.size());
+    positions.reserve(taken.size());
+    for (auto& each : taken) {
+      messages.push_back(std::move(each.message));
+      positions.push_back(each.position);
     }
-  } catch (...) {
-    consumer->leave();
-    throw;
+    taken = {};
+    Token token = consumer.token(std::move(positions));
+    co_await out.emit(std::move(messages), std::move(token));
   }
+}
+
+// Emits until the source stops or fails. Then stays in the group until the elements in flight can be committed.
+template <class T>
+asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup) {
+  const auto consumer = join(out, setup);
+  std::exception_ptr end;
+  try {
+    co_await emit_all(out, *consumer);
+  } catch (...) {
+    end = std::current_exception();
+  }
+  co_await asio::this_coro::reset_cancellation_state(asio::disable_cancellation());
+  auto last_elements = out.node().wind_down([&] { return consumer->all_released(); }, setup->options.close_timeout);
+  co_await std::move(last_elements);
+  consumer->leave();
+  std::rethrow_exception(end);
+}
+
+template <class T>
+Source<T> source_of(const char* kind, SetupPtr setup) {
+  const LoopRef loop = setup->options.loop;
+  return detail::make_coroutine_source<T>(kind,
+                                          [setup = std::move(setup)](Emitter<T> out) { return consume(out, setup); },
+                                          {.loop = loop, .winds_down = true});
 }
 
 SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceOptions options) {
@@ -80,10 +93,7 @@ SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceO
 
 Source<KafkaMessage> from_kafka(std::vector<std::string> topics, KafkaSourceOptions options) {
   auto setup = kafka::checked("from_kafka()", std::move(topics), std::move(options));
-  const LoopRef loop = setup->options.loop;
-  return detail::make_coroutine_source<KafkaMessage>(
-      "from_kafka", [setup = std::move(setup)](Emitter<KafkaMessage> out) { return kafka::emit_messages(out, setup); },
-      {loop, false});
+  return kafka::source_of<KafkaMessage>("from_kafka", std::move(setup));
 }
 
 Source<std::vector<KafkaMessage>> from_kafka_batched(std::vector<std::string> topics, KafkaSourceOptions options) {
@@ -91,11 +101,7 @@ Source<std::vector<KafkaMessage>> from_kafka_batched(std::vector<std::string> to
   if (setup->options.max_batch > setup->options.max_outstanding) {
     throw Error("from_kafka_batched(): .max_batch must not be larger than .max_outstanding");
   }
-  const LoopRef loop = setup->options.loop;
-  return detail::make_coroutine_source<std::vector<KafkaMessage>>(
-      "from_kafka_batched",
-      [setup = std::move(setup)](Emitter<std::vector<KafkaMessage>> out) { return kafka::emit_batches(out, setup); },
-      {loop, false});
+  return kafka::source_of<std::vector<KafkaMessage>>("from_kafka_batched", std::move(setup));
 }
 
 }  // namespace penstock

@@ -42,6 +42,26 @@ void OffsetTracker::done(const Position& position) {
   }
 }
 
+std::optional<Commit> OffsetTracker::offset_of(const Position& position) const {
+  const auto found = partitions_.find(position.assignment);
+  if (found == partitions_.end() || position.number < found->second.first) return std::nullopt;
+  const Partition& in = found->second;
+  return Commit{in.topic, in.partition, in.elements[position.number - in.first].offset};
+}
+
+std::vector<Commit> OffsetTracker::caught_up() const {
+  std::vector<Commit> all;
+  for (const auto& [assignment, in] : partitions_) {
+    if (in.elements.empty() && in.ready != kNone) all.push_back({in.topic, in.partition, in.ready});
+  }
+  return all;
+}
+
+void OffsetTracker::skip_to(const Commit& next) {
+  Partition* in = find(next.topic, next.partition);
+  if (in != nullptr && in->elements.empty() && in->ready != kNone && next.offset > in->ready) in->ready = next.offset;
+}
+
 std::vector<Commit> OffsetTracker::take_commits() {
   std::vector<Commit> commits;
   for (auto& [assignment, in] : partitions_) {

@@ -46,6 +46,14 @@ class OffsetTracker {
   // Returns nothing if the partition is not assigned.
   std::optional<Position> add(const std::string& topic, std::int32_t partition, std::int64_t offset);
   void done(const Position& position);
+  // Returns the topic, partition and offset of an element that is not done, or nothing if its partition was revoked.
+  std::optional<Commit> offset_of(const Position& position) const;
+
+  // Returns the next offset of each partition whose elements are all done, if it has had any.
+  std::vector<Commit> caught_up() const;
+  // Tells that such a partition has no further element before this offset. The end of a transaction and aborted
+  // messages have offsets, but are no elements.
+  void skip_to(const Commit& next);
 
   // Returns the offsets that are ready and were neither committed nor returned before.
   std::vector<Commit> take_commits();

@@ -1,13 +1,13 @@
 #include <algorithm>
-#include <array>
 #include <asio/posix/stream_descriptor.hpp>
-#include <deque>
 #include <list>
 #include <utility>
+#include <vector>
 
 #include "penstock/connectors/detail/kafka_producer.hpp"
 #include "runtime/connectors/kafka/brokers.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
+#include "runtime/connectors/kafka/records.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
 
 namespace penstock::kafka {
@@ -16,26 +16,17 @@ namespace {
 using detail::KafkaDelivery;
 using detail::KafkaPayload;
 using detail::KafkaSinkSetup;
-using Headers = std::unique_ptr<rd_kafka_headers_t, Destroy<rd_kafka_headers_destroy>>;
 
 constexpr auto kPurgeTimeout = std::chrono::seconds{5};
-constexpr std::size_t kReportsAtOnce = 256;
 
-Headers headers_of(const KafkaPayload& payload) {
-  if (payload.headers == nullptr) return nullptr;
-  Headers headers(rd_kafka_headers_new(payload.headers->size()));
-  for (const auto& [name, value] : *payload.headers) {
-    rd_kafka_header_add(headers.get(), name.data(), static_cast<ssize_t>(name.size()), value ? value->data() : nullptr,
-                        value ? static_cast<ssize_t>(value->size()) : 0);
-  }
-  return headers;
-}
-
+// The settings of a client cannot change. So if a broker refuses a batch, the producer takes back all records that
+// have not been sent, waits for the others, and continues with a new client that makes smaller batches.
 class Producer final : public detail::KafkaProducer, public std::enable_shared_from_this<Producer> {
  public:
-  Producer(std::shared_ptr<const KafkaSinkSetup> setup, std::shared_ptr<Loop> loop)
+  Producer(std::shared_ptr<const KafkaSinkSetup> setup, std::shared_ptr<Loop> loop, detail::Shared<detail::Graph> graph)
       : setup_(std::move(setup)),
         loop_(std::move(loop)),
+        graph_(std::move(graph)),
         brokers_("to_kafka()", setup_->options.brokers, setup_->options.reconnect, ready_),
         wait_(ready_->descriptor(loop_->executor())) {
     connect();
@@ -47,31 +38,40 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   }
 
   void send(const KafkaPayload& payload, std::unique_ptr<KafkaDelivery> delivery) override {
-    if (!backlog_.empty() || !produce(payload, delivery)) {
-      backlog_.push_back({payload, std::move(delivery)});
-    }
+    Record& record = backlog_.emplace_back(Record{payload, std::move(delivery), ++last_number_});
+    record.entry = std::prev(backlog_.end());
+    if (backlog_.size() == 1) produce_all();
     watch();
   }
 
+  void end() override {
+    ended_ = true;
+    ready_->notify();
+  }
+
  private:
-  struct Record;
-  using Records = std::list<std::unique_ptr<Record>>;
   struct Record {
-    std::unique_ptr<KafkaDelivery> delivery;
-    Records::iterator entry;
-  };
-  struct Waiting {
     KafkaPayload payload;
     std::unique_ptr<KafkaDelivery> delivery;
+    std::uint64_t number;                    // ascending
+    std::list<Record>::iterator entry = {};  // stays valid when the record moves to another list
   };
+  using Records = std::list<Record>;
 
   void connect() {
     Conf conf = setup_->configure();
+    const auto set = [&](const char* key, std::size_t value) {
+      rd_kafka_conf_set(conf.get(), key, std::to_string(value).c_str(), nullptr, 0);
+    };
+    if (batch_bytes_ > 0) set("batch.size", batch_bytes_);
+    if (alone_until_ > 0) set("batch.num.messages", 1);
+    batch_bytes_ = static_cast<std::size_t>(number_of(conf, "batch.size"));
     brokers_.watch(conf.get());
     client_ = make_client("to_kafka()", RD_KAFKA_PRODUCER, std::move(conf));
     events_.reset(rd_kafka_queue_get_main(client_));
     static constexpr std::uint64_t kOne = 1;
     rd_kafka_queue_io_event_enable(events_.get(), ready_->get(), &kOne, sizeof kOne);
+    outdated_ = false;
   }
 
   // Drops the records in flight. Their elements must stay valid until librdkafka no longer uses them, so this waits for
@@ -89,70 +89,46 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     in_flight_.clear();
   }
 
-  // Returns false if librdkafka's queue is full; `delivery` is then unchanged.
-  bool produce(const KafkaPayload& payload, std::unique_ptr<KafkaDelivery>& delivery) {
-    if (broken_ && !mend()) return false;
-    in_flight_.push_back(nullptr);
-    const auto entry = std::prev(in_flight_.end());
-    auto record = std::make_unique<Record>(Record{nullptr, entry});
-    const auto error = hand_over(payload, record.get());
-    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) {
-      record->delivery = std::move(delivery);
-      *entry = std::move(record);
+  // Continues until the backlog is empty or must wait for delivery reports. The end of a record may call send().
+  void produce_all() {
+    if (std::exchange(producing_, true)) return;
+    while (!backlog_.empty() && produce(backlog_.front())) {
+    }
+    producing_ = false;
+  }
+
+  // Returns false if the record must wait.
+  bool produce(Record& record) {
+    if (gives_up()) {
+      finish(backlog_, record, RD_KAFKA_RESP_ERR__AUTHENTICATION);
       return true;
     }
-    in_flight_.erase(entry);
+    if (alone_until_ > 0 && record.number > alone_until_) {
+      if (!in_flight_.empty()) return false;
+      alone_until_ = 0;
+      outdated_ = true;
+    }
+    if (outdated_) {
+      if (!in_flight_.empty()) return false;
+      disconnect();
+      connect();
+    }
+    const auto error = hand_over(client_, setup_->topic, record.payload, &record);
     if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && !in_flight_.empty()) return false;
-    if (error == RD_KAFKA_RESP_ERR__FATAL) {
-      broken_ = true;
-      return produce(payload, delivery);
+    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) {
+      in_flight_.splice(in_flight_.end(), backlog_, record.entry);
+    } else if (error == RD_KAFKA_RESP_ERR__FATAL) {
+      outdated_ = true;
+    } else {
+      finish(backlog_, record, error);
     }
-    std::exchange(delivery, nullptr)->over(failure(error));
     return true;
   }
 
-  rd_kafka_resp_err_t hand_over(const KafkaPayload& payload, void* opaque) {
-    Headers headers = headers_of(payload);
-    // librdkafka does not copy the value, which stays valid until the delivery has ended.
-    std::array<rd_kafka_vu_t, 6> parts{};
-    std::size_t count = 0;
-    parts[count].vtype = RD_KAFKA_VTYPE_TOPIC;
-    parts[count++].u.cstr = setup_->topic.c_str();
-    parts[count].vtype = RD_KAFKA_VTYPE_PARTITION;
-    parts[count++].u.i32 = payload.partition.value_or(RD_KAFKA_PARTITION_UA);
-    parts[count].vtype = RD_KAFKA_VTYPE_OPAQUE;
-    parts[count++].u.ptr = opaque;
-    if (payload.key) {
-      parts[count].vtype = RD_KAFKA_VTYPE_KEY;
-      parts[count++].u.mem = {const_cast<char*>(payload.key->data()), payload.key->size()};
-    }
-    if (payload.value) {
-      parts[count].vtype = RD_KAFKA_VTYPE_VALUE;
-      parts[count++].u.mem = {const_cast<char*>(payload.value->data()), payload.value->size()};
-    }
-    if (headers) {
-      parts[count].vtype = RD_KAFKA_VTYPE_HEADERS;
-      parts[count++].u.headers = headers.get();
-    }
-    rd_kafka_error_t* const refused = rd_kafka_produceva(client_, parts.data(), count);
-    if (refused == nullptr) {
-      static_cast<void>(headers.release());  // librdkafka owns them now
-      return RD_KAFKA_RESP_ERR_NO_ERROR;
-    }
-    const auto code = rd_kafka_error_code(refused);
-    rd_kafka_error_destroy(refused);
-    return code;
-  }
+  // Otherwise close() would never return for a wrong password.
+  bool gives_up() const { return ended_ && brokers_.refuses_login(); }
 
-  // After a fatal error of its idempotence, a producer accepts no more records. This replaces it when its last record
-  // has been reported.
-  bool mend() {
-    if (!in_flight_.empty()) return false;
-    disconnect();
-    connect();
-    broken_ = false;
-    return true;
-  }
+  void purge() { rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING); }
 
   // Waits only while records are in flight, so that io_context::run() can return.
   void watch() {
@@ -171,54 +147,103 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
 
   void serve() {
     brokers_.look();
+    producing_ = true;  // records that come meanwhile must wait for those that are sent again
+    Records again;
     while (const Event event{rd_kafka_queue_poll(events_.get(), 0)}) {
       if (rd_kafka_event_type(event.get()) == RD_KAFKA_EVENT_DR) {
-        take_reports(event.get());
+        take_reports(event.get(), again);
       } else if (rd_kafka_event_type(event.get()) == RD_KAFKA_EVENT_ERROR) {
         take_error(event.get());
       }
     }
-    while (!backlog_.empty() && produce(backlog_.front().payload, backlog_.front().delivery)) {
-      backlog_.pop_front();
-    }
+    const auto is_earlier = [](const Record& a, const Record& b) { return a.number < b.number; };
+    again.sort(is_earlier);
+    backlog_.merge(again, is_earlier);
+    if (gives_up()) purge();
+    producing_ = false;
+    produce_all();
   }
 
-  void take_reports(rd_kafka_event_t* event) {
-    std::array<const rd_kafka_message_t*, kReportsAtOnce> reports;
-    while (const auto count = rd_kafka_event_message_array(event, reports.data(), reports.size())) {
-      for (std::size_t i = 0; i < count; ++i) {
-        auto* record = static_cast<Record*>(reports[i]->_private);
-        auto delivery = std::move(record->delivery);
-        in_flight_.erase(record->entry);
-        delivery->over(failure(reports[i]->err));
+  // An event has the reports of one batch.
+  void take_reports(rd_kafka_event_t* event, Records& again) {
+    std::vector<const rd_kafka_message_t*> reports(rd_kafka_event_message_count(event));
+    reports.resize(rd_kafka_event_message_array(event, reports.data(), reports.size()));
+    const auto error = rd_kafka_event_error(event);
+    const bool splits = reports.size() > 1 && (is_of_size(error) || is_of_contents(error));
+    if (splits) make_batches_smaller(reports, error);
+    // A fatal error purges too. Such records fail, because a new client might meet the same error again and again.
+    const bool taken_back = error == RD_KAFKA_RESP_ERR__PURGE_QUEUE && rd_kafka_fatal_error(client_, nullptr, 0) == 0;
+    for (const rd_kafka_message_t* report : reports) {
+      Record& record = record_of(report);
+      if (splits || taken_back) {
+        again.splice(again.end(), in_flight_, record.entry);
+      } else {
+        finish(in_flight_, record, report->err);
       }
     }
   }
 
-  // Errors of single records are in their reports instead.
+  static Record& record_of(const rd_kafka_message_t* report) { return *static_cast<Record*>(report->_private); }
+
+  // Half of a batch that was too large is still more than half of the limit, so that size can stay.
+  void make_batches_smaller(const std::vector<const rd_kafka_message_t*>& refused, rd_kafka_resp_err_t error) {
+    if (is_of_size(error)) {
+      std::size_t bytes = 0;
+      for (const rd_kafka_message_t* report : refused) bytes += size_in_batch(record_of(report).payload);
+      batch_bytes_ = std::min(batch_bytes_, bytes / 2);
+    } else {
+      alone_until_ = std::max(alone_until_, record_of(refused.back()).number);
+    }
+    outdated_ = true;
+    purge();
+  }
+
+  // Errors of single records are in their reports instead. After a fatal error of its idempotence, a client accepts no
+  // more records.
   void take_error(rd_kafka_event_t* event) {
     const auto error = rd_kafka_event_error(event);
     const char* text = rd_kafka_event_error_string(event);
-    if (rd_kafka_event_error_is_fatal(event) != 0) broken_ = true;
-    if (!brokers_.take(error, text)) detail::notice(setup_->options.reconnect, "to_kafka()", text);
+    if (rd_kafka_event_error_is_fatal(event) != 0) outdated_ = true;
+    if (brokers_.take(error, text)) return;
+    if (error != RD_KAFKA_RESP_ERR__AUTHENTICATION)
+      return detail::notice(setup_->options.reconnect, "to_kafka()", text);
+    graph_->report(std::make_exception_ptr(Unavailable(message("the login was refused: " + std::string(text)))));
   }
 
-  std::exception_ptr failure(rd_kafka_resp_err_t error) const {
-    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return nullptr;
-    return std::make_exception_ptr(Error("to_kafka(\"" + setup_->topic + "\"): " + text_of(error)));
+  void finish(Records& list, Record& record, rd_kafka_resp_err_t error) {
+    auto outcome = failure(record.payload, error);
+    const auto delivery = std::move(record.delivery);
+    list.erase(record.entry);
+    delivery->over(std::move(outcome));
   }
+
+  std::exception_ptr failure(const KafkaPayload& payload, rd_kafka_resp_err_t error) const {
+    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return nullptr;
+    if (is_fault_of(payload, error)) return std::make_exception_ptr(Error(message(text_of(error))));
+    const bool has_reason = (brokers_.away() || brokers_.refuses_login()) && !brokers_.reason().empty();
+    return std::make_exception_ptr(
+        Unavailable(message(has_reason ? text_of(error) + " (" + brokers_.reason() + ")" : text_of(error))));
+  }
+
+  std::string message(const std::string& text) const { return "to_kafka(\"" + setup_->topic + "\"): " + text; }
 
   const std::shared_ptr<const KafkaSinkSetup> setup_;
   const std::shared_ptr<Loop> loop_;
+  const detail::Shared<detail::Graph> graph_;
   const std::shared_ptr<EventFd> ready_ = std::make_shared<EventFd>();
   Brokers brokers_;
   rd_kafka_t* client_ = nullptr;
   Queue events_;
   asio::posix::stream_descriptor wait_;
   bool watching_ = false;
-  bool broken_ = false;
+  bool producing_ = false;
+  bool ended_ = false;
+  bool outdated_ = false;          // the client is replaced when it has reported its last record
+  std::size_t batch_bytes_ = 0;    // batch.size of the next client; 0 before the first
+  std::uint64_t alone_until_ = 0;  // records up to this number get a batch each, because a broker refuses one of them
+  std::uint64_t last_number_ = 0;
   Records in_flight_;
-  std::deque<Waiting> backlog_;  // waits for space in librdkafka's queue; at most max_in_flight
+  Records backlog_;  // not yet in librdkafka's queue, in order; at most max_in_flight
 };
 
 }  // namespace
@@ -227,8 +252,8 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
 namespace penstock::detail {
 
 std::shared_ptr<KafkaProducer> KafkaProducer::create(std::shared_ptr<const KafkaSinkSetup> setup,
-                                                     std::shared_ptr<Loop> loop) {
-  return std::make_shared<kafka::Producer>(std::move(setup), std::move(loop));
+                                                     std::shared_ptr<Loop> loop, Shared<Graph> graph) {
+  return std::make_shared<kafka::Producer>(std::move(setup), std::move(loop), std::move(graph));
 }
 
 }  // namespace penstock::detail

@@ -18,13 +18,18 @@ void KafkaSinkSetup::check() const {
     throw Error("to_kafka(): max_in_flight must be at most " + std::to_string(kMostMessages) + ", but is " +
                 std::to_string(options.max_in_flight));
   }
+  if (options.config.contains("transactional.id")) {
+    throw Error("to_kafka(): config must not contain \"transactional.id\", because the sink has no transactions");
+  }
   kafka::try_client("to_kafka()", RD_KAFKA_PRODUCER, configure());
 }
 
 kafka::Conf KafkaSinkSetup::configure() const {
   const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect};
+  // Without a timeout, elements wait for the end of an outage.
+  const kafka::Settings preset = {{"enable.idempotence", "true"}, {"message.timeout.ms", "0"}};
   kafka::Conf conf = connection.configure({{"queue.buffering.max.messages", std::to_string(options.max_in_flight)}},
-                                          {{"enable.idempotence", "true"}}, options.config);
+                                          preset, options.config);
   rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);
   return conf;
 }

@@ -5,11 +5,31 @@ namespace penstock::kafka {
 bool TrackedOffsets::has_room() {
   const detail::MutexLock lock(mutex_);
   full_ = !tracker_.has_room();
-  return !full_;
+  return !full_ && !undelivered_;
 }
 
-void TrackedOffsets::done(const OffsetTracker::Position* first, std::size_t count) {
+void TrackedOffsets::hold() {
   const detail::MutexLock lock(mutex_);
+  ++tokens_;
+}
+
+bool TrackedOffsets::all_released() {
+  const detail::MutexLock lock(mutex_);
+  return tokens_ == 0;
+}
+
+std::optional<Commit> TrackedOffsets::undelivered() {
+  const detail::MutexLock lock(mutex_);
+  return undelivered_;
+}
+
+void TrackedOffsets::release(const OffsetTracker::Position* first, std::size_t count, bool done) {
+  const detail::MutexLock lock(mutex_);
+  --tokens_;
+  if (!done) {
+    for (std::size_t i = 0; i < count && !undelivered_; ++i) undelivered_ = tracker_.offset_of(first[i]);
+    return room_->notify();
+  }
   for (std::size_t i = 0; i < count; ++i) tracker_.done(first[i]);
   if (!full_ || !tracker_.has_room()) return;
   full_ = false;

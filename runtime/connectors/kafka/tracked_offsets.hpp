@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "penstock/detail/mutex.hpp"
@@ -18,7 +19,14 @@ class TrackedOffsets {
 
   // Returns whether another element can be added. If not, `room` is notified when it can.
   bool has_room();
-  void done(const OffsetTracker::Position* first, std::size_t count);
+
+  // Each token of elements calls these two, when it is made and when it is released. If its elements are not done,
+  // they are never committed, and `room` is notified.
+  void hold();
+  void release(const OffsetTracker::Position* first, std::size_t count, bool done);
+  bool all_released();
+  // The first element that was released without being done.
+  std::optional<Commit> undelivered();
 
   template <class F>
   auto with(F function) {
@@ -30,6 +38,8 @@ class TrackedOffsets {
   detail::Mutex mutex_;
   OffsetTracker tracker_ PENSTOCK_GUARDED_BY(mutex_);
   bool full_ PENSTOCK_GUARDED_BY(mutex_) = false;  // whether `room` must be notified
+  std::size_t tokens_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::optional<Commit> undelivered_ PENSTOCK_GUARDED_BY(mutex_);
   const std::shared_ptr<EventFd> room_;
 };
 

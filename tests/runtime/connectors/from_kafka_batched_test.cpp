@@ -119,7 +119,7 @@ TEST_F(FromKafkaBatched, ABatchThatFailedCountsAsDoneInAllOfItsPartitions) {
   EXPECT_THROW(source.drain(), std::runtime_error);
 }
 
-TEST_F(FromKafkaBatched, StopDoesNotCommitTheBatchInTheSinkAndStartEmitsItAgain) {
+TEST_F(FromKafkaBatched, StopCommitsTheBatchInTheSinkWhenItIsDone) {
   kafka.create("t", 1);
   kafka.fill("t", 0, 30);
   auto small = options();
@@ -135,13 +135,10 @@ TEST_F(FromKafkaBatched, StopDoesNotCommitTheBatchInTheSinkAndStartEmitsItAgain)
   EXPECT_TRUE(eventually([&] { return committed() == 10; }));
   valve.open();
   source.drain();
-  EXPECT_EQ(committed(), 10) << "it was processed after the stop";
+  EXPECT_EQ(committed(), 20);
   source.start();
   EXPECT_TRUE(eventually([&] { return committed() == 30; }));
-  auto expected = numbers(0, 20);
-  const auto again = numbers(10, 30);
-  expected.insert(expected.end(), again.begin(), again.end());
-  EXPECT_EQ(seen.values(), expected);
+  EXPECT_EQ(seen.values(), numbers(0, 30));
   source.stop();
   source.drain();
 }

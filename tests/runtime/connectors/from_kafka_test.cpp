@@ -65,6 +65,7 @@ TEST_F(FromKafka, EmitsAndCommitsSeveralTopicsEachPartitionInOrder) {
 }
 
 TEST_F(FromKafka, ATopicThatCannotBeReadIsReportedAndTheOthersContinue) {
+  NEEDS_MOCK_KAFKA();
   kafka.create("t", 1);
   kafka.fill("t", 0, 10);
   kafka.deny("missing", RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART);
@@ -231,6 +232,7 @@ TEST_F(FromKafka, StopCommitsAtOnce) {
 
 // The loop is blocked during this time.
 TEST_F(FromKafka, StopWaitsNoLongerThanCloseTimeoutForABrokerThatDoesNotAnswer) {
+  NEEDS_MOCK_KAFKA();
   kafka.create("t", 1);
   kafka.fill("t", 0, 10);
   auto patient = options();
@@ -268,28 +270,6 @@ TEST_F(FromKafka, CommitsAndLeavesWhenAllStreamsDownstreamHaveEnded) {
   EXPECT_TRUE(eventually([&] { return committed() == 4; }));
   source.drain();
   EXPECT_EQ(seen.values(), numbers(0, 4));
-}
-
-TEST_F(FromKafka, StopDoesNotCommitTheElementInTheSink) {
-  kafka.create("t", 1);
-  kafka.fill("t", 0, 10);
-  const auto source = from_kafka({"t"}, options());
-  source.sink([&](const KafkaMessage& message) -> asio::awaitable<void> {
-    seen.add(message.value);
-    if (message.offset == 3) co_await valve.pass();
-  });
-  source.start();
-  ASSERT_TRUE(eventually([&] { return valve.arrived() == 1; }));
-  source.stop();
-  EXPECT_TRUE(eventually([&] { return committed() == 3; }));
-  valve.open();
-  source.drain();
-  EXPECT_EQ(committed(), 3) << "it was processed after the stop";
-  source.start();
-  EXPECT_TRUE(eventually([&] { return committed() == 10; }));
-  EXPECT_EQ(seen.values()[4], "3");
-  source.stop();
-  source.drain();
 }
 
 TEST_F(FromKafka, AnElementThatFailedCountsAsDone) {
@@ -422,6 +402,7 @@ TEST_F(FromKafka, RefusesBadOptionsWithTheirNames) {
     return "taken";
   };
   EXPECT_THAT(refused([](auto& o) { o.config = {{"no.such.key", "1"}}; }), HasSubstr("no.such.key"));
+  EXPECT_THAT(refused([](auto& o) { o.config = {{"sasl.pasword", "secret"}}; }), ::testing::Not(HasSubstr("secret")));
   EXPECT_THAT(refused([](auto& o) { o.config = {{"fetch.min.bytes", "many"}}; }), HasSubstr("fetch.min.bytes"));
   EXPECT_THAT(refused([](auto& o) { o.config = {{"enable.auto.commit", "true"}}; }), HasSubstr("enable.auto.commit"));
   EXPECT_THAT(refused([](auto& o) {

@@ -13,6 +13,7 @@ using ::testing::HasSubstr;
 struct KafkaGroup : KafkaCase {};
 
 TEST_F(KafkaGroup, NothingIsLostWhenABrokerRestarts) {
+  NEEDS_MOCK_KAFKA();
   kafka.create("in", 1);
   kafka.create("out", 1);
   kafka.fill("in", 0, 100);

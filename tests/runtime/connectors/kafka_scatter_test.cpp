@@ -120,5 +120,21 @@ TEST_F(KafkaScatter, CommitsThroughARunningValueAndPastAFailedTask) {
   source.drain();
 }
 
+TEST_F(KafkaScatter, CommitsNothingThatNoWorkerCouldRun) {
+  kafka.create("t", 1);
+  kafka.fill("t", 0, 10);
+  const auto source = from_kafka({"t"}, options());
+  source.set_error_handler([&](std::exception_ptr error) { seen.add(what(error)); });
+  source.scatter(client)
+      .map([](const KafkaMessage& message) { return message.offset; })
+      .with({.worker = "nobody"})
+      .gather()
+      .on_error(ErrorPolicy::skip());
+  source.start();
+  ASSERT_TRUE(seen.is([](const auto& errors) { return !errors.empty() && errors.back().starts_with("from_kafka"); }));
+  EXPECT_THROW(source.drain(), NoWorker);
+  EXPECT_EQ(committed(), -1);
+}
+
 }  // namespace
 }  // namespace penstock

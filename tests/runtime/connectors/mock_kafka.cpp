@@ -1,5 +1,10 @@
 #include "tests/runtime/connectors/mock_kafka.hpp"
 
+#include <asio/ip/tcp.hpp>
+#include <asio/write.hpp>
+#include <cstdlib>
+
+#include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/message.hpp"
 
 namespace penstock::testing {
@@ -24,19 +29,95 @@ rd_kafka_t* client(rd_kafka_type_t type, const Settings& settings) {
   return made;
 }
 
+std::string real_broker() {
+  const char* address = std::getenv("PENSTOCK_TEST_KAFKA");
+  return address != nullptr ? address : "";
+}
+
+// Sends a request for one topic to a real broker, and returns its error.
+template <class Send, class Topics>
+std::string administer(rd_kafka_t* admin, Send send, Topics topics_of) {
+  const kafka::Queue queue(rd_kafka_queue_new(admin));
+  send(queue.get());
+  const kafka::Event event(rd_kafka_queue_poll(queue.get(), kTimeout));
+  if (!event) return "no answer";
+  if (rd_kafka_event_error(event.get())) return rd_kafka_event_error_string(event.get());
+  std::size_t count = 0;
+  const auto error = rd_kafka_topic_result_error(topics_of(event.get(), &count)[0]);
+  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? "" : rd_kafka_err2str(error);
+}
+
+// Appends numbers as Kafka's protocol has them.
+template <class... Numbers>
+void put(std::string& out, Numbers... numbers) {
+  const auto one = [&](auto number) {
+    for (int shift = 8 * sizeof number - 8; shift >= 0; shift -= 8) out += static_cast<char>(number >> shift);
+  };
+  (one(numbers), ...);
+}
+
 }  // namespace
 
-MockKafka::MockKafka() : client_(client(RD_KAFKA_PRODUCER, {})), cluster_(rd_kafka_mock_cluster_new(client_, 1)) {}
+MockKafka::MockKafka()
+    : real_(real_broker()),
+      client_(client(RD_KAFKA_PRODUCER, real_.empty() ? Settings{} : Settings{{"bootstrap.servers", real_}})),
+      cluster_(real_.empty() ? rd_kafka_mock_cluster_new(client_, 1) : nullptr) {}
 
 MockKafka::~MockKafka() {
-  rd_kafka_mock_cluster_destroy(cluster_);
+  for (const std::string& name : created_) {
+    rd_kafka_DeleteTopic_t* topic = rd_kafka_DeleteTopic_new(name.c_str());
+    const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_DeleteTopics(client_, &topic, 1, nullptr, queue); };
+    EXPECT_EQ(administer(client_, send, rd_kafka_DeleteTopics_result_topics), "") << name;
+    rd_kafka_DeleteTopic_destroy(topic);
+  }
+  if (!is_real()) rd_kafka_mock_cluster_destroy(cluster_);
   rd_kafka_destroy(client_);
 }
 
-std::string MockKafka::addresses() const { return rd_kafka_mock_cluster_bootstraps(cluster_); }
+std::string MockKafka::addresses() const { return is_real() ? real_ : rd_kafka_mock_cluster_bootstraps(cluster_); }
+
 void MockKafka::create(const std::string& topic, int partitions) {
-  rd_kafka_mock_topic_create(cluster_, topic.c_str(), partitions, 1);
+  if (!is_real()) {
+    rd_kafka_mock_topic_create(cluster_, topic.c_str(), partitions, 1);
+    return;
+  }
+  rd_kafka_NewTopic_t* made = rd_kafka_NewTopic_new(topic.c_str(), partitions, 1, nullptr, 0);
+  const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_CreateTopics(client_, &made, 1, nullptr, queue); };
+  const std::string error = administer(client_, send, rd_kafka_CreateTopics_result_topics);
+  rd_kafka_NewTopic_destroy(made);
+  if (!error.empty()) throw std::runtime_error("cannot create the topic " + topic + ": " + error);
+  created_.push_back(topic);
 }
+
+// No client library sends a marker, so this writes the produce request itself.
+void MockKafka::write_marker(const std::string& topic, int partition) {
+  using std::int16_t, std::int32_t, std::int64_t, std::int8_t;
+  constexpr int16_t kTransactionalAndControl = 0x30;
+  constexpr int16_t kCommit = 1;
+  std::string batch;
+  put(batch, int32_t{0}, int8_t{2}, int32_t{0}, kTransactionalAndControl);  // epoch, format, checksum, attributes
+  put(batch, int32_t{0}, int64_t{0}, int64_t{0}, int64_t{-1}, int16_t{-1}, int32_t{-1}, int32_t{1});  // one record
+  put(batch, int8_t{2 * 16}, int8_t{0}, int8_t{0}, int8_t{0});                                        // its 16 bytes
+  put(batch, int8_t{2 * 4}, int16_t{0}, kCommit, int8_t{2 * 6}, int16_t{0}, int32_t{0}, int8_t{0});   // key and value
+  std::string request;
+  put(request, kProduce, int16_t{3}, int32_t{1}, int16_t{0}, int16_t{-1}, int16_t{-1}, int32_t{kTimeout});
+  put(request, int32_t{1}, static_cast<int16_t>(topic.size()));
+  request += topic;
+  const auto size = static_cast<int32_t>(batch.size());
+  put(request, int32_t{1}, int32_t{partition}, size + 12, int64_t{0}, size);
+  request += batch;
+  std::string message;
+  put(message, static_cast<int32_t>(request.size()));
+
+  asio::io_context io;
+  asio::ip::tcp::socket socket(io);
+  const auto port = static_cast<std::uint16_t>(std::stoi(addresses().substr(addresses().find(':') + 1)));
+  socket.connect({asio::ip::address_v4::loopback(), port});
+  asio::write(socket, asio::buffer(message + request));
+  char answer = 0;
+  socket.read_some(asio::buffer(&answer, 1));
+}
+
 void MockKafka::down() { rd_kafka_mock_broker_set_down(cluster_, -1); }
 void MockKafka::up() { rd_kafka_mock_broker_set_up(cluster_, -1); }
 void MockKafka::answer_after(std::chrono::milliseconds time) {

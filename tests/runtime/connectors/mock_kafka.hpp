@@ -1,4 +1,6 @@
 // A mock Kafka cluster in the process of the test, from librdkafka. It has real sockets, groups and commits.
+//
+// If PENSTOCK_TEST_KAFKA has the address of a real broker, the tests use that one: see CONTRIBUTING.md.
 #pragma once
 
 #include <gmock/gmock.h>
@@ -24,7 +26,11 @@ class MockKafka {
   ~MockKafka();
 
   std::string addresses() const;
+  bool is_real() const { return cluster_ == nullptr; }
+  // On a real broker, throws if the topic exists. The destructor deletes the topics that were created.
   void create(const std::string& topic, int partitions);
+
+  // ---- these need the mock: begin the test with NEEDS_MOCK_KAFKA() ----
   void down();
   void up();
   // Delays all answers by this time. Requests take effect at once.
@@ -33,7 +39,10 @@ class MockKafka {
   void deny(const std::string& topic, rd_kafka_resp_err_t error);
   // Answers the next produce requests with these errors.
   void refuse_to_produce(const std::vector<rd_kafka_resp_err_t>& errors);
+  // Appends the marker that ends a transaction, as a real broker does.
+  void write_marker(const std::string& topic, int partition);
 
+  // ---- for both ----
   // Writes "0", "1", ... "n - 1" into a partition, or n numbers beginning with `from`.
   void fill(const std::string& topic, int partition, int n, int from = 0);
   // Returns the first n messages of a partition in order, or fewer after the deadline.
@@ -42,9 +51,14 @@ class MockKafka {
   std::int64_t committed(const std::string& group, const std::string& topic, int partition);
 
  private:
+  const std::string real_;  // empty for the mock
   rd_kafka_t* client_;
   rd_kafka_mock_cluster_t* cluster_;
+  std::vector<std::string> created_;
 };
+
+#define NEEDS_MOCK_KAFKA() \
+  if (kafka.is_real()) GTEST_SKIP() << "this test injects faults into the mock"
 
 // Options for a group on a loop of the test. Offsets are committed soon, and dead members are removed soon.
 inline KafkaSourceOptions group_options(const MockKafka& kafka, const LoopRef& loop) {

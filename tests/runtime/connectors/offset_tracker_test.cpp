@@ -183,5 +183,19 @@ TEST(OffsetTracker, AgreesWithASimpleModelInAnyOrder) {
   }
 }
 
+TEST_F(Tracker, SkipsOffsetsOnlyAfterElementsThatAreAllDone) {
+  tracker.skip_to({"t", 0, 5});
+  EXPECT_THAT(tracker.take_commits(), IsEmpty()) << "the position may belong to an earlier assignment";
+  tracker.done(add(0));
+  const auto second = add(1);
+  EXPECT_THAT(tracker.caught_up(), IsEmpty());
+  tracker.skip_to({"t", 0, 5});
+  EXPECT_THAT(tracker.take_commits(), ElementsAre(Commit{"t", 0, 1}));
+  tracker.done(second);
+  EXPECT_THAT(tracker.caught_up(), ElementsAre(Commit{"t", 0, 2}));
+  tracker.skip_to({"t", 0, 5});
+  EXPECT_THAT(tracker.take_commits(), ElementsAre(Commit{"t", 0, 5}));
+}
+
 }  // namespace
 }  // namespace penstock::kafka

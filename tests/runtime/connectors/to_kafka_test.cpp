@@ -80,6 +80,7 @@ TEST_F(ToKafkaTest, OneKeyStaysInOnePartition) {
 }
 
 TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
+  NEEDS_MOCK_KAFKA();
   source.pipe(to_kafka("t", options()));
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION,
                            RD_KAFKA_RESP_ERR__TRANSPORT, RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS});
@@ -93,6 +94,7 @@ TEST_F(ToKafkaTest, ABrokenConnectionNeitherDuplicatesNorReordersRecords) {
 }
 
 TEST_F(ToKafkaTest, RefusedElementsBecomeDeadLettersAndTheOthersArrive) {
+  NEEDS_MOCK_KAFKA();
   Stream<Failure> errors(thread);
   Inbox<std::string> failed;
   errors.sink(
@@ -108,6 +110,7 @@ TEST_F(ToKafkaTest, RefusedElementsBecomeDeadLettersAndTheOthersArrive) {
 }
 
 TEST_F(ToKafkaTest, ErrorsOfRefusedElementsAreThrownByDefault) {
+  NEEDS_MOCK_KAFKA();
   source.pipe(to_kafka("t", options()));
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE});
   source.emit("refused");
@@ -115,6 +118,7 @@ TEST_F(ToKafkaTest, ErrorsOfRefusedElementsAreThrownByDefault) {
 }
 
 TEST_F(ToKafkaTest, RetrySendsItAgain) {
+  NEEDS_MOCK_KAFKA();
   source.pipe(to_kafka("t", options())).on_error(ErrorPolicy::retry(3, 10ms));
   kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE});
   source.emit("again");
@@ -133,7 +137,76 @@ TEST_F(ToKafkaTest, ATooLargeElementFailsAlone) {
   EXPECT_THAT(arrived(2), ElementsAre("before", "behind"));
 }
 
+TEST_F(ToKafkaTest, RecordsKeepTheirTimestamp) {
+  Stream<KafkaRecord> records(thread);
+  records.pipe(to_kafka("t", options()));
+  const auto then = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now() - 1h);
+  records.emit({.value = "v", .timestamp = then});
+  records.drain();
+  EXPECT_EQ(kafka.read("t", 0, 1).at(0).timestamp, then);
+}
+
+// The tenth element completes the batch.
+const std::map<std::string, std::string> kBatchesOfTen = {{"batch.num.messages", "10"}, {"linger.ms", "2000"}};
+
+TEST_F(ToKafkaTest, ABatchThatIsTooLargeIsSentAgainInSmallerOnes) {
+  NEEDS_MOCK_KAFKA();
+  auto batched = options();
+  batched.config = kBatchesOfTen;
+  source.pipe(to_kafka("t", batched));
+  kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE});
+  for (int x = 0; x < 10; ++x) source.emit(std::to_string(x));
+  source.drain();
+  EXPECT_EQ(arrived(10), numbers(0, 10));
+}
+
+TEST_F(ToKafkaTest, OnlyTheInvalidRecordOfABatchFails) {
+  NEEDS_MOCK_KAFKA();
+  auto batched = options();
+  batched.config = kBatchesOfTen;
+  batched.config["max.in.flight"] = "1";
+  Stream<Failure> errors(thread);
+  errors.sink([&](const Failure& failure) { seen.add(std::any_cast<std::string>(failure.element)); });
+  source.pipe(to_kafka("t", batched)).on_error(ErrorPolicy::dead_letter(errors));
+  kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_INVALID_RECORD, RD_KAFKA_RESP_ERR_INVALID_RECORD});
+  for (int x = 0; x < 10; ++x) source.emit(std::to_string(x));
+  source.drain();
+  for (int x = 10; x < 20; ++x) source.emit(std::to_string(x));
+  source.drain();
+  EXPECT_THAT(seen.values(), ElementsAre("0"));
+  EXPECT_EQ(arrived(19), numbers(1, 20));
+}
+
+TEST_F(ToKafkaTest, AMissingPermissionIsNotSkipped) {
+  NEEDS_MOCK_KAFKA();
+  source.pipe(to_kafka("t", options())).on_error(ErrorPolicy::skip());
+  kafka.refuse_to_produce({RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED});
+  source.emit("refused");
+  EXPECT_THROW(source.drain(), Unavailable);
+}
+
+TEST_F(ToKafkaTest, ARefusedLoginIsReportedAndElementsWaitUntilTheStreamIsClosed) {
+  NEEDS_MOCK_KAFKA();  // which refuses every login
+  auto wrong = options();
+  wrong.config = {{"security.protocol", "sasl_plaintext"},
+                  {"sasl.mechanism", "SCRAM-SHA-256"},
+                  {"sasl.username", "u"},
+                  {"sasl.password", "wrong"}};
+  Inbox<std::string> notices;
+  wrong.reconnect.on_notice = [&](std::string_view text) { notices.add(std::string(text)); };
+  source.pipe(to_kafka("t", wrong)).on_error(ErrorPolicy::skip());
+  source.set_error_handler([&](std::exception_ptr error) { seen.add(what(error)); });
+  Inbox<bool> done;
+  source.emit("waits", Token::with_result(done.note()));
+  EXPECT_THAT(seen.next(), HasSubstr("the login was refused"));
+  EXPECT_TRUE(stays([&] { return done.size() == 0; }));
+  EXPECT_THROW(source.close(), Unavailable);
+  EXPECT_FALSE(done.next());
+  for (const auto& notice : notices.values()) EXPECT_THAT(notice, ::testing::Not(HasSubstr("answers again")));
+}
+
 TEST_F(ToKafkaTest, AFatalErrorOfItsIdempotenceIsNotTheEndOfTheSink) {
+  NEEDS_MOCK_KAFKA();
   source.pipe(to_kafka("t", options())).on_error(ErrorPolicy::retry(5, 10ms));
   source.emit("0");
   source.drain();
@@ -146,6 +219,7 @@ TEST_F(ToKafkaTest, AFatalErrorOfItsIdempotenceIsNotTheEndOfTheSink) {
 }
 
 TEST_F(ToKafkaTest, EmitWaitsAtTheInFlightLimitUntilTheBrokerIsBack) {
+  NEEDS_MOCK_KAFKA();
   auto narrow = options();
   narrow.max_in_flight = 10;
   narrow.reconnect.longest_pause = 300ms;
@@ -169,6 +243,7 @@ TEST_F(ToKafkaTest, EmitWaitsAtTheInFlightLimitUntilTheBrokerIsBack) {
 }
 
 TEST_F(ToKafkaTest, ElementsFailIfTheBrokerStaysAway) {
+  NEEDS_MOCK_KAFKA();
   auto impatient = options();
   impatient.config = {{"message.timeout.ms", "500"}};
   source.pipe(to_kafka("t", impatient));
@@ -183,6 +258,7 @@ TEST_F(ToKafkaTest, ElementsFailIfTheBrokerStaysAway) {
 }
 
 TEST_F(ToKafkaTest, TheEndWaitsForABrokerThatStaysAwayUntilItsElementsHaveFailed) {
+  NEEDS_MOCK_KAFKA();
   auto impatient = options();
   impatient.config = {{"message.timeout.ms", "1000"}};
   source.pipe(to_kafka("t", impatient));
@@ -195,6 +271,7 @@ TEST_F(ToKafkaTest, TheEndWaitsForABrokerThatStaysAwayUntilItsElementsHaveFailed
 }
 
 TEST_F(ToKafkaTest, DestroyedItDoesNotWaitForABrokerThatDoesNotAnswer) {
+  NEEDS_MOCK_KAFKA();
   auto sink = source.pipe(to_kafka("t", options()));
   source.emit("0");
   source.drain();
@@ -209,6 +286,7 @@ TEST_F(ToKafkaTest, DestroyedItDoesNotWaitForABrokerThatDoesNotAnswer) {
 }
 
 TEST_F(ToKafkaTest, ADestroyedGraphReleasesItsElementsInFlight) {
+  NEEDS_MOCK_KAFKA();
   kafka.down();
   std::atomic<int> released{0};
   {
@@ -247,6 +325,7 @@ TEST_F(ToKafkaTest, RefusesBadOptionsWithTheirNames) {
   EXPECT_THAT(refused([](auto& o) { o.config = {{"no.such.key", "1"}}; }), HasSubstr("no.such.key"));
   EXPECT_THAT(refused([](auto& o) { o.config = {{"acks", "1"}}; }), HasSubstr("acks"));
   EXPECT_EQ(refused([](auto& o) { o.config = {{"acks", "1"}, {"enable.idempotence", "false"}}; }), "taken");
+  EXPECT_THAT(refused([](auto& o) { o.config = {{"transactional.id", "x"}}; }), HasSubstr("transactional.id"));
   EXPECT_THAT(refused([](auto& o) { o.max_in_flight = 0; }), HasSubstr("max_in_flight"));
   EXPECT_THAT(refused([](auto& o) { o.brokers.clear(); }), HasSubstr(".brokers"));
   EXPECT_THAT(refused([](auto&) {}, ""), HasSubstr("topic"));

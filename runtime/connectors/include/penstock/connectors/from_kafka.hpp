@@ -9,12 +9,15 @@
 // Commits: the source commits the offset of a message when the message and all earlier ones of its partition are done.
 // A message is done when nothing references its element any more: the element has left the last sink, including
 // to_kafka(), also through windows, buffers and scatter().gather(). The source commits every commit_interval, when the
-// group reassigns partitions, and at stop(). So each message is processed at least once: after a crash, a rebalance or
-// a stop(), uncommitted messages are read again.
+// group reassigns partitions, and after stop(). So each message is processed at least once: after a crash or a
+// rebalance, uncommitted messages are read again.
 //
-// A message also counts as done if a node dropped it (filter(), unique(), destroy()) or if it failed and has no retries
-// left. With ErrorPolicy::dead_letter(errors), it is done when the stream `errors` has processed it. So
-// errors.map(text_of).pipe(to_kafka("failed", ...)) loses no message.
+// A message also counts as done if a node dropped it (filter(), unique(), destroy()), or if it failed for a reason of
+// its own and has no retries left. With ErrorPolicy::dead_letter(errors), it is done when the stream `errors` has
+// processed it. So errors.map(text_of).pipe(to_kafka("failed", ...)) loses no message.
+//
+// A message that failed because of an outage (Unavailable in error.hpp) is never committed. The source then stops with
+// that error, and the next start() or the next run continues with this message.
 //
 // Back-pressure: the source takes the next message when the previous one has been delivered. It stays a member of its
 // group however slow the stream is. Only a function that blocks the loop for longer than max.poll.interval.ms ends the
@@ -24,15 +27,17 @@
 // The source also pauses when max_outstanding messages cannot be committed yet. If a node collects more elements than
 // that before it emits, such as a window of 100,000, the stream never continues. Raise max_outstanding in this case.
 //
-// stop() commits and leaves the group. Elements that are in the stream at that time continue, but are not committed any
-// more. start() continues after the last commit. Before your program exits, call source.stop() and source.drain().
-// Otherwise the last messages are not committed, and are read again.
+// Before your program exits, call source.stop() and then source.drain() or source.close(). After stop(), the source
+// waits for the elements in flight, commits them, and leaves the group. drain() and close() wait for that. Messages in
+// an incomplete window are committed only by close(), which emits the window. Without either call, the source leaves
+// the group when no element has been in flight for close_timeout. start() continues after the last commit.
 //
 // Parameters:
 // - topics: the names of the topics.
 // - options.brokers: the addresses of some brokers: "host:9092,other:9092".
 // - options.group: the consumer group, under which offsets are committed.
-// - options.auto_offset_reset: where to start if the group has no commit: "earliest", "latest" or "error". Default:
+// - options.auto_offset_reset: where to start if the group has no commit, or if the topic's retention has deleted the
+//   next message: "earliest", "latest" or "error". reconnect.on_notice is told about deleted messages. Default:
 //   "earliest".
 // - options.config: further settings of librdkafka, such as {{"security.protocol", "ssl"}}.
 // - options.commit_interval: the time between commits. Default: 1 s.
@@ -75,8 +80,9 @@ struct KafkaSourceOptions {
   std::string brokers;
   // The consumer group, under which offsets are committed.
   std::string group;
-  // Where to start if the group has no commit: "earliest", "latest" or "error". "latest" skips messages that were
-  // written before the group got the partition, which happens some seconds after start(). Default: "earliest".
+  // Where to start if the group has no commit, or if its next message was deleted: "earliest", "latest" or "error".
+  // "latest" skips messages that were written before the group got the partition, which happens some seconds after
+  // start(). Default: "earliest".
   std::string auto_offset_reset = "earliest";
   // Further settings of librdkafka, such as {{"security.protocol", "ssl"}, {"fetch.min.bytes", "1000"}}. Settings that
   // have an option here are refused. librdkafka logs nothing unless you set "debug" or "log_level".

@@ -43,6 +43,8 @@ struct KafkaRecord {
   // Writes null instead of the value. This deletes the key from a compacted topic.
   bool tombstone = false;
   std::vector<KafkaHeader> headers = {};
+  // The time of the event, such as the timestamp of a KafkaMessage. Default: the time at which the record is sent.
+  std::optional<std::chrono::system_clock::time_point> timestamp = {};
 };
 
 }  // namespace penstock

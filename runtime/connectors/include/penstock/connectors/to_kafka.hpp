@@ -23,12 +23,20 @@
 //   (queue.buffering.max.kbytes).
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
 //
-// Errors: to_kafka() throws Error for invalid options, and names an unknown key of config. Elements wait while no
-// broker is available; reconnect.on_notice is called when the connection is lost and when it works again. If an element
-// finally fails, the sink's ErrorPolicy decides what happens. This happens if:
-// - the brokers did not confirm it within message.timeout.ms, 5 minutes by default;
-// - the brokers refused it;
-// - it is too large.
+// Errors: to_kafka() throws Error for invalid options, and names an unknown key of config. It does not accept
+// transactional.id.
+//
+// Elements wait while no broker is available; reconnect.on_notice is called when the connection is lost and when it
+// works again. They also wait while the brokers refuse the login, which the graph's error handler and the next drain()
+// get as Unavailable. An element fails in these cases:
+// - With Error, if it is too large or the broker refuses its contents. The sink's ErrorPolicy decides what happens.
+// - With Unavailable (error.hpp), if the topic is missing for 30 s or may not be written, if the login is still refused
+//   at close(), or if you set message.timeout.ms and that time has passed. No policy skips such an element, and
+//   from_kafka() does not commit it.
+//
+// A broker refuses a whole batch of elements, for example if the topic's max.message.bytes is less than batch.size. The
+// sink then sends them again in smaller batches, so only elements that are refused alone fail. Later elements that were
+// in flight can overtake them. To prevent that, set batch.size to the limit of the topic.
 //
 // ErrorPolicy::retry() writes the element again, after the elements that followed it.
 //
@@ -84,7 +92,12 @@ class KafkaSinkNode : public SendingSink<KafkaSinkNode<T>, T> {
 
   void start() override {
     Base::start();
-    producer_ = KafkaProducer::create(setup_, this->context().domain->shared_loop());
+    producer_ = KafkaProducer::create(setup_, this->context().domain->shared_loop(), this->graph());
+  }
+
+  void end_now(Delivery& delivery) override {
+    if (producer_) producer_->end();
+    Base::end_now(delivery);
   }
 
   void send(const T& value, Sent sent) {

@@ -1,6 +1,7 @@
 // The producer behind to_kafka(), without the headers of librdkafka.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <exception>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "penstock/connectors/kafka_message.hpp"
+#include "penstock/detail/graph.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {
@@ -29,11 +31,12 @@ struct KafkaPayload {
   std::optional<std::string_view> value;  // empty means null
   std::optional<std::int32_t> partition = {};
   const std::vector<KafkaHeader>* headers = nullptr;
+  std::optional<std::chrono::system_clock::time_point> timestamp = {};
 };
 
 inline KafkaPayload payload_of(const std::string& value) { return {.value = value}; }
 inline KafkaPayload payload_of(const KafkaRecord& record) {
-  KafkaPayload payload{.partition = record.partition};
+  KafkaPayload payload{.partition = record.partition, .timestamp = record.timestamp};
   if (record.key) payload.key = *record.key;
   if (!record.tombstone) payload.value = record.value;
   if (!record.headers.empty()) payload.headers = &record.headers;
@@ -43,11 +46,14 @@ inline KafkaPayload payload_of(const KafkaRecord& record) {
 // Use it on the loop's thread only.
 class KafkaProducer {
  public:
-  // Throws Error if librdkafka refuses the combination of options.
-  static std::shared_ptr<KafkaProducer> create(std::shared_ptr<const KafkaSinkSetup> setup, std::shared_ptr<Loop> loop);
+  // Throws Error if librdkafka refuses the combination of options. `graph` gets the errors that belong to no record.
+  static std::shared_ptr<KafkaProducer> create(std::shared_ptr<const KafkaSinkSetup> setup, std::shared_ptr<Loop> loop,
+                                               Shared<Graph> graph);
   virtual ~KafkaProducer() = default;
 
   virtual void send(const KafkaPayload& payload, std::unique_ptr<KafkaDelivery> delivery) = 0;
+  // The stream has ended. From now on, records fail instead of waiting if the brokers refuse the login.
+  virtual void end() = 0;
 };
 
 }  // namespace penstock::detail

@@ -1,0 +1,28 @@
+// Hands records to librdkafka, and tells what its errors mean for them.
+#pragma once
+
+#include <librdkafka/rdkafka.h>
+
+#include <cstddef>
+#include <string>
+
+#include "penstock/connectors/detail/kafka_producer.hpp"
+
+namespace penstock::kafka {
+
+// Queues the record. Its delivery report has `opaque`. librdkafka does not copy the value, which must stay valid until
+// then.
+rd_kafka_resp_err_t hand_over(rd_kafka_t* client, const std::string& topic, const detail::KafkaPayload& payload,
+                              void* opaque);
+
+// About the number of bytes that the record takes in a batch.
+std::size_t size_in_batch(const detail::KafkaPayload& payload);
+
+// Whether a broker refuses a whole batch with this error because of its size, or because of one of its records.
+bool is_of_size(rd_kafka_resp_err_t error);
+bool is_of_contents(rd_kafka_resp_err_t error);
+
+// Whether a record that failed alone with this error is at fault.
+bool is_fault_of(const detail::KafkaPayload& payload, rd_kafka_resp_err_t error);
+
+}  // namespace penstock::kafka
