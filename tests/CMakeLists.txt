@@ -81,6 +81,7 @@ if(PENSTOCK_BUILD_CLUSTER)
   add_subdirectory(chaos)
   add_subdirectory(engines)
   add_subdirectory(docs)
+  add_subdirectory(released)
   include(integration/deploy.cmake)
 endif()
 

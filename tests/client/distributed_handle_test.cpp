@@ -15,7 +15,7 @@ using penstock::matchers::ElementsAre;
 
 template <class Handle>
 constexpr bool kNamedKeepsItsType = std::is_same_v<decltype(std::declval<Handle>().named("")), Handle> &&
-                                    std::is_same_v<decltype(std::declval<Handle&>().named("")), Handle> &&
+                                    std::is_same_v<decltype(std::declval<Handle&>().named("")), Handle&> &&
                                     std::is_same_v<decltype(std::declval<const Handle&>().named("")), Handle>;
 
 using Numbers = DistributedStream<int>;

@@ -1,4 +1,4 @@
-// expect only: returns a floating-point state, but the state is an integer
+// expect warning: returns a floating-point state, but the state is an integer
 #include <penstock/runtime.hpp>
 
 int main() {

@@ -1,4 +1,4 @@
-// expect only: returns a wider integer than the state, which would overflow
+// expect warning: returns a wider integer than the state, which would overflow
 #include <penstock/runtime.hpp>
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// expect: returns a floating-point state, but the state is an integer
+// expect warning: returns a floating-point state, but the state is an integer
 #include <penstock/penstock.hpp>
 
 void sums(const penstock::DistributedStream<double>& stream) {

@@ -208,7 +208,7 @@ def squeeze(text):
 def check_messages_of_the_compiler_are_tested():
     expected = set()
     for case in (ROOT / "tests/compile_fail").glob("*.cpp"):
-        found = re.match(r"// expect(?: only)?: (.*)", case.read_text())
+        found = re.match(r"// expect(?: only| warning)?: (.*)", case.read_text())
         expected |= {found[1]} if found else set()
     page = (ROOT / "docs/compile-errors.md").read_text()
     messages = re.findall(r"^\| .* \| (`+.*`+) \|$", page, re.M)

@@ -13,14 +13,14 @@ namespace {
 
 using penstock::matchers::ElementsAre;
 
-// Whether named() and on_error() return the same type of handle by value.
+// Whether named() and on_error() return the same type of handle: a reference for a variable, otherwise a value.
 template <class Handle>
 constexpr bool kKeepsItsType =
     std::is_same_v<decltype(std::declval<Handle>().named("")), Handle> &&
-    std::is_same_v<decltype(std::declval<Handle&>().named("")), Handle> &&
+    std::is_same_v<decltype(std::declval<Handle&>().named("")), Handle&> &&
     std::is_same_v<decltype(std::declval<const Handle&>().named("")), Handle> &&
     std::is_same_v<decltype(std::declval<Handle>().on_error(ErrorPolicy::skip())), Handle> &&
-    std::is_same_v<decltype(std::declval<Handle&>().on_error(ErrorPolicy::skip())), Handle> &&
+    std::is_same_v<decltype(std::declval<Handle&>().on_error(ErrorPolicy::skip())), Handle&> &&
     std::is_same_v<decltype(std::declval<const Handle&>().on_error(ErrorPolicy::skip())), Handle>;
 
 static_assert(kKeepsItsType<Stream<int>>);

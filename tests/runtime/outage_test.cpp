@@ -47,7 +47,7 @@ TEST_F(Outage, IsNoDeadLetter) {
 }
 
 TEST_F(Outage, OfTheDeadLetterStreamLeavesTheElementNotDone) {
-  Stream<Failure> errors;
+  Stream<Failure> errors(loop);
   errors.buffer(5).sink([](const Failure&) { throw Unavailable("the disk is full"); });
   source.map(write_number).on_error(ErrorPolicy::dead_letter(errors));
   source.emit(3, token(3));

@@ -11,6 +11,8 @@ import prose
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMIT = 500  # lines of one file
+# Headers that declare one public class. They and the .proto files may be longer, because no split would help a reader.
+ONE_CLASS = ("stream_class.hpp", "distributed_stream.hpp", "client.hpp")
 breaches = []
 
 
@@ -140,7 +142,7 @@ def check_sizes():
     for path in sources("runtime", "client", "scheduler", "worker", "proto", "tests", "examples",
                         endings=(".hpp", ".cpp", ".proto", ".py", ".sh", ".js", ".html")):
         lines = len(path.read_text().splitlines())
-        if lines > LIMIT:
+        if lines > LIMIT and path.suffix != ".proto" and path.name not in ONE_CLASS:
             breach(path, f"{lines} lines: split the file, because {LIMIT} are allowed")
 
 

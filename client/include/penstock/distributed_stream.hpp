@@ -365,12 +365,16 @@ class DistributedStream : public detail::NotOnFutures<T> {
   Stream<T> gather(GatherOptions options = {}) const;
 
   // Sets the name of the node in errors, logs, pictures and the dashboard. Returns the same stream.
-  DistributedStream named(std::string name) const {
-    this->pin()->set_name(std::move(name));
-    return *this;
-  }
+  DistributedStream named(std::string name) const& { return with_node_name(*this, std::move(name)); }
+  DistributedStream& named(std::string name) & { return with_node_name(*this, std::move(name)); }
 
   // ---- for the library ----
+  // Also tells the workers the name, unlike with_name().
+  template <class Self>
+  static Self& with_node_name(Self& self, std::string name) {
+    self.pin()->set_name(std::move(name));
+    return self;
+  }
   explicit DistributedStream(detail::RemoteStream stream) : Base(std::move(stream)) {}
   DistributedStream(detail::RemoteStream stream, Stream<T> source)
       : Base(std::move(stream)), source_(std::move(source)) {}

@@ -34,14 +34,15 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/codec.hpp"
 #include "penstock/detail/cell.hpp"
-#include "penstock/detail/encoding.hpp"
 #include "penstock/detail/task_host.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/detail/when_done.hpp"
 #include "penstock/error.hpp"
 #include "penstock/interval.hpp"
 #include "penstock/loop.hpp"
+#include "penstock/stream.hpp"  // programs rely on it
 #include "penstock/task_error.hpp"
 
 namespace penstock {

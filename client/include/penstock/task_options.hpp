@@ -13,12 +13,27 @@
 #pragma once
 
 #include <compare>
+#include <concepts>
 #include <string>
 
 #include "penstock/interval.hpp"
 #include "penstock/size.hpp"
 
 namespace penstock {
+
+namespace detail {
+// An option without effect. It takes no number, so a priority that is given by position cannot end up here.
+struct IgnoredFlag {
+  constexpr IgnoredFlag() = default;
+  template <std::same_as<bool> Bool>
+  [[deprecated("local_when_short has no effect: remove it")]] constexpr IgnoredFlag(Bool flag)
+      : value(flag) {}                               // NOLINT
+  constexpr operator bool() const { return value; }  // NOLINT
+  friend constexpr auto operator<=>(const IgnoredFlag&, const IgnoredFlag&) = default;
+
+  bool value = false;
+};
+}  // namespace detail
 
 struct TaskOptions {
   // How often a task runs again after its function threw or timed out. Default: 0. Tasks of lost workers always run
@@ -30,6 +45,9 @@ struct TaskOptions {
   // The number of tasks that are sent and run together on one thread, at most 256. Each has its own result or error.
   // Default: 0, which combines short tasks into batches of about 200 us and sends long tasks alone.
   Size batch = 0;
+
+  // Deprecated and ignored. To run a short function in your program, call it before scatter() or after gather().
+  detail::IgnoredFlag local_when_short = {};
 
   // Of the waiting tasks of one client, those with a higher priority start first.
   int priority = 0;

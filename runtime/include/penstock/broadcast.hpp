@@ -30,7 +30,7 @@
 #include <string>
 #include <utility>
 
-#include "penstock/detail/encoding.hpp"
+#include "penstock/codec.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/shared_values.hpp"
 

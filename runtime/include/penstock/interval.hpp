@@ -13,6 +13,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <string_view>
 #include <type_traits>
 
@@ -41,6 +42,12 @@ class Interval : public Duration {
   constexpr Interval(Number) : Duration(0) {  // NOLINT
     static_assert(!std::is_arithmetic_v<Number>,
                   "times need a unit: write 10ms (using namespace std::chrono_literals)");
+  }
+
+  // Converts to milliseconds, rounded up. A template, so that it is never preferred to the conversion to Duration.
+  template <std::same_as<std::chrono::milliseconds> Milliseconds>
+  constexpr operator Milliseconds() const {  // NOLINT: implicit by design
+    return std::chrono::ceil<Milliseconds>(Duration(count()));
   }
 
   // Returns the duration, or throws Error if it is zero or negative. `what` begins the message: "rate_limit(): the

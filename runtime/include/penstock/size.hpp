@@ -11,6 +11,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <iosfwd>
 #include <limits>
 #include <string_view>
 #include <type_traits>
@@ -21,6 +22,8 @@ namespace penstock {
 // A number of elements, bytes or threads. Negative numbers throw Error.
 class Size {
  public:
+  // Zero.
+  constexpr Size() : Size(0, nullptr) {}
   // Accepts integers, enumerations, floating-point numbers (the fraction is dropped) and classes that convert to a
   // number.
   template <std::convertible_to<std::size_t> Number>
@@ -56,7 +59,39 @@ class Size {
     return size <=> Size(number);
   }
 
+  // These work as for std::size_t.
+  template <std::convertible_to<std::size_t> Number>
+  constexpr Size& operator+=(const Number& number) {
+    return *this = value() + number;
+  }
+  template <std::convertible_to<std::size_t> Number>
+  constexpr Size& operator-=(const Number& number) {
+    return *this = value() - number;
+  }
+  template <std::convertible_to<std::size_t> Number>
+  constexpr Size& operator*=(const Number& number) {
+    return *this = value() * number;
+  }
+  template <std::convertible_to<std::size_t> Number>
+  constexpr Size& operator/=(const Number& number) {
+    return *this = value() / number;
+  }
+  constexpr Size& operator%=(std::size_t number) { return *this = value() % number; }
+  constexpr Size& operator<<=(std::size_t bits) { return *this = value() << bits; }
+  constexpr Size& operator>>=(std::size_t bits) { return *this = value() >> bits; }
+  constexpr Size& operator&=(std::size_t bits) { return *this = value() & bits; }
+  constexpr Size& operator|=(std::size_t bits) { return *this = value() | bits; }
+  constexpr Size& operator^=(std::size_t bits) { return *this = value() ^ bits; }
+  constexpr Size& operator++() { return *this += 1U; }
+  constexpr Size& operator--() { return *this -= 1U; }
+  constexpr Size operator++(int) { return std::exchange(*this, value() + 1); }
+  constexpr Size operator--(int) { return std::exchange(*this, value() - 1); }
+  // Reads a number, which may be negative.
+  friend std::istream& operator>>(std::istream& in, Size& size);
+
  private:
+  constexpr std::size_t value() const { return *this; }
+
   template <class Number>
   static constexpr std::integral auto integer(const Number& number) {
     const auto plain = +number;  // also of an enumeration, or of a class that converts to a number

@@ -31,8 +31,8 @@
 #include <variant>
 #include <vector>
 
+#include "penstock/codec.hpp"
 #include "penstock/detail/accumulate_batch.hpp"
-#include "penstock/detail/encoding.hpp"
 #include "penstock/detail/function_codec.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/registration.hpp"

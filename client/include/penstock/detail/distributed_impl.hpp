@@ -103,10 +103,8 @@ class Accumulated : public DistributedStream<Out> {
   // Sets the state for the elements that enter the accumulate from now on. Thread-safe.
   void reset(const State& state) const { this->reset_state(detail::encoded(state)); }
 
-  Accumulated named(std::string name) const {
-    DistributedStream<Out>::named(std::move(name));
-    return *this;
-  }
+  Accumulated named(std::string name) const& { return this->with_node_name(*this, std::move(name)); }
+  Accumulated& named(std::string name) & { return this->with_node_name(*this, std::move(name)); }
 };
 
 template <class T>
@@ -161,7 +159,8 @@ class DistributedCollected : public DistributedStream<std::vector<T>> {
     return futures_.async_flush(std::forward<CompletionToken>(completion));
   }
 
-  DistributedCollected named(std::string name) const { return this->with_name(*this, std::move(name)); }
+  DistributedCollected named(std::string name) const& { return this->with_name(*this, std::move(name)); }
+  DistributedCollected& named(std::string name) & { return this->with_name(*this, std::move(name)); }
 
  private:
   Collected<detail::RemoteElement> futures_;

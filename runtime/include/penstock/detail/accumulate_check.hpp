@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/accumulate_warnings.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/passing.hpp"
 
@@ -104,19 +105,9 @@ consteval bool cuts_off_bits() {
 }
 
 template <class F, class State, class T, AccumulateForm kForm>
-consteval bool keeps_numbers() {
+consteval void warn_of_lost_numbers() {
   using Next = typename NextState<std::invoke_result_t<const F&, const State&, const T&>, kForm>::Type;
-  constexpr bool kKeeps = !cuts_off_fractions<State, Next>();
-  static_assert(
-      kKeeps,
-      "the function of accumulate() or keyed_accumulate() returns a floating-point state, but the state is an "
-      "integer, as the start value is: start from 0.0 instead of 0, or return an integer");
-  constexpr bool kFits = !cuts_off_bits<State, Next>();
-  static_assert(kFits,
-                "the function of accumulate() or keyed_accumulate() returns a wider integer than the state, which "
-                "would overflow: give a start value of the type that the function returns, or return the type of the "
-                "state");
-  return kKeeps && kFits;
+  warn_of_state<State, cuts_off_fractions<State, Next>(), cuts_off_bits<State, Next>()>();
 }
 
 // Checks everything at compile time. Use it in `if constexpr`, so that a refused function causes no further errors.
@@ -144,15 +135,15 @@ consteval bool can_accumulate() {
       static_assert(kIsState,
                     "the function of accumulate() and keyed_accumulate() must return the new state: a value "
                     "of the start value's type, or of a type that converts to it");
-      if constexpr (kIsState) return keeps_numbers<F, State, T, kForm>();
-      return false;
+      if constexpr (kIsState) warn_of_lost_numbers<F, State, T, kForm>();
+      return kIsState;
     } else {
       constexpr bool kIsPair = is_state_and_output<std::remove_cvref_t<Result>, State>();
       static_assert(kIsPair,
                     "with returns_state, the function of accumulate() must return a std::pair or std::tuple of "
                     "the new state and the output");
-      if constexpr (kIsPair) return keeps_numbers<F, State, T, kForm>();
-      return false;
+      if constexpr (kIsPair) warn_of_lost_numbers<F, State, T, kForm>();
+      return kIsPair;
     }
   } else {
     constexpr bool kInPlace = InPlace<F, State, T> && kForm == AccumulateForm::kState;

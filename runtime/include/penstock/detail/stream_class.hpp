@@ -142,14 +142,15 @@ class NodeHandle {
   void connect_outlet(detail::OutletBase& outlet, const NodeHandle& other, bool (*accepts)(detail::Upstreams*)) const;
   void disconnect_outlet(detail::OutletBase& outlet, const NodeHandle& other) const;
 
-  // Implement named() and on_error(). They return the handle by value, because it is often a temporary.
+  // Implement named() and on_error(). They return a reference only for a variable, because a handle is often a
+  // temporary.
   template <class Self>
-  static Self with_name(const Self& self, std::string name) {
+  static Self& with_name(Self& self, std::string name) {
     self.life()->set_name(std::move(name));
     return self;
   }
   template <class Self>
-  static Self with_policy(const Self& self, ErrorPolicy policy) {
+  static Self& with_policy(Self& self, ErrorPolicy policy) {
     self.apply(std::move(policy));
     return self;
   }
@@ -172,9 +173,11 @@ class Sink : public NodeHandle {
  public:
   using NodeHandle::NodeHandle;
   // Sets what happens to elements that fail: see failure.hpp. Returns the same sink.
-  Sink on_error(ErrorPolicy policy) const { return with_policy(*this, std::move(policy)); }
+  Sink on_error(ErrorPolicy policy) const& { return with_policy(*this, std::move(policy)); }
+  Sink& on_error(ErrorPolicy policy) & { return with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same sink.
-  Sink named(std::string name) const { return with_name(*this, std::move(name)); }
+  Sink named(std::string name) const& { return with_name(*this, std::move(name)); }
+  Sink& named(std::string name) & { return with_name(*this, std::move(name)); }
 };
 
 // A handle to a node that emits elements of type T: see stream.hpp.
@@ -234,9 +237,11 @@ class Stream : public NodeHandle {
   void disconnect(const NodeHandle& other) const { disconnect_outlet(*outlet_, other); }
 
   // Sets what happens to elements that fail: see failure.hpp. Returns the same stream.
-  Stream on_error(ErrorPolicy policy) const { return with_policy(*this, std::move(policy)); }
+  Stream on_error(ErrorPolicy policy) const& { return with_policy(*this, std::move(policy)); }
+  Stream& on_error(ErrorPolicy policy) & { return with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same stream.
-  Stream named(std::string name) const { return with_name(*this, std::move(name)); }
+  Stream named(std::string name) const& { return with_name(*this, std::move(name)); }
+  Stream& named(std::string name) & { return with_name(*this, std::move(name)); }
 
   // Calls op(stream) and returns its result, so that your own functions fit into a chain of nodes.
   template <class Op = Function>

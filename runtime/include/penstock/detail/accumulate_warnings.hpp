@@ -1,0 +1,33 @@
+// Warnings for a start value of accumulate() whose type is too small. They are no errors, because the program is right
+// if its results fit.
+#pragma once
+
+// Compilers hide warnings in the headers of installed libraries. The line marker makes the rest of this file an ordinary
+// header again, and the pragma keeps -Wpedantic from complaining about the marker.
+// clang-format off
+#pragma GCC system_header
+# 10 __FILE__
+// clang-format on
+
+namespace penstock::detail {
+
+template <class State>
+[[deprecated(
+    "the function of accumulate() or keyed_accumulate() returns a floating-point state, but the state is an "
+    "integer, as the start value is: start from 0.0 instead of 0, or return an integer")]] consteval void
+loses_fractions() {}
+
+template <class State>
+[[deprecated(
+    "the function of accumulate() or keyed_accumulate() returns a wider integer than the state, which would "
+    "overflow: give a start value of the type that the function returns, or return the type of the "
+    "state")]] consteval void
+loses_bits() {}
+
+template <class State, bool kLosesFractions, bool kLosesBits>
+consteval void warn_of_state() {
+  if constexpr (kLosesFractions) loses_fractions<State>();
+  if constexpr (kLosesBits) loses_bits<State>();
+}
+
+}  // namespace penstock::detail
