@@ -27,6 +27,24 @@ std::size_t utf8_length(std::string_view text) {
   return wrong ? 0 : length;
 }
 
+// `character` is one valid sequence.
+char32_t code_point(std::string_view character) {
+  char32_t code = static_cast<unsigned char>(character[0]);
+  if (character.size() > 1) code &= 0x7FU >> character.size();
+  for (const char next : character.substr(1)) code = code << 6 | (static_cast<unsigned char>(next) & 0x3FU);
+  return code;
+}
+
+bool changes_layout(char32_t code) {
+  return (code < 0x20 && code != '\t') || (code >= 0x7F && code <= 0x9F) || (code >= 0x2028 && code <= 0x202E) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
+void append_escape(std::string& out, std::string_view prefix, char32_t code, int digits) {
+  out += prefix;
+  while (digits-- > 0) out += "0123456789abcdef"[code >> (4 * digits) & 0xF];
+}
+
 }  // namespace
 
 bool is_utf8(std::string_view text) {
@@ -46,6 +64,36 @@ std::string valid_utf8(std::string_view text) {
     text.remove_prefix(std::max<std::size_t>(1, length));
   }
   return valid;
+}
+
+std::string printable(std::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, utf8_length(text));
+    if (character.empty()) {
+      append_escape(out, "\\x", static_cast<unsigned char>(text[0]), 2);
+    } else if (character == "\n" || character == "\r") {
+      out += character == "\n" ? "\\n" : "\\r";
+    } else if (const char32_t code = code_point(character); changes_layout(code)) {
+      append_escape(out, "\\u", code, 4);
+    } else {
+      out += character;
+    }
+    text.remove_prefix(std::max<std::size_t>(1, character.size()));
+  }
+  return out;
+}
+
+std::string printable_lines(std::string_view text, std::string_view indent) {
+  std::string out;
+  for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    std::string_view line = text.substr(0, end);
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    out.append(printable(line)).append("\n").append(indent);
+    text.remove_prefix(end + 1);
+  }
+  return out + printable(text);
 }
 
 }  // namespace penstock::detail

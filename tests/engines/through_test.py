@@ -107,7 +107,8 @@ def gives_up_with_the_last_lines_of_the_command(cluster):
     detaching = cluster.launcher(1, "true")
     for process in (launcher, local):
         assert process.wait() == 2
-        assert "5 times in a row, last with exit code 7. Its last lines:\ntoken=***\nno such partition" in process.log()
+        assert "5 times in a row, last with exit code 7. Its last lines:\n    | token=***\n    | no such partition" \
+            in process.log()
         assert "secret" not in process.log()
     assert detaching.wait() == 2 and "must run as long as its worker" in detaching.log()
 

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,38 @@ TEST_F(Log, KeepsTheLevelOfLinesFromAnotherProcess) {
   detail::forward_log("local-1", written);
   detail::forward_log("local-1", "2026-12-17 error of a user's own");
   EXPECT_THAT(lines, ElementsAre("3 local-1: worker: no memory", "1 local-1: 2026-12-17 error of a user's own"));
+}
+
+TEST_F(Log, ShowsControlCharactersAndInvalidBytesAsText) {
+  collect();
+  const std::string text =
+      std::string("\0", 1) + "\x1b[2J\r\x7f\u009b\u2028\u202e \x9b\xc0\x8a\xe2\x82 é€\U0001F4A7\t\\";
+  const std::string shown =
+      "\\u0000\\u001b[2J\\r\\u007f\\u009b\\u2028\\u202e \\x9b\\xc0\\x8a\\xe2\\x82 é€\U0001F4A7\t\\";
+  detail::log(LogLevel::kError, "stream", text);
+  detail::forward_log("a\nb", text + "\r");
+  detail::forward_log("twice", shown);
+  EXPECT_THAT(lines, ElementsAre("3 stream: " + shown, "1 a\\nb: " + shown, "1 twice: " + shown));
+}
+
+TEST_F(Log, MarksTheFurtherLinesOfAMessage) {
+  CaptureStderr();
+  detail::log(LogLevel::kError, "stream", "one\r\n2026-01-01 00:00:00.000 error two\n");
+  detail::forward_log("w\x1b", "three\nfour");
+  EXPECT_THAT(GetCapturedStderr(),
+              ::testing::EndsWith("stream: one\n    | 2026-01-01 00:00:00.000 error two\n[w\\u001b] three\\nfour\n"));
+}
+
+TEST(LogDeathTest, ReadsItsLevelInAnyCase) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, because the level is read only once
+  const auto exit_with_level = [](const char* text) {
+    setenv("PENSTOCK_LOG_LEVEL", text, 1);
+    std::_Exit(static_cast<int>(detail::least_logged()));
+  };
+  EXPECT_EXIT(exit_with_level("INFO"), ::testing::ExitedWithCode(1), "^$");
+  EXPECT_EXIT(exit_with_level("Warning"), ::testing::ExitedWithCode(2), "^$");
+  EXPECT_EXIT(exit_with_level(" error\r"), ::testing::ExitedWithCode(3), "^$");
+  EXPECT_EXIT(exit_with_level("Loud"), ::testing::ExitedWithCode(2), "PENSTOCK_LOG_LEVEL is 'Loud'");
 }
 
 // The log handler may use streams that log.

@@ -4,7 +4,9 @@
 // their functions print is logged as kInfo, with the worker's name in front: "local-4711-1: hello".
 //
 // The environment variable PENSTOCK_LOG_LEVEL sets the lowest level that is logged: debug, info, warn, error or off.
-// The default is warn. Lines that functions print are always logged.
+// The default is warn. The case does not matter. Lines that functions print are always logged.
+//
+// The log is valid UTF-8 and cannot control a terminal. It shows control characters as \u001b, and invalid bytes as \xe9.
 //
 // Errors: the handler must not throw.
 //
@@ -28,7 +30,7 @@ namespace penstock {
 enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError };
 
 // Receives one message, without a time stamp: "client: lost the scheduler at 10.0.0.5:8786 ...". It can have several
-// lines if it contains the text of an exception.
+// lines if it contains the text of an exception. Each further line is indented and begins with "|".
 using LogHandler = std::function<void(LogLevel level, std::string_view text)>;
 
 // Passes all log messages to `handler` instead of standard error. An empty handler restores standard error. Any thread.

@@ -1,4 +1,4 @@
-// Checks and repairs UTF-8, for receivers that require it.
+// Checks and repairs UTF-8, for receivers that require it, and for logs and terminals.
 #pragma once
 
 #include <string>
@@ -10,5 +10,13 @@ bool is_utf8(std::string_view text);
 
 // Replaces each invalid byte with U+FFFD.
 std::string valid_utf8(std::string_view text);
+
+// Returns one line of valid UTF-8 that cannot control a terminal. Control characters other than the tab are written as
+// in JSON (\n, \u001b), and so are Unicode's line separators and overrides of the writing direction. Invalid bytes are
+// written as \xe9. Backslashes stay, so a second call changes nothing.
+std::string printable(std::string_view text);
+
+// The same, but keeps the line breaks, and writes `indent` after each of them.
+std::string printable_lines(std::string_view text, std::string_view indent = "");
 
 }  // namespace penstock::detail
