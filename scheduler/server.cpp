@@ -86,7 +86,10 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
   parts->listener->start(std::move(acceptor), [driver = &parts->driver] { driver->dropped_connection(); });
 
   if (options.dashboard) {
-    auto dashboard = Dashboard::start({options.dashboard_address, options.dashboard_port},
+    auto dashboard = Dashboard::start({.address = options.dashboard_address,
+                                       .port = options.dashboard_port,
+                                       .allowed_hosts = options.dashboard_allowed_hosts,
+                                       .allowed_hosts_option = options.dashboard_allowed_hosts_option},
                                       [driver = &parts->driver] { return driver->snapshot(); });
     if (!dashboard.ok()) return dashboard.status();
     parts->dashboard = std::move(*dashboard);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "proto/limits.hpp"
@@ -31,6 +32,8 @@ struct ServerOptions {
   // Disconnects a peer if more bytes than this wait to be sent to it, because it has stopped reading.
   std::size_t max_waiting_bytes = proto_limits::kMaxWaitingBytes;
   CoreOptions core;
+  std::vector<std::string> dashboard_allowed_hosts;  // see DashboardOptions
+  std::string dashboard_allowed_hosts_option = "--dashboard-allowed-hosts";
 };
 
 class Server {

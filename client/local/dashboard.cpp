@@ -55,7 +55,11 @@ class Dashboard::State {
  public:
   State(const NodeHandle& stream, DashboardOptions options) : graph_(stream), started_(now()) {
     look();
-    auto server = scheduler::Dashboard::start({options.address, options.port}, [this] { return snapshot(); });
+    auto server = scheduler::Dashboard::start({.address = options.address,
+                                               .port = options.port,
+                                               .allowed_hosts = options.allowed_hosts,
+                                               .allowed_hosts_option = "DashboardOptions::allowed_hosts"},
+                                              [this] { return snapshot(); });
     if (!server.ok()) throw Error("Dashboard: " + std::string(server.status().message()));
     server_ = std::move(*server);
     thread_ = std::thread([this] { run(); });

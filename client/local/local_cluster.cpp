@@ -133,6 +133,8 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, con
   server.port = 0;
   server.dashboard = options.dashboard;
   server.dashboard_port = options.dashboard_port;
+  server.dashboard_allowed_hosts = options.dashboard_allowed_hosts;
+  server.dashboard_allowed_hosts_option = "LocalOptions::dashboard_allowed_hosts";
   server.token = token;
   server.core.no_worker_timeout = kNoWorkerTimeout;
   server.core.advice = {

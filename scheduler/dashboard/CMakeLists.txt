@@ -26,6 +26,7 @@ add_custom_command(
 
 penstock_library(penstock_dashboard
   ${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
+  allowed_hosts.cpp
   errors_json.cpp
   json.cpp
   metrics.cpp

@@ -6,6 +6,7 @@
 #include <absl/strings/str_split.h>
 #include <absl/strings/strip.h>
 
+#include <algorithm>
 #include <cmath>
 
 #include "scheduler/dashboard/assets.hpp"
@@ -34,12 +35,20 @@ HttpResponse live(std::string type, std::string body) {
   return out;
 }
 
-HttpResponse short_page(int status, const std::string& reason, const std::string& text) {
+// Returns a relative link from `path` to the first page.
+std::string root_from(std::string_view path) {
+  std::string root = "./";
+  for (auto slashes = std::count(path.begin(), path.end(), '/'); slashes > 1; --slashes) root += "../";
+  return root;
+}
+
+HttpResponse short_page(std::string_view path, int status, const std::string& reason, const std::string& text) {
+  const std::string root = root_from(path);
   std::string body =
       absl::StrCat("<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\"><title>", reason,
-                   "</title><link rel=\"icon\" href=\"/assets/icon.svg\"><link rel=\"stylesheet\" "
-                   "href=\"/assets/base.css\"></head><body><main class=\"message\"><h1>",
-                   reason, "</h1><p>", text, "</p><p><a href=\"/\">Go to the dashboard</a></p></main></body></html>\n");
+                   "</title><link rel=\"icon\" href=\"", root, "assets/icon.svg\"><link rel=\"stylesheet\" href=\"",
+                   root, "assets/base.css\"></head><body><main class=\"message\"><h1>", reason, "</h1><p>", text,
+                   "</p><p><a href=\"", root, "\">Go to the dashboard</a></p></main></body></html>\n");
   return response(status, reason, kHtml, std::move(body));
 }
 
@@ -59,7 +68,7 @@ HttpResponse short_json(int status, const std::string& reason, std::string_view 
 
 HttpResponse refusal(std::string_view path, int status, const std::string& reason, const std::string& text) {
   return absl::StartsWith(absl_view(path), "/api/") ? short_json(status, reason, text)
-                                                    : short_page(status, reason, text);
+                                                    : short_page(path, status, reason, text);
 }
 
 HttpResponse moved(std::string to) {
@@ -68,11 +77,13 @@ HttpResponse moved(std::string to) {
   return out;
 }
 
-HttpResponse not_found() { return short_page(404, "Not Found", "There is no page at this path."); }
+HttpResponse not_found(std::string_view path) {
+  return refusal(path, 404, "Not Found", "There is no page at this path.");
+}
 
 HttpResponse asset(std::string_view name, std::string_view if_none_match) {
   const Asset* found = find_asset(name);
-  if (found == nullptr) return not_found();
+  if (found == nullptr) return not_found(absl::StrCat("/assets/", absl_view(name)));
   HttpResponse out;
   if (found->etag == if_none_match) {
     out = {304, "Not Modified", {}, {}};
@@ -87,7 +98,9 @@ HttpResponse asset(std::string_view name, std::string_view if_none_match) {
 // Pages may load scripts, styles and data only from this server, and no other page may embed them in a frame.
 void add_security_fields(HttpResponse& out) {
   out.fields.emplace_back("Content-Security-Policy",
-                          "default-src 'none'; script-src 'self'; style-src 'self'; "
+                          "default-src 'none'; script-src 'self' "
+                          "'sha256-b2mapfSqYt22ABhWwB8vD9hYTiJGeVFxd4RoIhsqbUM='; "  // the script in index.html
+                          "style-src 'self'; "
                           "img-src 'self'; connect-src 'self'; base-uri 'none'; "
                           "form-action 'none'; frame-ancestors 'none'");
   out.fields.emplace_back("X-Content-Type-Options", "nosniff");
@@ -98,8 +111,8 @@ void add_security_fields(HttpResponse& out) {
 }  // namespace
 
 Router::Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
-               std::chrono::steady_clock::duration reuse)
-    : take_snapshot_(std::move(snapshot)), counters_(std::move(counters)), reuse_(reuse) {}
+               std::chrono::steady_clock::duration reuse, AllowedHosts hosts)
+    : take_snapshot_(std::move(snapshot)), counters_(std::move(counters)), reuse_(reuse), hosts_(std::move(hosts)) {}
 
 const Snapshot& Router::snapshot() {
   const auto now = std::chrono::steady_clock::now();
@@ -112,15 +125,23 @@ const Snapshot& Router::snapshot() {
 }
 
 HttpResponse Router::respond(const HttpRequest& request) {
+  const std::size_t question = request.target.find('?');
+  const std::string_view query =
+      question == std::string_view::npos ? std::string_view() : request.target.substr(question + 1);
+  std::string_view path = request.target.substr(0, question);
+  if (path.starts_with("//")) path.remove_prefix(1);  // from a proxy that replaces "/penstock" with "/"
   HttpResponse out;
-  if (request.method != "GET" && request.method != "HEAD") {
-    out = refusal(request.target, 405, "Method Not Allowed", "Only GET and HEAD are allowed.");
+  // Health checks of proxies send any name, and /health shows no names or errors.
+  if (path != "/health" && !hosts_.allows(request.host)) {
+    out = refusal(path, 403, "Forbidden",
+                  "The dashboard does not answer to this host name. Use localhost or a numeric address, or allow the "
+                  "name with " +
+                      hosts_.option() + " if it is yours.");
+  } else if (request.method != "GET" && request.method != "HEAD") {
+    out = refusal(path, 405, "Method Not Allowed", "Only GET and HEAD are allowed.");
     out.fields.emplace_back("Allow", "GET, HEAD");
   } else {
-    const std::size_t question = request.target.find('?');
-    const std::string_view query =
-        question == std::string_view::npos ? std::string_view() : request.target.substr(question + 1);
-    out = route(request.target.substr(0, question), query, request);
+    out = route(path, query, request);
   }
   add_security_fields(out);
   return out;
@@ -128,7 +149,7 @@ HttpResponse Router::respond(const HttpRequest& request) {
 
 HttpResponse Router::route(std::string_view path, std::string_view query, const HttpRequest& request) {
   if (path == "/") return asset("index.html", request.if_none_match);
-  if (path == "/status") return moved("/#/workers");
+  if (path == "/status") return moved("./#/workers");
   if (path == "/favicon.ico") return asset("icon.svg", request.if_none_match);
   if (path == "/health") return live(kJson, health_json(snapshot()));
   if (path == "/metrics") return live(kMetricsContentType, metrics_text(snapshot(), counters_()));
@@ -138,9 +159,7 @@ HttpResponse Router::route(std::string_view path, std::string_view query, const 
     const Snapshot& now = snapshot();
     if (auto body = streams_json(now, wall_, {name.data(), name.size()})) return live(kJson, *std::move(body));
   }
-  if (!absl::ConsumePrefix(&name, "/assets/")) {
-    return refusal(path, 404, "Not Found", "There is no page at this path.");
-  }
+  if (!absl::ConsumePrefix(&name, "/assets/")) return not_found(path);
   return asset({name.data(), name.size()}, request.if_none_match);
 }
 

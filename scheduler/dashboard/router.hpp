@@ -9,7 +9,9 @@
 //   GET /health           {"status": "ok", ...}
 //
 // HEAD gives the same answer without the body. Other methods get 405, and other paths 404. Errors are JSON ({"error":
-// "..."}) for paths below /api/, and a page for others.
+// "..."}) for paths below /api/, and a page for others. A host that is not allowed gets 403, except from /health.
+//
+// All links and redirects are relative, so that a reverse proxy can serve the dashboard below a path.
 #pragma once
 
 #include <chrono>
@@ -21,6 +23,7 @@
 #include <vector>
 
 #include "scheduler/core/snapshot.hpp"
+#include "scheduler/dashboard/allowed_hosts.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
 
 namespace penstock::scheduler {
@@ -29,6 +32,7 @@ struct HttpRequest {
   std::string_view method;
   std::string_view target;         // path and query
   std::string_view if_none_match;  // the value of that header field, or empty
+  std::string_view host = {};      // the same
 };
 
 struct HttpResponse {
@@ -43,7 +47,7 @@ class Router {
  public:
   // Reuses a snapshot that is younger than `reuse`, so that many viewers do not slow the scheduler down.
   Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
-         std::chrono::steady_clock::duration reuse);
+         std::chrono::steady_clock::duration reuse, AllowedHosts hosts = {});
 
   HttpResponse respond(const HttpRequest& request);
 
@@ -55,6 +59,7 @@ class Router {
   const std::function<Snapshot()> take_snapshot_;
   const std::function<HttpCounters()> counters_;
   const std::chrono::steady_clock::duration reuse_;
+  AllowedHosts hosts_;
   std::optional<Snapshot> last_;
   std::chrono::steady_clock::time_point taken_;
   std::chrono::system_clock::time_point wall_;

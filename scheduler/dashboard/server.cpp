@@ -127,6 +127,14 @@ absl::Status bind_error(const std::error_code& error, const DashboardOptions& op
   return absl::UnavailableError(text);
 }
 
+AllowedHosts allowed_hosts(const DashboardOptions& options, asio::ip::address address) {
+  if (address.is_v6() && address.to_v6().is_v4_mapped()) {
+    address = asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
+  }
+  if (!address.is_loopback() && options.allowed_hosts.empty()) return {};
+  return {options.allowed_hosts, options.allowed_hosts_option};
+}
+
 }  // namespace
 
 // Used on the HTTP thread, except for construction, open() and destruction.
@@ -137,7 +145,8 @@ class Dashboard::Server {
         address_(std::move(address)),
         traffic_(options_.max_connections, options_.read_timeout),
         router_(
-            std::move(snapshot), [this] { return traffic_.counters(); }, options_.reuse_snapshot),
+            std::move(snapshot), [this] { return traffic_.counters(); }, options_.reuse_snapshot,
+            allowed_hosts(options_, address_)),
         watch_timer_(context_) {}
 
   ~Server() {
@@ -214,11 +223,14 @@ class Dashboard::Server {
     const auto& header = request->header();
     const std::string method = header.method().c_str();
     const std::string& target = header.request_target();
-    const auto tag = header.opt_value_of(restinio::http_field::if_none_match);
+    const auto field = [&header](restinio::http_field_t name) {
+      const auto value = header.opt_value_of(name);
+      return value ? std::string_view(value->data(), value->size()) : std::string_view();
+    };
     HttpResponse response;
     try {
-      response =
-          router_.respond({method, target, tag ? std::string_view(tag->data(), tag->size()) : std::string_view()});
+      response = router_.respond(
+          {method, target, field(restinio::http_field::if_none_match), field(restinio::http_field::host)});
     } catch (const std::exception& error) {
       log().error("dashboard: {} failed: {}", target, error.what());
       response = {500, "Internal Server Error", {{"Content-Type", "text/plain"}}, "failed\n"};
@@ -278,6 +290,12 @@ absl::StatusOr<std::unique_ptr<Dashboard>> Dashboard::start(DashboardOptions opt
   if (error) {
     return absl::InvalidArgumentError(
         fmt::format("--dashboard-address \"{}\" is not a numeric IP address", options.address));
+  }
+  std::erase(options.allowed_hosts, "");
+  for (const std::string& name : options.allowed_hosts) {
+    if (AllowedHosts::is_valid(name)) continue;
+    return absl::InvalidArgumentError(fmt::format(
+        "{}: \"{}\" is not a host name. Write a name such as proxy.example.org", options.allowed_hosts_option, name));
   }
   auto server = std::make_unique<Server>(std::move(options), address, std::move(snapshot));
   const absl::Status status = server->open();

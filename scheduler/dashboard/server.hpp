@@ -17,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "scheduler/core/snapshot.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
@@ -31,12 +32,16 @@ struct DashboardOptions {
   std::chrono::milliseconds read_timeout{10'000};  // for receiving a request, and between two requests
   std::chrono::milliseconds write_timeout{10'000};
   std::chrono::milliseconds reuse_snapshot{100};  // a younger snapshot answers several requests
+  // Names that requests may have besides those of this machine: see AllowedHosts. If there are none, and the address is
+  // not loopback, all names are allowed, because containers and services have names that this process cannot know.
+  std::vector<std::string> allowed_hosts = {};
+  std::string allowed_hosts_option = "--dashboard-allowed-hosts";  // how users set them, for error messages
 };
 
 class Dashboard {
  public:
   // Starts a thread that serves requests. `snapshot` is called on that thread until the destructor returns. Errors:
-  // InvalidArgument for an invalid address, AlreadyExists if the port is in use, PermissionDenied and Unavailable.
+  // InvalidArgument for an invalid address or name, AlreadyExists if the port is in use, PermissionDenied and Unavailable.
   static absl::StatusOr<std::unique_ptr<Dashboard>> start(DashboardOptions options, std::function<Snapshot()> snapshot);
 
   // Closes all connections and joins the thread. Must not be called from `snapshot`.

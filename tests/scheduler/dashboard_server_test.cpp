@@ -126,6 +126,10 @@ class DashboardServer : public ::testing::Test {
     return exchange(method + " " + target + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n" + fields + "\r\n");
   }
 
+  std::string request_for(const std::string& host, const std::string& target = "/api/v1/status") {
+    return exchange("GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: close\r\n\r\n");
+  }
+
   static std::string body(const std::string& response) {
     const std::size_t end = response.find("\r\n\r\n");
     return end == std::string::npos ? "" : response.substr(end + 4);
@@ -150,7 +154,7 @@ class DashboardServer : public ::testing::Test {
 TEST_F(DashboardServer, AnswersEveryPath) {
   start();
   EXPECT_THAT(request("GET", "/"), AllOf(StartsWith("HTTP/1.1 200 "), HasSubstr("text/html")));
-  EXPECT_THAT(request("GET", "/status"), AllOf(StartsWith("HTTP/1.1 302 "), HasSubstr("Location: /#/workers\r\n")));
+  EXPECT_THAT(request("GET", "/status"), AllOf(StartsWith("HTTP/1.1 302 "), HasSubstr("Location: ./#/workers\r\n")));
   EXPECT_THAT(request("GET", "/metrics"), HasSubstr("penstock_workers 2\n"));
   EXPECT_THAT(request("GET", "/favicon.ico"), HasSubstr("image/svg+xml"));
   const auto health = nlohmann::json::parse(body(request("GET", "/health")));
@@ -229,6 +233,49 @@ TEST_F(DashboardServer, ReportsErrorsToProgramsAsJson) {
   EXPECT_EQ(says(request("POST", "/api/v1/status", "Content-Length: 0\r\n\r\n")), "Only GET and HEAD are allowed.");
 }
 
+TEST_F(DashboardServer, AnswersOnLoopbackOnlyToTheNamesOfThisMachine) {
+  start();
+  char machine[256] = {};
+  ::gethostname(machine, sizeof(machine) - 1);
+  for (const std::string host : {"localhost", "LocalHost.:1", "a.localhost", "127.0.0.1:8787", "10.1.2.3", "[::1]",
+                                 "[fe80::1%25eth0]:80", static_cast<const char*>(machine)}) {
+    EXPECT_THAT(request_for(host), StartsWith("HTTP/1.1 200 ")) << host;
+  }
+  EXPECT_THAT(exchange("GET /metrics HTTP/1.0\r\n\r\n"), StartsWith("HTTP/1.1 200 "));
+  for (const std::string& host :
+       std::vector<std::string>{"other.example:8787", "localhost.example", "127.0.0.1.example", "notlocalhost",
+                                "[a.example]", machine + std::string(".example")}) {
+    for (const char* path : {"/", "/api/v2/overview", "/metrics", "/assets/app.js"}) {
+      EXPECT_THAT(request_for(host, path), AllOf(StartsWith("HTTP/1.1 403 "), HasSubstr("--dashboard-allowed-hosts")))
+          << host << path;
+    }
+    EXPECT_THAT(request_for(host, "/health"), StartsWith("HTTP/1.1 200 ")) << host;
+  }
+}
+
+TEST_F(DashboardServer, AnswersOnOtherAddressesToAllNamesUnlessSomeAreGiven) {
+  DashboardOptions options = any_port();
+  options.address = "0.0.0.0";
+  start(options);
+  EXPECT_THAT(request_for("penstock-scheduler.default.svc:8787", "/metrics"), StartsWith("HTTP/1.1 200 "));
+  options.allowed_hosts = {"Proxy.example:443"};
+  start(options);
+  EXPECT_THAT(request_for("proxy.example"), StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(request_for("other.example"), StartsWith("HTTP/1.1 403 "));
+  expect_alive();
+}
+
+TEST_F(DashboardServer, TakesAStarForAllNamesButNoUrl) {
+  DashboardOptions options = any_port();
+  options.allowed_hosts = {"*"};
+  start(options);
+  EXPECT_THAT(request_for("other.example"), StartsWith("HTTP/1.1 200 "));
+  for (const char* name : {"https://proxy.example/", "*.example", ".example"}) {
+    options.allowed_hosts = {name};
+    EXPECT_TRUE(absl::IsInvalidArgument(Dashboard::start(options, [] { return Snapshot(); }).status())) << name;
+  }
+}
+
 TEST_F(DashboardServer, ForbidsForeignContentInEveryAnswer) {
   start();
   for (const char* path : {"/status", "/api/v1/status", "/metrics", "/none"}) {
@@ -241,15 +288,15 @@ TEST_F(DashboardServer, ForbidsForeignContentInEveryAnswer) {
 
 TEST_F(DashboardServer, AnswersInHttpWhenAskedForAnotherProtocol) {
   start();
-  EXPECT_THAT(exchange("GET /health HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\n"
+  EXPECT_THAT(exchange("GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n"
                        "Upgrade: websocket\r\n\r\n"),
               StartsWith("HTTP/1.1 200 "));
 }
 
 TEST_F(DashboardServer, AnswersSeveralRequestsOnOneConnection) {
   start();
-  const std::string one = "GET /health HTTP/1.1\r\nHost: x\r\n\r\n";
-  const std::string last = "GET /none HTTP/1.1\r\nHost: x\r\n\r\n";
+  const std::string one = "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  const std::string last = "GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n";
   const std::string responses = exchange(one + one + last);
   EXPECT_EQ(dashboard_->counters().requests, 3u);
   EXPECT_THAT(responses, HasSubstr("HTTP/1.1 404 "));
@@ -295,7 +342,7 @@ TEST_F(DashboardServer, RefusesAnInvalidAddress) {
 
 TEST_F(DashboardServer, KeepsRunningAfterARequestOverALimit) {
   start();
-  const std::string begin = "GET /health HTTP/1.1\r\nHost: x\r\n";
+  const std::string begin = "GET /health HTTP/1.1\r\nHost: localhost\r\n";
   std::string many_fields = begin;
   for (int i = 0; i < 100; ++i) many_fields += "F" + std::to_string(i) + ": 1\r\n";
   const std::vector<std::string> requests = {
@@ -408,7 +455,7 @@ TEST_F(DashboardServer, StopsWhileConnectionsAreOpen) {
   start();
   Peer idle(dashboard_->port());
   Peer busy(dashboard_->port());
-  busy.send("GET /api/v1/status HTTP/1.1\r\nHost: x\r\n\r\nGET /met");
+  busy.send("GET /api/v1/status HTTP/1.1\r\nHost: localhost\r\n\r\nGET /met");
   ASSERT_TRUE(wait_for([](auto now) { return now.open_connections == 2; }));
   dashboard_.reset();
   EXPECT_EQ(idle.read_to_end(), "");

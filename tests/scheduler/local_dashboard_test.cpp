@@ -5,6 +5,7 @@
 #include <asio.hpp>
 #include <chrono>
 #include <nlohmann/json.hpp>
+#include <penstock/client.hpp>
 #include <penstock/dashboard.hpp>
 #include <penstock/error.hpp>
 #include <thread>
@@ -17,13 +18,13 @@ namespace {
 using namespace std::chrono_literals;
 using nlohmann::json;
 
-std::string get(const std::string& url, const std::string& path) {
+std::string get(const std::string& url, const std::string& path, const std::string& host = "localhost") {
   asio::io_context context;
   asio::ip::tcp::socket socket(context);
   const std::size_t colon = url.rfind(':');
   const auto port = static_cast<std::uint16_t>(std::stoi(url.substr(colon + 1)));
   socket.connect({asio::ip::make_address("127.0.0.1"), port});
-  asio::write(socket, asio::buffer("GET " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"));
+  asio::write(socket, asio::buffer("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: close\r\n\r\n"));
   std::string answer;
   asio::error_code end;
   asio::read(socket, asio::dynamic_buffer(answer), end);
@@ -58,6 +59,20 @@ TEST(LocalDashboard, KeepsItsStreamAlive) {
     dashboard = std::make_unique<Dashboard>(source, DashboardOptions{.port = 0});
   }
   EXPECT_EQ(json::parse(get(dashboard->url(), "/api/v2/overview"))["streams"].size(), 1u);
+}
+
+TEST(LocalDashboard, NamesTheOptionThatAllowsAHost) {
+  const Stream<int> source;
+  const Dashboard dashboard(source, {.port = 0, .allowed_hosts = {"proxy.example"}});
+  const Client client = Client::local({.mode = Client::Workers::kThreads,
+                                       .workers = 1,
+                                       .dashboard_port = 0,
+                                       .dashboard_allowed_hosts = {"proxy.example"}});
+  for (const auto& [url, option] : {std::pair(dashboard.url(), "DashboardOptions::allowed_hosts"),
+                                    std::pair(client.dashboard(), "LocalOptions::dashboard_allowed_hosts")}) {
+    EXPECT_THAT(get(url, "/", "proxy.example"), ::testing::HasSubstr("<title>Penstock"));
+    EXPECT_THAT(get(url, "/", "other.example"), ::testing::HasSubstr(option));
+  }
 }
 
 TEST(LocalDashboard, SaysWhyItCannotListen) {

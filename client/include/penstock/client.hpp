@@ -102,6 +102,8 @@ struct LocalOptions {
   bool dashboard = true;
   std::optional<std::uint16_t> dashboard_port = {};  // default: 8787 or the next free port; 0 takes any free port
   ClientOptions client = {};
+  // Host names of the dashboard besides those of this machine, such as that of a reverse proxy. "*" allows all.
+  std::vector<std::string> dashboard_allowed_hosts = {};
 };
 
 // A worker as the scheduler knows it.

@@ -7,8 +7,10 @@
 // - stream: any handle to the graph. The dashboard shows all nodes of the graph, and keeps the graph alive.
 // - address: the numeric address to listen on. Default: 127.0.0.1, for browsers on this machine only.
 // - port: default 8787, or the next free port. 0 chooses any free port.
+// - allowed_hosts: host names of the dashboard besides those of this machine, such as that of a reverse proxy. "*" allows
+//   all. Default: none if the address is loopback, and otherwise all.
 //
-// Errors: the constructor throws Error if it cannot listen on this address and port.
+// Errors: the constructor throws Error if it cannot listen on this address and port, or if a host name is invalid.
 //
 // Thread safety: any thread can create and destroy a dashboard, which has threads of its own. It measures the nodes until
 // the graph is destroyed. This costs each node some nanoseconds per element.
@@ -27,6 +29,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "penstock/stream.hpp"
 
@@ -35,6 +38,7 @@ namespace penstock {
 struct DashboardOptions {
   std::string address = "127.0.0.1";
   std::optional<std::uint16_t> port = {};  // unset: 8787, or the next one that is free
+  std::vector<std::string> allowed_hosts = {};
 };
 
 class Dashboard {

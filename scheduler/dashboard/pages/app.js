@@ -24,7 +24,7 @@ let turn = 0;
 
 // Returns null for something that does not exist any more.
 async function ask(path) {
-  const answer = await fetch("/api" + path, {cache: "no-store"});
+  const answer = await fetch("api" + path, {cache: "no-store"});
   if (answer.status === 404) return null;
   if (!answer.ok) throw new Error(answer.statusText);
   return answer.json();

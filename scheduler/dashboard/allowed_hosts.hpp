@@ -1,0 +1,40 @@
+// Decides which names the field Host of a request may have.
+//
+// The owner of a web page can point the page's name at 127.0.0.1 (DNS rebinding). The browser then lets the page read a
+// dashboard on this machine, but its requests still have the page's name.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace penstock::scheduler {
+
+// Not thread-safe.
+class AllowedHosts {
+ public:
+  // Allows every name.
+  AllowedHosts() = default;
+  // Allows numeric addresses, localhost, the names of this machine and `names`. The name "*" allows every name.
+  // `option` says where a user can add a name.
+  AllowedHosts(const std::vector<std::string>& names, std::string option);
+
+  // Whether the text is "*", or a host with an optional port.
+  static bool is_valid(std::string_view name);
+
+  // Ignores the port and the case. Allows an empty field, because browsers never send one. The first unknown name may
+  // block while the system looks up the names of this machine.
+  bool allows(std::string_view field);
+
+  const std::string& option() const { return option_; }
+
+ private:
+  void add_aliases_of(const std::string& name);
+
+  std::set<std::string> names_{"*"};
+  std::string option_;
+  bool has_aliases_ = false;
+};
+
+}  // namespace penstock::scheduler
