@@ -29,6 +29,7 @@ services:
       target: scheduler
     environment:
       <<: *environment
+      PENSTOCK_DASHBOARD_ALLOWED_HOSTS: ${PENSTOCK_DASHBOARD_ALLOWED_HOSTS:-}
     ports:
       - "127.0.0.1:${PENSTOCK_DASHBOARD_PORT:-8787}:8787"
     healthcheck: # the image defines the test

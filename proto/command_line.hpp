@@ -25,6 +25,8 @@ struct Option {
   const char* help;
 };
 
+struct Kinds;
+
 // parse() writes the value of each option to its `target`. --help shows the initial value of `target` as the default.
 class CommandLine {
  public:
@@ -37,6 +39,9 @@ class CommandLine {
 
   void add_flag(const Option& option, bool& target);
   void add_text(const Option& option, std::string& target);
+  // A text that must not be empty, and that no error repeats.
+  void add_secret(const Option& option, std::string& target);
+  // Sets `target` to debug, info, warn, error or off.
   void add_log_level(std::string& target);
   // The option can be repeated. `separator` splits each value.
   void add_list(const Option& option, std::vector<std::string>& target, char separator);
@@ -46,7 +51,7 @@ class CommandLine {
   void add_id(const Option& option, std::uint64_t& target);  // 1 or more
   void add_port(const Option& option, std::uint16_t& target);
   void add_port(const Option& option, std::optional<std::uint16_t>& target);
-  // A number of bytes, which may have a unit, such as 4GiB.
+  // A number of bytes, which may have a unit, such as 4GiB or 1.5 GB.
   void add_size(const Option& option, std::uint64_t& target);
   void add_size(const Option& option, std::optional<std::uint64_t>& target);
   // Seconds, or a number with a unit, such as 60s or 1.5min. The maximum is a day.
@@ -64,9 +69,11 @@ class CommandLine {
   std::optional<int> parse(int argc, const char* const* argv, std::ostream& out, std::ostream& errors);
 
  private:
-  explicit CommandLine(std::shared_ptr<CLI::App> app) : app_(std::move(app)) {}
+  CommandLine(std::shared_ptr<CLI::App> app, std::shared_ptr<Kinds> kinds)
+      : app_(std::move(app)), kinds_(std::move(kinds)) {}
 
   std::shared_ptr<CLI::App> app_;
+  std::shared_ptr<Kinds> kinds_;
 };
 
 }  // namespace penstock::proto_command_line

@@ -24,12 +24,17 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
   line.add_port({"--dashboard-port", "PORT", "PENSTOCK_DASHBOARD_PORT",
                  "Port of the dashboard. 0 means any free port\nDefault: 8787, or the next free port"},
                 server.dashboard_port);
+  line.add_list({"--dashboard-allowed-hosts", "NAMES", "PENSTOCK_DASHBOARD_ALLOWED_HOSTS",
+                 "Host names of the dashboard besides those of this machine, such as that of a proxy.\n"
+                 "Separate them by commas. * allows all\n"
+                 "Default: none if it listens on loopback, and otherwise all"},
+                server.dashboard_allowed_hosts, ',');
   bool no_dashboard = false;
   line.add_flag({"--no-dashboard", "", "PENSTOCK_NO_DASHBOARD", "Do not serve the dashboard"}, no_dashboard);
-  line.add_text({"--token", "SECRET", "PENSTOCK_TOKEN",
-                 "Secret that clients and workers must know. Better set the environment variable:\n"
-                 "other users of this machine can read command lines"},
-                server.token);
+  line.add_secret({"--token", "SECRET", "PENSTOCK_TOKEN",
+                   "Secret that clients and workers must know. Better set the environment variable:\n"
+                   "other users of this machine can read command lines"},
+                  server.token);
   line.add_flag({"--allow-insecure", "", "PENSTOCK_ALLOW_INSECURE",
                  "Listen on addresses that other machines can reach, even without a token"},
                 server.allow_insecure);

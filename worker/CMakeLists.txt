@@ -37,7 +37,7 @@ target_link_libraries(penstock_worker
           absl::status absl::statusor absl::strings Threads::Threads ${CMAKE_DL_LIBS})
 
 penstock_library(penstock_worker_options options.cpp)
-target_link_libraries(penstock_worker_options PUBLIC absl::statusor PRIVATE penstock_command_line absl::strings)
+target_link_libraries(penstock_worker_options PUBLIC absl::statusor PRIVATE penstock_command_line penstock_runtime absl::strings)
 
 penstock_program(penstock-worker main.cpp)
 target_link_libraries(penstock-worker

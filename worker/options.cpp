@@ -16,6 +16,7 @@
 #include "proto/address.hpp"
 #include "proto/command_line.hpp"
 #include "proto/limits.hpp"
+#include "proto/printable.hpp"
 #include "proto/resources.hpp"
 
 namespace penstock::worker {
@@ -70,10 +71,10 @@ void declare(CommandLine& line, ProgramOptions& options) {
                  "Maximum size of all results that are stored on each worker, such as 4GiB\n"
                  "Default: half of its memory limit, or of its share of the machine's memory"},
                 options.max_value_bytes);
-  line.add_text({"--token", "SECRET", "PENSTOCK_TOKEN",
-                 "Secret of the scheduler. Better set the environment variable:\n"
-                 "other users of this machine can read command lines"},
-                options.token);
+  line.add_secret({"--token", "SECRET", "PENSTOCK_TOKEN",
+                   "Secret of the scheduler. Better set the environment variable:\n"
+                   "other users of this machine can read command lines"},
+                  options.token);
   line.add_duration(
       {"--grace", "SECONDS", "PENSTOCK_GRACE",
        "Time for running tasks to finish after SIGTERM or SIGINT. After that they run again on other workers"},
@@ -129,8 +130,10 @@ absl::Status check(ProgramOptions& options) {
         "the programs of clients with --accept-uploads");
   }
   if (options.app.empty() && !options.app_args.empty()) {
+    // The argument may be the second word of a token without quotes.
+    const std::string argument = options.token.empty() ? options.app_args.front() : "***";
     return absl::InvalidArgumentError(
-        absl::StrCat("\"", options.app_args.front(), "\" is an argument for a program, but there is no --app"));
+        absl::StrCat("\"", argument, "\" is an argument for a program, but there is no --app"));
   }
   if (options.accept_uploads && (options.needs_launcher() || options.leave_when_idle.count() > 0)) {
     return absl::InvalidArgumentError(
@@ -165,7 +168,7 @@ ParsedOptions parse_options(int argc, const char* const* argv) {
   }
   if (const absl::Status status = check(options); !status.ok()) {
     parsed.exit_code = 2;
-    parsed.text = absl::StrCat("penstock-worker: ", status.message(), "\n");
+    parsed.text = absl::StrCat("penstock-worker: ", proto_text::printable(std::string(status.message())), "\n");
     return parsed;
   }
   parsed.options = std::move(options);

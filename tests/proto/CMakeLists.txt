@@ -1,6 +1,6 @@
 penstock_test(proto_test LABEL unit
-  SOURCES dialler_test.cpp frame_test.cpp shared_bytes_test.cpp text_test.cpp
-  LIBRARIES penstock_transport)
+  SOURCES config_file_test.cpp dialler_test.cpp frame_test.cpp shared_bytes_test.cpp text_test.cpp
+  LIBRARIES penstock_command_line penstock_transport)
 
 penstock_test(listener_test LABEL integration SOURCES listener_test.cpp idle_memory_test.cpp
   LIBRARIES penstock_transport penstock_asio)

@@ -1,5 +1,6 @@
 #include "scheduler/options.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -124,6 +125,52 @@ TEST(SchedulerOptions, PreferAFileToAnEmptyVariable) {
   const File file("token = \"sesame\"\n");
   const Variables variables({std::pair("PENSTOCK_TOKEN", "")});
   EXPECT_EQ(parse({"--config", file.path.c_str()}).server.token, "sesame");
+}
+
+TEST(SchedulerOptions, ReadUnitsAfterASpaceAndLevelsInAnyCase) {
+  const File file("heartbeat = 2 s\nsilence = 1.5 minutes\nmax-program-bytes = 200 MiB\nlog-level = INFO\n");
+  const auto options = parse({"--config", file.path.c_str()});
+  EXPECT_EQ(options.server.core.heartbeat, 2s);
+  EXPECT_EQ(options.server.core.silence, 90s);
+  EXPECT_EQ(options.server.core.max_program_bytes, 200u << 20);
+  EXPECT_EQ(options.log_level, "info");
+  EXPECT_EQ(parse({"--max-program-bytes", "1.5 GiB"}).server.core.max_program_bytes, 1536u << 20);
+  const Variables variables({std::pair("PENSTOCK_LOG_LEVEL", "WARNING")});
+  EXPECT_EQ(parse({}).log_level, "warn");
+}
+
+TEST(SchedulerOptions, ReadNumbersWithLeadingZerosAsDecimal) {
+  const File file("port = 024010\nmax-program-bytes = 010 KiB\n");
+  const Variables variables({std::pair("PENSTOCK_DASHBOARD_PORT", "08787\r")});
+  const auto options = parse({"--config", file.path.c_str(), "--max-lost-workers", "+010"});
+  EXPECT_EQ(options.server.port, 24010);
+  EXPECT_EQ(options.server.dashboard_port, 8787);
+  EXPECT_EQ(options.server.core.max_program_bytes, 10u << 10);
+  EXPECT_EQ(options.server.core.max_lost_workers, 10u);
+  EXPECT_EQ(parse({"--port", "00"}).server.port, 0);
+  EXPECT_EQ(parse({"--port", "0x10"}).server.port, 16);
+}
+
+TEST(SchedulerOptions, TakeATokenUnchangedFromAFlagAndTheEnvironment) {
+  for (const char* token : {"#a", "[a,b]", "\"a\"", " a b\n", "a\\", "007", "{}"}) {
+    EXPECT_EQ(parse({"--token", token}).server.token, token);
+    const Variables variables({std::pair("PENSTOCK_TOKEN", token)});
+    EXPECT_EQ(parse({}).server.token, token);
+  }
+}
+
+TEST(SchedulerOptionsDeathTest, RefuseATokenThatIsEmptyOrInPartsWithoutRepeatingIt) {
+  using ::testing::ExitedWithCode;
+  const auto says = [](const char* text) -> ::testing::Matcher<const std::string&> {
+    return ::testing::AllOf(::testing::HasSubstr(text), ::testing::Not(::testing::HasSubstr("sesame")));
+  };
+  const File file("token = #sesame\n");
+  EXPECT_EXIT(parse({"--config", file.path.c_str()}), ExitedWithCode(110), says("line 1: token"));
+  EXPECT_EXIT(parse({"--token", ""}), ExitedWithCode(105), says("--token: is empty"));
+  EXPECT_EXIT(parse({"--token", (std::string(8192, 'a') + "sesame").c_str()}), ExitedWithCode(105), says("8192 bytes"));
+  EXPECT_EXIT(parse({"--token", "open", "sesame"}), ExitedWithCode(109), says("not expected: ***"));
+  EXPECT_EXIT(parse({"--tokn", "sesame"}), ExitedWithCode(109), says("--tokn ***"));
+  EXPECT_EXIT(parse({"--tokn=sesame"}), ExitedWithCode(109), says("--tokn"));
 }
 
 TEST(SchedulerOptionsDeathTest, PrintTheVersion) {

@@ -1,0 +1,33 @@
+// Reads the file that --config names. deploy/README.md describes its format.
+//
+// CLI11's own reader is not used, because it cuts a value at a # even between quotes, and repeats lines in its errors.
+#pragma once
+
+#include <cstddef>
+#include <iosfwd>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proto/config_value.hpp"
+
+namespace penstock::proto_command_line {
+
+constexpr std::size_t kMaxConfigBytes = 1 << 20;
+
+struct KnownOption {
+  Kind kind = Kind::kText;
+  bool is_overridden = false;  // by the command line or the environment, so its value in the file is not read
+};
+using KnownOptions = std::map<std::string, KnownOption>;  // by name, without the dashes
+
+struct Setting {
+  std::string name;
+  std::vector<std::string> values;  // only a list can have more than one
+};
+
+// Accepts UTF-8, and UTF-16 with a byte order mark. An error names the line, and never contains a value.
+absl::StatusOr<std::vector<Setting>> read_config(std::istream& input, const KnownOptions& options);
+
+}  // namespace penstock::proto_command_line

@@ -1,0 +1,31 @@
+// Reads the text after the `=` in a configuration file: its quotes, comment and list.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace penstock::proto_command_line {
+
+enum class Kind : std::uint8_t {
+  kFlag,
+  kWord,  // a number, a number with a unit, or one of a few words
+  kText,
+  kList,
+  kSecret,  // is refused if a part of it could be lost
+};
+
+// Returns the values of a list, or the one value of another kind. An error continues a sentence that begins with the
+// option's name, and contains no part of `text`.
+absl::StatusOr<std::vector<std::string>> read_values(absl::string_view text, Kind kind);
+
+// Returns the text before the first # that is not between quotes.
+absl::string_view without_comment(absl::string_view text);
+
+// The same, and without the parts that are between quotes.
+std::string unquoted_part(absl::string_view text);
+
+}  // namespace penstock::proto_command_line
