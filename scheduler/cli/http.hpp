@@ -6,7 +6,8 @@
 
 namespace penstock::cli {
 
-// `dashboard` is an address such as http://127.0.0.1:8787/, or HOST:PORT. Waits for at most 10 s. Throws
+// `dashboard` is HOST:PORT, or the address of the page, such as http://127.0.0.1:8787/ or http://proxy/penstock/. The
+// default port is 8787, but 80 for an address with http:// and a path. Waits for at most 10 s. Throws
 // std::runtime_error with a text for the user.
 nlohmann::json ask(const std::string& dashboard, const std::string& path);
 

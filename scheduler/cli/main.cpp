@@ -1,14 +1,19 @@
 // penstock: shows what the dashboard shows, in a terminal.
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <iostream>
+#include <sstream>
+#include <system_error>
 #include <thread>
 
 #include "proto/command_line.hpp"
+#include "proto/printable.hpp"
 #include "scheduler/cli/http.hpp"
 #include "scheduler/cli/report.hpp"
 
@@ -16,20 +21,32 @@ namespace {
 
 using namespace penstock::cli;
 using penstock::proto_command_line::CommandLine;
+using penstock::proto_text::printable;
+using penstock::proto_text::printable_lines;
 
 constexpr const char* kOverview = "/api/v2/overview";
 constexpr const char* kStatus = "/api/v1/status";
 constexpr int kHeldUp = 1;  // exit codes; 0: everything is well
 constexpr int kFailed = 2;
 
-void top(const std::string& dashboard, bool as_json) {
-  while (std::cout) {
+void check_output(bool is_written) {
+  if (!is_written) throw std::system_error(errno, std::generic_category(), "cannot write the output");
+}
+
+// All output passes here. JSON keeps its meaning, because control characters get the escapes of JSON.
+void print(const std::string& text) {
+  const std::string shown = printable_lines(text);
+  check_output(std::fwrite(shown.data(), 1, shown.size(), stdout) == shown.size() && std::fflush(stdout) == 0);
+}
+
+[[noreturn]] void top(const std::string& dashboard, bool as_json) {
+  while (true) {
     const json overview = ask(dashboard, kOverview);
     if (as_json) {
-      std::cout << overview << std::endl;
+      print(overview.dump() + "\n");
     } else {
-      if (isatty(STDOUT_FILENO) != 0) std::cout << "\033[H\033[2J";
-      std::cout << summary(overview) << "\n" << streams(overview) << "\n" << workers(overview) << std::endl;
+      if (isatty(STDOUT_FILENO) != 0) check_output(std::fputs("\033[H\033[2J", stdout) >= 0);
+      print(summary(overview) + "\n" + streams(overview) + "\n" + workers(overview) + "\n");
     }
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
@@ -55,7 +72,8 @@ int run(int argc, char** argv) {
   bool as_json = false;
   std::uint64_t id = 0;
   unsigned seconds = 10;
-  line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD", "Address of the scheduler's dashboard, HOST:PORT"},
+  line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD",
+                 "Address of the scheduler's dashboard: HOST:PORT, or a URL such as http://proxy/penstock/"},
                 dashboard);
   const auto with_json = [&](const char* name, const char* help) {
     CommandLine command = line.add_subcommand(name, help);
@@ -72,11 +90,15 @@ int run(int argc, char** argv) {
       line.add_subcommand("trace", "Print what the worker threads run, for Perfetto or chrome://tracing");
   of_trace.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, seconds, 1, 3600);
   const CommandLine of_save = line.add_subcommand("save", "Print an HTML page with the present state");
-  if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) return *code;
+  std::ostringstream help;
+  if (const auto code = line.parse(argc, argv, help, std::cerr)) {
+    print(help.str());
+    return *code;
+  }
 
   if (of_top.is_chosen()) top(dashboard, as_json);
-  if (of_trace.is_chosen()) std::cout << trace(dashboard, seconds) << "\n";
-  if (of_save.is_chosen()) std::cout << page(ask(dashboard, kOverview), ask(dashboard, kStatus));
+  if (of_trace.is_chosen()) print(trace(dashboard, seconds).dump() + "\n");
+  if (of_save.is_chosen()) print(page(ask(dashboard, kOverview), ask(dashboard, kStatus)));
   if (of_errors.is_chosen()) {
     const json status = ask(dashboard, kStatus);
     const json& all = status["errors"];
@@ -84,17 +106,17 @@ int run(int argc, char** argv) {
     if (id > 0 && one == all.end())
       throw std::runtime_error("error " + std::to_string(id) + " not found. Run `penstock errors` to list the errors");
     if (as_json) {
-      std::cout << (id > 0 ? *one : all).dump(1) << "\n";
+      print((id > 0 ? *one : all).dump(1) + "\n");
     } else {
-      std::cout << (id > 0 ? error(*one, status["at"]) : errors(status));
+      print(id > 0 ? error(*one, status["at"]) : errors(status));
     }
   }
   if (!of_status.is_chosen() && !of_streams.is_chosen() && !of_workers.is_chosen()) return 0;
   const json overview = ask(dashboard, kOverview);
-  if (of_streams.is_chosen()) std::cout << (as_json ? overview["streams"].dump(1) + "\n" : streams(overview));
-  if (of_workers.is_chosen()) std::cout << (as_json ? overview["workers"].dump(1) + "\n" : workers(overview));
+  if (of_streams.is_chosen()) print(as_json ? overview["streams"].dump(1) + "\n" : streams(overview));
+  if (of_workers.is_chosen()) print(as_json ? overview["workers"].dump(1) + "\n" : workers(overview));
   if (!of_status.is_chosen()) return 0;
-  std::cout << (as_json ? overview.dump(1) + "\n" : summary(overview));
+  print(as_json ? overview.dump(1) + "\n" : summary(overview));
   return is_well(overview) ? 0 : kHeldUp;
 }
 
@@ -102,11 +124,14 @@ int run(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_DFL);  // ends with `penstock top | head`
+  std::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is reported like a full disk
   try {
+    check_output(fcntl(STDOUT_FILENO, F_GETFD) != -1);  // otherwise a socket would get its number
     const int code = run(argc, argv);
+    check_output(close(STDOUT_FILENO) == 0);  // NFS reports a full disk only here
     return code > kHeldUp ? kFailed : code;
   } catch (const std::exception& error) {
-    std::cerr << "penstock: " << error.what() << "\n";
+    std::cerr << "penstock: " << printable(error.what()) << "\n";
     return kFailed;
   }
 }

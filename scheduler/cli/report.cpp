@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "proto/printable.hpp"
 #include "proto/text.hpp"
 
 namespace penstock::cli {
@@ -19,13 +20,14 @@ std::size_t width(const std::string& text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
 }
 
-// Removes control characters, which could change the terminal.
+// Makes a text from outside fit into one line. If `keep` has a newline, further lines are indented instead.
 std::string clean(std::string text, std::string_view keep = "") {
-  const auto is_control = [&](char c) {
-    return (static_cast<unsigned char>(c) < 32 || c == 127) && keep.find(c) == std::string_view::npos;
-  };
-  std::replace_if(text.begin(), text.end(), is_control, ' ');
-  return text;
+  if (keep.find('\n') != std::string_view::npos) {
+    return proto_text::printable_lines(text.erase(text.find_last_not_of("\r\n") + 1), "    | ");
+  }
+  std::replace_if(
+      text.begin(), text.end(), [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
+  return proto_text::printable(text);
 }
 
 // The first row has the titles. Titles that begin with ">" are aligned to the right.

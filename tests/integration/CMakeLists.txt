@@ -91,6 +91,15 @@ foreach(case
   penstock_cluster_test(${case} integration environment_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+foreach(case
+    reads_the_same_token_from_a_file_standard_input_and_the_environment
+    logs_names_and_output_of_workers_as_text
+    prints_no_control_characters_in_a_terminal
+    fails_in_a_terminal_if_the_output_cannot_be_written
+    answers_in_a_terminal_below_the_path_of_a_proxy)
+  penstock_cluster_test(${case} integration input_test.py)
+endforeach()
+penstock_cluster_test(shows_the_dashboard_below_the_path_of_a_proxy browser input_test.py)
 penstock_cluster_test(reads_a_value_on_one_machine_and_from_others integration values_test.py)
 set_tests_properties(cluster.reads_a_value_on_one_machine_and_from_others PROPERTIES SKIP_RETURN_CODE 77)
 penstock_cluster_test(shows_a_running_stream_in_a_browser browser dashboard_test.py)
