@@ -12,7 +12,9 @@
 namespace penstock::client {
 namespace {
 
-constexpr std::size_t kMostStreams = 200;  // further ones are not shown
+constexpr std::size_t kMostStreams = 1000;  // further ones are only counted
+// Further streams are not measured before their first report. Includes those that have ended since the last heartbeat.
+constexpr std::size_t kMostWatchedAtOnce = 5000;
 constexpr std::size_t kLongestText = 500;
 
 std::string shortened(const std::string& text) { return std::string(proto_text::beginning(text, kLongestText)); }
@@ -27,6 +29,7 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   to.set_emitted(from.figures.emitted);
   to.set_failed(from.figures.failed);
   to.set_busy_ns(from.figures.busy_ns);
+  to.set_running_ns(from.figures.running_ns);
   if (from.figures.taken > 0)
     to.mutable_run_times()->Assign(from.figures.run_times.begin(), from.figures.run_times.end());
   for (const detail::NodeMeter::Error& error : from.figures.errors) {
@@ -70,6 +73,7 @@ v1::StreamReport encode(const detail::GraphReport& from) {
 void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
   const detail::MutexLock lock(mutex_);
   graphs_.push_back(graph);
+  if (graphs_.size() <= kMostWatchedAtOnce) detail::watch(*graph);
 }
 
 void StreamReports::renew() {
@@ -85,8 +89,11 @@ void StreamReports::renew() {
   v1::StreamReports reports;
   for (std::size_t i = 0; i < std::min(graphs.size(), kMostStreams); ++i) {
     const detail::GraphReport report = detail::report(*graphs[i]);
-    if (!report.nodes.empty()) *reports.add_streams() = encode(report);
+    if (report.nodes.empty()) continue;
+    v1::StreamReport& stream = *reports.add_streams() = encode(report);
+    stream.set_reporter(reporter_);
   }
+  reports.set_left_out(graphs.size() - std::min(graphs.size(), kMostStreams));
   const detail::MutexLock lock(mutex_);
   reports_ = std::move(reports);
   ready_ = true;

@@ -2,17 +2,20 @@
 #pragma once
 
 #include <atomic>
+#include <string>
 #include <vector>
 
 #include "cluster.pb.h"
 #include "penstock/detail/graph.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "proto/random.hpp"
 
 namespace penstock::client {
 
 // Thread-safe.
 class StreamReports {
  public:
+  // Measures the graph from now on.
   void watch(const detail::Shared<detail::Graph>& graph);
   // Makes the next reports.
   void renew();
@@ -20,6 +23,7 @@ class StreamReports {
   void add_to(v1::ClientBatch& batch);
 
  private:
+  const std::string reporter_ = proto_random::letters(12);  // as in StreamReport
   detail::Mutex mutex_;
   std::vector<detail::Shared<detail::Graph>> graphs_ PENSTOCK_GUARDED_BY(mutex_);
   v1::StreamReports reports_ PENSTOCK_GUARDED_BY(mutex_);

@@ -10,7 +10,7 @@ namespace penstock::detail {
 namespace {
 
 // Workers measure the functions behind a scatter().
-const NodeMeter& watch(NodeBase& node, bool is_scatter) PENSTOCK_REQUIRES(shape_mutex()) {
+const NodeMeter& meter_of(NodeBase& node, bool is_scatter) PENSTOCK_REQUIRES(shape_mutex()) {
   const NodeMeter& meter = node.need_meter();
   auto* const outlet = is_scatter ? nullptr : dynamic_cast<OutletBase*>(&node);
   if (outlet != nullptr) outlet->downstreams().watch();
@@ -29,6 +29,19 @@ std::string name_of(const std::vector<NodeReport>& nodes) {
 
 }  // namespace
 
+void watch(NodeBase& node) {
+  if (node.meter() != nullptr) return;
+  NodeReport report{};
+  node.report(report);
+  if (!report.on_workers) meter_of(node, report.is_scatter);
+}
+
+void watch(Graph& graph) {
+  const MutexLock lock(shape_mutex());
+  const std::vector<NodeBase*> nodes = graph.borrowed_nodes();
+  for (std::size_t i = 0; i < std::min(nodes.size(), kMostNodes); ++i) watch(*nodes[i]);
+}
+
 GraphReport report(Graph& graph) {
   GraphReport report;
   {
@@ -45,7 +58,7 @@ GraphReport report(Graph& graph) {
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
       nodes[i]->report(node);
-      if (!node.on_workers) node.figures = watch(*nodes[i], node.is_scatter).figures();
+      if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
     }
   }
   for (NodeReport& node : report.nodes) {

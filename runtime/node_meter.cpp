@@ -8,6 +8,14 @@
 
 namespace penstock::detail {
 
+namespace {
+
+std::int64_t clock_ns(NodeMeter::Clock::time_point time) {
+  return std::chrono::nanoseconds(time.time_since_epoch()).count();
+}
+
+}  // namespace
+
 constinit thread_local NodeRun* NodeRun::current = nullptr;
 
 NodeRun::NodeRun(NodeMeter& meter)
@@ -15,15 +23,24 @@ NodeRun::NodeRun(NodeMeter& meter)
       outer_(std::exchange(current, this)),
       weight_(outer_ != nullptr ? outer_->weight_ : meter.next_weight()) {
   NodeMeter::add(meter.taken_, 1);
-  if (weight_ != 0) begin_ = NodeMeter::Clock::now();
+  if (weight_ == 0) return;
+  begin_ = NodeMeter::Clock::now();
+  if (outer_ != nullptr) {
+    outer_->meter_.running_.store(outer_->own_begin() - clock_ns(begin_), std::memory_order_relaxed);
+  }
+  meter_.running_.store(own_begin(), std::memory_order_relaxed);
 }
+
+std::int64_t NodeRun::own_begin() const { return clock_ns(begin_) + static_cast<std::int64_t>(behind_ns_); }
 
 NodeRun::~NodeRun() {
   current = outer_;
   if (weight_ == 0) return;
   const auto ns = static_cast<std::uint64_t>(std::chrono::nanoseconds(NodeMeter::Clock::now() - begin_).count());
+  meter_.running_.store(0, std::memory_order_relaxed);
   if (outer_ != nullptr) {
     outer_->behind_ns_ += ns;
+    outer_->meter_.running_.store(outer_->own_begin(), std::memory_order_relaxed);
   } else {
     meter_.plan_next(ns);
   }
@@ -53,6 +70,9 @@ void NodeMeter::failed(const std::exception_ptr& error) {
 NodeMeter::Figures NodeMeter::figures() const {
   Figures figures{taken_, emitted_, failed_, busy_ns_};
   for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
+  const std::int64_t running = running_;
+  const std::int64_t running_ns = running > 0 ? clock_ns(Clock::now()) - running : -running;
+  figures.running_ns = static_cast<std::uint64_t>(std::max<std::int64_t>(running_ns, 0));
   const MutexLock lock(mutex_);
   figures.errors = errors_;
   return figures;

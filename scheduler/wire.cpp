@@ -73,6 +73,7 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   node.taken = from.taken();
   node.emitted = from.emitted();
   node.busy = duration_of(from.busy_ns());
+  node.running = duration_of(from.running_ns());
   node.finished = from.in_flight().finished();
   node.blocked = duration_of(from.in_flight().blocked_ns());
   node.oldest = duration_of(from.in_flight().oldest_ns());
@@ -81,6 +82,7 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
 
 StreamReport report_of(v1::StreamReport& from, TimePoint now) {
   StreamReport report{from.id(), std::move(*from.mutable_name()), {}, {}, from.left_out()};
+  report.reporter = std::move(*from.mutable_reporter());
   for (auto& node : *from.mutable_nodes()) report.nodes.push_back(node_of(node, now));
   for (const auto& edge : from.edges()) {
     report.edges.push_back({edge.from(), edge.to(), edge.order(), edge.input(), edge.errors()});
@@ -162,7 +164,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     events.emplace_back(std::move(event));
   }
   if (batch.has_streams()) {
-    StreamsReported event{client, {}};
+    StreamsReported event{client, {}, batch.streams().left_out()};
     const TimePoint now = std::chrono::steady_clock::now();
     for (auto& stream : *batch.mutable_streams()->mutable_streams()) event.streams.push_back(report_of(stream, now));
     events.emplace_back(std::move(event));

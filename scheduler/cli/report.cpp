@@ -61,7 +61,7 @@ std::string age(double ms) {
   return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
 }
 
-constexpr int kKeptErrors = 100;  // by the scheduler
+constexpr std::size_t kKeptErrors = 100;  // by the scheduler
 
 bool is_stuck(const json& worker) { return !worker["longest"].is_null() && worker["longest"]["stuck"]; }
 
@@ -85,6 +85,50 @@ std::string longest_task(const json& task) {
   return clean(task["task"]) + " for " + age(task["run"]) + (task["stuck"] ? " (hangs)" : "");
 }
 
+std::string one_line(const json& error) {
+  const std::string text = clean(error["text"]);
+  return text.size() > 100 ? std::string(proto_text::beginning(text, 97)) + "..." : text;
+}
+
+std::string age_of(const json& error, const json& status) {
+  return age(status["at"].get<double>() - error["at"].get<double>());
+}
+
+// Errors that would look the same share the row of the newest one.
+std::string task_errors(const json& status) {
+  std::vector<Row> rows = {{">ID", ">AGO", ">COUNT", "TASK", "TYPE", "TEXT"}};
+  const json& all = status["errors"];
+  const auto look_of = [](const json& error) { return Row{clean(error["task"]), type_of(error), one_line(error)}; };
+  std::map<Row, int> counts;
+  for (const json& error : all) ++counts[look_of(error)];
+  for (auto error = all.rbegin(); error != all.rend(); ++error) {
+    const auto alike = counts.extract(look_of(*error));
+    if (alike.empty()) continue;
+    Row& row = rows.emplace_back(Row{(*error)["id"].dump(), age_of(*error, status), std::to_string(alike.mapped())});
+    row.insert(row.end(), alike.key().begin(), alike.key().end());
+  }
+  const std::uint64_t failed = all.empty() ? 0 : all.back()["id"].get<std::uint64_t>();
+  if (all.size() < kKeptErrors || failed <= all.size()) return table(std::move(rows));
+  return table(std::move(rows)) + fmt::format("These are the last {} of {} errors of tasks.\n", all.size(), failed);
+}
+
+std::string node_errors(const json& status) {
+  std::vector<Row> rows = {{"STREAM", "NODE", ">AGO", ">COUNT", "LAST TYPE", "LAST TEXT"}};
+  for (const json& node : status.value("node_errors", json::array())) {
+    rows.push_back({clean(node["stream"]["name"]), clean(node["node"]["name"]), age_of(node, status),
+                    node["failed"].dump(), clean(node["type"]), one_line(node)});
+  }
+  return table(std::move(rows));
+}
+
+std::uint64_t streams_left_out(const json& overview) { return overview.value("streams_left_out", std::uint64_t{0}); }
+
+std::string left_out_note(const json& overview) {
+  const std::uint64_t count = streams_left_out(overview);
+  if (count == 0) return "";
+  return fmt::format("Not shown: {} of programs that have too many streams to measure.\n", counted(count, "stream"));
+}
+
 std::string escaped(const std::string& text) {
   std::string out;
   for (const char c : text) out += c == '&' ? "&amp;" : c == '<' ? "&lt;" : std::string(1, c);
@@ -100,7 +144,8 @@ std::string streams(const json& overview) {
     rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]), clean(stream["words"]), rate(stream["in"]),
                     rate(stream["done"]), in_flight["used"].dump(), age(stream["oldest"]), stream["failed"].dump()});
   }
-  return rows.size() > 1 ? table(std::move(rows)) : "No streams. A stream appears after its first scatter().\n";
+  return rows.size() > 1 ? table(std::move(rows)) + left_out_note(overview)
+                         : "No streams. A stream appears after its first scatter().\n";
 }
 
 std::string workers(const json& overview) {
@@ -115,16 +160,10 @@ std::string workers(const json& overview) {
 }
 
 std::string errors(const json& status) {
-  std::vector<Row> rows = {{">ID", ">AGO", "TASK", "TYPE", "TEXT"}};
-  const json& all = status["errors"];
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    const json& error = all[all.size() - 1 - i];  // the last one first
-    std::string text = clean(error["text"]);
-    if (text.size() > 100) text = std::string(proto_text::beginning(text, 97)) + "...";
-    rows.push_back({error["id"].dump(), age(status["at"].get<double>() - error["at"].get<double>()),
-                    clean(error["task"]), type_of(error), text});
-  }
-  return rows.size() > 1 ? table(std::move(rows)) : "No task has failed.\n";
+  const std::string of_tasks = task_errors(status);
+  const std::string of_nodes = node_errors(status);
+  if (of_tasks.empty() && of_nodes.empty()) return "No task has failed.\n";
+  return of_tasks + (of_tasks.empty() || of_nodes.empty() ? "" : "\n") + of_nodes;
 }
 
 std::string error(const json& error, double now) {
@@ -152,10 +191,12 @@ std::string summary(const json& overview) {
     threads += worker["threads"].get<std::uint64_t>();
     running += worker["running"].get<std::uint64_t>();
   }
-  std::string out = fmt::format(
-      "{}, {} ({} of {} threads busy), {} in the last 10 min\n", counted(overview["streams"].size(), "stream"),
-      counted(overview["workers"].size(), "worker"), running, threads,
-      (overview["errors_recent"] >= kKeptErrors ? "at least " : "") + counted(overview["errors_recent"], "error"));
+  const bool is_exact = overview.value("errors_recent_is_exact", overview["errors_recent"] < kKeptErrors);
+  std::string out = fmt::format("{}, {} ({} of {} threads busy), {} in the last 10 min\n",
+                                counted(overview["streams"].size() + streams_left_out(overview), "stream"),
+                                counted(overview["workers"].size(), "worker"), running, threads,
+                                (is_exact ? "" : "at least ") + counted(overview["errors_recent"], "error"));
+  out += left_out_note(overview);
   for (const json& stream : overview["streams"]) {
     if (stream["level"] != "good") out += clean(stream["text"]) + "\n";
   }

@@ -11,14 +11,17 @@ penstock_library(penstock_scheduler_core
   lane.cpp
   loss.cpp
   names.cpp
+  node_errors.cpp
   plan_table.cpp
   plans.cpp
   pools.cpp
   programs.cpp
   resources.cpp
+  run_time_estimate.cpp
   scaling.cpp
   snapshot.cpp
   statistics.cpp
+  stream_tasks.cpp
   streams.cpp
   task_index.cpp
   task_table.cpp

@@ -68,39 +68,6 @@ void Core::State::lose_client(Client& client, std::string_view why) {
   dispatch_all();
 }
 
-void Core::State::on(StreamsReported& event) {
-  const Client* const client = hear(event.client);
-  if (client == nullptr) return;
-  std::unordered_map<std::uint64_t, NodeTasks> tasks_of;
-  for (const auto& [number, defined] : client->plans) {
-    if (defined.plan == nullptr) continue;
-    for (const std::uint64_t node : defined.plan->owner.nodes) {
-      tasks_of[node].waiting += defined.plan->waiting;
-      tasks_of[node].assigned += defined.plan->assigned;
-      tasks_of[node].usual = std::max(tasks_of[node].usual, defined.plan->mean_run);
-    }
-  }
-  if (client->assigned > 0 && !tasks_of.empty()) {
-    workers.for_each([&](const Worker& worker) {
-      for (const WorkerReported::Task& running : worker.running) {
-        if (running.run <= kStuckAfter) break;
-        const Task* const task = tasks.find(running.task);
-        if (task == nullptr || task->lane->client != client) continue;
-        for (const std::uint64_t node : task->plan->owner.nodes) {
-          if (is_stuck(running.run, tasks_of[node].usual)) tasks_of[node].stuck = running.run;
-        }
-      }
-    });
-  }
-  streams.report(
-      client->id, client->name, std::move(event.streams), now, threads,
-      [&](std::uint64_t node) { return tasks_of.contains(node) ? tasks_of.at(node) : NodeTasks{}; },
-      [&](const StreamSnapshot& stream, bool held_up) {
-        log(held_up ? Log::Level::kWarning : Log::Level::kInfo,
-            "stream " + in_quotes(stream.name) + " of client " + in_quotes(client->name) + ": " + stream.verdict.text);
-      });
-}
-
 void Core::State::tell_cluster_state(const Client& client) {
   emit(SendClusterState{client.id, static_cast<std::uint32_t>(pools.workers()), static_cast<std::uint32_t>(threads)});
 }

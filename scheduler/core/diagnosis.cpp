@@ -80,22 +80,74 @@ StreamVerdict waits_for_delivery(const StreamSnapshot& stream, const BusyNode& o
           ". Give one of the streams its own loop."};
 }
 
+// The node with the worst obstacle, or null. Of the nodes of one task, this is the busiest one.
+const StreamNode* most_hindered(const StreamSnapshot& stream) {
+  Obstacle::Kind worst = Obstacle::Kind::kNone;
+  for (const StreamNode& node : stream.nodes) worst = std::max(worst, node.obstacle.kind);
+  if (worst == Obstacle::Kind::kNone) return nullptr;
+  return busiest(stream, [&](const StreamNode& node) { return node.obstacle.kind == worst; });
+}
+
+StreamVerdict no_fitting_worker(const StreamSnapshot& stream, const StreamNode& node) {
+  if (node.obstacle.kind == Obstacle::Kind::kUpload) {
+    return {State::kWaitsForWorkers, node.id, "waits for its upload",
+            stream.name + " waits until workers have received and started its program."};
+  }
+  return {State::kNoFittingWorker, node.id,
+          node.obstacle.kind == Obstacle::Kind::kNoCode ? "no worker has its code" : "no worker has its resources",
+          stream.name + " is stopped: " + node.obstacle.text};
+}
+
+// The stream has no task for the idle threads.
+StreamVerdict leaves_threads_idle(const StreamSnapshot& stream, const StreamNode* remote) {
+  const StreamInFlight& in_flight = stream.in_flight;
+  const std::string idle = std::to_string(in_flight.idle_threads) + " of " +
+                           counted(in_flight.threads, "worker thread") +
+                           (in_flight.idle_threads == 1 ? " is idle" : " are idle");
+  if (remote != nullptr && remote->kind.ends_with("accumulate") && remote->tasks > 0) {
+    return {State::kWaitsForNode, remote->id, "waits for " + remote->name,
+            stream.name + " is limited by " + in_quotes(remote->name) + ", which runs one task at a time" +
+                (remote->kind == "accumulate" ? "" : " for each key") + ", while " + idle + ". Make it faster."};
+  }
+  const bool has_tasks = remote != nullptr && (remote->tasks > 0 || remote->busy >= 0.5);
+  return {State::kWaitsAtLimit, has_tasks ? remote->id : 0, "waits at its in-flight limit",
+          stream.name + " waits at its in-flight limit, while " + idle + ". " +
+              (in_flight.held > in_flight.running
+                   ? "Most results wait for an earlier one. Raise max_in_flight, or use Order::kCompletion."
+                   : "Raise max_in_flight or max_in_flight_bytes, unless a node such as rate_limit() sets the pace.")};
+}
+
 // Elements pile up between scatter() and the nodes after gather().
 StreamVerdict piles_up(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamInFlight& in_flight = stream.in_flight;
   const std::uint64_t on_workers = in_flight.waiting + in_flight.running;
   if (in_flight.ready > on_workers + in_flight.held) return waits_for_delivery(stream, other);
+  if (const StreamNode* const hindered = most_hindered(stream)) {
+    return {State::kWaitsForWorkers, hindered->id, "waits for workers",
+            stream.name + " waits for workers that can run " + in_quotes(hindered->name) + ": " +
+                hindered->obstacle.text + "."};
+  }
   const StreamNode* const remote = busiest(stream, [](const StreamNode& node) { return node.on_workers; });
+  if (in_flight.idle_threads > 0) return leaves_threads_idle(stream, remote);
+  double own_threads = 0;
+  for (const StreamNode& node : stream.nodes) own_threads += node.on_workers ? node.busy : 0;
+  own_threads = std::max(own_threads, static_cast<double>(in_flight.running));
+  const bool has_most = remote != nullptr && 2 * own_threads >= static_cast<double>(in_flight.threads);
   return {State::kWaitsForWorkers, remote != nullptr ? remote->id : 0, "waits for workers",
-          stream.name + " waits for workers: all of their threads are busy" +
-              (remote != nullptr ? ", mostly with " + in_quotes(remote->name) : "") +
-              ". Start more workers, or make the function faster."};
+          stream.name + " waits for workers: all of their threads are busy, mostly with " +
+              (has_most ? in_quotes(remote->name) + ". Start more workers, or make the function faster."
+                        : "other tasks. Start more workers.")};
 }
 
 }  // namespace
 
 StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamInFlight& in_flight = stream.in_flight;
+  const StreamNode* const hindered = most_hindered(stream);
+  if (hindered != nullptr && hindered->obstacle.kind != Obstacle::Kind::kFewWorkers &&
+      (in_flight.used > 0 || stream.in > 0)) {
+    return no_fitting_worker(stream, *hindered);
+  }
   if (in_flight.limit > 0 && in_flight.threads == 0 && in_flight.used > 0) {
     return {State::kNoWorkers, 0, "no workers",
             stream.name + " is stopped: no worker is connected. Start penstock-worker."};

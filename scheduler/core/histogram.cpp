@@ -36,15 +36,21 @@ double seconds(double nanoseconds) { return nanoseconds * 1e-9; }
 
 }  // namespace
 
+void Histogram::Bucket::add(const Bucket& other) {
+  count += other.count;
+  least_ns = std::min(least_ns, other.least_ns);
+  most_ns = std::max(most_ns, other.most_ns);
+}
+
 void Histogram::add(Duration duration) {
   const std::int64_t nanoseconds = std::max<std::int64_t>(duration.count(), 0);
-  ++counts_[bucket_of(nanoseconds)];
+  buckets_[bucket_of(nanoseconds)].add({1, nanoseconds, nanoseconds});
   ++count_;
   sum_seconds_ += seconds(static_cast<double>(nanoseconds));
 }
 
 void Histogram::add(const Histogram& other) {
-  for (std::size_t i = 0; i < counts_.size(); ++i) counts_[i] += other.counts_[i];
+  for (std::size_t i = 0; i < buckets_.size(); ++i) buckets_[i].add(other.buckets_[i]);
   count_ += other.count_;
   sum_seconds_ += other.sum_seconds_;
 }
@@ -54,10 +60,10 @@ double Histogram::percentile(double share) const {
   const double wanted = share * static_cast<double>(count_);
   double below = 0;
   for (std::size_t i = 0; i < kUpper.size(); ++i) {
-    const auto here = static_cast<double>(counts_[i]);
+    const auto here = static_cast<double>(buckets_[i].count);
     if (here > 0 && below + here >= wanted) {
-      const double lower = i == 0 ? 0 : static_cast<double>(kUpper[i - 1]);
-      const double upper = static_cast<double>(kUpper[i]);
+      const auto lower = static_cast<double>(buckets_[i].least_ns);
+      const auto upper = static_cast<double>(buckets_[i].most_ns);
       return seconds(lower + (upper - lower) * (wanted - below) / here);
     }
     below += here;
@@ -70,7 +76,7 @@ HistogramSnapshot Histogram::snapshot() const {
   for (std::int64_t bound : kUpper) {
     result.upper_seconds.push_back(seconds(static_cast<double>(bound)));
   }
-  result.counts.assign(counts_.begin(), counts_.end());
+  for (const Bucket& bucket : buckets_) result.counts.push_back(bucket.count);
   result.count = count_;
   result.sum_seconds = sum_seconds_;
   return result;

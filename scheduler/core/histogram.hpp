@@ -20,14 +20,21 @@ class Histogram {
 
   std::uint64_t count() const { return count_; }
 
-  // Returns the seconds below which the fraction `share` (0 to 1) of the durations lies, interpolated within a bucket.
-  // Returns 0 without durations.
+  // Returns the seconds below which the fraction `share` (0 to 1) of the durations lies, or 0 without durations.
+  // Interpolates between the shortest and the longest duration of a bucket.
   double percentile(double share) const;
 
   HistogramSnapshot snapshot() const;
 
  private:
-  std::array<std::uint64_t, kBounds + 1> counts_{};  // the last one counts durations above all bounds
+  struct Bucket {
+    std::uint64_t count = 0;
+    std::int64_t least_ns = INT64_MAX;
+    std::int64_t most_ns = 0;
+
+    void add(const Bucket& other);
+  };
+  std::array<Bucket, kBounds + 1> buckets_{};  // the last one has the durations above all bounds
   std::uint64_t count_ = 0;
   double sum_seconds_ = 0;
 };

@@ -43,8 +43,9 @@ void Core::State::on(PlanDefined& event) {
 }
 
 void Core::State::on(PlanMeasured& event) {
-  const Worker* const worker = hear(event.worker);
+  Worker* const worker = hear(event.worker);
   if (worker == nullptr) return;
+  worker->unmeasured.erase(event.plan);
   Plan* const plan = plans.find(event.plan);
   if (plan == nullptr) return;  // released with its last task
   if (!plan->owner.nodes.empty()) {

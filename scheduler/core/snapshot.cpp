@@ -100,7 +100,7 @@ Snapshot Core::snapshot(TimePoint now) const {
   Snapshot result;
   result.at = now;
   state_->statistics.fill(result, now);
-  result.streams = state_->streams.snapshot();
+  state_->streams.fill(result);
   const StreamIndex streams(result.streams);
   state_->workers.for_each([&](const Worker& worker) {
     result.workers.push_back(show(worker, now));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -168,6 +169,30 @@ struct StreamError {
   std::string text;
 };
 
+// Errors count as recent for this long.
+inline constexpr std::chrono::minutes kRecentErrors{10};
+
+// The errors of a node that runs in a client.
+struct NodeErrorSnapshot {
+  ClientId client{};
+  std::string client_name;
+  std::uint64_t stream = 0;
+  std::string stream_name;
+  std::uint64_t node = 0;
+  std::string node_name;
+  bool of_tasks = false;  // the node is a gather(), whose errors are those of tasks
+  std::uint64_t failed = 0;
+  std::uint64_t recent = 0;
+  StreamError last;
+};
+
+// Why the tasks of a node do not run, although the cluster may have idle threads.
+struct Obstacle {
+  enum class Kind { kNone, kFewWorkers, kUpload, kNoResources, kNoCode };  // the worst one is last
+  Kind kind = Kind::kNone;
+  std::string text = {};  // the reason, and what to do
+};
+
 struct StreamNode {
   std::uint64_t id = 0;
   std::string name;
@@ -175,10 +200,12 @@ struct StreamNode {
   std::string role;
   bool on_workers = false;
   bool after_gather = false;
-  double rate = 0;      // elements per second
-  double busy = 0;      // threads: at most 1 for a node in the program
-  double waits = 0;     // the part of the time in which it waits for what follows
-  Duration mean{};      // for one element
+  double rate = 0;   // elements per second
+  double busy = 0;   // threads: at most 1 for a node in the program
+  double waits = 0;  // the part of the time in which it waits for what follows
+  Duration mean{};   // for one element
+  Duration p50{};
+  Duration p99{};
   Duration run_time{};  // for all elements
   std::uint64_t failed = 0;
   std::uint64_t tasks = 0;               // on workers
@@ -190,6 +217,7 @@ struct StreamNode {
   std::vector<std::uint64_t> run_times;  // entry i: elements that took less than 2^i ns, and at least half of that
   std::vector<StreamError> errors;       // the last ones
   std::vector<std::pair<std::string, StageSnapshot>> workers;  // by worker
+  Obstacle obstacle;
 };
 
 struct StreamEdge {
@@ -203,16 +231,27 @@ struct StreamEdge {
 // The elements between scatter() and gather(), by what they wait for.
 struct StreamInFlight {
   std::uint64_t used = 0;
-  std::uint64_t limit = 0;    // 0: the stream has no scatter()
+  std::uint64_t limit = 0;    // emit() waits at it, but `used` can be higher; 0: the stream has no scatter()
   std::uint64_t waiting = 0;  // for a worker
   std::uint64_t running = 0;
   std::uint64_t held = 0;     // finished, for an earlier element
   std::uint64_t ready = 0;    // finished, for the nodes behind gather()
   std::uint64_t threads = 0;  // of all workers
+  std::uint64_t idle_threads = 0;
 };
 
 struct StreamVerdict {
-  enum class State { kKeepsUp, kIdle, kWaitsForNode, kWaitsForWorkers, kHeldForOrder, kStalled, kNoWorkers };
+  enum class State {
+    kKeepsUp,
+    kIdle,
+    kWaitsForNode,
+    kWaitsForWorkers,
+    kHeldForOrder,
+    kStalled,
+    kNoWorkers,
+    kNoFittingWorker,
+    kWaitsAtLimit
+  };
   State state = State::kIdle;
   std::uint64_t node = 0;  // that holds the stream up, or else the busiest one; 0: none
   std::string words;       // "waits for write_db"
@@ -285,7 +324,9 @@ struct Snapshot {
   std::uint64_t hosts = 0;          // supervisors that accept clients' programs
   std::vector<ErrorSample> errors;  // the last 100, oldest first
   std::vector<StreamSnapshot> streams;
-  std::vector<WorkerExitSnapshot> exits;  // the last 50, newest first
+  std::uint64_t streams_left_out = 0;          // further streams of clients that have very many
+  std::vector<NodeErrorSnapshot> node_errors;  // the node with the newest error first
+  std::vector<WorkerExitSnapshot> exits;       // the last 50, newest first
 };
 
 }  // namespace penstock::scheduler

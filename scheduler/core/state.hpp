@@ -48,12 +48,14 @@ struct Core::State {
   void on(PlanDefined& event);
   void on(PlanForgotten& event);
   void on(PlanMeasured& event);
-  void on(StreamsReported& event);
   std::string refusal_for(const PlanDefined& event) const;
   // With one reference more.
   Lane& lane_for(Client& client, Requirement& requirement, std::int32_t priority);
   void release(Lane& lane);
   void release(Plan& plan);
+
+  // ---- stream_tasks.cpp
+  void on(StreamsReported& event);
 
   // ---- tasks.cpp
   void on(TaskSubmitted& event);

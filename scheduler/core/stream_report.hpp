@@ -17,6 +17,7 @@ struct StreamReport {
     std::uint64_t taken = 0;
     std::uint64_t emitted = 0;
     Duration busy{};
+    Duration running{};  // for the present element; not yet part of `busy`
     // Of a scatter():
     std::uint64_t finished = 0;
     Duration blocked{};
@@ -27,6 +28,7 @@ struct StreamReport {
   std::vector<Node> nodes;
   std::vector<StreamEdge> edges;
   std::uint64_t left_out = 0;
+  std::string reporter = {};  // the same on all connections of a client; empty: unknown
 };
 
 }  // namespace penstock::scheduler

@@ -1,6 +1,7 @@
 #include "scheduler/core/streams.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <set>
 #include <unordered_map>
 #include <utility>
@@ -11,10 +12,11 @@
 namespace penstock::scheduler {
 namespace {
 
-constexpr std::size_t kMostStreams = 200;  // of one client
-constexpr std::size_t kMostNodes = 1000;   // of one stream, and of one client on workers
-constexpr std::size_t kMostEdges = 5000;   // of one stream
-constexpr std::size_t kMostWorkers = 100;  // listed for one node
+constexpr std::size_t kMostStreams = 1000;           // of one client
+constexpr std::size_t kMostNodes = 1000;             // of one stream
+constexpr std::size_t kMostNodesOnWorkers = 10'000;  // of one client
+constexpr std::size_t kMostEdges = 5000;             // of one stream
+constexpr std::size_t kMostWorkers = 100;            // listed for one node
 constexpr std::size_t kSamples = 4;
 constexpr std::size_t kHistory = 300;
 constexpr std::chrono::milliseconds kShortestStep{500};
@@ -32,6 +34,20 @@ void add(RunTimes& to, const RunTimes& more) {
 double seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
 double per_second(std::uint64_t now, std::uint64_t before, double time) {
   return now > before ? static_cast<double>(now - before) / time : 0;
+}
+
+// Times come from other processes, so they may be negative or too large for a sum.
+Duration busy_sum(Duration one, Duration other) {
+  constexpr Duration kMost = Duration::max() / 2;
+  return std::clamp(one, Duration{0}, kMost) + std::clamp(other, Duration{0}, kMost);
+}
+
+// A program can also emit into a Stream that has upstream nodes, as in a cycle. Dead letters are not new elements.
+std::uint64_t entered_at(const StreamReport::Node& node, const std::vector<StreamEdge>& edges) {
+  if (node.shown.role == "source") return node.emitted;
+  const auto brings_errors = [&](const StreamEdge& edge) { return edge.errors && edge.to == node.shown.id; };
+  if (node.shown.kind != "stream" || std::any_of(edges.begin(), edges.end(), brings_errors)) return 0;
+  return node.emitted - std::min(node.emitted, node.taken);
 }
 
 using Links = std::unordered_multimap<std::uint64_t, std::uint64_t>;
@@ -69,12 +85,16 @@ std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {
 }  // namespace
 
 void Streams::report(ClientId client, const std::string& name, std::vector<StreamReport>&& reports, TimePoint now,
-                     std::uint64_t threads, const TasksOf& tasks, const Tell& tell) {
+                     std::uint64_t threads, const TasksOf& tasks, const Tell& tell, const ReportContext& context) {
   OfClient& own = clients_[client];
   std::set<std::uint64_t> reported;
   for (auto& [id, node] : own.nodes) node.is_shown = false;
+  own.left_out = std::min<std::uint64_t>(context.streams_left_out, UINT32_MAX);
   for (StreamReport& report : reports) {
-    if (reported.size() >= kMostStreams) break;
+    if (reported.size() >= kMostStreams) {
+      ++own.left_out;
+      continue;
+    }
     if (report.nodes.size() > kMostNodes) report.nodes.resize(kMostNodes);
     reported.insert(report.id);
     const auto [found, is_new] = own.streams.try_emplace(report.id);
@@ -82,11 +102,14 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
     if (is_new) watched.shown.joined = watched.since = now;
     watched.shown.client = client;
     watched.shown.client_name = name;
-    renew(watched, std::move(report), own, now, tasks);
+    const std::string reporter = std::move(report.reporter);
+    renew(watched, std::move(report), own, now, threads, tasks);
+    errors_.report(watched.shown, reporter, now);
     StreamInFlight& in_flight = watched.shown.in_flight;
     const std::uint64_t unfinished = in_flight.used - std::min(in_flight.used, in_flight.held + in_flight.ready);
     in_flight.threads = threads;
-    in_flight.running = std::min(unfinished, threads);
+    in_flight.idle_threads = context.idle_threads;
+    in_flight.running = std::min(unfinished, in_flight.running);
     in_flight.waiting = unfinished - in_flight.running;
   }
   std::erase_if(own.streams, [&](const auto& stream) { return !reported.contains(stream.first); });
@@ -123,7 +146,49 @@ std::array<Streams::Busiest, 2> Streams::busiest_of(const OfClient& client) {
   return most;
 }
 
-void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, TimePoint now, const TasksOf& tasks) {
+Streams::Totals Streams::renew_on_workers(StreamNode& node, OfClient& client, const NodeTasks& tasks) {
+  node.tasks = tasks.waiting + tasks.assigned;
+  node.stuck = tasks.stuck;
+  node.obstacle = tasks.obstacle;
+  const auto found = client.nodes.find(node.id);
+  if (found == client.nodes.end()) return {0, tasks.unmeasured};
+  OnWorkers& figures = found->second;
+  figures.is_shown = true;
+  const StageSnapshot all = stage_snapshot("", figures.all);
+  node.failed = all.failed;
+  node.mean = all.mean;
+  node.p50 = figures.estimate.percentile(0.5);
+  node.p99 = figures.estimate.percentile(0.99);
+  node.run_time = all.time;
+  node.run_times = figures.run_times;
+  for (const auto& [worker, its] : figures.workers) node.workers.emplace_back(worker, stage_snapshot(worker, its));
+  return {all.calls, busy_sum(all.time, tasks.unmeasured)};
+}
+
+Streams::Totals Streams::renew_in_client(StreamReport::Node& node, InClient& before) {
+  // Nothing measures what enters a source or a gather(), or what a program emits into the middle of a stream.
+  const bool counts_output = node.taken == 0 || node.shown.kind == "stream";
+  const Totals totals{counts_output ? node.emitted : node.taken, busy_sum(node.busy, node.running)};
+  if (node.taken == 0) return totals;
+  RunTimes& run_times = node.shown.run_times;
+  run_times.resize(std::min(run_times.size(), kMostRunTimes));
+  RunTimes added = run_times;
+  for (std::size_t i = 0; i < std::min(added.size(), before.run_times.size()); ++i) {
+    added[i] -= std::min(added[i], before.run_times[i]);
+  }
+  before.estimate.add(added, static_cast<double>(node.busy.count()) - static_cast<double>(before.busy.count()));
+  before.run_times = run_times;
+  before.busy = node.busy;
+  const std::uint64_t finished = node.taken - (node.running > Duration{0} ? 1 : 0);
+  node.shown.mean = node.busy / static_cast<std::int64_t>(std::clamp<std::uint64_t>(finished, 1, INT64_MAX));
+  node.shown.p50 = before.estimate.percentile(0.5);
+  node.shown.p99 = before.estimate.percentile(0.99);
+  node.shown.run_time = node.busy;
+  return totals;
+}
+
+void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, TimePoint now, std::uint64_t threads,
+                    const TasksOf& tasks) {
   StreamSnapshot& shown = watched.shown;
   shown.id = report.id;
   shown.name = std::move(report.name);
@@ -137,31 +202,23 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   Sample sample{now};
   Duration blocked{};
   for (StreamReport::Node& node : report.nodes) {
-    Totals totals{node.taken, node.busy};
-    // Nothing measures what enters a source or a gather().
-    if (node.taken == 0) totals.elements = node.emitted;
+    Totals totals;
     if (node.shown.on_workers) {
-      const auto found = client.nodes.find(node.shown.id);
-      if (found != client.nodes.end()) {
-        found->second.is_shown = true;
-        const StageSnapshot all = stage_snapshot("", found->second.all);
-        totals = {all.calls, all.time};
-        node.shown.failed = all.failed;
-        node.shown.mean = all.mean;
-        node.shown.run_time = all.time;
-        node.shown.run_times = found->second.run_times;
-        for (const auto& [worker, figures] : found->second.workers) {
-          node.shown.workers.emplace_back(worker, stage_snapshot(worker, figures));
-        }
-      }
-      const NodeTasks now_there = tasks(node.shown.id);
-      node.shown.tasks = now_there.waiting + now_there.assigned;
-      node.shown.stuck = now_there.stuck;
-    } else if (node.taken > 0) {
-      node.shown.mean = node.busy / static_cast<std::int64_t>(node.taken);
-      node.shown.run_time = node.busy;
+      const NodeTasks its_tasks = tasks(node.shown.id);
+      totals = renew_on_workers(node.shown, client, its_tasks);
+      shown.in_flight.running += its_tasks.running;
+    } else {
+      totals = renew_in_client(node, watched.nodes[node.shown.id]);
     }
-    if (node.shown.role == "source") sample.in += totals.elements;
+    totals.entered = entered_at(node, shown.edges);
+    // The client reads the two counters of a node one after the other, so their difference can seem to fall.
+    if (node.shown.role != "source" && !watched.samples.empty()) {
+      const auto& before = watched.samples.back().nodes;
+      if (const auto found = before.find(node.shown.id); found != before.end()) {
+        totals.entered = std::max(totals.entered, found->second.entered);
+      }
+    }
+    sample.in += totals.entered;
     if (node.shown.role == "sink") sample.done += totals.elements;
     if (!node.shown.on_workers) shown.failed += node.shown.failed;  // gather() has the final errors of tasks
     shown.oldest = std::max(shown.oldest, node.oldest);
@@ -178,6 +235,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
     for (const StreamReport::Node& node : report.nodes) sample.done += node.finished;
   }
   for (auto& [id, totals] : sample.nodes) totals.waits = blocked;
+  std::erase_if(watched.nodes, [&](const auto& node) { return !sample.nodes.contains(node.first); });
   const auto is_known = [&](std::uint64_t node) { return sample.nodes.contains(node); };
   std::erase_if(shown.edges, [&](const StreamEdge& edge) { return !is_known(edge.from) || !is_known(edge.to); });
   if (shown.edges.size() > kMostEdges) shown.edges.resize(kMostEdges);
@@ -202,11 +260,17 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
     shown.done = per_second(last.done, first.done, time);
     for (StreamNode& node : shown.nodes) {
       const Totals& totals = last.nodes.at(node.id);
-      const auto before = first.nodes.find(node.id);
-      if (before == first.nodes.end()) continue;
-      node.rate = per_second(totals.elements, before->second.elements, time);
-      node.busy = std::max(seconds(totals.busy - before->second.busy) / time, 0.0);
-      const double waits = std::clamp(seconds(totals.waits - before->second.waits) / time, 0.0, 1.0);
+      // A new node is not in all samples.
+      const Sample& since = *std::find_if(watched.samples.begin(), watched.samples.end(),
+                                          [&](const Sample& each) { return each.nodes.contains(node.id); });
+      const double its_time = seconds(last.at - since.at);
+      if (its_time <= 0) continue;
+      const Totals& before = since.nodes.at(node.id);
+      node.rate = per_second(totals.elements, before.elements, its_time);
+      // The times of short runs and of unfinished tasks are estimates, which can exceed what is possible.
+      const double most = node.on_workers ? static_cast<double>(threads) : 1;
+      node.busy = std::clamp(seconds(totals.busy - before.busy) / its_time, 0.0, most);
+      const double waits = std::clamp(seconds(totals.waits - before.waits) / its_time, 0.0, 1.0);
       if (before_scatter.contains(node.id)) node.waits = std::min(waits, std::max(1 - node.busy, 0.0));
       if (node.kind == "scatter") shown.blocked = waits;
     }
@@ -221,11 +285,14 @@ void Streams::measured(ClientId client, const std::vector<std::uint64_t>& nodes,
   OfClient& own = clients_[client];
   const std::vector<StageFigures>& stages = figures.stages;
   for (std::size_t i = 0; i < std::min(nodes.size(), stages.size()); ++i) {
-    if (own.nodes.size() >= kMostNodes && !own.nodes.contains(nodes[i])) continue;
+    if (own.nodes.size() >= kMostNodesOnWorkers && !own.nodes.contains(nodes[i])) continue;
     OnWorkers& node = own.nodes[nodes[i]];
     node.at = now;
     node.all.add(stages[i]);
-    if (i < figures.run_times.size()) add(node.run_times, figures.run_times[i]);
+    if (i < figures.run_times.size()) {
+      add(node.run_times, figures.run_times[i]);
+      node.estimate.add(figures.run_times[i], static_cast<double>(stages[i].time));
+    }
     if (node.workers.size() < kMostWorkers || node.workers.contains(worker)) node.workers[worker].add(stages[i]);
   }
 }
@@ -236,6 +303,12 @@ std::vector<StreamSnapshot> Streams::snapshot() const {
     for (const auto& [id, stream] : own.streams) all.push_back(stream.shown);
   }
   return all;
+}
+
+void Streams::fill(Snapshot& snapshot) const {
+  snapshot.streams = this->snapshot();
+  for (const auto& [client, own] : clients_) snapshot.streams_left_out += own.left_out;
+  snapshot.node_errors = errors_.snapshot(snapshot.at);
 }
 
 }  // namespace penstock::scheduler

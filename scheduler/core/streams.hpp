@@ -14,6 +14,8 @@
 
 #include "scheduler/core/diagnosis.hpp"
 #include "scheduler/core/event.hpp"
+#include "scheduler/core/node_errors.hpp"
+#include "scheduler/core/run_time_estimate.hpp"
 #include "scheduler/core/snapshot.hpp"
 #include "scheduler/core/stream_report.hpp"
 #include "scheduler/core/types.hpp"
@@ -24,8 +26,17 @@ namespace penstock::scheduler {
 struct NodeTasks {
   std::uint64_t waiting = 0;
   std::uint64_t assigned = 0;
-  Duration usual{};  // the run time of a task; batches have another plan, which may not be measured yet
-  Duration stuck{};  // as in StreamNode
+  Duration usual{};           // the run time of a task; batches have another plan, which may not be measured yet
+  Duration stuck{};           // as in StreamNode
+  std::uint64_t running = 0;  // tasks that have a thread; a task with several nodes counts only for the first one
+  Duration unmeasured{};      // run time that is not in the figures of workers yet, mostly of tasks that still run
+  Obstacle obstacle = {};
+};
+
+// Further figures at the time of a client's report.
+struct ReportContext {
+  std::uint64_t idle_threads = 0;      // of all workers
+  std::uint64_t streams_left_out = 0;  // of the report
 };
 
 class Streams {
@@ -36,19 +47,22 @@ class Streams {
 
   // Takes all streams of a client. Its other streams have ended. `threads` are those of all workers.
   void report(ClientId client, const std::string& name, std::vector<StreamReport>&& reports, TimePoint now,
-              std::uint64_t threads, const TasksOf& tasks, const Tell& tell);
+              std::uint64_t threads, const TasksOf& tasks, const Tell& tell, const ReportContext& context = {});
   // A worker has run stages of a plan. `nodes` has the node of each stage.
   void measured(ClientId client, const std::vector<std::uint64_t>& nodes, const PlanMeasured& figures,
                 const std::string& worker, TimePoint now);
   void forget(ClientId client) { clients_.erase(client); }
 
   std::vector<StreamSnapshot> snapshot() const;
+  // Fills in the streams and their errors. Needs the time of the snapshot.
+  void fill(Snapshot& snapshot) const;
 
  private:
   struct Totals {
     std::uint64_t elements = 0;
     Duration busy{};
     Duration waits{};
+    std::uint64_t entered = 0;  // elements that entered the stream at this node
   };
   struct Sample {
     TimePoint at;
@@ -56,8 +70,14 @@ class Streams {
     std::uint64_t done = 0;
     std::unordered_map<std::uint64_t, Totals> nodes;
   };
+  struct InClient {  // a node, as of the last report
+    RunTimes run_times;
+    Duration busy{};
+    RunTimeEstimate estimate;
+  };
   struct Watched {
     StreamSnapshot shown;
+    std::unordered_map<std::uint64_t, InClient> nodes;
     std::deque<Sample> samples;  // the last few seconds
     TimePoint since;             // when the verdict last changed
     unsigned unsure = 0;         // the number of last reports with another verdict
@@ -66,6 +86,7 @@ class Streams {
   struct OnWorkers {
     StageFigures all;
     RunTimes run_times;
+    RunTimeEstimate estimate;
     std::map<std::string, StageFigures> workers;  // by name
     TimePoint at;                                 // of the last figures
     bool is_shown = false;                        // a stream has the node
@@ -73,6 +94,7 @@ class Streams {
   struct OfClient {
     std::map<std::uint64_t, Watched> streams;
     std::unordered_map<std::uint64_t, OnWorkers> nodes;
+    std::uint64_t left_out = 0;  // streams
   };
 
   struct Busiest {
@@ -80,9 +102,14 @@ class Streams {
     BusyNode node = {};
   };
   static std::array<Busiest, 2> busiest_of(const OfClient& client);
-  static void renew(Watched& watched, StreamReport&& report, OfClient& client, TimePoint now, const TasksOf& tasks);
+  static void renew(Watched& watched, StreamReport&& report, OfClient& client, TimePoint now, std::uint64_t threads,
+                    const TasksOf& tasks);
+  // These complete the figures of a node, and return its totals.
+  static Totals renew_on_workers(StreamNode& node, OfClient& client, const NodeTasks& tasks);
+  static Totals renew_in_client(StreamReport::Node& node, InClient& before);
 
   std::map<ClientId, OfClient> clients_;
+  NodeErrors errors_;
 };
 
 }  // namespace penstock::scheduler

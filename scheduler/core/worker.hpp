@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -61,7 +62,8 @@ struct Worker {
   double cpu = 0;
   std::vector<WorkerReported::Task> running;  // as of `reported`
   TimePoint reported;
-  std::string output;  // the last lines
+  std::map<PlanId, Duration> unmeasured;  // the run time of finished tasks whose figures have not arrived yet
+  std::string output;                     // the last lines
   std::uint64_t done = 0;
   std::uint64_t failed = 0;
 

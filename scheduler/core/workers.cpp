@@ -115,6 +115,7 @@ void Core::State::on(WorkerReported& event) {
   worker->cpu = event.cpu;
   worker->running = std::move(event.tasks);
   worker->reported = now;
+  worker->unmeasured.clear();
   if (!event.output.empty()) worker->output = last_part(event.output);
   history.used_memory(worker->name, event.memory, now);
   if (event.values > 0) worker->needed = now;

@@ -4,9 +4,12 @@
 #include <chrono>
 #include <cmath>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "scheduler/core/node_errors.hpp"
+#include "scheduler/core/statistics.hpp"
 #include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/streams_json.hpp"
 
@@ -84,11 +87,36 @@ nlohmann::json errors_json(const Snapshot& snapshot, std::size_t max_text) {
   return out;
 }
 
-std::size_t recent_errors(const Snapshot& snapshot) {
-  constexpr std::chrono::minutes kRecent{10};
-  return static_cast<std::size_t>(
-      std::count_if(snapshot.errors.begin(), snapshot.errors.end(),
-                    [&](const ErrorSample& error) { return snapshot.at - error.at < kRecent; }));
+nlohmann::json node_errors_json(const Snapshot& snapshot) {
+  std::set<std::string_view> with_failed_tasks;
+  for (const ErrorSample& error : snapshot.errors) {
+    if (!error.nodes.empty()) with_failed_tasks.insert(error.client);
+  }
+  nlohmann::json out = nlohmann::json::array();
+  for (const NodeErrorSnapshot& node : snapshot.node_errors) {
+    if (out.size() == Statistics::kErrors) break;
+    if (node.of_tasks && with_failed_tasks.contains(node.client_name)) continue;
+    out.push_back({{"client", node.client_name},
+                   {"stream", {{"id", stream_id(node.client, node.stream)}, {"name", node.stream_name}}},
+                   {"node", {{"id", node.node}, {"name", node.node_name}}},
+                   {"failed", node.failed},
+                   {"at", rounded(node.last.at - snapshot.started)},
+                   {"type", node.last.type},
+                   {"text", node.last.text}});
+  }
+  return out;
+}
+
+RecentErrors recent_errors(const Snapshot& snapshot) {
+  std::uint64_t single_tasks = 0, stream_tasks = 0, gathered = 0, in_programs = 0;
+  for (const ErrorSample& error : snapshot.errors) {
+    if (snapshot.at - error.at < kRecentErrors) ++(error.nodes.empty() ? single_tasks : stream_tasks);
+  }
+  for (const NodeErrorSnapshot& node : snapshot.node_errors) (node.of_tasks ? gathered : in_programs) += node.recent;
+  // The scheduler sees the errors of a stream's tasks first, but only gather() sees all errors of a batch.
+  return {single_tasks + std::max(stream_tasks, gathered) + in_programs,
+          single_tasks + stream_tasks < Statistics::kErrors && snapshot.streams_left_out == 0 &&
+              snapshot.node_errors.size() < NodeErrors::kMostNodesWithErrors};
 }
 
 nlohmann::json exits_json(const Snapshot& snapshot, std::size_t max_output) {

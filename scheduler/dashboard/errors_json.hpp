@@ -1,7 +1,8 @@
-// Failed tasks and lost workers as JSON, for all pages that show them.
+// Failed tasks, errors of nodes and lost workers as JSON, for all pages that show them.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 
 #include "scheduler/core/snapshot.hpp"
@@ -16,8 +17,18 @@ namespace penstock::scheduler {
 // earlier attempts whose worker died. `max_text` is in bytes.
 nlohmann::json errors_json(const Snapshot& snapshot, std::size_t max_text);
 
-// The number of tasks that failed in the last 10 min, of those that the scheduler remembers.
-std::size_t recent_errors(const Snapshot& snapshot);
+// The 100 nodes in programs that have failed last, newest first, each with its last error:
+//   [{"client": .., "stream": {"id": .., "name": ..}, "node": {"id": .., "name": ..}, "failed": .., "at": .., "type": ..,
+//     "text": ..}]
+// A gather() is left out if errors_json() has tasks of its program's streams, because these are the same errors.
+nlohmann::json node_errors_json(const Snapshot& snapshot);
+
+// The errors of tasks and of nodes in the last 10 min.
+struct RecentErrors {
+  std::uint64_t count = 0;
+  bool is_exact = true;  // false: there may have been more than the scheduler remembers
+};
+RecentErrors recent_errors(const Snapshot& snapshot);
 
 // The last workers that were lost, newest first:
 //   [{"worker": .., "at": .., "reason": .., "running": [{"task": .., "client": .., "number": ..}], "output": .., "back": ..}]

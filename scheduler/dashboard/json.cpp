@@ -48,7 +48,7 @@ class StatusWriter {
                 {"unix_ms", std::round(unix_time.count())},
                 {"at", at(snapshot_.at)},
                 {"is_local", snapshot_.is_local},
-                {"errors_recent", recent_errors(snapshot_)},
+                {"errors_recent", recent_errors(snapshot_).count},
                 {"throughput", finite(snapshot_.throughput)}};
     out["tasks"] = {{"waiting", snapshot_.waiting}, {"assigned", snapshot_.assigned}, {"running", snapshot_.running}};
     out["latency"] = {{"p50", rounded(snapshot_.latency_p50 * 1000)}, {"p99", rounded(snapshot_.latency_p99 * 1000)}};
@@ -62,6 +62,7 @@ class StatusWriter {
     out["hosts"] = snapshot_.hosts;
     out["programs"] = programs();
     out["errors"] = errors_json(snapshot_, query_.max_text);
+    out["node_errors"] = node_errors_json(snapshot_);
     out["exits"] = exits_json(snapshot_, query_.max_text);
     return out;
   }

@@ -17,6 +17,7 @@
 //                 "memory_history": [[at, bytes], ..], "output": ".."}, ..],
 //    "plans": [..], "clients": [..],
 //    "errors": [{.., "element": "1-17", "deaths": [{"at": .., "worker": .., "reason": ..}]}],  oldest first
+//    "node_errors": [..],  see errors_json.hpp
 //    "exits": [{"worker": .., "at": .., "reason": .., "running": [{"task": .., "client": .., "number": ..}], "output": "..",
 //               "back": ..}]}                                newest first; back: until it joined again, or null
 //

@@ -227,6 +227,8 @@ ClientMetric run_histogram(const std::vector<std::uint64_t>& run_times, double s
 }
 
 void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
+  out.push_back(gauge("penstock_streams", "Streams of all connected clients.",
+                      static_cast<double>(snapshot.streams.size() + snapshot.streams_left_out)));
   if (snapshot.streams.empty()) return;
   MetricFamily in = family("penstock_stream_elements_total", MetricType::Counter, "Elements that entered a stream.");
   MetricFamily done = family("penstock_stream_done_total", MetricType::Counter, "Elements that left a stream.");

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
-#include <numeric>
 #include <vector>
 
 #include "scheduler/core/diagnosis.hpp"
@@ -19,6 +18,7 @@ using State = StreamVerdict::State;
 
 constexpr std::size_t kLongestText = 2000;
 constexpr std::size_t kMostNodeErrors = 10;
+constexpr std::size_t kMostHistory = 60'000;  // seconds of all streams in one answer; beyond it, seconds are merged
 
 double ms(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
 double three_digits(double value) { return std::isfinite(value) ? std::round(value * 1000) / 1000 : 0; }
@@ -41,24 +41,19 @@ const char* name_of(State state) {
       return "stalled";
     case State::kNoWorkers:
       return "no_workers";
+    case State::kNoFittingWorker:
+      return "no_fitting_worker";
+    case State::kWaitsAtLimit:
+      return "waits_at_limit";
   }
   return "unknown";
 }
 
 const char* level_of(const StreamVerdict& verdict) {
   if (!verdict.is_held_up()) return "good";
-  return verdict.state == State::kWaitsForNode || verdict.state == State::kWaitsForWorkers ? "warn" : "bad";
-}
-
-// The upper bound of the bucket with this part of all runs, in milliseconds.
-double percentile(const std::vector<std::uint64_t>& run_times, double part) {
-  const auto all = static_cast<double>(std::accumulate(run_times.begin(), run_times.end(), std::uint64_t{0}));
-  double below = 0;
-  for (std::size_t i = 0; i < run_times.size(); ++i) {
-    below += static_cast<double>(run_times[i]);
-    if (all > 0 && below >= part * all) return std::ldexp(1e-6, static_cast<int>(i));
-  }
-  return 0;
+  const bool moves = verdict.state == State::kWaitsForNode || verdict.state == State::kWaitsForWorkers ||
+                     verdict.state == State::kWaitsAtLimit;
+  return moves ? "warn" : "bad";
 }
 
 // An exception belongs to the nodes of its task that have thrown. A timeout or a lost worker belongs to all of them.
@@ -74,7 +69,10 @@ class Writer {
 
   json overview() const {
     json streams = json::array();
-    for (const StreamSnapshot& one : snapshot_.streams) streams.push_back(stream(one));
+    std::size_t seconds = 0;
+    for (const StreamSnapshot& one : snapshot_.streams) seconds += one.history.size();
+    const std::size_t step = std::max<std::size_t>((seconds + kMostHistory - 1) / kMostHistory, 1);
+    for (const StreamSnapshot& one : snapshot_.streams) streams.push_back(stream(one, step));
     json workers = json::array();
     for (const WorkerSnapshot& worker : snapshot_.workers) {
       json longest;
@@ -94,14 +92,29 @@ class Writer {
                          {"memory_limit", worker.memory_limit},
                          {"cpu", three_digits(worker.cpu)}});
     }
-    return {{"streams", std::move(streams)}, {"workers", std::move(workers)}, {"exits", exits_json(snapshot_, 0)}};
+    return {{"streams", std::move(streams)},
+            {"streams_left_out", snapshot_.streams_left_out},
+            {"workers", std::move(workers)},
+            {"exits", exits_json(snapshot_, 0)}};
   }
 
-  json stream(const StreamSnapshot& one) const {
-    json history = json::array();
-    for (const StreamSnapshot::Second& second : one.history) {
-      history.push_back({at(second.at), three_digits(second.in), three_digits(second.done)});
+  // Each entry is the mean of `step` seconds.
+  json history(const std::vector<StreamSnapshot::Second>& seconds, std::size_t step) const {
+    json out = json::array();
+    for (std::size_t begin = 0; begin < seconds.size(); begin += step) {
+      const std::size_t end = std::min(begin + step, seconds.size());
+      double in = 0, done = 0;
+      for (std::size_t i = begin; i < end; ++i) {
+        in += seconds[i].in;
+        done += seconds[i].done;
+      }
+      const auto count = static_cast<double>(end - begin);
+      out.push_back({at(seconds[end - 1].at), three_digits(in / count), three_digits(done / count)});
     }
+    return out;
+  }
+
+  json stream(const StreamSnapshot& one, std::size_t history_step = 1) const {
     json out = {{"id", id_of(one)},
                 {"name", one.name},
                 {"client", {{"id", static_cast<std::uint64_t>(one.client)}, {"name", one.client_name}}},
@@ -117,7 +130,7 @@ class Writer {
                 {"oldest", three_digits(ms(one.oldest))},
                 {"failed", one.failed},
                 {"joined", at(one.joined)},
-                {"history", std::move(history)}};
+                {"history", history(one.history, history_step)}};
     const StreamInFlight& in_flight = one.in_flight;
     if (in_flight.limit == 0) return out;
     out["in_flight"] = {{"used", in_flight.used},       {"limit", in_flight.limit}, {"waiting", in_flight.waiting},
@@ -149,7 +162,7 @@ class Writer {
             {"place", one.on_workers ? "workers" : "here"},
             {"after_gather", one.after_gather},
             {"rate", three_digits(one.rate)},
-            {"busy", three_digits(one.on_workers ? one.busy / threads : std::min(one.busy, 1.0))},
+            {"busy", three_digits(one.on_workers ? one.busy / threads : one.busy)},
             {"threads", three_digits(one.busy)},
             {"waits", three_digits(one.waits)},
             {"mean", ms(one.mean)},
@@ -163,8 +176,8 @@ class Writer {
     json upper = json::array();
     for (std::size_t i = 0; i < one.run_times.size(); ++i) upper.push_back(std::ldexp(1e-6, static_cast<int>(i)));
     out["latency"] = {{"upper", std::move(upper)}, {"counts", one.run_times}};
-    out["p50"] = percentile(one.run_times, 0.5);
-    out["p99"] = percentile(one.run_times, 0.99);
+    out["p50"] = ms(one.p50);
+    out["p99"] = ms(one.p99);
     out["workers"] = json::array();
     for (const auto& [name, stage] : one.workers) {
       out["workers"].push_back({{"name", name}, {"calls", stage.calls}, {"mean", ms(stage.mean)}});
@@ -193,7 +206,7 @@ json find(const Snapshot& snapshot, std::string_view path) {
   const std::vector<std::string> parts = absl::StrSplit(absl::string_view(path.data(), path.size()), '/');
   if (parts == std::vector<std::string>{"overview"}) return writer.overview();
   if (parts == std::vector<std::string>{"errors"})
-    return json::object({{"errors", errors_json(snapshot, kLongestText)}});
+    return json::object({{"errors", errors_json(snapshot, kLongestText)}, {"node_errors", node_errors_json(snapshot)}});
   if (parts.size() < 2 || parts[0] != "streams") return nullptr;
   const auto stream = std::find_if(snapshot.streams.begin(), snapshot.streams.end(),
                                    [&](const StreamSnapshot& each) { return id_of(each) == parts[1]; });
@@ -218,7 +231,9 @@ std::optional<std::string> streams_json(const Snapshot& snapshot, std::chrono::s
   out["at"] = three_digits(ms(snapshot.at - snapshot.started));
   out["unix_ms"] = std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch()).count();
   out["is_local"] = snapshot.is_local;
-  out["errors_recent"] = recent_errors(snapshot);
+  const RecentErrors errors = recent_errors(snapshot);
+  out["errors_recent"] = errors.count;
+  out["errors_recent_is_exact"] = errors.is_exact;
   // Names come from other processes, and may not be UTF-8.
   return out.dump(-1, ' ', false, json::error_handler_t::replace);
 }

@@ -3,7 +3,9 @@
 // Times are milliseconds since the scheduler started, durations milliseconds, rates per second, and shares 0 to 1.
 //
 //   GET /api/v2/overview
-//     {"at": .., "unix_ms": .., "errors_recent": ..,         errors_recent: failed tasks of the last 10 min
+//     {"at": .., "unix_ms": .., "errors_recent": ..,         errors_recent: of tasks and nodes in the last 10 min
+//      "errors_recent_is_exact": ..,                         false: there may have been more
+//      "streams_left_out": ..,                               further streams of programs that have very many
 //      "is_local": ..,                                       of a program without a cluster
 //      "streams": [{"id": "3-17", "name": "orders", "client": {"id": .., "name": ..}, "nodes": 9,
 //                   "state": "waits_for_node", "level": "good|warn|bad", "words": "waits for write_db",
@@ -23,7 +25,7 @@
 //     one node as above, and "p50", "p99", "latency": {"upper": [..], "counts": [..]},
 //     "workers": [{"name": .., "calls": .., "mean": ..}], "errors": [{"at": .., "type": .., "text": ..}]
 //   GET /api/v2/errors
-//     "errors": the last 100 failed tasks, see errors_json.hpp
+//     "errors": the last 100 failed tasks, and "node_errors": see errors_json.hpp
 #pragma once
 
 #include <chrono>

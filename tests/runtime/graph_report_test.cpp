@@ -68,6 +68,27 @@ TEST(GraphReport, TimesEachNodeWithoutThoseBehindIt) {
   EXPECT_EQ(std::accumulate(times.begin(), times.end(), std::uint64_t{0}), 20u);
 }
 
+TEST(GraphReport, HasTheTimeOfARunThatHasNotEnded) {
+  Stream<int> source;
+  const Watched watched(source);
+  std::vector<std::uint64_t> first, second;
+  source.map([](int x) { return x; })
+      .named("first")
+      .sink([&](int) {
+        for (int i = 0; i < 2; ++i) {
+          first.push_back(watched.report("first").figures.running_ns);
+          second.push_back(watched.report("second").figures.running_ns);
+        }
+      })
+      .named("second");
+  watched.report();
+  source.emit(1);
+  EXPECT_EQ(first.at(0), first.at(1)) << "the time of downstream nodes does not count";
+  EXPECT_LT(second.at(0), second.at(1));
+  EXPECT_EQ(watched.report("second").figures.running_ns, 0u);
+  EXPECT_GE(watched.report("second").figures.busy_ns, second.at(1));
+}
+
 TEST(GraphReport, SamplesShortRuns) {
   Stream<int> source;
   source.map([](int x) { return x + 1; }).sink([](int) {});

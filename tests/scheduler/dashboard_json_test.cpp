@@ -58,6 +58,28 @@ TEST(StreamsJson, ShowsTheLastErrors) {
       "submitted": 5000.0, "run": 20.0, "stream": null, "deaths": [{"at": 6000.0, "worker": "beta", "reason": "signal 9 (SIGKILL)"}]})json"));
 }
 
+TEST(StreamsJson, CountsEachErrorOfTasksAndNodesOnce) {
+  Snapshot snapshot = sample_snapshot();
+  snapshot.errors.push_back(snapshot.errors[0]);
+  snapshot.errors[1].nodes = {6};
+  snapshot.node_errors = {{ClientId{1}, "camera", 5, "orders", 5, "parse", false, 30, 20, {snapshot.at, "E", "bad"}},
+                          {ClientId{1}, "camera", 5, "orders", 7, "gather", true, 1, 1, {snapshot.at, "E", "dark"}}};
+  const json out = json::parse(streams_json(snapshot, kNow, "errors").value());
+  EXPECT_EQ(out["errors_recent"], 22);
+  EXPECT_EQ(out["errors_recent_is_exact"], true);
+  EXPECT_EQ(out["node_errors"], json::parse(R"([{"client": "camera", "stream": {"id": "1-5", "name": "orders"},
+      "node": {"id": 5, "name": "parse"}, "failed": 30, "at": 10000.0, "type": "E", "text": "bad"}])"));
+}
+
+TEST(StreamsJson, MergesTheSecondsOfVeryManyStreams) {
+  Snapshot snapshot = sample_snapshot();
+  for (int i = 0; i < 300; ++i) snapshot.streams[0].history.push_back({snapshot.at, i % 2 * 10.0, 3});
+  snapshot.streams.resize(201, StreamSnapshot(snapshot.streams[0]));
+  const json history = json::parse(streams_json(snapshot, kNow, "overview").value())["streams"][200]["history"];
+  ASSERT_EQ(history.size(), 150u);
+  EXPECT_EQ(history[149], json::parse("[10000.0, 5.0, 3.0]"));
+}
+
 TEST(StreamsJson, HasNoOtherPages) {
   for (const char* path :
        {"", "streams", "streams/1-6", "streams/1-5/nodes", "streams/1-5/nodes/7", "overview/x", "x"}) {

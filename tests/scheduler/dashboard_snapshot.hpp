@@ -67,6 +67,7 @@ inline Snapshot sample_snapshot() {
   stream.nodes[0].name = stream.nodes[1].name = "store";
   stream.nodes[0].busy = 0.98;
   stream.nodes[0].run_times = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7, 3};
+  stream.nodes[0].p50 = std::chrono::microseconds(2);
   stream.nodes[0].errors = {{out.at - seconds(1), "std::runtime_error", "no \xff price"}};
   stream.nodes[1].id = 6;
   stream.edges = {{5, 6}};

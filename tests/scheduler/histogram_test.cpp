@@ -53,6 +53,16 @@ TEST(Histogram, InterpolatesPercentiles) {
   EXPECT_NEAR(histogram.percentile(0.99), 0.99, 0.1);
 }
 
+TEST(Histogram, HasNoPercentileOutsideOfItsDurations) {
+  for (const Duration time : {3us, 1100us, 200'000us, 9'000'000us}) {
+    Histogram second, all;
+    for (int i = 0; i < 100; ++i) second.add(time);
+    all.add(second);
+    EXPECT_DOUBLE_EQ(all.percentile(0.5), std::chrono::duration<double>(time).count());
+    EXPECT_DOUBLE_EQ(all.percentile(0.99), std::chrono::duration<double>(time).count());
+  }
+}
+
 TEST(Histogram, GivesTheLastBoundForPercentilesAboveIt) {
   Histogram histogram;
   histogram.add(100h);

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <bit>
+
 #include "scheduler/core/core.hpp"
 #include "tests/support/matchers.hpp"
 
@@ -49,14 +51,18 @@ class StreamFigures : public ::testing::Test {
   void report(std::vector<StreamReport> reports, std::uint64_t seconds) {
     streams_.report(
         kClient, "shop", std::move(reports), start_ + std::chrono::seconds(seconds), 4,
-        [](std::uint64_t) {
-          return NodeTasks{2, 1};
-        },
+        [](std::uint64_t) { return NodeTasks{.waiting = 11, .assigned = 4, .running = 4}; },
         [this](const StreamSnapshot& stream, bool held_up) {
           told_.push_back((held_up ? "held up: " : "over: ") + stream.verdict.words);
         });
   }
   StreamSnapshot shown() { return streams_.snapshot().at(0); }
+  Snapshot all(std::uint64_t seconds) {
+    Snapshot snapshot;
+    snapshot.at = start_ + std::chrono::seconds(seconds);
+    streams_.fill(snapshot);
+    return snapshot;
+  }
 
   const TimePoint start_{1h};
   Streams streams_;
@@ -83,7 +89,7 @@ TEST_F(StreamFigures, FollowFromTheTotals) {
   EXPECT_DOUBLE_EQ(stream.nodes[2].busy, 0.2);
   EXPECT_EQ(stream.nodes[2].mean, 2ms);
   EXPECT_EQ(stream.nodes[2].run_times, (RunTimes{0, 450, 50}));
-  EXPECT_EQ(stream.nodes[2].tasks, 3u);
+  EXPECT_EQ(stream.nodes[2].tasks, 15u);
   EXPECT_EQ(stream.nodes[2].workers.at(0).first, "w1");
   EXPECT_DOUBLE_EQ(stream.nodes[3].rate, 100);
   EXPECT_DOUBLE_EQ(stream.nodes[4].busy, 0.5);
@@ -138,9 +144,103 @@ TEST_F(StreamFigures, SurviveAnImpossibleReport) {
   report(std::vector<StreamReport>(1000, wrong), 2);
   EXPECT_THAT(streams_.snapshot(), SizeIs(1));
   std::vector<StreamReport> many;
-  for (std::uint64_t id = 0; id < 1000; ++id) many.push_back({id, "x", {}, {}});
+  for (std::uint64_t id = 0; id < 1500; ++id) many.push_back({id, "x", {}, {}});
   report(many, 3);
-  EXPECT_THAT(streams_.snapshot(), SizeIs(200));
+  EXPECT_THAT(streams_.snapshot(), SizeIs(1000));
+  EXPECT_EQ(all(3).streams_left_out, 500u);
+}
+
+// The figures that a worker reports after these runs.
+PlanMeasured figures_of(const std::vector<Duration>& runs) {
+  PlanMeasured figures{WorkerId{1}, PlanId{1}, {StageFigures{}}, {RunTimes(40)}};
+  for (const Duration run : runs) {
+    const auto ns = static_cast<std::uint64_t>(run.count());
+    figures.stages[0].add({1, 0, 1, ns});
+    ++figures.run_times[0][std::min<std::size_t>(std::bit_width(ns), 39)];
+  }
+  return figures;
+}
+
+TEST_F(StreamFigures, HaveThePercentilesOfEqualRuns) {
+  for (const Duration run : std::vector<Duration>{700ns, 135ms, 200ms, 268ms, 5s, 20min}) {
+    streams_.forget(kClient);
+    const PlanMeasured figures = figures_of({run, run, run});
+    streams_.measured(kClient, {3}, figures, "w1", start_);
+    StreamReport stream = after(1);
+    stream.nodes[4].taken = 3;
+    stream.nodes[4].busy = 3 * run;
+    stream.nodes[4].shown.run_times = figures.run_times[0];
+    report({stream}, 1);
+    report({stream}, 2);
+    for (const std::size_t node : {2, 4}) {
+      EXPECT_EQ(shown().nodes[node].p50, run);
+      EXPECT_EQ(shown().nodes[node].p99, run);
+    }
+  }
+}
+
+TEST_F(StreamFigures, HaveThePercentilesOfDifferentRuns) {
+  for (int ms = 1; ms <= 1000; ++ms) streams_.measured(kClient, {3}, figures_of({ms * 1ms}), "w1", start_);
+  report(1);
+  EXPECT_NEAR(shown().nodes[2].p50 / 1.0ms, 500, 20);
+  EXPECT_NEAR(shown().nodes[2].p99 / 1.0ms, 990, 40);
+}
+
+TEST_F(StreamFigures, CountALongRunInTheClientWhileItLasts) {
+  for (std::uint64_t second = 1; second <= 12; ++second) {
+    StreamReport slow = after(second);
+    slow.nodes[4].taken = second / 5 + 1;
+    slow.nodes[4].busy = 5s * (second / 5);
+    slow.nodes[4].running = 1s * (second % 5) + 1ns;
+    report({slow}, second);
+    EXPECT_DOUBLE_EQ(shown().nodes[4].busy, second > 1 ? 1 : 0) << second;
+  }
+  EXPECT_EQ(shown().nodes[4].mean, 5s);
+}
+
+TEST_F(StreamFigures, OfANewNodeFollowFromItsFirstTwoReports) {
+  StreamReport half_built = after(1);
+  half_built.nodes.resize(2);
+  report({half_built}, 1);
+  report(2);
+  report(3);
+  EXPECT_DOUBLE_EQ(shown().nodes[4].rate, 100);
+  EXPECT_DOUBLE_EQ(shown().nodes[4].busy, 0.5);
+}
+
+TEST_F(StreamFigures, CountWhatAProgramEmitsIntoACycle) {
+  for (std::uint64_t second = 1; second <= 2; ++second) {
+    StreamReport cycle = after(second);
+    cycle.edges.push_back({4, 1});
+    cycle.nodes[0].shown.role = "map";
+    cycle.nodes[0].taken = 30 * second;
+    report({cycle}, second);
+  }
+  EXPECT_EQ(shown().total_in, 140u);
+  EXPECT_DOUBLE_EQ(shown().in, 70);
+}
+
+TEST_F(StreamFigures, KeepTheErrorsOfTenMinutes) {
+  const auto fail = [&](std::uint64_t total, std::uint64_t second) {
+    StreamReport stream = after(second);
+    stream.reporter = "abc";
+    stream.nodes[4].shown.failed = total;
+    stream.nodes[4].shown.errors = {{start_ + std::chrono::seconds(second), "std::runtime_error", "full"}};
+    return stream;
+  };
+  report({fail(20, 1)}, 1);
+  report({fail(25, 300)}, 300);
+  EXPECT_EQ(all(300).node_errors.at(0).recent, 25u);
+  streams_.forget(kClient);
+  streams_.report(
+      ClientId{4}, "shop", {fail(26, 310)}, start_ + 310s, 4, [](std::uint64_t) { return NodeTasks{}; },
+      [](const StreamSnapshot&, bool) {});
+  streams_.forget(ClientId{4});
+  ASSERT_THAT(all(310).node_errors, SizeIs(1)) << "the client has reconnected, and then ended";
+  EXPECT_EQ(all(310).node_errors[0].recent, 26u);
+  EXPECT_EQ(all(310).node_errors[0].last.text, "full");
+  EXPECT_EQ(all(700).node_errors.at(0).recent, 6u);
+  EXPECT_THAT(all(1000).node_errors, IsEmpty());
 }
 
 TEST(StreamsOfTheCore, HaveTheFiguresOfTheirOwnPlans) {

@@ -44,7 +44,12 @@ struct GraphReport {
 // Larger graphs are too large to look at, and describing them each second would take too long.
 inline constexpr std::size_t kMostNodes = 1000;
 
-// Watches all nodes from now on, and returns their figures since then. The result is empty if the graph was destroyed.
+// Measures the nodes of the graph from now on. Thread-safe.
+void watch(Graph& graph);
+// The same for one node.
+void watch(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+// Watches all nodes, and returns their figures since they are watched. The result is empty if the graph was destroyed.
 // Does not keep the graph or its nodes alive. Thread-safe.
 GraphReport report(Graph& graph);
 

@@ -37,6 +37,7 @@ class NodeMeter {
     std::uint64_t busy_ns = 0;  // without the nodes behind it
     std::array<std::uint64_t, kBuckets> run_times{};
     std::deque<Error> errors = {};  // the newest ones
+    std::uint64_t running_ns = 0;   // for the present element; not yet part of busy_ns
   };
 
   Figures figures() const;
@@ -72,6 +73,9 @@ class NodeMeter {
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<std::uint64_t> busy_ns_{0};
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
+  // During a timed run: the time of the clock minus the node's run time. While a downstream node runs: the node's run
+  // time, negated. Otherwise 0.
+  std::atomic<std::int64_t> running_{0};
   std::atomic<std::uint32_t> left_{1};
   std::atomic<std::uint32_t> stands_for_{1};
   mutable Mutex mutex_;
@@ -88,6 +92,9 @@ class NodeRun {
 
  private:
   static constinit thread_local NodeRun* current;
+
+  // The time of the clock at which this run would have begun without the downstream nodes, in nanoseconds.
+  std::int64_t own_begin() const;
 
   NodeMeter& meter_;
   NodeRun* const outer_;

@@ -1,0 +1,32 @@
+// The percentiles of a node's run times.
+//
+// Workers and clients count runs in buckets whose bounds differ by a factor of 2, which is too coarse for a percentile.
+// But each report also has the total time of its few runs, and that says where in their buckets they lie.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "scheduler/core/types.hpp"
+
+namespace penstock::scheduler {
+
+class RunTimeEstimate {
+ public:
+  // Adds the runs of one report: their numbers as in StreamNode::run_times, and the nanoseconds that they took together.
+  void add(const std::vector<std::uint64_t>& run_times, double total_ns);
+
+  // Returns the time that the fraction `share` (0 to 1) of the runs did not exceed, or 0 without runs.
+  Duration percentile(double share) const;
+
+ private:
+  struct Cell {
+    double runs = 0;
+    double ns = 0;
+  };
+  std::map<int, Cell> cells_;  // by the logarithm of the run time, so there are at most about 1000
+  double runs_ = 0;
+};
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,160 @@
+// Adds to a client's report what only the scheduler knows: where the tasks of its streams are, and why they wait.
+#include <algorithm>
+#include <map>
+#include <unordered_map>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// The tasks of one plan on workers.
+struct PlanWork {
+  const Plan* plan = nullptr;
+  const Lane* lane = nullptr;
+  std::uint64_t running = 0;
+  Duration unmeasured{};  // as in NodeTasks
+  Duration longest{};     // of the running tasks that workers have listed
+  std::string pinned_to;  // the worker of running tasks that may run only there
+};
+using WorkOfPlans = std::map<PlanId, PlanWork>;
+
+WorkOfPlans plans_of_streams(const Client& client) {
+  WorkOfPlans work;
+  for (const auto& [number, defined] : client.plans) {
+    if (defined.plan == nullptr || defined.plan->owner.nodes.empty()) continue;
+    PlanWork& one = work[defined.plan->id];
+    one.plan = defined.plan;
+    one.lane = defined.lane;
+  }
+  return work;
+}
+
+// A worker runs its tasks in the order of their arrival, so the first ones have the threads.
+void add_work_of(const Worker& worker, TimePoint now, WorkOfPlans& work) {
+  for (const auto& [plan, time] : worker.unmeasured) {
+    if (const auto found = work.find(plan); found != work.end()) found->second.unmeasured += time;
+  }
+  std::uint32_t threads = worker.threads;
+  for (const Task* task = worker.assigned.front(); task != nullptr && threads > 0; task = TaskList::next(*task)) {
+    if (task->assigned()->waits) continue;
+    --threads;
+    const auto found = work.find(task->plan->id);
+    if (found == work.end()) continue;
+    PlanWork& one = found->second;
+    ++one.running;
+    if (task->is_pinned()) one.pinned_to = worker.name;
+    const auto listed = std::find_if(worker.running.begin(), worker.running.end(), [&](const auto& each) {
+      return each.task == task->id() && each.attempt == task->attempt;
+    });
+    one.unmeasured += listed != worker.running.end()
+                          ? now - worker.reported + std::min<Duration>(listed->run, now - task->submitted)
+                          : now - std::max({task->submitted, worker.needed, worker.reported});
+  }
+}
+
+void add_long_tasks_of(const Worker& worker, const TaskTable& tasks, WorkOfPlans& work) {
+  for (const WorkerReported::Task& running : worker.running) {
+    if (running.run <= kStuckAfter) break;
+    const Task* const task = tasks.find(running.task);
+    const auto found = task != nullptr ? work.find(task->plan->id) : work.end();
+    if (found != work.end()) found->second.longest = std::max(found->second.longest, running.run);
+  }
+}
+
+// It is unknown which stage a running task has reached. So each stage gets the part of the time that it usually takes.
+double share_of_stage(const Plan& plan, std::size_t stage) {
+  double all = 0;
+  for (const Stage& each : plan.stages) all += static_cast<double>(each.figures.time);
+  if (all == 0) return 1 / static_cast<double>(plan.owner.nodes.size());
+  return stage < plan.stages.size() ? static_cast<double>(plan.stages[stage].figures.time) / all : 0;
+}
+
+// Why tasks wait for some of the workers, although others have idle threads.
+Obstacle why_not_on_idle_threads(const PlanWork& work, std::size_t all_workers) {
+  const Plan& plan = *work.plan;
+  if (plan.waiting + plan.assigned <= work.running) return {};
+  if (!work.pinned_to.empty()) {
+    return {Obstacle::Kind::kFewWorkers, "its tasks are pinned to worker " + in_quotes(work.pinned_to) +
+                                             ". Make the function faster, or do not set TaskOptions::worker"};
+  }
+  if (plan.requirement->has_idle_worker()) return {};
+  std::size_t fitting = 0;
+  bool has_idle_thread = false;
+  for (const Pool* pool : plan.requirement->pools) {
+    fitting += pool->workers;
+    has_idle_thread = has_idle_thread || !pool->idle.empty() || !pool->temporary.empty();
+  }
+  if (has_idle_thread) {
+    return {Obstacle::Kind::kFewWorkers, "each task needs " + in_words(plan.resources) +
+                                             ", and these resources are in use. Start more workers that have them"};
+  }
+  if (fitting == all_workers) return {};
+  const std::string needs = plan.resources.empty() ? "the code" : "the code and the resources";
+  return {Obstacle::Kind::kFewWorkers, "only " + std::to_string(fitting) + " of " + counted(all_workers, "worker") +
+                                           (fitting == 1 ? " has " : " have ") + needs +
+                                           " that its tasks need. Start more workers that can run them"};
+}
+
+std::unordered_map<std::uint64_t, NodeTasks> tasks_of_nodes(const WorkOfPlans& work, const auto& obstacle_of) {
+  std::unordered_map<std::uint64_t, NodeTasks> nodes;
+  for (const auto& [id, one] : work) {
+    const Plan& plan = *one.plan;
+    const Obstacle obstacle = obstacle_of(one);
+    nodes[plan.owner.nodes.front()].running += one.running;
+    for (std::size_t i = 0; i < plan.owner.nodes.size(); ++i) {
+      NodeTasks& node = nodes[plan.owner.nodes[i]];
+      node.waiting += plan.waiting;
+      node.assigned += plan.assigned;
+      node.usual = std::max(node.usual, plan.mean_run);
+      node.stuck = std::max(node.stuck, one.longest);
+      node.unmeasured += std::chrono::duration_cast<Duration>(one.unmeasured * share_of_stage(plan, i));
+      if (obstacle.kind > node.obstacle.kind) node.obstacle = obstacle;
+    }
+  }
+  for (auto& [id, node] : nodes) {
+    if (!is_stuck(node.stuck, node.usual)) node.stuck = {};
+  }
+  return nodes;
+}
+
+}  // namespace
+
+void Core::State::on(StreamsReported& event) {
+  const Client* const client = hear(event.client);
+  if (client == nullptr) return;
+  WorkOfPlans work = plans_of_streams(*client);
+  std::uint64_t idle_threads = 0;
+  if (!event.streams.empty()) {
+    workers.for_each([&](const Worker& worker) {
+      const std::size_t tasks_there = worker.assigned.size() - worker.waiting;
+      if (worker.pool != nullptr && tasks_there < worker.threads) idle_threads += worker.threads - tasks_there;
+      if (client->assigned > 0 || !worker.unmeasured.empty()) add_work_of(worker, now, work);
+      add_long_tasks_of(worker, tasks, work);
+    });
+  }
+  const auto nodes = tasks_of_nodes(work, [&](const PlanWork& one) -> Obstacle {
+    const Plan& plan = *one.plan;
+    if (!plan.requirement->pools.empty()) {
+      return idle_threads > 0 ? why_not_on_idle_threads(one, pools.workers()) : Obstacle{};
+    }
+    // Such tasks fail after a while, and those of the next elements will wait in vain too.
+    if (plan.waiting == 0 && plan.failed == 0) return {};
+    if (is_uploading(*one.lane)) return {Obstacle::Kind::kUpload, ""};
+    if (pools.workers() == 0 && !has_hosts(*one.lane)) return {};
+    const WhyNobody why = why_waits(true, plan, upload_text(*one.lane));
+    return {why.kind == FailureKind::kCodeNotAvailable ? Obstacle::Kind::kNoCode : Obstacle::Kind::kNoResources,
+            shortened(why.text(), kLongestReason)};
+  });
+  streams.report(
+      client->id, client->name, std::move(event.streams), now, threads,
+      [&](std::uint64_t node) { return nodes.contains(node) ? nodes.at(node) : NodeTasks{}; },
+      [&](const StreamSnapshot& stream, bool held_up) {
+        log(held_up ? Log::Level::kWarning : Log::Level::kInfo,
+            "stream " + in_quotes(stream.name) + " of client " + in_quotes(client->name) + ": " + stream.verdict.text);
+      },
+      {.idle_threads = idle_threads, .streams_left_out = event.left_out});
+}
+
+}  // namespace penstock::scheduler
