@@ -23,3 +23,6 @@ add_test(NAME dashboard_browser_test
   COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/dashboard_browser_test.py
           --serve $<TARGET_FILE:dashboard_preview>)
 set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser TIMEOUT 120 PROCESSORS 2)
+add_test(NAME graph_layout_test
+  COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/graph_layout_test.py $<TARGET_FILE:dashboard_preview>)
+set_tests_properties(graph_layout_test PROPERTIES LABELS browser TIMEOUT 240)

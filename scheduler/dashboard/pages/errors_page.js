@@ -1,8 +1,8 @@
 // The last failed tasks. Those of one function with the same type of error are one entry: the same mistake many times
-// must not hide the others.
+// must not hide the others. Nodes that fail in programs have one entry each.
 
 import {card, hint, keep_list, link, make, set, set_text} from "./dom.js";
-import {ago, bytes, clock, duration} from "./words.js";
+import {ago, bytes, clock, count, duration} from "./words.js";
 
 const kAlike = 20;  // rows
 
@@ -19,7 +19,8 @@ function groups_of(errors) {
   return [...groups.values()];
 }
 
-function group_item() {
+// An entry of a list: a group of failed tasks, or a node that fails in a program.
+function list_item() {
   const type = make("b");
   const times = make("span", "times");
   const when = make("span", "quiet when");
@@ -27,15 +28,14 @@ function group_item() {
   const place = make("span", "quiet");
   const anchor = link("", make("span", "head", type, times, make("span", "grow"), when), text, place);
   const out = make("li", "", anchor);
-  out.update = ({group, at, shown}) => {
-    const [last] = group;
-    set(anchor, "href", address_of(last));
-    set(anchor, "aria-current", shown && group_of(shown) === group_of(last) ? "true" : undefined);
-    set_text(type, type_of(last));
-    set_text(times, group.length > 1 ? group.length + " ×" : "");
-    set_text(when, ago(at - last.at));
-    set_text(text, last.text);
-    set_text(place, `${last.task} of ${last.client}`);
+  out.update = (entry) => {
+    set(anchor, "href", entry.href);
+    set(anchor, "aria-current", entry.is_shown ? "true" : undefined);
+    set_text(type, entry.type);
+    set_text(times, entry.times > 1 ? count(entry.times) + " ×" : "");
+    set_text(when, ago(entry.age));
+    set_text(text, entry.text);
+    set_text(place, entry.place);
   };
   return out;
 }
@@ -87,7 +87,10 @@ export class ErrorsPage {
     this.title = "Errors";
     this.groups = make("ul", "errors");
     this.none = hint("No task has failed.");
-    this.list = card("Errors", "", this.groups, this.none);
+    this.list = card("Errors of tasks", "", this.groups, this.none);
+    this.nodes = make("ul", "errors");
+    this.node_card = card("Errors in programs", "the last one of each node", this.nodes);
+    this.node_card.hidden = true;
     const back = link("#/errors", "All errors");
     back.className = "back";
     this.type = make("h1");
@@ -100,19 +103,26 @@ export class ErrorsPage {
     this.stream = link("");
     this.steps = make("ol", "steps");
     this.story = make("section", "card story", back, this.type, this.text, this.place, this.stream, this.steps, this.alike_card);
-    this.element = make("div", "columns master", this.list, this.story);
+    this.tasks = make("div", "columns master", this.list, this.story);
+    this.element = make("div", "", this.tasks, this.node_card);
   }
 
   accepts() { return true; }
 
   show(id) {
     this.selected = id ? Number(id) : undefined;
-    this.element.classList.toggle("one", !!id);
+    this.tasks.classList.toggle("one", !!id);
   }
 
   paths() { return ["/v2/errors"]; }
 
-  update({at, unix_ms, errors}) {
+  update({at, unix_ms, errors, node_errors}) {
+    const nodes = node_errors.map(({client, stream, node, ...last}) => ({
+      href: `#/streams/${stream.id}/${node.id}`, type: last.type, times: last.failed, age: at - last.at, text: last.text,
+      place: `${node.name} in the stream ${stream.name} of ${client}`,
+    }));
+    keep_list(this.nodes, nodes, (one) => one.href, list_item);
+    this.node_card.hidden = node_errors.length === 0;
     errors = [...errors].reverse();
     if (at < this.at) this.shown = undefined;  // the scheduler was restarted
     this.at = at;
@@ -123,10 +133,14 @@ export class ErrorsPage {
       this.attempts = new Map();  // by id
     }
     const {shown} = this;
-    keep_list(this.groups, groups_of(errors).map((group) => ({group, at, shown})), ({group}) => group_of(group[0]), group_item);
+    const groups = groups_of(errors).map(([last, ...earlier]) => ({
+      key: group_of(last), href: address_of(last), is_shown: shown && group_of(shown) === group_of(last), type: type_of(last),
+      times: earlier.length + 1, age: at - last.at, text: last.text, place: `${last.task} of ${last.client}`,
+    }));
+    keep_list(this.groups, groups, (one) => one.key, list_item);
     set_text(this.list.note, errors.length ? `the last ${errors.length}` : "");
     this.none.hidden = errors.length > 0;
-    this.element.classList.toggle("without", errors.length === 0 && !shown);
+    this.tasks.classList.toggle("without", errors.length === 0 && !shown);
     this.place.hidden = this.steps.hidden = this.alike_card.hidden = !shown;
     this.stream.hidden = !shown?.stream;
     set_text(this.type, shown ? type_of(shown) : "Error not found");

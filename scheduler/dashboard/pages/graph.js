@@ -5,8 +5,8 @@
 // `list` for narrow windows.
 
 import {bar, make, set, set_text, svg} from "./dom.js";
-import {age, count, rate, share, short} from "./words.js";
-import {groups_of, place} from "./layout.js";
+import {age, count, counted, rate, share, short, short_count} from "./words.js";
+import {groups_of, kTurn, place} from "./layout.js";
 
 const kCell = {narrow: 112, wide: 168, height: 114, below: 36};
 const kLine = 27;
@@ -23,7 +23,7 @@ function describe(node, is_slowest) {
   const parts = [`${node.name}, ${node.kind}`, `${rate(node.rate)} per second`, `busy ${share(node.busy)}`,
                  `waits for downstream nodes ${share(node.waits)}`];
   if (node.queued > 0) parts.push(`${count(node.queued)} queued`);
-  if (node.failed > 0) parts.push(`${count(node.failed)} errors`);
+  if (node.failed > 0) parts.push(counted(node.failed, "error"));
   if (is_slowest) parts.push("the slowest node");
   return parts.join(", ");
 }
@@ -51,10 +51,10 @@ function node_button(graph, node) {
                     now.rate < 0.05 && now.total ? count(now.total) + " in all" : rate(now.rate) + " /s");
     time.update([["busy", now.busy], ["waits", now.waits]]);
     set_text(state, note(now));
-    set_text(queued, now.queued > 0 ? short(now.queued) + " queued" : "");
+    set_text(queued, now.queued > 0 ? short_count(now.queued) + " queued" : "");
     // Beside the queue, there is no room for the word.
     const word = now.queued > 0 ? "" : now.failed === 1 ? " error" : " errors";
-    set_text(failed, now.failed > 0 ? short(now.failed) + word : "");
+    set_text(failed, now.failed > 0 ? short_count(now.failed) + word : "");
     out.classList.toggle("slowest", is_slowest);
     out.classList.toggle("waiting", !is_slowest && now.waits >= kWaits);
     out.classList.toggle("has-errors", now.failed > 0);
@@ -76,7 +76,8 @@ function curve(points) {
   let path = `M${points[0][0]} ${points[0][1]}`;
   for (let i = 1; i < points.length; ++i) {
     const [[x0, y0], [x1, y1]] = [points[i - 1], points[i]];
-    const middle = (x0 + x1) / 2;
+    // An edge that leads back turns right of its start, and left of its end.
+    const middle = x0 !== x1 ? (x0 + x1) / 2 : x0 + (i === 1 ? kTurn : -kTurn);
     path += i % 2 ? `C${middle} ${y0} ${middle} ${y1} ${x1} ${y1}` : `L${x1} ${y1}`;
   }
   return path;
@@ -100,7 +101,7 @@ export class Graph {
   }
 
   update(graph, slowest, selected) {
-    const shape = graph.nodes.map((one) => one.id + one.name).join() + graph.edges.map((one) => one.from + ">" + one.to).join();
+    const shape = graph.nodes.map((one) => one.id + one.name).join() + graph.edges.map((one) => one.from + (one.errors ? "!" : ">") + one.to).join();
     Object.assign(this, {graph, slowest, selected});
     if (shape !== this.shape) {
       this.shape = shape;
@@ -110,6 +111,7 @@ export class Graph {
   }
 
   refresh() {
+    if (!this.buttons) return;  // it has no width yet
     const by_id = new Map(this.graph.nodes.map((one) => [one.id, one]));
     for (const [id, button] of this.buttons) button.update(by_id.get(id), this.slowest, this.selected);
     for (const {path, from, to} of this.lines) {
@@ -138,14 +140,14 @@ export class Graph {
 
   // In a row when that fits, else in columns.
   build_plane() {
-    const {groups} = groups_of(this.graph);
+    const {groups, links} = groups_of(this.graph);
     const steps = groups.filter((one) => !one.below);
-    const is_line = steps.every((one) => one.from.length < 2) && steps.length < 6 &&
-                    new Set(steps.flatMap((one) => one.from)).size === steps.flatMap((one) => one.from).length;
+    const is_line = steps.length < 6 && links.length === steps.length - 1 && links.every((one) => !one.edge.errors && !one.is_back) &&
+                    new Set(steps.map((one) => one.layer)).size === steps.length;
     const cells = steps.reduce((sum, one) => sum + one.nodes.length, 0);
     const room = this.room - (steps.length - 1) * 40;
     this.mode = is_line && room / cells >= kCell.narrow ? "row" : "columns";
-    const layout = this.mode === "row" ? this.row_layout(room / cells) : this.columns_layout();
+    const layout = this.mode === "row" ? this.row_layout(room / cells) : this.columns_layout(steps, links);
     const plane = make("div", "plane");
     plane.style.width = layout.width + "px";
     plane.style.height = layout.height + "px";
@@ -158,28 +160,23 @@ export class Graph {
   row_layout(room) {
     const cell = Math.min(kCell.wide, Math.floor(room));
     const size = (group) => ({w: cell * group.nodes.length, h: group.below ? kCell.below : kCell.height, enter: kCell.height / 2,
-                              leave: kCell.height / 2, is_row: true, cell});
+                              leave: () => kCell.height / 2, is_row: true, cell});
     return place(this.graph, {size, gap: {x: 40, y: 44, below: 30}, width: this.room, widest_gap: 72});
   }
 
-  columns_layout() {
-    const depth = this.depth();
+  columns_layout(steps, links) {
+    const depth = Math.max(0, ...steps.map((one) => one.layer)) + 1;
+    const room = this.room - (links.some((one) => one.is_back) ? 2 * kTurn : 0);
     const gap = depth > 4 && this.room < 1100 ? 28 : 38;
-    const cell = Math.max(kColumn.narrow, Math.min(kColumn.wide, Math.floor((this.room - (depth - 1) * gap) / depth)));
+    const cell = Math.max(kColumn.narrow, Math.min(kColumn.wide, Math.floor((room - (depth - 1) * gap) / depth)));
     // Names count more than numbers, which the panel and the tooltip have, too.
     this.element.classList.toggle("tight", cell < kColumn.tight);
     const size = (group) => {
       const head = group.place === "workers" ? 22 : 0;
       return {w: cell, h: head + kLine * group.nodes.length + 8, head, enter: head + 4 + kLine / 2,
-              leave: head + 4 + kLine * (group.nodes.length - 0.5)};
+              leave: (i) => head + 4 + kLine * (i + 0.5)};
     };
     return place(this.graph, {size, gap: {x: gap, y: 18, below: 14}, width: this.room, widest_gap: 90});
-  }
-
-  depth() {
-    const size = () => ({w: 1, h: 1, enter: 0, leave: 0});
-    const {groups} = place(this.graph, {size, gap: {x: 0, y: 0, below: 0}, width: 0, widest_gap: 0});
-    return Math.max(...groups.map((one) => one.layer ?? 0)) + 1;
   }
 
   group_box(group) {
@@ -201,12 +198,13 @@ export class Graph {
     }
     out.append(marks);
     for (const {edge, points} of layout.edges) {
-      const path = svg("path", {class: "edge", d: curve(points)});
-      this.lines.push({path, from: edge.from, to: edge.to});
+      const path = svg("path", {class: edge.errors ? "edge errors" : "edge", d: curve(points)});
+      if (edge.errors) path.setAttribute("marker-end", "url(#arrow-errors)");
+      else this.lines.push({path, from: edge.from, to: edge.to});
       out.append(path);
     }
     for (const group of layout.groups.filter((one) => one.below)) {
-      const x = group.x + (this.mode === "row" ? group.cell / 2 : 22);
+      const x = group.below.x + (this.mode === "row" ? group.cell / 2 : 22);
       const top = group.below.group.y + group.below.group.h;
       out.append(svg("path", {class: "edge errors", d: `M${x} ${top}L${x} ${group.y}`, "marker-end": "url(#arrow-errors)"}));
     }
@@ -218,12 +216,13 @@ export class Graph {
     this.mode = "list";
     const {groups} = groups_of(this.graph);
     const folds = this.graph.nodes.length > kMany;
+    const names = new Map(this.graph.nodes.map((one) => [one.id, one.name]));
     groups.forEach((group, i) => {
-      const up = group.below ? [group.below.node] : this.graph.edges.filter((one) => one.to === group.nodes[0].id).map((one) => one.from);
-      const names = up.map((id) => this.graph.nodes.find((one) => one.id === id).name);
-      const follows = i > 0 && up.length === 1 && up[0] === groups[i - 1].nodes.at(-1).id;
-      const words = [group.place === "workers" ? "on the workers" : "",
-                     !follows && names.length ? (group.below ? "errors of " : "from ") + names.join(", ") : ""].filter(Boolean);
+      const up = this.graph.edges.filter((one) => one.to === group.nodes[0].id);
+      const follows = i > 0 && up.length === 1 && !up[0].errors && up[0].from === groups[i - 1].nodes.at(-1).id;
+      const named = (word, edges) => !follows && edges.length > 0 && word + edges.map((one) => names.get(one.from)).join(", ");
+      const words = [group.place === "workers" && "on the workers", named("from ", up.filter((one) => !one.errors)),
+                     named("errors of ", up.filter((one) => one.errors))].filter(Boolean);
       const box = make("div", "together " + group.place, ...group.nodes.map((one) => this.buttons.get(one.id)));
       const caption = make("span", "caption" + (follows ? " follows" : ""), words.join(" · "));
       this.element.append(caption);
@@ -249,7 +248,7 @@ export class Graph {
       const busiest = nodes.reduce((a, b) => b.busy > a.busy ? b : a);
       const failed = nodes.reduce((sum, one) => sum + one.failed, 0);
       const is_open = this.opened.has(id) || nodes.some((one) => one.id === this.slowest || one.id === this.selected);
-      set_text(note, `${nodes.length} nodes` + (failed ? `, ${failed} ${failed === 1 ? "error" : "errors"}` : ""));
+      set_text(note, `${nodes.length} nodes` + (failed ? ", " + counted(failed, "error") : ""));
       time.update([["busy", busiest.busy], ["waits", Math.min(1 - busiest.busy, busiest.waits)]]);
       out.hidden = is_open;
       box.hidden = !is_open;

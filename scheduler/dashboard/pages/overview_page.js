@@ -1,7 +1,7 @@
 // All streams and workers. Streams that are held up come first, in words.
 
 import {bar, card, hint, keep_list, link, make, set, set_text, spark} from "./dom.js";
-import {age, ago, by_name, bytes, count, duration, rate, share, tasks_text} from "./words.js";
+import {age, ago, by_name, bytes, count, counted, duration, in_flight_text, rate, share, tasks_text} from "./words.js";
 
 const kNews = 5;     // lines; always as many, so that the tables below do not move
 const kWorkers = 60;
@@ -23,9 +23,9 @@ function news_line() {
   return out;
 }
 
-function good_news({streams, workers, exits, at}) {
+function good_news({streams, streams_left_out, workers, exits, at}) {
   const out = [];
-  if (streams.length > 0) out.push(streams.length === 1 ? "The only stream keeps up." : `All ${streams.length} streams keep up.`);
+  if (streams.length > 0) out.push(streams.length === 1 ? "The only stream keeps up." : `All ${count(streams.length)} ${streams_left_out ? "shown " : ""}streams keep up.`);
   if (workers.length > 0 && exits.length === 0) out.push(`No worker was lost since the scheduler started, ${ago(at)}.`);
   return out.map((text) => ({level: "good", text, when: ""}));
 }
@@ -89,7 +89,7 @@ function stream_row(stream) {
     const part = now.in_flight ? now.in_flight.used / now.in_flight.limit : 0;
     window.hidden = !now.in_flight;
     window.update([[part > 0.95 ? "waits" : "fill", part]]);
-    set_text(used, now.in_flight ? `${count(now.in_flight.used)} of ${count(now.in_flight.limit)}` : "no workers used");
+    set_text(used, now.in_flight ? in_flight_text(now.in_flight) : "no workers used");
     set_text(oldest, now.oldest >= 60000 ? age(now.oldest) : duration(now.oldest));
     oldest.classList.toggle("bad-text", now.level === "bad");
     set_text(failed, count(now.failed));
@@ -183,7 +183,9 @@ export class OverviewPage {
     this.filter.hidden = streams.length < kFilterFrom;
     this.show_streams();
     const programs = new Set(streams.map((one) => one.client.id)).size;
-    set_text(this.stream_card.note, streams.length === 0 ? "" : `${streams.length} in ${programs} ${programs === 1 ? "program" : "programs"}`);
+    const left_out = data.streams_left_out ? `; ${count(data.streams_left_out)} of them are not shown` : "";
+    set_text(this.stream_card.note, streams.length === 0 ? "" :
+             `${count(streams.length + data.streams_left_out)} in ${counted(programs, "program")}${left_out}`);
     const threads = workers.reduce((sum, one) => sum + one.threads, 0);
     const busy = workers.reduce((sum, one) => sum + one.running, 0);
     set_text(this.worker_card.note, workers.length === 0 ? "" : `${workers.length}, with ${busy} of ${threads} threads busy`);

@@ -3,7 +3,7 @@
 
 import {LatencyPlot, RatesPlot, TimePlot} from "./plots.js";
 import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
-import {ago, count, duration, rate, share} from "./words.js";
+import {ago, count, counted, duration, in_flight_text, rate, share} from "./words.js";
 import {Graph} from "./graph.js";
 
 // The elements in flight, by what they wait for.
@@ -139,11 +139,11 @@ class NodePanel {
     if (!this.latency_card.hidden) this.latency.plot.update(node.latency);
     const longest = Math.max(...node.workers.map((one) => one.mean));
     keep_list(this.workers, node.workers.map((one) => ({...one, longest})), (one) => one.name, worker_row);
-    const is_here = node.workers.length === 0;
-    this.workers.closest(".scroll").hidden = is_here;
-    this.local.hidden = !is_here;
-    set_text(this.here, `It runs in ${stream.client.name}. So do these nodes:`);
-    const others = stream.graph.nodes.filter((one) => one.place === "here" && one.id !== node.id).sort((a, b) => b.busy - a.busy);
+    const is_here = node.place === "here";
+    this.workers.closest(".scroll").hidden = node.workers.length === 0;
+    this.local.hidden = node.workers.length > 0;
+    set_text(this.here, is_here ? `It runs in ${stream.client.name}. So do these nodes:` : "No worker has finished an element yet.");
+    const others = stream.graph.nodes.filter((one) => is_here && one.place === "here" && one.id !== node.id).sort((a, b) => b.busy - a.busy);
     keep_list(this.same_thread, others.slice(0, 4).map((one, i) => ({...one, i})), (one) => one.i, thread_row);
     keep_list(this.errors, node.errors.map((one, i) => ({...one, i, now: node.at})), (one) => one.id ?? one.text + one.i, error_row);
     this.none.hidden = node.errors.length > 0;
@@ -169,7 +169,9 @@ export class StreamPage {
     this.places.classList.add("places");
     this.parts = make("ul", "parts");
     this.window_title = make("h3");
-    this.window = make("div", "window-box", this.window_title, this.places, this.parts);
+    this.over_limit = make("p", "quiet over-limit", "emit() waits at the limit. More can be in flight after the limit has adapted to slow tasks, " +
+                                                    "or when flatten(), a window or a join makes elements.");
+    this.window = make("div", "window-box", this.window_title, this.places, this.parts, this.over_limit);
     const back = link("#/", "Streams");
     const head = make("section", "card stream-head",
                       make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client), this.verdict),
@@ -222,7 +224,7 @@ export class StreamPage {
     this.figures.failed.show(count(stream.failed));
     this.show_window(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - stream.at) / 1000, taken, done]));
-    set_text(this.graph_card.note, `${stream.nodes} nodes` + (stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
+    set_text(this.graph_card.note, counted(stream.nodes, "node") + (stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
     // Where nothing is slow, nothing is filled.
     this.graph.update(stream.graph, stream.level === "good" ? undefined : stream.slowest, this.node ?? stream.slowest);
     this.panel.element.hidden = !node;
@@ -245,17 +247,18 @@ export class StreamPage {
   show_window(stream) {
     const window = stream.in_flight;
     this.window.classList.toggle("none", !window);
+    this.over_limit.hidden = !(window?.used > window?.limit);
     if (!window) {
       set_text(this.window_title, "This stream uses no workers.");
       return;
     }
-    set_text(this.window_title, `In flight: ${count(window.used)} of at most ${count(window.limit)}`);
+    set_text(this.window_title, "In flight: " + in_flight_text(window));
     const {nodes, edges} = stream.graph;
     const gather = nodes.find((one) => one.kind === "gather");
     const next = edges.filter((one) => one.from === gather?.id && !one.errors);
     const slowest = nodes.find((one) => one.id === stream.slowest);
     const taker = slowest?.after_gather ? slowest.name : next.length === 1 ? nodes.find((one) => one.id === next[0].to).name : "the next node";
-    this.places.update(kParts.map(([part, kind]) => [kind, window[part] / window.limit]));
+    this.places.update(kParts.map(([part, kind]) => [kind, window[part] / Math.max(window.used, window.limit)]));
     const most = Math.max(...kParts.map(([part]) => window[part]));
     keep_list(this.parts, kParts.map(([part, , words]) => [part, window[part], words({taker}), window[part] === most && window.used >= window.limit]),
               ([part]) => part, window_legend);
