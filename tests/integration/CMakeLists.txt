@@ -110,6 +110,14 @@ penstock_cluster_test(shows_retries_batches_and_the_reasons_of_restarts browser 
 penstock_cluster_test(answers_in_a_terminal integration dashboard_test.py)
 penstock_cluster_test(shows_any_error_in_a_terminal integration dashboard_test.py)
 penstock_cluster_test(shows_its_progress_in_a_terminal integration dashboard_test.py)
+foreach(case
+    says_that_the_workers_have_another_build
+    counts_the_first_elements_and_errors_of_a_stream
+    counts_very_many_streams
+    prints_equal_errors_in_one_row)
+  penstock_cluster_test(${case} integration figures_test.py)
+endforeach()
+penstock_cluster_test(shows_true_figures_in_a_browser browser figures_test.py)
 set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in_a_browser_what_holds_each_stream_up
                      cluster.shows_in_a_browser_which_task_kills_workers
                      PROPERTIES PROCESSORS 2 COST 40)

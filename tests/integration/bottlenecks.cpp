@@ -68,7 +68,47 @@ void run_many_streams(const penstock::Client& client) {
   }
 }
 
+void run_many_idle_streams(const penstock::Client& client, std::size_t count) {
+  const std::vector<penstock::Stream<int>> sources(count);
+  for (const auto& source : sources) source.scatter(client).map(pass).gather().sink([](int) {});
+  std::this_thread::sleep_for(1h);
+}
+
+int take_200_ms(int x) {
+  std::this_thread::sleep_for(200ms);
+  return x;
+}
+int fail_always(int) { throw std::out_of_range("no price"); }
+
+// 80 elements at once, of which 20 fail before scatter(). Their dead letters join the results.
+void run_burst(const penstock::Client& client) {
+  penstock::Stream<int> source;
+  penstock::Stream<penstock::Failure> bad;
+  const auto marks = bad.named("bad").map([](const penstock::Failure&) { return -1; });
+  source.named("s")
+      .map([](int x) { return x % 4 != 0 ? x : throw std::invalid_argument("not a number"); })
+      .named("parse")
+      .on_error(penstock::ErrorPolicy::dead_letter(bad))
+      .scatter(client)
+      .map(pass)
+      .gather()
+      .union_with(marks)
+      .sink([](int) {})
+      .named("store");
+  for (int x = 0; x < 80; ++x) source.emit(x);
+  std::this_thread::sleep_for(1h);
+}
+
+// One element and its 24 parts are in flight, and never finish.
+void run_flatten(const penstock::Client& client) {
+  penstock::Stream<std::vector<int>> source;
+  source.scatter(client, {.max_in_flight = 18}).flatten().map(stuck_at_100).gather().sink([](int) {});
+  source.emit(std::vector<int>(24, 100));
+  std::this_thread::sleep_for(1h);
+}
+
 int (*function())(int) {
+  if (kind == "takes_200_ms") return take_200_ms;
   if (kind == "kills_workers") return kill_worker_sometimes;
   if (kind == "slow_function") return slow;
   if (kind == "one_stuck" || kind == "last_stuck") return stuck_at_100;
@@ -83,6 +123,14 @@ int main(int argc, char** argv) {
   kind = argv[2];
   const auto client = penstock::Client::connect(argv[1], {.name = kind});
   if (kind == "many_streams") run_many_streams(client);
+  if (kind == "500_streams") run_many_idle_streams(client, 500);
+  if (kind == "1200_streams") run_many_idle_streams(client, 1200);
+  if (kind == "burst") run_burst(client);
+  if (kind == "flatten") run_flatten(client);
+  if (kind == "equal_failures") {
+    for (int i = 0; i < 47; ++i) client.submit(fail_always, i).wait();
+    return client.submit(fail_sometimes, 3).wait(), 0;
+  }
   if (kind == "many_failures") return fail_in_many_ways(client), 0;
   penstock::Stream<int> source;
   source.named("s")
@@ -99,7 +147,7 @@ int main(int argc, char** argv) {
         if (kind == "slow_sink") std::this_thread::sleep_for(20ms);
       })
       .named("d");
-  const bool is_fast = kind == "slow_sink" || kind == "slow_function";
+  const bool is_fast = kind == "slow_sink" || kind == "slow_function" || kind == "takes_200_ms";
   for (int i = 0;; ++i) {
     source.emit(i);
     if (kind == "idle" || (kind == "last_stuck" && i == 100)) std::this_thread::sleep_for(1h);

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""Compares the dashboard's figures with what real programs do. figures_test.py --build DIR CASE runs a case."""
+
+import json
+import re
+import subprocess
+import urllib.request
+
+import cluster_test
+from cluster_test import wait_until
+from dashboard_browser_test import wait_for
+from dashboard_test import browser_at, wait_for_count
+
+
+def start(cluster, kinds, workers=1):
+    cluster.demo_bin = cluster.build / "tests/integration/bottlenecks"
+    cluster.scheduler()
+    cluster.workers(workers)
+    return [cluster.start(kind, [cluster.demo_bin, cluster.address, kind]) for kind in kinds]
+
+
+def ask(cluster, command):
+    return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, command],
+                          capture_output=True, text=True, timeout=60, check=False)
+
+
+def get(cluster, path):
+    with urllib.request.urlopen(cluster.dashboard + path, timeout=30) as answer:
+        return answer.read().decode()
+
+
+def stream_of(cluster, client):
+    def look():
+        streams = json.loads(get(cluster, "/api/v2/overview"))["streams"]
+        return [one for one in streams if one["client"]["name"] == client]
+    return wait_until(look, f"the stream of {client}")[0]
+
+
+def says_that_the_workers_have_another_build(cluster):
+    cluster.scheduler("--code-timeout", "200")
+    cluster.workers(1)  # of the demo
+    cluster.wait_for_workers(1)
+    cluster.start("program", [cluster.build / "tests/integration/bottlenecks", cluster.address, "slow_function"])
+    wait_until(lambda: "no worker has its code" in ask(cluster, "streams").stdout, "the verdict")
+    status = ask(cluster, "status")
+    assert status.returncode == 1 and "0 of 1 threads busy" in status.stdout, status
+    assert re.search("s is stopped: code not available: .*bottlenecks.*penstock-demo.*--app", status.stdout), status
+    assert stream_of(cluster, "slow_function")["in_flight"]["running"] == 0
+    cluster.worker("right", app=cluster.build / "tests/integration/bottlenecks")
+    wait_until(lambda: "only 1 of 2 workers has the code" in ask(cluster, "status").stdout, "the next verdict")
+
+
+def counts_the_first_elements_and_errors_of_a_stream(cluster):
+    [program] = start(cluster, ["burst"])
+    for series, value in (("elements_total", 80), ("done_total", 60), ("errors_total", 20)):
+        line = f'penstock_stream_{series}{{client="burst",stream="s"}} {value}'
+        wait_until(lambda line=line: line in get(cluster, "/metrics").splitlines(), line)
+    assert "1 stream, 1 worker" in ask(cluster, "status").stdout
+    assert ", 20 errors in the last 10 min" in ask(cluster, "status").stdout
+    assert re.search(r"\ns +parse .* 20 +std::invalid_argument +not a number\n", ask(cluster, "errors").stdout)
+    program.kill()
+    wait_until(lambda: "0 streams" in ask(cluster, "status").stdout, "the end of the stream")
+    assert ", 20 errors in the last 10 min" in ask(cluster, "status").stdout
+
+
+def counts_very_many_streams(cluster):
+    [program] = start(cluster, ["500_streams"])
+    wait_until(lambda: ask(cluster, "status").stdout.startswith("500 streams, "), "500 streams")
+    assert get(cluster, "/metrics").count("\npenstock_stream_elements_total{") == 500
+    program.kill()
+    cluster.start("more", [cluster.demo_bin, cluster.address, "1200_streams"])
+    wait_until(lambda: ask(cluster, "status").stdout.startswith("1200 streams, "), "1200 streams")
+    assert "Not shown: 200 streams" in ask(cluster, "streams").stdout
+    assert "penstock_streams 1200" in get(cluster, "/metrics").splitlines()
+
+
+def prints_equal_errors_in_one_row(cluster):
+    [program] = start(cluster, ["equal_failures"])
+    assert program.wait() == 0
+    wait_until(lambda: "no price for 3" in ask(cluster, "errors").stdout, "the last error")
+    _, last, equal = ask(cluster, "errors").stdout.splitlines()
+    assert re.fullmatch(r"48 +\d+ s +1 .*std::out_of_range +no price for 3", last), last
+    assert re.fullmatch(r"47 +\d+ s +47 .*std::out_of_range +no price", equal), equal
+
+
+def shows_true_figures_in_a_browser(cluster):
+    start(cluster, ["burst", "takes_200_ms"], workers=2)
+    with browser_at(cluster.dashboard) as browser:
+        def wait_for_text(text):
+            wait_for(browser, f"document.body.innerText.includes({text!r})", text)
+
+        browser.evaluate(f"location.hash = '#/streams/{stream_of(cluster, 'burst')['id']}'")
+        wait_for_count(browser, ".graph .node", 9)
+        wait_for_count(browser, ".graph .edge.errors", 1)
+        browser.evaluate("location.hash = '#/errors'")
+        wait_for_text("parse in the stream s of burst")
+        wait_for_text("20 ×")
+
+        stream = stream_of(cluster, "takes_200_ms")["id"]
+        browser.evaluate(f"location.hash = '#/streams/{stream}'")
+        wait_for(browser, "Object.values(Chart.instances).some((one) => one.data.datasets[0].data.length > 2)", "a chart")
+        for span, oldest in browser.evaluate("""Object.values(Chart.instances).filter((one) => one.config.type === 'line')
+                .map((one) => [-one.scales.x.min, -(one.data.datasets[0].data[0]?.x ?? 0)])"""):
+            assert oldest <= span <= max(10, 2 * oldest), (span, oldest)
+
+        # A busy machine makes tasks longer, so the percentile is compared with the times that the workers have measured.
+        [node] = [one for one in json.loads(get(cluster, f"/api/v2/streams/{stream}"))["graph"]["nodes"] if one["name"] == "c"]
+
+        def node_with_runs():
+            details = json.loads(get(cluster, f"/api/v2/streams/{stream}/nodes/{node['id']}"))
+            return sum(details["latency"]["counts"]) >= 4 and details
+        details = wait_until(node_with_runs, "some runs")
+        longest = 200 + (details["mean"] - 200) * sum(details["latency"]["counts"])
+        assert 199 <= details["p50"] <= details["p99"] <= longest + 1, details
+
+        cluster.start("flatten", [cluster.demo_bin, cluster.address, "flatten"])
+        browser.evaluate(f"location.hash = '#/streams/{stream_of(cluster, 'flatten')['id']}'")
+        wait_for_text("In flight: 25 (limit 18)")
+        wait_for_text("flatten(), a window or a join")
+
+        assert browser.evaluate("""import('./assets/graph.js').then(({Graph}) => {
+          const graph = new Graph(() => {});
+          document.body.append(graph.element);
+          graph.update({nodes: [2, 1].map((id) => ({id, name: 'n', place: 'here', failed: id, queued: 0})), edges: []});
+          return [...graph.element.querySelectorAll('.failed')].map((one) => one.textContent);
+        })""") == ["2 errors", "1 error"]
+
+
+if __name__ == "__main__":
+    cluster_test.main(cluster_test.cases_of(globals()))
