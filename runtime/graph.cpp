@@ -8,6 +8,7 @@
 
 #include "absl/container/btree_set.h"
 #include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 #include "penstock/error.hpp"
@@ -46,7 +47,14 @@ bool any_stayed_in_parent(const std::vector<NodePtr>& nodes) {
 
 }  // namespace
 
-struct Graph::Nodes : absl::btree_set<NodePtr, ById> {};
+// Nodes that join a watched graph are measured from their first element on.
+struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
+  bool are_watched() const { return !empty() && (*begin())->meter() != nullptr; }
+  void watch_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
+    std::size_t left = kMostNodes;
+    for (auto node = begin(); node != end() && left > 0; ++node, --left) watch(**node);
+  }
+};
 
 struct Graph::Errors {
   std::exception_ptr first;
@@ -76,7 +84,9 @@ Graph::Errors& Graph::errors() {
 
 void Graph::add_node(const NodePtr& node) {
   const MutexLock lock(shape_mutex());
-  root().nodes_->insert(node);
+  Nodes& nodes = *root().nodes_;
+  if (nodes.are_watched() && nodes.size() < kMostNodes) watch(*node);
+  nodes.insert(node);
 }
 
 NodePtr Graph::remove_node(NodeBase& node) {
@@ -112,6 +122,7 @@ void Graph::join(Graph& other) {
   errors = std::move(from.errors_);
   from.forward_ = Shared(&to);
   to.weight_ += from.weight_;
+  if (nodes->are_watched() != to.nodes_->are_watched()) (nodes->are_watched() ? to.nodes_ : nodes)->watch_first_ones();
   to.nodes_->merge(*nodes);
   if (from.holds_.any()) to.holds_.add();
   if (from.in_flight_.any()) to.in_flight_.add();

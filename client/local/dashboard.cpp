@@ -37,6 +37,7 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.taken = node.figures.taken;
     made.emitted = node.figures.emitted;
     made.busy = scheduler::Duration{static_cast<std::int64_t>(node.figures.busy_ns)};
+    made.running = scheduler::Duration{static_cast<std::int64_t>(node.figures.running_ns)};
   }
   for (const auto& edge : from.edges) to.edges.push_back({edge.from, edge.to, edge.order, edge.input, edge.errors});
   return to;
@@ -102,7 +103,7 @@ class Dashboard::State {
     shown.started = started_;
     shown.at = now();
     const detail::MutexLock lock(mutex_);
-    shown.streams = streams_.snapshot();
+    streams_.fill(shown);
     return shown;
   }
 

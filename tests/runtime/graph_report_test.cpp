@@ -143,10 +143,23 @@ TEST(GraphReport, FollowsAChangingGraph) {
   watched.report();
   source.emit(2);
   EXPECT_EQ(watched.report("first").figures.taken, 2u);
-  EXPECT_EQ(watched.report("second").figures.taken, 1u);
+  EXPECT_EQ(watched.report("second").figures.taken, 2u);
   first.destroy();
   source.emit(3);
-  EXPECT_EQ(watched.report("second").figures.taken, 2u);
+  EXPECT_EQ(watched.report("second").figures.taken, 3u);
+}
+
+TEST(GraphReport, CountsTheFirstElementsOfAGraphThatJoins) {
+  Stream<int> source, small, large;
+  Watched(source).report();
+  large.named("large").map([](int x) { return x; }).map([](int x) { return x; }).connect(source);
+  small.named("small").connect(source);
+  large.emit(1);
+  small.emit(2);
+  const auto nodes = Watched(source).report().nodes;
+  ASSERT_EQ(nodes.size(), 5u);
+  for (const auto& node : nodes)
+    EXPECT_EQ(node.figures.emitted, node.node.name == "stream" ? 2u : 1u) << node.node.name;
 }
 
 TEST(GraphReport, IsLimited) {
