@@ -3,6 +3,8 @@
 #include <asio/error.hpp>
 #include <memory>
 #include <system_error>
+#include <unordered_set>
+#include <vector>
 
 namespace penstock::detail {
 namespace {
@@ -31,13 +33,27 @@ class WindingDown {
   const Shared<Graph> graph_;
 };
 
+bool leads_to_a_join(NodeBase& source) {
+  std::unordered_set<const NodeBase*> seen;
+  std::vector<NodePtr> left = downstreams_of(source);
+  while (!left.empty()) {
+    const NodePtr node = std::move(left.back());
+    left.pop_back();
+    if (!seen.insert(node.get()).second) continue;
+    if (node->inlets().size() > 1) return true;
+    for (auto& next : downstreams_of(*node)) left.push_back(std::move(next));
+  }
+  return false;
+}
+
 }  // namespace
 
 CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Options& options)
     : NodeBase(std::move(context), kind),
       finite_(options.finite),
       winds_down_(options.winds_down),
-      on_start_(options.on_start) {
+      on_start_(options.on_start),
+      on_stop_(options.on_stop) {
   if (options.loop) need_loop(options.loop);
 }
 
@@ -51,11 +67,10 @@ void CoroutineNode::start_source() {
       }));
 }
 
-void CoroutineNode::end_source(OutletBase& outlet, Delivery& delivery) {
-  if (!winds_down_ || !running_) return outlet.end_down(delivery);
+void CoroutineNode::end_before_coroutine(Delivery& delivery) {
   closing_ = delivery.hold();
   Delivery end;
-  outlet.end_down(end);
+  outlet().end_down(end);
   std::move(end).finish([on = context().domain->shared_loop(), close = delivery.hold(),
                          note = while_alive([this] { end_delivered_ = true; })](std::exception_ptr error) mutable {
     if (error) close.fail(std::move(error));
@@ -79,6 +94,19 @@ asio::awaitable<void> CoroutineNode::wind_down(std::function<bool()> all_release
   stopping_ = Flight(graph());
 }
 
+bool CoroutineNode::ends_later(Delivery& delivery) {
+  if (winds_down_ && running_) {
+    end_before_coroutine(delivery);
+    return true;
+  }
+  if (!finishing_) return false;
+  end_ = delivery.hold();
+  // A join may hold an element until its other source is closed, which the program does after this close().
+  hurries_ = leads_to_a_join(*this);
+  if (auto wait = hurries_ ? wait_.lock() : nullptr) loop()->post([wait = std::move(wait)] { wait->complete(); });
+  return true;
+}
+
 void CoroutineNode::dismantle() {
   wanted_ = false;
   cancel({});
@@ -91,12 +119,21 @@ void CoroutineNode::report(std::exception_ptr error) {
 }
 
 void CoroutineNode::begin_emit() {
-  if (life()->closed()) throw_aborted();
+  if (life()->closed() && !finishing_) throw_aborted();
   emitting_ = true;
+  failure_ = nullptr;
+}
+
+void CoroutineNode::report_failure(Delivery& delivery) {
+  if (!delivery.immediate()) return;
+  failure_ = delivery.take_error();
+  if (failure_) graph()->report(failure_);
 }
 
 asio::awaitable<void> CoroutineNode::settle(Delivery delivery) {
-  if (!delivery.immediate()) {
+  if (!delivery.immediate() && hurries_) {
+    report_when_over(*this, std::move(delivery));
+  } else if (!delivery.immediate()) {
     co_await over(std::move(delivery));
   } else if (in_a_row_ % kInARow == 0) {
     co_await yield_to(*loop());
@@ -107,7 +144,7 @@ void CoroutineNode::end_emit() {
   emitting_ = false;
   // If the source was stopped in the meantime, throw here. Otherwise the next emit() would throw before it sends its
   // element, and the body could not tell which element was the last one sent.
-  if (!wanted_) cancel(Flight(graph()));
+  if (!wanted_) interrupt(Flight(graph()));
 }
 
 void CoroutineNode::throw_aborted() { throw std::system_error(asio::error::operation_aborted); }
@@ -116,7 +153,7 @@ void CoroutineNode::stop(bool cuts_emit_short) {
   wanted_ = false;
   if (loop() == nullptr) return;  // never started
   loop()->post(while_alive([this, cuts_emit_short, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
-    if (!wanted_ && (cuts_emit_short || !emitting_)) cancel(std::move(flight));  // otherwise emit() cancels
+    if (!wanted_ && (cuts_emit_short || !emitting_)) interrupt(std::move(flight));  // otherwise emit() does
   }));
 }
 
@@ -136,6 +173,14 @@ void CoroutineNode::begin(Flight flight) {
       cancel_->slot());
 }
 
+void CoroutineNode::interrupt(Flight flight) {
+  if (!on_stop_ || life()->destroyed() || !outlet().downstreams().anybody_listens()) return cancel(std::move(flight));
+  if (!running_ || stopped_ || finishing_) return;
+  finishing_ = true;
+  stopping_ = std::move(flight);
+  on_stop_();
+}
+
 void CoroutineNode::cancel(Flight flight) {
   if (!running_ || stopped_) return;
   stopped_ = true;
@@ -147,8 +192,10 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
   const Flight stopping = std::move(stopping_);
   const Delivery closing = std::move(closing_);
   running_ = false;
-  if (stopped_ || life()->closed()) {
+  if (std::exchange(finishing_, false) || stopped_ || life()->closed()) {
     if (error && !is_abort(error)) report(std::move(error));
+    if (end_ && !life()->destroyed()) outlet().end_down(*end_);
+    end_.reset();
     if (wanted_ && !life()->destroyed()) begin(std::move(flight));  // restarted in the meantime
     return;
   }
@@ -164,7 +211,7 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
 
 void CoroutineNode::delivered() {
   delivering_ = false;
-  if (!wanted_) cancel(Flight(graph()));  // while the element is in flight: drain() waits for the coroutine too
+  if (!wanted_) interrupt(Flight(graph()));  // while the element is in flight: drain() waits for the coroutine too
   if (!running_ && wanted_) begin(finite_ ? Flight(graph()) : Flight());
 }
 
@@ -173,9 +220,15 @@ asio::awaitable<void> CoroutineNode::over(Delivery delivery) {
   return suspend([this, delivery = std::move(delivery)](std::shared_ptr<Wait> wait) mutable {
     wait->allow_cancellation([] {});
     delivering_ = true;
-    auto delivered = while_alive([this, flight = Flight(graph())]() mutable { this->delivered(); });
-    auto told = [wait = std::move(wait), on = context().domain->shared_loop(), graph = graph(),
+    wait_ = wait;
+    const auto failure = std::make_shared<std::exception_ptr>();
+    auto delivered = while_alive([this, failure, flight = Flight(graph())]() mutable {
+      failure_ = std::move(*failure);
+      this->delivered();
+    });
+    auto told = [wait = std::move(wait), on = context().domain->shared_loop(), graph = graph(), failure,
                  delivered = std::move(delivered)](std::exception_ptr error) mutable {
+      *failure = error;
       if (error) graph->report(std::move(error));
       on->post([wait = std::move(wait), delivered = std::move(delivered)]() mutable {
         delivered();

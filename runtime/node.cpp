@@ -61,8 +61,6 @@ Loop& NodeBase::need_loop(const LoopRef& option) {
   return *domain.loop();
 }
 
-void SourceControl::end_source(OutletBase& outlet, Delivery& delivery) { outlet.end_down(delivery); }
-
 void OutletBase::close() {
   if (node().life()->close()) on_close();
 }

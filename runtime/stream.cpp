@@ -66,10 +66,11 @@ void end_outlet(detail::OutletBase& outlet, const detail::NodeLife& life, detail
   if (life.refuses()) return;
   life.graph()->check_after_fork();
   outlet.close();
-  auto* const source = dynamic_cast<detail::SourceControl*>(&outlet.node());
-  if (source == nullptr) return outlet.end_down(delivery);
-  source->stop_source();
-  source->end_source(outlet, delivery);
+  if (auto* source = dynamic_cast<detail::SourceControl*>(&outlet.node())) {
+    source->stop_source();
+    if (source->ends_later(delivery)) return;
+  }
+  outlet.end_down(delivery);
 }
 
 void join(const detail::NodeBase& from, const detail::NodeBase& to) {

@@ -448,5 +448,23 @@ TEST(FromCoroutineDestroyed, IsDestroyedWithItsLoopWhileAFunctionRuns) {
   }
 }
 
+TEST_F(FromCoroutine, LearnsWhetherItsLastElementFailed) {
+  std::vector<std::string> failures;
+  const auto source = from_coroutine<int>(
+      [&](Emitter<int> out) -> asio::awaitable<void> {
+        for (int x = 1; x <= 3; ++x) {
+          co_await out.emit(x);
+          failures.push_back(out.failure() ? what(out.failure()) : "none");
+        }
+      },
+      {.loop = loop, .finite = true});
+  source.sink([](int x) {
+    if (x == 2) throw Error("two");
+  });
+  source.start();
+  EXPECT_THROW(source.drain(), Error);
+  EXPECT_THAT(failures, ElementsAre("none", "two", "none"));
+}
+
 }  // namespace
 }  // namespace penstock

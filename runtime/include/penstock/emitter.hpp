@@ -46,6 +46,9 @@ class Emitter {
   // Returns false if stop() interrupted the last emit() and its element is still being delivered.
   bool has_delivered() const { return source_->has_delivered(); }
 
+  // Returns the exception that a node downstream raised during the last emit(), or null.
+  std::exception_ptr failure() const { return source_->failure(); }
+
   // Returns false if all streams downstream have ended. The source then stops by itself.
   bool anybody_listens() const { return source_->downstreams().anybody_listens(); }
 

@@ -41,7 +41,8 @@ class Source : public Stream<T> {
     control_->start_source();
   }
 
-  // Stops before the next element. Does not wait: call drain() for that. Any thread.
+  // Stops before the next element. from_mqtt(), from_tcp() and from_websocket() still deliver the elements that they
+  // have received. Does not wait: call drain() for that. Any thread.
   void stop() const {
     const auto node = this->pin();
     control_->stop_source();

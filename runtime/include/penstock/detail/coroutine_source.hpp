@@ -5,6 +5,7 @@
 #include <asio/this_coro.hpp>
 #include <atomic>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,6 +31,10 @@ class CoroutineNode : public NodeBase, public SourceControl {
     std::function<void()> on_start = {};
     // Whether the coroutine calls wind_down(). Then close() waits until it has ended.
     bool winds_down = false;
+    // For sources that accept elements before they emit them. stop() and close() call it on the loop instead of
+    // cancelling the coroutine, possibly before its first statement. The coroutine must then accept nothing more, emit
+    // what it has, and return. It is still cancelled if the source is destroyed or nothing downstream listens.
+    std::function<void()> on_stop = {};
   };
 
   CoroutineNode(NodeContext context, const char* kind, const Options& options);
@@ -38,7 +43,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void start_source() override;
   void stop_source() override { stop(true); }
   void stop_unheard() override { stop(false); }
-  void end_source(OutletBase& outlet, Delivery& delivery) override;
+  bool ends_later(Delivery& delivery) override;
   void dismantle() override;
 
   // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
@@ -49,6 +54,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
 
   // ---- called by the Emitter ----
   bool has_delivered() const { return !delivering_; }
+  const std::exception_ptr& failure() const { return failure_; }
   void report(std::exception_ptr error);
 
  protected:
@@ -58,14 +64,15 @@ class CoroutineNode : public NodeBase, public SourceControl {
     ++in_a_row_;
     if (delivery.immediate_success()) [[likely]]
       return in_a_row_ % kInARow != 0;
-    report_if_over(*this, delivery);  // now, because a source that was cancelled does not get to settle()
+    report_failure(delivery);  // now, because a source that was cancelled does not get to settle()
     return false;
   }
   asio::awaitable<void> settle(Delivery delivery);
   void end_emit();
   [[noreturn]] static void throw_aborted();
 
-  void cancel(Flight flight);
+  // Makes the coroutine end: calls on_stop, or cancels it.
+  void interrupt(Flight flight);
 
  private:
   static constexpr unsigned kInARow = 32;  // elements before other work of the loop gets its turn
@@ -75,6 +82,10 @@ class CoroutineNode : public NodeBase, public SourceControl {
 
   void stop(bool cuts_emit_short);
   void begin(Flight flight);
+  void cancel(Flight flight);
+  // Ends the stream at once, and makes the close() wait until the coroutine has ended too.
+  void end_before_coroutine(Delivery& delivery);
+  void report_failure(Delivery& delivery);
   void ended(std::exception_ptr error, Flight flight);
   void delivered();
   asio::awaitable<void> over(Delivery delivery);
@@ -82,13 +93,19 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const bool finite_;
   const bool winds_down_;
   const std::function<void()> on_start_;
+  const std::function<void()> on_stop_;
   std::atomic<bool> wanted_{false};
   bool running_ = false;  // this and the members below are used only on the loop's thread
   bool stopped_ = false;
+  bool finishing_ = false;  // on_stop was called, and the coroutine has not ended yet
+  bool hurries_ = false;    // emit() does not wait for the delivery
   bool emitting_ = false;
   bool delivering_ = false;
-  Flight stopping_;   // from stop() until the coroutine has ended
-  Delivery closing_;  // of a close() that waits until the coroutine has ended
+  Flight stopping_;              // from stop() until the coroutine has ended
+  std::optional<Delivery> end_;  // of the close() that waits for the coroutine
+  std::weak_ptr<Wait> wait_;     // of the emit() that waits for its delivery
+  std::exception_ptr failure_;   // of the last emit()
+  Delivery closing_;             // of a close() that waits for wind_down()
   bool end_delivered_ = false;
   unsigned in_a_row_ = 0;
   std::optional<asio::cancellation_signal> cancel_;  // cancels the current run
@@ -117,7 +134,7 @@ class CoroutineSource : public CoroutineNode, public Outlet<T> {
  private:
   asio::awaitable<void> run_body() override { return body_(Emitter<T>(*this)); }
   OutletBase& outlet() override { return *this; }
-  void on_close() override { cancel(Flight(graph())); }
+  void on_close() override { interrupt(Flight(graph())); }
 
   Body body_;
 };

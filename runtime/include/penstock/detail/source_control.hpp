@@ -4,7 +4,6 @@
 namespace penstock::detail {
 
 class Delivery;
-class OutletBase;
 
 class SourceControl {
  public:
@@ -13,8 +12,9 @@ class SourceControl {
   virtual void stop_source() = 0;
   // Stops the source because nobody needs its elements any more. Waits for an element that is being delivered.
   virtual void stop_unheard() { stop_source(); }
-  // Ends the stream of the stopped source for a close(), which waits for `delivery`.
-  virtual void end_source(OutletBase& outlet, Delivery& delivery);
+  // Called by close(), on the thread where elements pass. Returns true if the source has more to do. It then holds the
+  // delivery, and ends its stream itself.
+  virtual bool ends_later(Delivery& /*delivery*/) { return false; }
 };
 
 }  // namespace penstock::detail
