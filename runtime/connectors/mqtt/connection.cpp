@@ -14,11 +14,14 @@
 
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 
 namespace penstock::mqtt {
 namespace {
 
 constexpr int kReadsInARow = 64;  // then the loop runs other callbacks
+constexpr auto kLeaveTimeout = std::chrono::seconds{5};
+constexpr Duration kLongLived = std::chrono::minutes{1};
 
 std::string text_of(int error) { return error == MOSQ_ERR_ERRNO ? std::strerror(errno) : mosquitto_strerror(error); }
 
@@ -71,16 +74,22 @@ void check_publishable(const char* call, const std::string& topic, std::size_t b
 struct Connection::Callbacks {
   static Connection& self(void* object) { return *static_cast<Connection*>(object); }
 
-  static void on_connect(mosquitto*, void* object, int answer, int flags) {
+  static void on_connect(mosquitto*, void* object, int answer, int flags, const mosquitto_property* properties) {
     self(object).answer_ = answer;
     self(object).session_present_ = (flags & 1) != 0;
+    Limits& limits = self(object).limits_ = {};
+    mosquitto_property_read_int32(properties, MQTT_PROP_MAXIMUM_PACKET_SIZE, &limits.packet_bytes, false);
+    mosquitto_property_read_byte(properties, MQTT_PROP_MAXIMUM_QOS, &limits.qos, false);
+    mosquitto_property_read_byte(properties, MQTT_PROP_RETAIN_AVAILABLE, &limits.retains, false);
   }
+  static void on_unsubscribe(mosquitto*, void* object, int) { self(object).unsubscribed_ = true; }
   static void on_subscribe(mosquitto*, void* object, int, int count, const int* granted) {
     if (std::any_of(granted, granted + count, [](int qos) { return qos > 2; })) {
       self(object).refusal_ = "no permission to subscribe";
     }
   }
   static void on_message(mosquitto*, void* object, const mosquitto_message* message) {
+    if (self(object).state_ == State::kLeaving && message->qos < 2) return;  // the broker gets no acknowledgement
     self(object).received_.push_back(
         {message->topic,
          std::string(static_cast<const char*>(message->payload),
@@ -100,13 +109,15 @@ void Connection::Destroy::operator()(mosquitto* client) const { mosquitto_destro
 std::unique_ptr<mosquitto, Connection::Destroy> Connection::make_client() {
   static std::once_flag once;
   std::call_once(once, mosquitto_lib_init);
-  const bool persistent = !settings_.client_id.empty();
+  const bool named = !settings_.client_id.empty();
   std::unique_ptr<mosquitto, Destroy> client(
-      mosquitto_new(persistent ? settings_.client_id.c_str() : nullptr, !persistent, this));
+      mosquitto_new(named ? settings_.client_id.c_str() : nullptr, !named || settings_.asks_for_limits, this));
   if (!client)
     throw Error(std::string(settings_.call) +
                 ": libmosquitto cannot create a client: the client_id is invalid, or no memory is left");
-  mosquitto_connect_with_flags_callback_set(client.get(), Callbacks::on_connect);
+  if (settings_.asks_for_limits) mosquitto_int_option(client.get(), MOSQ_OPT_PROTOCOL_VERSION, MQTT_PROTOCOL_V5);
+  mosquitto_connect_v5_callback_set(client.get(), Callbacks::on_connect);  // called for every version
+  mosquitto_unsubscribe_callback_set(client.get(), Callbacks::on_unsubscribe);
   mosquitto_subscribe_callback_set(client.get(), Callbacks::on_subscribe);
   mosquitto_message_callback_set(client.get(), Callbacks::on_message);
   mosquitto_publish_callback_set(client.get(), Callbacks::on_publish);
@@ -153,8 +164,32 @@ void Connection::close() {
   hang_up();
 }
 
+// libmosquitto acknowledges a message of QoS 2 when it arrives, but passes it on only when the broker releases it. The
+// broker answers in order, so its answer to any request follows all those releases. Meanwhile, nothing is written, so
+// the broker keeps the messages that arrive later.
+void Connection::leave() {
+  if (state_ != State::kUp) return close();
+  mosquitto_unsubscribe(client_.get(), nullptr, "penstock/not/subscribed");
+  mosquitto_threaded_set(client_.get(), true);  // libmosquitto then writes only in mosquitto_loop_write()
+  state_ = State::kLeaving;
+  loop_->cancel(ticker_);
+  call_later(timer_, kLeaveTimeout, &Connection::timed_out);
+  wait_readable();
+}
+
+void Connection::finish_leaving() {
+  constexpr unsigned char kDisconnect[] = {0xE0, 0x00};
+  const bool complete = unsubscribed_;
+  if (complete) ::send(socket_->native_handle(), kDisconnect, sizeof kDisconnect, MSG_NOSIGNAL | MSG_DONTWAIT);
+  close();
+  if (complete) client_ = make_client();  // the old one has messages that the broker will send again
+  if (const auto events = events_.lock()) events->left();
+}
+
 // Ends this attempt. Its late callbacks are ignored.
 void Connection::hang_up() {
+  if (state_ == State::kLeaving) mosquitto_threaded_set(client_.get(), false);
+  unsubscribed_ = false;
   ++attempt_;
   state_ = State::kIdle;
   loop_->cancel(timer_);
@@ -212,7 +247,26 @@ void Connection::try_next_address() {
 
 void Connection::timed_out() { failed("no answer in time"); }
 
+// The pauses keep growing while connections are brief, because a broker may accept each one and close it again. Returns
+// a hint for the notice.
+std::string Connection::note_loss() {
+  if (loop_->now() - up_since_ > std::min<Duration>(settings_.reconnect.longest_pause, kLongLived)) {
+    backoff_.connected();
+    brief_in_a_row_ = 0;
+    return "";
+  }
+  if (++brief_in_a_row_ < 3) return "";
+  return " (if this repeats, another client may have the same client_id, or the broker may refuse a message)";
+}
+
 void Connection::failed(const std::string& why) {
+  if (state_ == State::kLeaving) {
+    finish_leaving();
+    // Not on_notice, because a program may destroy what that function uses once it has called stop().
+    return detail::log(LogLevel::kWarning, settings_.call,
+                       "lost the connection to " + where() + " while stopping: " + why +
+                           "; messages of QoS 2 that were in flight are lost if the program exits now");
+  }
   const bool was_up = state_ == State::kUp;
   const bool more = state_ == State::kConnecting && !addresses_.empty();
   if (more) {
@@ -225,8 +279,9 @@ void Connection::failed(const std::string& why) {
     return try_next_address();
   }
   hang_up();
-  const std::string text =
-      was_up ? "lost the connection to " + where() + ": " + why : "no connection to " + where() + ": " + why;
+  if (settings_.asks_for_limits) return close();
+  const std::string text = was_up ? "lost the connection to " + where() + ": " + why + note_loss()
+                                  : "no connection to " + where() + ": " + why;
   if (was_up) told_.clear();
   const bool tell = told_.empty();
   if (tell) told_ = text;
@@ -262,7 +317,7 @@ void Connection::wait_readable() {
 }
 
 void Connection::wait_writable() {
-  if (writing_ || !socket_) return;
+  if (writing_ || !socket_ || state_ == State::kLeaving) return;
   writing_ = true;
   socket_->async_wait(asio::posix::stream_descriptor::wait_write,
                       guarded([](Connection& self, const std::error_code& error) {
@@ -287,6 +342,10 @@ void Connection::read() {
 }
 
 void Connection::write() {
+  // If the broker has closed the connection, writing fails, and its last acknowledgements would not be read.
+  const auto current = attempt_;
+  if (state_ == State::kUp && may_read() && more_to_read()) read();
+  if (current != attempt_ || state_ == State::kLeaving) return;
   if (settle(mosquitto_loop_write(client_.get(), 1))) watch();
 }
 
@@ -301,7 +360,7 @@ bool Connection::settle(int error) {
     if (*answer == kUnavailable) return failed(text), false;
     state_ = State::kUp;
     loop_->cancel(timer_);
-    backoff_.connected();
+    up_since_ = loop_->now();
     if (!std::exchange(told_, "").empty()) {
       detail::notice(settings_.reconnect, settings_.call, "connected to " + where());
     }
@@ -318,6 +377,7 @@ bool Connection::settle(int error) {
     events->published(number);
   }
   if (attempt_ != current) return false;
+  if (unsubscribed_ && state_ == State::kLeaving) return finish_leaving(), false;
   if (!refusal_.empty()) return refuse(std::exchange(refusal_, "")), false;
   if (error != MOSQ_ERR_SUCCESS || mosquitto_socket(client_.get()) == -1) {
     return failed(error == MOSQ_ERR_SUCCESS ? "the broker closed the connection" : text_of(error)), false;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "penstock/connectors/mqtt.hpp"
+#include "runtime/connectors/mqtt/limits.hpp"
 
 struct mosquitto;
 struct mosquitto_message;
@@ -28,6 +29,8 @@ struct Settings {
   Interval connect_timeout{};
   ReconnectOptions reconnect;
   int unacknowledged = 20;  // the limit of unacknowledged messages
+  // Connects with MQTT 5 and without a session, to learn limits(). Each open() makes one attempt, without notices.
+  bool asks_for_limits = false;
 };
 
 // Takes the settings that the options of source and sink have in common.
@@ -55,6 +58,7 @@ class Events {
  public:
   virtual void connected(bool session_present) = 0;
   virtual void lost() {}
+  virtual void left() {}  // the connection has closed after leave()
   // The broker refused the connection. It is not tried again until the next open().
   virtual void refused(const std::string& why) = 0;
   virtual void received(MqttMessage&&) {}
@@ -75,10 +79,16 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void tell(std::weak_ptr<Events> events) { events_ = std::move(events); }  // call it once, before all other functions
   void open(std::shared_ptr<Loop> loop);
   void close();             // disconnects from the broker
-  void forget_published();  // drops unacknowledged messages; call it only while the connection is closed
+  void forget_published();  // drops unacknowledged messages; do not call it while connected()
+  // Like close(), but first receives the messages of QoS 2 that it has acknowledged, and that the broker has yet to
+  // release. If is_open() is still true afterwards, Events::left() follows.
+  void leave();
+  // Call it when the broker has acknowledged a message. The next pause is then the shortest one.
+  void works() { backoff_.connected(); }
 
   bool is_open() const { return open_; }
   bool connected() const { return state_ == State::kUp; }
+  const Limits& limits() const { return limits_; }  // see Settings::asks_for_limits
 
   // Call it only while connected(). If the broker refuses a filter, Events::refused() is called.
   void subscribe(const std::vector<std::string>& filters, int qos);
@@ -91,7 +101,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void resume();
 
  private:
-  enum class State { kIdle, kResolving, kConnecting, kUp };
+  enum class State { kIdle, kResolving, kConnecting, kUp, kLeaving };
   struct Callbacks;
 
   template <class F>
@@ -115,6 +125,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool settle(int error);
   void failed(const std::string& why);
   void refuse(const std::string& why);
+  std::string note_loss();
+  void finish_leaving();
   void hang_up();
   std::string where() const;
 
@@ -143,12 +155,16 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool paused_ = false;
   TimePoint check_from_{};  // libmosquitto does not check before this time whether the broker still answers
   TimePoint last_ping_{};
-  Loop::Timer timer_;  // starts the next attempt, or ends this one after connect_timeout
+  TimePoint up_since_{};
+  int brief_in_a_row_ = 0;  // connections that were lost soon after they began
+  Loop::Timer timer_;       // starts the next attempt, or ends this one after connect_timeout
   Loop::Timer ticker_;
 
   // Set by the callbacks, read by settle().
   std::optional<int> answer_;  // the broker's answer to the connection request
   bool session_present_ = false;
+  bool unsubscribed_ = false;
+  Limits limits_;
   std::string refusal_;
   std::vector<MqttMessage> received_;
   std::vector<int> published_;

@@ -9,6 +9,7 @@
 #include "penstock/detail/coroutine.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/mqtt/connection.hpp"
 
@@ -18,15 +19,47 @@ namespace {
 
 constexpr const char* kFromMqtt = "from_mqtt()";
 
-// The subscription of one source. It keeps received messages during a stop. Use it on the loop's thread.
+// How many messages may wait. They must be delivered before the program can exit, and its supervisor does not wait long.
+// So by default, a slow stream leaves more of them with a broker that keeps them for the next run.
+class WaitingLimit {
+ public:
+  explicit WaitingLimit(const FromMqttOptions& options)
+      : most_(options.max_waiting),
+        adapts_(options.max_waiting == FromMqttOptions{}.max_waiting && !options.client_id.empty() && options.qos > 0) {
+  }
+
+  void note_delivery(Duration took) { mean_ += (std::min(took, kTime) - mean_) / 16; }
+  std::size_t messages() const {
+    if (!adapts_) return most_;
+    const auto in_time = static_cast<std::size_t>(kTime / std::max(mean_, Duration(1)));
+    return std::min(std::max<std::size_t>(in_time, kLeast), most_);
+  }
+
+ private:
+  static constexpr Duration kTime = std::chrono::seconds{10};
+  static constexpr int kLeast = 250;
+
+  const std::size_t most_;
+  const bool adapts_;
+  Duration mean_ = kTime / kLeast;  // of the recent deliveries
+};
+
+// The subscription of one source. Use it on the loop's thread.
 class Subscriber final : public Events {
  public:
   Subscriber(std::vector<std::string> filters, const FromMqttOptions& options)
       : filters_(std::move(filters)),
         qos_(options.qos),
-        max_waiting_(options.max_waiting),
+        limit_(options),
         max_bytes_(options.max_waiting_bytes),
         connection_(std::make_shared<Connection>(settings_of(kFromMqtt, options))) {}
+
+  ~Subscriber() override {
+    if (waiting_.empty()) return;
+    detail::log(LogLevel::kWarning, kFromMqtt,
+                "source destroyed with " + std::to_string(waiting_.size()) +
+                    " acknowledged messages that were not delivered; they are lost");
+  }
 
   static std::shared_ptr<Subscriber> make(std::vector<std::string> filters, const FromMqttOptions& options) {
     auto made = std::make_shared<Subscriber>(std::move(filters), options);
@@ -34,11 +67,26 @@ class Subscriber final : public Events {
     return made;
   }
 
-  void open(std::shared_ptr<Loop> loop) {
+  void begin() {
     error_ = nullptr;
+    stopped_ = false;
+  }
+  void open(std::shared_ptr<Loop> loop) {
+    if (stopped_) return;
     connection_->open(std::move(loop));
     if (is_full()) connection_->pause();
   }
+  // Receives no further messages. Those that were acknowledged can still be taken.
+  void stop() {
+    stopped_ = true;
+    if (qos_ == 2) {
+      connection_->leave();
+    } else {
+      connection_->close();
+    }
+    changed();
+  }
+  bool has_stopped() const { return stopped_ && !connection_->is_open(); }
   void close() {
     connection_->close();
     on_change_ = nullptr;
@@ -53,11 +101,13 @@ class Subscriber final : public Events {
     return message;
   }
 
+  void note_delivery(Duration took) { limit_.note_delivery(took); }
+
   // Throws the error that ended the subscription, if there was one.
   void rethrow() const {
     if (error_) std::rethrow_exception(error_);
   }
-  bool has_news() const { return !waiting_.empty() || error_ != nullptr; }
+  bool has_news() const { return !waiting_.empty() || error_ != nullptr || has_stopped(); }
   void when_changed(absl::AnyInvocable<void()> call) {
     on_change_ = std::move(call);
     if (has_news()) changed();
@@ -70,9 +120,10 @@ class Subscriber final : public Events {
     if (!session_present || !subscribed_) connection_->subscribe(filters_, qos_);
     subscribed_ = true;
   }
+  void left() override { changed(); }
   void refused(const std::string& why) override {
     subscribed_ = false;
-    error_ = std::make_exception_ptr(Error(why));
+    error_ = std::make_exception_ptr(Unavailable(why));
     changed();
   }
   void received(MqttMessage&& message) override {
@@ -82,18 +133,19 @@ class Subscriber final : public Events {
     changed();
   }
 
-  bool is_full() const { return waiting_.size() >= max_waiting_ || bytes_ >= max_bytes_; }
+  bool is_full() const { return waiting_.size() >= limit_.messages() || bytes_ >= max_bytes_; }
   void changed() {
     if (auto call = std::exchange(on_change_, nullptr)) call();
   }
 
   const std::vector<std::string> filters_;
   const int qos_;
-  const std::size_t max_waiting_;
+  WaitingLimit limit_;
   const std::size_t max_bytes_;
   std::deque<MqttMessage> waiting_;
   std::size_t bytes_ = 0;
   bool subscribed_ = false;
+  bool stopped_ = false;
   std::exception_ptr error_;
   absl::AnyInvocable<void()> on_change_;
   const std::shared_ptr<Connection> connection_;
@@ -121,11 +173,17 @@ asio::awaitable<void> news(std::shared_ptr<Loop> loop, std::shared_ptr<Subscribe
 }
 
 asio::awaitable<void> emit_messages(Emitter<MqttMessage> out, std::shared_ptr<Subscriber> subscriber) {
-  const Opened opened(subscriber, out.loop());
+  const auto loop = out.loop();
+  const Opened opened(subscriber, loop);
   for (;;) {
-    while (auto message = subscriber->take()) co_await out.emit(std::move(*message));
+    while (auto message = subscriber->take()) {
+      const TimePoint begin = loop->now();
+      co_await out.emit(std::move(*message));
+      subscriber->note_delivery(loop->now() - begin);
+    }
     subscriber->rethrow();
-    co_await news(out.loop(), subscriber);
+    if (subscriber->has_stopped()) co_return;
+    co_await news(loop, subscriber);
   }
 }
 
@@ -149,13 +207,14 @@ Source<MqttMessage> from_mqtt(std::vector<std::string> filters, FromMqttOptions 
   mqtt::check_qos(mqtt::kFromMqtt, options.qos);
   options.max_waiting.at_least(1, "from_mqtt(): max_waiting");
   options.max_waiting_bytes.at_least(1, "from_mqtt(): max_waiting_bytes");
-  const LoopRef loop = options.loop;
+  const auto subscriber = mqtt::Subscriber::make(std::move(filters), options);
   return detail::make_coroutine_source<MqttMessage>(
       "from_mqtt",
-      [subscriber = mqtt::Subscriber::make(std::move(filters), options)](Emitter<MqttMessage> out) {
+      [subscriber](Emitter<MqttMessage> out) {
+        subscriber->begin();
         return mqtt::emit_messages(out, subscriber);
       },
-      {loop, false});
+      {.loop = options.loop, .on_stop = [subscriber] { subscriber->stop(); }});
 }
 
 }  // namespace penstock

@@ -17,7 +17,7 @@ target_sources(example_kafka_word_count PRIVATE ${c11_threads})
 penstock_test(connectors_test LABEL integration SHARDS 4 COST 100
   SOURCES
     from_http_server_test.cpp from_tcp_test.cpp from_websocket_test.cpp to_websocket_test.cpp
-    from_mqtt_test.cpp mqtt_broker.cpp to_mqtt_test.cpp
+    from_mqtt_stop_test.cpp from_mqtt_test.cpp mqtt_broker.cpp to_mqtt_test.cpp
     from_kafka_batched_test.cpp from_kafka_test.cpp kafka_group_test.cpp kafka_process_test.cpp mock_kafka.cpp
     kafka_commit_test.cpp to_kafka_test.cpp ${c11_threads}
   LIBRARIES penstock::net penstock::mqtt penstock::kafka PkgConfig::rdkafka)

@@ -283,6 +283,7 @@ TEST_F(FromMqtt, LosesNothingBetweenStopAndStart) {
   }
   EXPECT_TRUE(distinct.has(1'000)) << distinct.size();
   source.stop();
+  source.drain();
 }
 
 TEST_F(FromMqtt, SourceAndSinkLoseNothingWhenTheBrokerRestarts) {
@@ -314,6 +315,7 @@ TEST_F(FromMqtt, SourceAndSinkLoseNothingWhenTheBrokerRestarts) {
                        [](const auto& text) { return text.starts_with("from_mqtt(): lost the connection"); });
   }));
   source.stop();
+  source.drain();
 }
 
 TEST_F(FromMqtt, ReconnectsToAKilledBrokerThatHasLostTheSession) {
@@ -388,11 +390,12 @@ TEST(FromMqttWithAPassword, IsRefusedWithTheBrokersReason) {
   out.emit("hello");
   EXPECT_TRUE(inbox.has(1));
   right.stop();
+  right.drain();
 
   Stream<std::string> bad{LoopRef(thread)};
   bad.pipe(to_mqtt({.host = "127.0.0.1", .port = broker.port(), .topic = "x", .username = "ann", .password = "wrong"}));
   for (int x = 0; x < 3; ++x) bad.emit("never");
-  EXPECT_THROW(bad.drain(), Error);
+  EXPECT_THROW(bad.drain(), Unavailable);
   settle(thread);
 }
 

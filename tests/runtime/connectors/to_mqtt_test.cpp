@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "tests/runtime/connectors/mqtt_broker.hpp"
+#include "tests/runtime/connectors/net_support.hpp"
 
 namespace penstock {
 namespace {
@@ -149,6 +150,88 @@ TEST_F(ToMqttSink, ABadTopicFailsItsElementOnly) {
   messages.emit({.topic = "a", .payload = "yes"});
   messages.drain();
   EXPECT_THAT(broker.kept("check", "#", 1), ElementsAre("yes"));
+}
+
+TEST_F(ToMqttSink, FailsOnlyTheElementsThatAreTooLargeForTheBroker) {
+  MqttBroker strict("allow_anonymous true\nmax_packet_size 1000\n");
+  for (const auto& [qos, client_id] : {std::pair(1, ""), {2, ""}, {1, "one"}, {2, "two"}}) {
+    const std::string topic = client_id + std::to_string(qos);
+    strict.keep("check" + topic, topic, 2);
+    Stream<std::string> lines{LoopRef(thread)};
+    Stream<Failure> failures;
+    auto failed = failures.sink_to_vector();
+    auto to_strict = options(qos);
+    to_strict.port = strict.port();
+    to_strict.client_id = client_id;
+    to_strict.topic = topic;
+    lines.pipe(to_mqtt(to_strict)).on_error(ErrorPolicy::dead_letter(failures));
+    const std::string large(5'000, 'x'), huge(8 << 20, 'y');
+    lines.emit("a");
+    if (qos == 1) lines.drain();  // otherwise it may arrive twice
+    for (const std::string& line : std::vector<std::string>{huge, "b", large, "c"}) lines.emit(line);
+    lines.close();
+    std::vector<std::size_t> sizes;
+    for (const auto& failure : failed.values()) {
+      sizes.push_back(std::any_cast<std::string>(failure.element).size());
+      EXPECT_THAT(failure.text(), ::testing::HasSubstr("the broker accepts at most 1000"));
+    }
+    EXPECT_THAT(sizes, ::testing::UnorderedElementsAre(huge.size(), large.size())) << topic;
+    strict.publish(topic, {"end"}, "-q " + std::to_string(qos));
+    EXPECT_THAT(strict.kept("check" + topic, topic, 4), ElementsAre("a", "b", "c", "end")) << topic;
+  }
+}
+
+TEST_F(ToMqttSink, AFeatureThatTheBrokerDoesNotOfferIsNotTheFaultOfTheElement) {
+  MqttBroker plain("allow_anonymous true\nmax_qos 1\nretain_available false\n");
+  plain.keep("check", "x");
+  auto to_plain = options();
+  to_plain.port = plain.port();
+  Stream<MqttMessage> messages{LoopRef(thread)};
+  messages.pipe(to_mqtt(to_plain));
+  messages.emit({.payload = "exact", .qos = 2});
+  messages.emit({.payload = "a"});
+  EXPECT_THAT([&] { messages.drain(); },
+              ::testing::ThrowsMessage<Unavailable>(::testing::HasSubstr("offers at most QoS 1")));
+  messages.emit({.payload = "kept", .retained = true});
+  messages.emit({.payload = "b"});
+  EXPECT_THAT([&] { messages.close(); },
+              ::testing::ThrowsMessage<Unavailable>(::testing::HasSubstr("does not retain")));
+  EXPECT_THAT(plain.kept("check", "x", 2), ElementsAre("a", "b"));
+}
+
+TEST_F(ToMqttSink, FailsNoElementWhileConnectionsBreakAtTheSameMessage) {
+  broker.keep("check", "x");
+  Relay relay(broker.port(), [](int connections) { return connections < 20 ? 100 : 1'000'000; });
+  auto relayed = options();
+  relayed.port = relay.port();
+  source.pipe(to_mqtt(relayed));
+  const std::string large(5'000, 'x');
+  source.emit(large);
+  source.emit("b");
+  source.close();
+  EXPECT_GE(relay.broken(), 10);
+  EXPECT_THAT(broker.kept("check", "x", 2), ElementsAre(large, "b"));
+}
+
+TEST_F(ToMqttSink, ResendsAMessageOfQos2ThatTheBrokerHasForgottenBetweenItsTwoSteps) {
+  for (const std::string client_id : {"", "writer"}) {
+    broker.keep("check", "x", 2);
+    Relay relay(broker.port(), [&](int connections) -> std::size_t {
+      constexpr std::size_t kConnect = 14, kPublish = 8;
+      if (connections == 0) return kConnect + client_id.size() + kPublish + 1;  // breaks within PUBREL
+      if (connections == 1) broker.publish("other", {"clears the session"}, "-i writer");
+      return 1'000'000;
+    });
+    auto relayed = options(2);
+    relayed.port = relay.port();
+    relayed.client_id = client_id;
+    Stream<std::string> lines{LoopRef(thread)};
+    lines.pipe(to_mqtt(relayed));
+    lines.emit(client_id.empty() ? "a" : "b");
+    lines.close();
+    EXPECT_EQ(relay.broken(), 1);
+    EXPECT_THAT(broker.kept("check", "x", 1), ElementsAre(client_id.empty() ? "a" : "b"));
+  }
 }
 
 TEST_F(ToMqttSink, MayBeDestroyedWhileItIsConnected) {

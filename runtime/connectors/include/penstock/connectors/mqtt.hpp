@@ -10,12 +10,12 @@
 //   broker  --a-b-c-----------c----
 //   done    ---a-b-------------c---      acknowledged: the token is released
 //
-// Both reconnect without limit, with growing pauses. They call reconnect.on_notice when the connection is lost and when
+// Both reconnect without limit, with growing pauses. The pauses also grow if the broker closes each connection soon, as
+// it does when two clients have the same client_id. Both call reconnect.on_notice when the connection is lost and when
 // it works again.
 //
-// from_mqtt() subscribes shortly after start(). stop() disconnects, and start() continues with the messages that were
-// already received. Messages that are published while the source is disconnected are stored or lost, depending on their
-// QoS and on client_id:
+// from_mqtt() subscribes shortly after start(). Messages that are published while the source is disconnected are stored
+// or lost, depending on their QoS and on client_id:
 //
 // - QoS 0: they are lost.
 // - QoS 1 and 2 with a client_id: the broker stores them in a persistent session, within its own limits, such as
@@ -24,28 +24,50 @@
 //
 // Messages that were published before the first subscription are received only if they were retained.
 //
-// The source acknowledges a message when it receives it. If the program crashes, it loses the messages that were
-// received but not delivered, up to max_waiting. The broker keeps the subscriptions of a client_id, including those
-// that an earlier run of the program made with other filters.
+// The source acknowledges a message when it receives it. So stop() and close() disconnect, and then deliver the
+// messages that were received, up to max_waiting. drain() and close() wait for that, and a start() connects after it.
+// These messages are lost if the program crashes or destroys the source. A message that fails downstream is not
+// received again. At QoS 2, a message takes two steps: if the program exits while the broker is unreachable, it also
+// loses the messages between these steps.
+//
+// The broker keeps the subscriptions of a client_id, including those that an earlier run of the program made with other
+// filters.
 //
 // Back-pressure: when max_waiting messages or max_waiting_bytes wait for delivery, the source stops reading, and the
 // broker stores further messages. At QoS 2, the messages that the broker is already sending still arrive. The
 // connection stays open. A broker that limits how much it stores for a slow client may drop messages or disconnect the
 // client.
 //
+// With a client_id, QoS 1 or 2 and the default of max_waiting, a slow stream lets fewer messages wait: as many as it
+// delivers in 10 s, but at least 250. The broker keeps the others, so the program can exit sooner. Any other value of
+// max_waiting is a fixed limit. Lower it for a faster exit, or raise it if bursts overflow the broker's queue.
+//
 // to_mqtt() connects when it gets its first element. An element counts as delivered when the broker has acknowledged it
 // or, at QoS 0, when it was written to the socket. Its token is released then. The sink sends at most 20 unacknowledged
 // messages at a time. After a connection loss, it resends unacknowledged messages: at QoS 1, a message can arrive
-// twice; at QoS 2, it arrives once if there is a client_id. The end of the stream waits for all acknowledgements, then
-// disconnects.
+// twice; at QoS 2, it arrives once if there is a client_id and the broker has kept its session. The end of the stream
+// waits for all acknowledgements, then disconnects.
+//
+// MQTT 3.1.1 cannot report that a broker refuses a message. A broker does one of two things instead:
+//
+// - It closes the connection. So after each loss, the sink asks for the broker's limits over a short connection with
+//   MQTT 5, whose client_id ends with "-limits". An element that exceeds a limit fails: see Errors. Every other loss
+//   looks like an outage. So if the broker has no MQTT 5, or refuses a message for another reason, the sink resends the
+//   message without limit, and later elements wait. At QoS 0, messages that were written before the loss was noticed
+//   count as delivered.
+// - It acknowledges the message and drops it. mosquitto does this if its ACL forbids the topic, or if the payload
+//   exceeds message_size_limit. The element then counts as delivered. Likewise, mosquitto accepts a subscription to a
+//   forbidden topic and sends nothing. Only the broker's log shows this, so test the permissions of a new topic.
 //
 // Parameters:
 // - filters: the topics to subscribe to. + matches one level, and # matches all levels below.
 // - options: see FromMqttOptions and ToMqttOptions.
 //
 // Errors: both functions throw Error for invalid options. If the broker refuses the connection (wrong user, no
-// permission, bad client_id), the ErrorPolicy of the source or sink handles an Error with the reason. The source then
-// stops until the next start(). In the sink, all elements in flight fail, and the next element connects again.
+// permission, bad client_id), the ErrorPolicy of the source or sink gets Unavailable with the reason. The source then
+// stops until the next start(). In the sink, all elements in flight fail, and the next element connects again. A single
+// element fails with Error if its topic is invalid or it is too large for the broker. It fails with Unavailable if the
+// broker does not offer its QoS, or does not retain messages.
 //
 // Thread safety: both functions may be called from any thread. Source and sink run on the graph's loop. emit() blocks
 // while max_in_flight elements are in flight in the sink.
@@ -102,7 +124,8 @@ struct FromMqttOptions {
   Interval keepalive = std::chrono::seconds{30};
   // How long an attempt to connect may take. Default: 10 s.
   Interval connect_timeout = std::chrono::seconds{10};
-  // The number of received messages that may wait for delivery. Default: 1000.
+  // The number of received messages that may wait for delivery. Default: 1000, or as few as 250 if the stream is slow
+  // and the broker keeps the others.
   Size max_waiting = 1'000;
   // The size of their payloads. One message may exceed it. Default: 64 MiB.
   Size max_waiting_bytes = std::size_t{64} << 20;
