@@ -64,15 +64,28 @@ void Uplink::abandon() {
 }
 
 void Uplink::confirm(std::uint64_t number) {
-  while (written_ > 0 && first_ < number) {
-    auto sent = std::move(outgoing_.front().sent);
-    outgoing_.pop_front();
-    --written_;
-    ++first_;
-    sent(nullptr);
-    backoff_.connected();  // not earlier, because a peer may accept connections and close them immediately
-  }
-  if (is_done()) wake_.cancel();
+  while (written_ > 0 && first_ < number) finish_first(nullptr);
+  if (is_done() || written_ < writable()) wake_.cancel();
+}
+
+void Uplink::finish_first(std::exception_ptr error) {
+  auto sent = std::move(outgoing_.front().sent);
+  outgoing_.pop_front();
+  --written_;
+  ++first_;
+  sent(std::move(error));
+  backoff_.connected();  // not earlier, because a peer may accept connections and close them immediately
+}
+
+// The peer does not say which element it has refused. That is certain only if the connection had no other one.
+void Uplink::blame(std::exception_ptr refusal) {
+  if (first_ == first_here_ && written_ == 1) return finish_first(std::move(refusal));
+  suspects_end_ = std::max(suspects_end_, written());
+}
+
+// How many of the elements may be written to this connection.
+std::size_t Uplink::writable() const {
+  return first_ < suspects_end_ ? std::min<std::size_t>(outgoing_.size(), 1) : outgoing_.size();
 }
 
 void Uplink::run_if_needed() {
@@ -84,18 +97,23 @@ void Uplink::run_if_needed() {
 awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
   while (!self->is_done()) {
     std::string why;
+    bool declined = false;
+    self->first_here_ = self->first_;
     try {
       co_await self->connect_in_time();
       co_await self->write_until_done();
     } catch (const std::exception& error) {
       why = error.what();
+      declined = dynamic_cast<const Declined*>(&error) != nullptr;
     }
     self->cut();
     while (self->reading_) co_await wait(self->wake_);
     self->leaving_ = false;
+    auto complaint = self->take_complaint();
+    if (complaint.refusal && !self->abandoned_) self->blame(std::move(complaint.refusal));
     self->written_ = 0;
     if (self->is_done()) break;
-    self->lost(why);
+    self->lost(complaint.text.empty() ? why : complaint.text, declined);
     co_await self->pause();
   }
   self->running_ = false;
@@ -135,7 +153,7 @@ awaitable<void> Uplink::write_until_done() {
   boost::asio::co_spawn(executor_, read_until_lost(shared_from_this()), boost::asio::detached);
   while (!is_done()) {
     if (lost_) std::rethrow_exception(lost_);
-    if (written_ < outgoing_.size()) {
+    if (written_ < writable()) {
       co_await write_some();
     } else {
       co_await wait(wake_);
@@ -146,10 +164,10 @@ awaitable<void> Uplink::write_until_done() {
 
 awaitable<void> Uplink::write_some() {
   Batch batch;
-  for (std::size_t i = written_; i < outgoing_.size(); ++i) batch.push_back(outgoing_[i].text);
+  for (std::size_t i = written_; i < writable(); ++i) batch.push_back(outgoing_[i].text);
   writing_ = true;
   const std::shared_ptr<void> over(nullptr, [this](void*) { writing_ = false; });
-  written_ = outgoing_.size();
+  written_ += batch.size();
   co_await write(std::move(batch));
 }
 
@@ -171,8 +189,10 @@ awaitable<void> Uplink::pause() {
   co_await wait(timer_);
 }
 
-void Uplink::lost(const std::string& why) {
-  if (std::exchange(outage_, true)) return;
+// An outage gets one notice, and another one if the peer then refuses the connection.
+void Uplink::lost(const std::string& why, bool declined) {
+  if (std::exchange(outage_, true) && (!declined || why == told_)) return;
+  told_ = why;
   detail::notice(reconnect_, subject_, "no connection (" + why + "); connecting again");
 }
 

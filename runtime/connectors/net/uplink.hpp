@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "penstock/error.hpp"
 #include "penstock/reconnect.hpp"
 
 namespace penstock::net {
@@ -42,6 +43,16 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
  protected:
   using Batch = std::vector<const std::string*>;
 
+  // connect() throws it if the peer answers, but refuses the connection.
+  struct Declined : Error {
+    using Error::Error;
+  };
+  // The reason that the peer gave when it closed the connection.
+  struct Complaint {
+    std::string text;                 // empty if it gave none
+    std::exception_ptr refusal = {};  // the error of an element, if the peer has refused one
+  };
+
   // These functions throw boost::system::system_error if the connection was lost or cut.
   virtual boost::asio::awaitable<void> connect() = 0;
   virtual boost::asio::awaitable<void> write(Batch batch) = 0;
@@ -50,6 +61,8 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   virtual boost::asio::awaitable<void> say_goodbye() = 0;
   // Closes the connection immediately, so that the functions above return.
   virtual void cut() = 0;
+  // Called once after each connection.
+  virtual Complaint take_complaint() { return {}; }
 
   // Reports that all elements with a smaller number have arrived. Numbers start at 0 and continue over reconnections.
   void confirm(std::uint64_t number);
@@ -70,7 +83,10 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   boost::asio::awaitable<void> leave();
   boost::asio::awaitable<void> pause();
   void run_if_needed();
-  void lost(const std::string& why);
+  void lost(const std::string& why, bool declined);
+  void blame(std::exception_ptr refusal);
+  void finish_first(std::exception_ptr error);
+  std::size_t writable() const;
   bool is_done() const { return abandoned_ || (finished_ && outgoing_.empty()); }
 
   const boost::asio::any_io_executor executor_;
@@ -82,6 +98,9 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   std::deque<Outgoing> outgoing_;    // at most max_in_flight of the sink
   std::size_t written_ = 0;          // how many of them were written to this connection
   std::uint64_t first_ = 0;          // the number of the first of them
+  std::uint64_t first_here_ = 0;     // the number of the first element of this connection
+  std::uint64_t suspects_end_ = 0;   // elements with a smaller number are written one at a time
+  std::string told_;                 // the reason in the last notice
   std::exception_ptr lost_;          // why the connection was lost
   bool running_ = false;
   bool reading_ = false;

@@ -73,6 +73,64 @@ TEST(ToWebsocket, FailsAnElementThatIsNotUtf8AndSendsTheOthers) {
   EXPECT_THAT(errors.next(), HasSubstr("is not valid UTF-8"));
 }
 
+TEST(ToWebsocket, FailsOnlyTheElementsThatAreTooLargeForTheServer) {
+  for (const char* how : {"size", "reset"}) {
+    auto server = peer("refusing_server.py", how);
+    const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));
+    Sender sender;
+    Stream<Failure> failures;
+    auto failed = failures.sink_to_vector();
+    sender.stream.pipe(to_websocket(uri(port), {.reconnect = sender.reconnect()}))
+        .on_error(ErrorPolicy::dead_letter(failures));
+    const std::string large(1'001, 'x'), huge(16 << 20, 'y');
+    for (const auto& text : std::vector<std::string>{"a", huge, "b", large, large, "end"}) sender.stream.emit(text);
+    sender.stream.close();
+    for (const char* text : {"a", "b", "end"}) EXPECT_EQ(server.line(), text) << how;
+    std::vector<std::size_t> sizes;
+    for (const auto& failure : failed.values()) {
+      sizes.push_back(std::any_cast<std::string>(failure.element).size());
+      EXPECT_THAT(failure.text(), AllOf(HasSubstr("close code 1009"), HasSubstr("too large")));
+    }
+    EXPECT_THAT(sizes, ElementsAre(huge.size(), large.size(), large.size())) << how;
+    EXPECT_THAT(sender.notices->next(), HasSubstr("the server closed it with code 1009"));
+  }
+}
+
+TEST(ToWebsocket, FailsNoElementWhileTheServerClosesForReasonsOfItsOwn) {
+  for (const std::string code : {"1001", "1008", "1011"}) {
+    auto server = peer("refusing_server.py", code);
+    const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));
+    Sender sender;
+    sender.stream.pipe(to_websocket(uri(port), {.max_in_flight = 1, .reconnect = sender.reconnect()}));
+    for (const char* text : {"a", "end"}) sender.stream.emit(text);
+    sender.stream.close();
+    for (const char* text : {"a", "end"}) EXPECT_EQ(server.line(), text);
+    EXPECT_THAT(sender.notices->next(), HasSubstr("the server closed it with code " + code));
+  }
+}
+
+TEST(ToWebsocket, ATypeOfMessageThatTheServerRefusesIsNotTheFaultOfTheElement) {
+  auto server = peer("refusing_server.py", "1003");
+  const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));
+  Sender sender;
+  sender.stream.pipe(to_websocket(uri(port), {.max_in_flight = 1, .reconnect = sender.reconnect()}));
+  sender.emit_numbers(0, 6);
+  sender.stream.emit("end");
+  EXPECT_THAT([&] { sender.stream.close(); }, ::testing::ThrowsMessage<Unavailable>(HasSubstr("close code 1003")));
+  EXPECT_EQ(server.line(), "end");
+}
+
+TEST(ToWebsocket, NamesTheStatusOfARefusedHandshakeAndKeepsItsElements) {
+  auto server = peer("refusing_server.py", "404");
+  const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));
+  Sender sender;
+  sender.stream.pipe(to_websocket(uri(port), {.reconnect = sender.reconnect()}));
+  sender.stream.emit("end");
+  sender.stream.close();
+  EXPECT_EQ(server.line(), "end");
+  EXPECT_THAT(sender.notices->values(), ElementsAre(HasSubstr("HTTP status 404"), HasSubstr("connected again")));
+}
+
 TEST(ToWebsocket, SendsACloseFrameWhenItIsDestroyed) {
   auto server = peer("websocket_server.py", "1");
   const auto port = static_cast<std::uint16_t>(std::stoi(server.line()));

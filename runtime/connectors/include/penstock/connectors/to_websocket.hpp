@@ -7,10 +7,13 @@
 // The sink connects as soon as it is created. If the connection fails or is lost, the sink reconnects without limit,
 // with growing pauses. It calls reconnect.on_notice when the connection is lost and when it works again.
 //
-// Delivery: each element arrives at least once. An element counts as delivered when the server has read it. The sink
-// detects this with a ping after the element, which the server answers. When the connection breaks, the sink resends
-// the other elements in order. So a server can get some elements twice. A server that reads slowly slows the stream
-// down.
+// Delivery: each element arrives at least once. An element counts as delivered when the server has answered a ping that
+// follows it. When the connection breaks, the sink resends the other elements in order. So a server can get some
+// elements twice. A server that reads slowly slows the stream down.
+//
+// The answer proves that the server's WebSocket library has read the element, not that its program has processed it.
+// WebSocket has no acknowledgement for that. Many libraries, such as Python's websockets, queue messages and answer
+// pings by themselves. If such a server crashes, it loses its queue. from_websocket() answers only after the delivery.
 //
 // The end of the stream sends all elements and closes the connection. Destroying the sink or its graph drops the
 // elements that have not been written: call drain() or close() first. Closing takes up to 5 s and continues in the
@@ -22,8 +25,14 @@
 // - options.max_in_flight: the in-flight limit. Default: 64 elements.
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
 //
-// Errors: to_websocket() throws Error for an invalid uri and for invalid options. A text message must be valid UTF-8;
-// if an element is not, it fails with an Error, and the sink's ErrorPolicy decides what happens.
+// Errors: to_websocket() throws Error for an invalid uri and for invalid options. The sink's ErrorPolicy handles an
+// element that fails, and the other elements continue:
+// - Error: a text message is not valid UTF-8, or the server refuses the element with close code 1009 (too large) or 1007
+//   (invalid content). The sink first sends the element alone on a new connection, to be sure that it is the cause.
+// - Unavailable: the server refuses it in the same way with code 1003 (wrong type of message).
+//
+// Other close codes and a refused handshake count as an outage: the elements wait, and the notice names the code or the
+// HTTP status. So a server that refuses an element with another code, or with none, gets it again without limit.
 //
 // Thread safety: emit() blocks while max_in_flight elements are in flight. The sink runs on the graph's loop.
 //
