@@ -7,6 +7,7 @@ penstock_connector(net
   from_websocket.cpp
   listener.cpp
   loop_executor.cpp
+  reading_connection.cpp
   to_tcp.cpp
   to_websocket.cpp
   uplink.cpp)

@@ -2,6 +2,8 @@
 
 #include "runtime/connectors/net/server_source.hpp"
 
+#include <algorithm>
+#include <array>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
@@ -17,13 +19,33 @@ using boost::system::error_code;
 using net::tcp;
 
 constexpr auto kLinger = std::chrono::seconds{2};
-constexpr std::size_t kLingerBytes = 1 << 20;
 
 // The answer to a request that does not become an element.
 struct Refusal {
   http::status status;
   const char* text;
 };
+
+// Returns the path and the query. A target may also be a whole URI: RFC 9112, section 3.2.2.
+std::string origin_form(beast::string_view target) {
+  for (const beast::string_view scheme : {"http://", "https://"}) {
+    if (!beast::iequals(target.substr(0, scheme.size()), scheme)) continue;
+    target.remove_prefix(std::min(target.find_first_of("/?", scheme.size()), target.size()));
+    return (target.starts_with('/') ? "" : "/") + std::string(target);
+  }
+  return std::string(target);
+}
+
+bool is_unavailable(const std::exception_ptr& failure) {
+  try {
+    if (failure) std::rethrow_exception(failure);
+  } catch (const Unavailable&) {
+    return true;
+  } catch (...) {
+    return false;
+  }
+  return false;
+}
 
 bool is_below(std::string_view target, std::string_view path) {
   target = target.substr(0, target.find('?'));
@@ -48,7 +70,7 @@ std::optional<Refusal> refusal_for(const error_code& error) {
 }
 
 HttpRequest element_of(http::request<http::string_body>&& request) {
-  HttpRequest element{std::string(request.method_string()), std::string(request.target()), {}, {}};
+  HttpRequest element{std::string(request.method_string()), origin_form(request.target()), {}, {}};
   for (const auto& field : request) {
     element.headers.emplace_back(std::string(field.name_string()), std::string(field.value()));
   }
@@ -81,6 +103,7 @@ class HttpConnection : public net::Connection {
     stream_.expires_after(options_.read_timeout);
     error_code error;
     co_await http::async_read_header(stream_, buffer_, parser, net::into(error));
+    is_head_ = parser.get().method() == http::verb::head;
     if (error) {
       co_await refuse(error);
       co_return false;
@@ -111,15 +134,19 @@ class HttpConnection : public net::Connection {
     stream_.expires_never();
     std::vector<HttpRequest> elements;
     elements.push_back(element_of(parser.release()));
-    co_await post_->deliver(std::move(elements), {}, [this](detail::Flight busy) { answers_ = std::move(busy); });
-    co_await answer(http::status::ok, "OK", version, keep_alive && !closes_);
+    co_await post_->deliver(std::move(elements), [this](detail::Flight busy, const std::exception_ptr& failure) {
+      answers_ = std::move(busy);
+      unavailable_ = is_unavailable(failure);
+    });
+    const auto status = unavailable_ ? http::status::service_unavailable : http::status::ok;
+    const char* const text = unavailable_ ? "the request cannot be processed now; try again later" : "OK";
+    co_await answer(status, text, version, keep_alive && !closes_);
     answers_.reset();
     co_return keep_alive && !closes_;
   }
 
   std::optional<Refusal> judge(const Parser::value_type& request) const {
-    const auto target = request.target();
-    if (!is_below({target.data(), target.size()}, options_.path)) {
+    if (!is_below(origin_form(request.target()), options_.path)) {
       return Refusal{http::status::not_found, "this server does not accept requests for this path"};
     }
     if (request.method() != http::verb::post && request.method() != http::verb::put) {
@@ -142,20 +169,23 @@ class HttpConnection : public net::Connection {
     response.body() = text + "\n";
     response.keep_alive(keep_alive);
     response.prepare_payload();
+    if (is_head_) response.body().clear();  // Content-Length stays: RFC 9110, section 9.3.2
     stream_.expires_after(options_.read_timeout);
     co_await http::async_write(stream_, response, boost::asio::use_awaitable);
   }
 
-  // Reads and ignores further data for a while. If unread bytes were left, closing would reset the connection, and the
-  // client might not get its answer.
+  // Reads and ignores further data until the client pauses, for at most read_timeout. If unread bytes were left,
+  // closing would reset the connection. A client that sends its whole body before it reads would not get its answer.
   boost::asio::awaitable<void> hang_up() {
     error_code error;
     stream_.socket().shutdown(tcp::socket::shutdown_send, error);
     if (error) co_return;
-    stream_.expires_after(kLinger);
-    std::array<char, 4096> bytes;
-    for (std::size_t read = 0; read < kLingerBytes;) {
-      read += co_await stream_.async_read_some(boost::asio::buffer(bytes), boost::asio::use_awaitable);
+    using Clock = std::chrono::steady_clock;
+    const auto begin = Clock::now();
+    std::array<char, 16 * 1024> bytes;
+    while (Clock::now() - begin < std::max<Duration>(options_.read_timeout, kLinger)) {
+      stream_.expires_after(kLinger);
+      co_await stream_.async_read_some(boost::asio::buffer(bytes), boost::asio::use_awaitable);
     }
   }
 
@@ -164,6 +194,8 @@ class HttpConnection : public net::Connection {
   const HttpServerOptions options_;
   net::Post<HttpRequest> post_;
   std::optional<detail::Flight> answers_;  // set while a delivered request waits for its answer
+  bool unavailable_ = false;               // whether that request failed without a fault of its own
+  bool is_head_ = false;
   bool closes_ = false;
 };
 
@@ -183,7 +215,7 @@ Source<HttpRequest> from_http_server(std::uint16_t port, HttpServerOptions optio
   net::ListenOptions listen{"from_http_server", options.address, port, options.max_connections, options.on_listen};
   const LoopRef loop = std::exchange(options.loop, {});
   return net::make_server_source<HttpRequest>(
-      std::move(listen), loop,
+      std::move(listen), loop, net::AtStop::kDrop,
       [options = std::move(options)](tcp::socket socket, const std::string&, net::Post<HttpRequest> post) {
         return std::make_shared<HttpConnection>(std::move(socket), options, std::move(post));
       });

@@ -1,10 +1,9 @@
 #include "penstock/connectors/from_tcp.hpp"
 
-#include "runtime/connectors/net/server_source.hpp"
+#include "runtime/connectors/net/reading_connection.hpp"
 
 #include <array>
 #include <utility>
-#include <vector>
 
 #include "penstock/detail/line_splitter.hpp"
 
@@ -13,47 +12,54 @@ namespace {
 
 using net::tcp;
 
-class LineConnection : public net::Connection {
+class LineConnection : public net::ReadingConnection {
  public:
   LineConnection(tcp::socket socket, const std::string& peer, const FromTcpOptions& options,
                  net::Post<std::string> post)
-      : socket_(std::move(socket)),
-        lines_("from_tcp(): " + peer, options.delimiter, options.max_line_bytes),
-        post_(std::move(post)) {}
+      : ReadingConnection(socket.get_executor(), "from_tcp(): " + peer, std::move(post)),
+        socket_(std::move(socket)),
+        lines_(subject(), options.delimiter, options.max_line_bytes) {}
 
-  boost::asio::awaitable<void> serve() override {
-    for (;;) {
-      const auto bytes = co_await socket_.async_read_some(boost::asio::buffer(bytes_), boost::asio::use_awaitable);
-      lines_.append({bytes_.data(), bytes});
-      std::vector<std::exception_ptr> errors;
-      auto lines = whole_lines(errors);
-      if (!lines.empty() || !errors.empty()) co_await post_->deliver(std::move(lines), std::move(errors));
+ private:
+  boost::asio::awaitable<void> read() override {
+    for (bool more = true; more;) {
+      std::size_t bytes = 0;
+      if (finishing() && socket_.available() > 0) {  // does not wait for the loop, which may be busy
+        bytes = socket_.read_some(boost::asio::buffer(bytes_));
+      } else {
+        bytes = co_await socket_.async_read_some(boost::asio::buffer(bytes_), boost::asio::use_awaitable);
+      }
+      std::string piece(bytes_.data(), bytes);
+      more = co_await keep(std::move(piece), 0);
     }
   }
 
-  void close() override {
-    boost::system::error_code ignored;
-    socket_.close(ignored);
-  }
-
- private:
-  std::vector<std::string> whole_lines(std::vector<std::exception_ptr>& errors) {
-    std::vector<std::string> lines;
+  void unpack(std::string piece, Letter& letter) override {
+    lines_.append(piece);
     for (;;) {
       try {
         auto line = lines_.next();
-        if (!line) return lines;
-        lines.push_back(std::move(*line));
+        if (!line) return;
+        letter.values.push_back(std::move(*line));
       } catch (const Error&) {
-        errors.push_back(std::current_exception());
+        letter.errors.push_back(std::current_exception());
       }
     }
   }
 
+  void say_goodbye() override {
+    boost::system::error_code ignored;
+    socket_.shutdown(tcp::socket::shutdown_send, ignored);
+  }
+  void hang_up() override {
+    boost::system::error_code ignored;
+    socket_.close(ignored);
+  }
+  tcp::socket& socket() override { return socket_; }
+
   tcp::socket socket_;
   std::array<char, 16 * 1024> bytes_;
   detail::LineSplitter lines_;
-  net::Post<std::string> post_;
 };
 
 }  // namespace
@@ -63,7 +69,7 @@ Source<std::string> from_tcp(std::uint16_t port, FromTcpOptions options) {
   net::ListenOptions listen{"from_tcp", options.address, port, options.max_connections, options.on_listen};
   const LoopRef loop = std::exchange(options.loop, {});
   return net::make_server_source<std::string>(
-      std::move(listen), loop,
+      std::move(listen), loop, net::AtStop::kDeliver,
       [options = std::move(options)](tcp::socket socket, const std::string& peer, net::Post<std::string> post) {
         return std::make_shared<LineConnection>(std::move(socket), peer, options, std::move(post));
       });

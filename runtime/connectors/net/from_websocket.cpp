@@ -1,13 +1,14 @@
 #include "penstock/connectors/from_websocket.hpp"
 
-#include "runtime/connectors/net/server_source.hpp"
+#include "runtime/connectors/net/reading_connection.hpp"
+#include "runtime/connectors/net/websocket_pong.hpp"
 
+#include <array>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <boost/beast/websocket.hpp>
 #include <utility>
-#include <vector>
 
 namespace penstock {
 namespace {
@@ -20,40 +21,64 @@ using net::tcp;
 
 constexpr auto kServerHandshake = std::chrono::seconds{5};
 
-class MessageConnection : public net::Connection, public std::enable_shared_from_this<MessageConnection> {
+class MessageConnection : public net::ReadingConnection {
  public:
-  MessageConnection(tcp::socket socket, std::string peer, std::size_t max_bytes, net::Post<std::string> post)
-      : socket_(std::move(socket)), peer_(std::move(peer)), max_bytes_(max_bytes), post_(std::move(post)) {}
+  MessageConnection(tcp::socket socket, const std::string& peer, std::size_t max_bytes, std::size_t ahead,
+                    net::Post<std::string> post)
+      : ReadingConnection(socket.get_executor(), "from_websocket(): " + peer, std::move(post)),
+        socket_(std::move(socket)),
+        max_bytes_(max_bytes),
+        ahead_(ahead) {}
 
-  boost::asio::awaitable<void> serve() override {
+ private:
+  // Reads ahead of the stream, because a ping can only be answered after the messages before it were read.
+  boost::asio::awaitable<void> read() override {
     co_await shake_hands();
-    for (;;) {
+    if (finishing()) say_goodbye();
+    for (bool more = true; more;) {
       beast::flat_buffer buffer;
       error_code error;
       co_await stream_.async_read(buffer, net::into(error));
       if (error) co_return too_big(error);
       const auto bytes = buffer.cdata();
-      std::vector<std::string> messages;
-      messages.emplace_back(static_cast<const char*>(bytes.data()), bytes.size());
+      std::string message(static_cast<const char*>(bytes.data()), bytes.size());
       buffer = {};
-      co_await post_->deliver(std::move(messages));
+      more = co_await keep(std::move(message), ahead_);
     }
   }
 
-  void close() override {
-    if (!stream_.is_open()) return socket_.close();
-    if (std::exchange(closing_, true)) return;
-    stream_.async_close(websocket::close_code::going_away,
-                        [self = shared_from_this()](error_code) { self->socket_.close(); });
+  void unpack(std::string piece, Letter& letter) override { letter.values.push_back(std::move(piece)); }
+
+  // Writes the close frame itself, because async_close() would discard the messages before the client's answer.
+  void say_goodbye() override {
+    if (!requested_) return socket_.close();
+    if (!stream_.is_open() || std::exchange(closing_, true)) return;
+    constexpr std::array<unsigned char, 4> kGoingAway = {0x88, 0x02, 0x03, 0xE9};  // RFC 6455, 5.5.1, with code 1001
+    error_code ignored;
+    socket().non_blocking(true, ignored);
+    socket().write_some(boost::asio::buffer(kGoingAway), ignored);
+    // Beast would answer the client's close frame with a second one.
+    stream_.control_callback([this](websocket::frame_type type, beast::string_view) {
+      if (type == websocket::frame_type::close) stop_waiting();
+    });
   }
 
- private:
+  void hang_up() override {
+    if (!stream_.is_open() || std::exchange(closing_, true)) return socket_.close();
+    stream_.async_close(websocket::close_code::going_away,
+                        [this, self = shared_from_this()](error_code) { socket_.close(); });
+  }
+
+  tcp::socket& socket() override { return socket_.socket(); }
+
   boost::asio::awaitable<void> shake_hands() {
     socket_.expires_after(kServerHandshake);
     beast::flat_buffer buffer;
     http::request<http::empty_body> request;
     co_await http::async_read(socket_, buffer, request, boost::asio::use_awaitable);
     socket_.expires_never();
+    requested_ = true;
+    if (request[net::kPongHeader] == net::kPongAfterDelivery) ahead_ = 0;
     // No idle timeout: while the stream is slow, nothing is read, and the peer would seem to be disconnected.
     stream_.set_option(websocket::stream_base::timeout{kServerHandshake, websocket::stream_base::none(), false});
     stream_.read_message_max(max_bytes_);
@@ -62,17 +87,16 @@ class MessageConnection : public net::Connection, public std::enable_shared_from
 
   void too_big(error_code error) {
     if (error != websocket::error::message_too_big) return;
-    post_->report(std::make_exception_ptr(Error("from_websocket(): " + peer_ +
-                                                " sent a message of more than max_message_bytes (" +
+    post().report(std::make_exception_ptr(Error(subject() + " sent a message of more than max_message_bytes (" +
                                                 std::to_string(max_bytes_) + "); its connection was closed")));
   }
 
   beast::tcp_stream socket_;
   // A WebSocket compiles much faster on a plain socket and without compression.
   websocket::stream<tcp::socket&, false> stream_{socket_.socket()};
-  const std::string peer_;
   const std::size_t max_bytes_;
-  net::Post<std::string> post_;
+  std::size_t ahead_;
+  bool requested_ = false;  // whether the request of the handshake was read
   bool closing_ = false;
 };
 
@@ -80,11 +104,13 @@ class MessageConnection : public net::Connection, public std::enable_shared_from
 
 Source<std::string> from_websocket(std::uint16_t port, WebsocketServerOptions options) {
   options.max_message_bytes.at_least(1, "from_websocket(): max_message_bytes");
+  options.max_waiting_bytes.at_least(0, "from_websocket(): max_waiting_bytes");
   net::ListenOptions listen{"from_websocket", options.address, port, options.max_connections, options.on_listen};
   return net::make_server_source<std::string>(
-      std::move(listen), options.loop,
-      [max_bytes = options.max_message_bytes](tcp::socket socket, std::string peer, net::Post<std::string> post) {
-        return std::make_shared<MessageConnection>(std::move(socket), std::move(peer), max_bytes, std::move(post));
+      std::move(listen), options.loop, net::AtStop::kDeliver,
+      [max_bytes = options.max_message_bytes, ahead = options.max_waiting_bytes](
+          tcp::socket socket, const std::string& peer, net::Post<std::string> post) {
+        return std::make_shared<MessageConnection>(std::move(socket), peer, max_bytes, ahead, std::move(post));
       });
 }
 

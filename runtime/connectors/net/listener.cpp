@@ -17,6 +17,7 @@ namespace {
 using boost::system::error_code;
 
 constexpr auto kPauseAfterFailure = std::chrono::milliseconds{100};
+constexpr auto kFinishTimeout = std::chrono::seconds{1};  // for peers to close their connections
 
 // Otherwise a child process would inherit the socket and keep the port or the connection open.
 void close_on_exec(int descriptor) { fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
@@ -57,7 +58,8 @@ Listener::Listener(const boost::asio::any_io_executor& executor, ListenOptions o
       make_(std::move(make)),
       report_(std::move(report)),
       acceptor_(executor),
-      pause_(executor) {}
+      pause_(executor),
+      deadline_(executor) {}
 
 std::uint16_t Listener::open() {
   const tcp::endpoint endpoint(boost::asio::ip::make_address(options_.address), options_.port);
@@ -77,10 +79,47 @@ std::uint16_t Listener::open() {
 }
 
 void Listener::close() {
+  state_ = State::kClosed;
+  done_ = nullptr;
+  deadline_.cancel();
   error_code ignored;
   acceptor_.close(ignored);
   pause_.cancel();
   for (const auto& connection : std::exchange(connections_, {})) connection->close();
+}
+
+void Listener::finish(std::function<void()> done) {
+  if (state_ != State::kListening) return;
+  accept_backlog();
+  state_ = State::kFinishing;
+  done_ = std::move(done);
+  error_code ignored;
+  acceptor_.close(ignored);
+  pause_.cancel();
+  for (const auto& connection : connections_) connection->finish();
+  deadline_.expires_after(kFinishTimeout);
+  deadline_.async_wait([self = shared_from_this()](error_code) {
+    if (self->state_ != State::kFinishing) return;
+    self->state_ = State::kOverdue;
+    for (const auto& connection : self->connections_) connection->stop_waiting();
+  });
+  tell_if_done();
+}
+
+// The operating system has accepted these connections and their first data, so their peers consider it sent.
+void Listener::accept_backlog() {
+  error_code error;
+  acceptor_.non_blocking(true, error);
+  for (int i = 0; i < tcp::acceptor::max_listen_connections && !error; ++i) {
+    tcp::socket socket(acceptor_.get_executor());
+    acceptor_.accept(socket, error);
+    if (!error) serve(std::move(socket));
+    if (error == boost::asio::error::connection_aborted) error.clear();
+  }
+}
+
+void Listener::tell_if_done() {
+  if (done_ && connections_.empty() && !accepting_) std::exchange(done_, nullptr)();
 }
 
 void Listener::accept() {
@@ -93,7 +132,10 @@ void Listener::accept() {
 }
 
 void Listener::accepted(error_code error, tcp::socket socket) {
-  if (!acceptor_.is_open()) return;
+  if (state_ != State::kListening) {
+    if (!error && state_ != State::kClosed) serve(std::move(socket));
+    return tell_if_done();
+  }
   if (error && error != boost::asio::error::connection_aborted) {
     const bool first = !std::exchange(failing_, true);
     if (first) {
@@ -119,6 +161,8 @@ void Listener::serve(tcp::socket socket) {
   set_up(socket);
   auto connection = make_(std::move(socket), text_of(peer));
   connections_.insert(connection);
+  if (state_ != State::kListening) connection->finish();
+  if (state_ == State::kOverdue) connection->stop_waiting();
   boost::asio::co_spawn(acceptor_.get_executor(), run(shared_from_this(), std::move(connection)),
                         boost::asio::detached);
 }
@@ -133,6 +177,7 @@ boost::asio::awaitable<void> Listener::run(std::shared_ptr<Listener> self, std::
   if (self->connections_.erase(connection) == 0) co_return;  // close() closes it
   connection->close();
   self->accept();
+  self->tell_if_done();
 }
 
 }  // namespace penstock::net

@@ -29,6 +29,10 @@ class Connection {
   virtual boost::asio::awaitable<void> serve() = 0;
   // Returns immediately. A closing handshake may continue in the background.
   virtual void close() = 0;
+  // Asks the peer to stop sending. serve() returns when the peer has done so, and all its data has been delivered.
+  virtual void finish() { close(); }
+  // Follows finish() if the peer takes too long. Only the data that has already arrived is still read.
+  virtual void stop_waiting() {}
 };
 
 struct ListenOptions {
@@ -54,8 +58,14 @@ class Listener : public std::enable_shared_from_this<Listener> {
   std::uint16_t open();
   // Closes the port and all connections.
   void close();
+  // Closes the port and finishes all connections, including those in the backlog. Calls done() when they have ended.
+  void finish(std::function<void()> done);
 
  private:
+  enum class State { kListening, kFinishing, kOverdue, kClosed };
+
+  void accept_backlog();
+  void tell_if_done();
   void accept();
   void accepted(boost::system::error_code error, tcp::socket socket);
   void serve(tcp::socket socket);
@@ -67,6 +77,9 @@ class Listener : public std::enable_shared_from_this<Listener> {
   Report report_;
   tcp::acceptor acceptor_;
   boost::asio::steady_timer pause_;
+  boost::asio::steady_timer deadline_;  // of finish()
+  State state_ = State::kListening;
+  std::function<void()> done_;
   bool accepting_ = false;
   bool failing_ = false;  // the last accept failed
   std::set<std::shared_ptr<Connection>> connections_;

@@ -16,6 +16,7 @@
 #include <deque>
 #include <exception>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -29,10 +30,14 @@ namespace penstock::net {
 template <class T>
 class Mailbox {
  public:
+  // Called immediately after the delivery, with the exception that a node raised for the last value, or null. drain()
+  // waits while the connection keeps the Flight.
+  using Delivered = absl::AnyInvocable<void(detail::Flight, std::exception_ptr)>;
+
   struct Letter {
     std::vector<T> values;
     std::vector<std::exception_ptr> errors;  // to report
-    absl::AnyInvocable<void(detail::Flight)> delivered;
+    Delivered delivered;
   };
 
   // The number of letters that have not been delivered yet.
@@ -40,18 +45,22 @@ class Mailbox {
 
   // ---- for connections ----
 
-  // Called immediately after the delivery. drain() waits while the connection keeps the Flight.
-  using Delivered = absl::AnyInvocable<void(detail::Flight)>;
+  // Adds a letter without waiting. It is dropped if the mailbox is closed.
+  void put(Letter letter) {
+    if (closed_) return;
+    letters_.push_back(std::move(letter));
+    wake_->cancel();
+  }
 
   // Completes when the values have been delivered. If the mailbox is closed before, the coroutine is destroyed instead.
-  boost::asio::awaitable<void> deliver(
-      std::vector<T> values, std::vector<std::exception_ptr> errors = {}, Delivered told = [](detail::Flight) {}) {
+  boost::asio::awaitable<void> deliver(std::vector<T> values, Delivered told) {
     if (closed_) throw boost::system::system_error(boost::asio::error::operation_aborted);
-    auto initiate = [this, values = std::move(values), errors = std::move(errors),
-                     told = std::move(told)](auto handler) mutable {
-      put({std::move(values), std::move(errors),
-           [handler = std::move(handler), told = std::move(told)](detail::Flight busy) mutable {
-             told(std::move(busy));
+    auto initiate = [this, values = std::move(values), told = std::move(told)](auto handler) mutable {
+      put({std::move(values),
+           {},
+           [handler = std::move(handler), told = std::move(told)](detail::Flight busy,
+                                                                  std::exception_ptr failure) mutable {
+             told(std::move(busy), std::move(failure));
              auto executor = boost::asio::get_associated_executor(handler);
              boost::asio::post(executor, std::move(handler));
            }});
@@ -62,7 +71,7 @@ class Mailbox {
 
   // Reports an error without waiting. For rare errors only, because the number of letters is not limited here.
   void report(std::exception_ptr error) {
-    if (!closed_) put({{}, {std::move(error)}, [](detail::Flight) {}});
+    put({{}, {std::move(error)}, [](detail::Flight, const std::exception_ptr&) {}});
   }
 
   // ---- for the source ----
@@ -70,9 +79,10 @@ class Mailbox {
   // `wake` belongs to the source's coroutine, so that a waiting take() is destroyed with the loop.
   explicit Mailbox(asio::steady_timer& wake) : wake_(&wake) {}
 
-  // Returns the next letter. Call delivered() for it afterwards.
-  asio::awaitable<Letter> take() {
+  // Returns the next letter. Call delivered() for it afterwards. Returns nothing if none is left after finish().
+  asio::awaitable<std::optional<Letter>> take() {
     while (letters_.empty()) {
+      if (finished_) co_return std::nullopt;
       std::error_code ignored;
       co_await wake_->async_wait(asio::redirect_error(asio::use_awaitable, ignored));
       const auto state = co_await asio::this_coro::cancellation_state;
@@ -85,9 +95,15 @@ class Mailbox {
     in_hand_ = 1;
     co_return letter;
   }
-  void delivered(Letter letter, detail::Flight busy) {
+  void delivered(Letter letter, detail::Flight busy, std::exception_ptr failure) {
     in_hand_ = 0;
-    letter.delivered(std::move(busy));
+    letter.delivered(std::move(busy), std::move(failure));
+  }
+
+  // No further letters will come.
+  void finish() {
+    finished_ = true;
+    wake_->cancel();
   }
 
   // Drops all letters.
@@ -98,14 +114,10 @@ class Mailbox {
   }
 
  private:
-  void put(Letter letter) {
-    letters_.push_back(std::move(letter));
-    wake_->cancel();
-  }
-
   asio::steady_timer* wake_;
   std::deque<Letter> letters_;
   std::size_t in_hand_ = 0;
+  bool finished_ = false;
   bool closed_ = false;
 };
 

@@ -44,37 +44,73 @@ asio::awaitable<void> emit_letter(Emitter<T> out, Post<T> post, typename Mailbox
       co_await out.emit(std::move(value));
     }
   } catch (...) {
-    if (left == 0 && out.has_delivered()) post->delivered(std::move(letter), out.flight());
+    if (left == 0 && out.has_delivered()) post->delivered(std::move(letter), out.flight(), out.failure());
     throw;
   }
-  post->delivered(std::move(letter), {});
+  post->delivered(std::move(letter), {}, out.failure());
 }
 
-// The pointers point into the source, which outlives the coroutine.
+// The state that a source keeps from one start() to the next.
 template <class T>
-asio::awaitable<void> run_server(Emitter<T> out, ListenOptions* options, MakeConnection<T>* make) {
+struct Server {
+  ListenOptions options;
+  MakeConnection<T> make;
+  bool stopped = false;
+  std::weak_ptr<Listener> listener = {};  // of the current run
+  std::weak_ptr<Mailbox<T>> post = {};
+
+  void begin() {
+    stopped = false;
+    listener.reset();
+  }
+  void stop() {
+    stopped = true;
+    if (const auto running = listener.lock()) running->finish([mailbox = post.lock()] { mailbox->finish(); });
+  }
+};
+
+template <class T>
+asio::awaitable<void> run_server(Emitter<T> out, std::shared_ptr<Server<T>> server) {
+  if (server->stopped) co_return;
   asio::steady_timer wake(out.executor(), asio::steady_timer::time_point::max());
   const auto post = std::make_shared<Mailbox<T>>(wake);
   const auto listener = std::make_shared<Listener>(
-      executor_of(out.loop()), *options,
-      [make = *make, post](tcp::socket socket, std::string peer) {
+      executor_of(out.loop()), server->options,
+      [make = server->make, post](tcp::socket socket, std::string peer) {
         return make(std::move(socket), std::move(peer), post);
       },
       [post](std::exception_ptr error) { post->report(std::move(error)); });
   const Closing<T> closing{listener, post};
-  options->port = listener->open();  // for port 0, the next start uses the same port
-  if (options->on_listen) options->on_listen(options->port);
-  for (;;) co_await emit_letter<T>(out, post, co_await post->take());
+  server->options.port = listener->open();  // for port 0, the next start uses the same port
+  server->listener = listener;
+  server->post = post;
+  if (server->options.on_listen) server->options.on_listen(server->options.port);
+  for (;;) {
+    auto letter = co_await post->take();
+    if (!letter) co_return;
+    co_await emit_letter<T>(out, post, std::move(*letter));
+  }
 }
 
+// How stop() treats data that has arrived but was not emitted.
+enum class AtStop {
+  kDeliver,  // the sender considers it sent
+  kDrop,     // the sender gets no answer, so it can send it again
+};
+
 template <class T>
-Source<T> make_server_source(ListenOptions options, const LoopRef& loop, MakeConnection<T> make) {
+Source<T> make_server_source(ListenOptions options, const LoopRef& loop, AtStop at_stop, MakeConnection<T> make) {
   check(options);
   const char* const kind = options.call;
+  const auto server = std::make_shared<Server<T>>(Server<T>{std::move(options), std::move(make)});
+  std::function<void()> on_stop;
+  if (at_stop == AtStop::kDeliver) on_stop = [server] { server->stop(); };
   return detail::make_coroutine_source<T>(kind,
-                                          [options = std::move(options), make = std::move(make)](
-                                              Emitter<T> out) mutable { return run_server<T>(out, &options, &make); },
-                                          {loop, false});
+                                          [server](Emitter<T> out) {
+                                            server->begin();
+                                            return run_server<T>(out, server);
+                                          },
+                                          {.loop = loop, .on_stop = std::move(on_stop)});
 }
 
 }  // namespace penstock::net

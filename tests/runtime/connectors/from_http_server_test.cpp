@@ -165,6 +165,62 @@ TEST(FromHttpServer, AnswersInvalidRequests) {
   EXPECT_THAT(long_headers.answer(), StartsWith("HTTP/1.1 431"));
 }
 
+TEST(FromHttpServer, AnswersHeadWithoutABody) {
+  Running<HttpRequest> server(http_with());
+  TcpClient client(server.port);
+  client.send("HEAD / HTTP/1.1\r\nHost: x\r\n\r\n" + request("POST", "/", "a"));
+  EXPECT_THAT(client.answer(false), StartsWith("HTTP/1.1 405"));
+  EXPECT_THAT(client.answer(), AllOf(StartsWith("HTTP/1.1 200"), ::testing::EndsWith("\r\n\r\nOK\n")));
+}
+
+TEST(FromHttpServer, AcceptsAWholeUriAsTheTarget) {
+  Running<HttpRequest> server(http_with({.path = "/in"})), root(http_with());
+  TcpClient client(server.port), other(root.port);
+  client.send(request("POST", "HTTP://[::1]:80/in/a?to=http://b/c", "") + request("POST", "http://in/out", ""));
+  EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 404"));
+  EXPECT_EQ(server.elements->next().target, "/in/a?to=http://b/c");
+  other.send(request("POST", "http://x", "") + request("POST", "https://x?a=/b", ""));
+  EXPECT_EQ(root.elements->next().target, "/");
+  EXPECT_EQ(root.elements->next().target, "/?a=/b");
+}
+
+TEST(FromHttpServer, AnswersAClientThatSendsAllOfATooLargeBodyBeforeItReads) {
+  Running<HttpRequest> server(http_with());
+  TcpClient client(server.port);
+  client.send(request("POST", "/", std::string(30'000'000, 'x')));
+  EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 413"));
+}
+
+TEST(FromHttpServer, AsksTheClientToTryAgainIfTheStreamIsUnavailable) {
+  const auto store = [](const HttpRequest& request) {
+    if (request.body == "outage") throw Unavailable("the database is down");
+    if (request.body == "bad") throw Error("not an order");
+  };
+  for (const bool waits : {false, true}) {
+    std::promise<std::uint16_t> port;
+    const auto server = from_http_server(0, {.on_listen = [&](std::uint16_t on) { port.set_value(on); }});
+    if (waits) {
+      server.sink([&](HttpRequest request) -> asio::awaitable<void> {
+        const auto executor = co_await asio::this_coro::executor;
+        co_await asio::post(executor, asio::use_awaitable);
+        store(request);
+      });
+    } else {
+      server.sink(store);
+    }
+    server.set_error_handler([](std::exception_ptr) {});
+    server.start();
+    TcpClient client(port.get_future().get());
+    client.send(request("POST", "/", "outage") + request("POST", "/", "good") + request("POST", "/", "bad"));
+    EXPECT_THAT(client.answer(), AllOf(StartsWith("HTTP/1.1 503"), HasSubstr("Retry-After: 1")));
+    EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 200"));
+    EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 200"));
+    server.stop();
+    EXPECT_THROW(server.drain(), Unavailable);
+  }
+}
+
 TEST(FromHttpServer, ClosesSilentConnections) {
   Running<HttpRequest> server(http_with({.read_timeout = 50ms}));
   TcpClient silent(server.port), slow(server.port);

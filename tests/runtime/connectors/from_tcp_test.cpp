@@ -102,24 +102,58 @@ TEST(FromTcp, StopFreesThePortAndStartListensThereAgain) {
   EXPECT_EQ(server.elements->next(), "b");
 }
 
-TEST(FromTcp, StopTakesEffectWhileTheStreamIsSlow) {
-  Running<std::string> server(tcp_with());
+TEST(FromTcp, StopClosesConnectionsWhileTheStreamIsSlowAndDeliversTheirLines) {
+  Running<std::string> server(tcp_with({.max_connections = 2}));
   server.valve->shut();
-  TcpClient client(server.port), other(server.port);
+  TcpClient client(server.port), other(server.port), in_backlog(server.port);
   client.send("a\nb\n");
-  other.send("c\n");
+  server.begun->next();
+  client.send("c\nhalf");
+  other.send("d\n");
+  in_backlog.send("e\n");
   server.source.stop();
   EXPECT_TRUE(client.sees_the_end());
   EXPECT_TRUE(other.sees_the_end());
+  EXPECT_TRUE(in_backlog.sees_the_end());
   server.valve->open();
+  server.source.drain();  // although no client closes its connection
+  EXPECT_THAT(server.elements->next(5), ::testing::UnorderedElementsAre("a", "b", "c", "d", "e"));
   server.start();
   TcpClient again(server.port);
-  again.send("d\n");
-  std::string seen;
-  while (seen != "d") {
-    seen = server.elements->next();
-    EXPECT_NE(seen, "b") << "it was read, but not emitted before the stop";
-  }
+  again.send("f\n");
+  EXPECT_EQ(server.elements->next(), "f");
+}
+
+TEST(FromTcp, CloseDeliversWhatABlockedSenderHasSent) {
+  const std::string line = std::string(999, 'x') + "\n";
+  std::string text;
+  for (int x = 0; x < 20'000; ++x) text += line;
+  Running<std::string> server(tcp_with());
+  server.valve->shut();
+  TcpClient client(server.port);
+  const auto sent = client.send_until_it_stalls(text);
+  client.close();
+  server.begun->next();
+  auto closed = server.source.async_close(asio::use_future);
+  server.valve->open();
+  ASSERT_TRUE(arrives(closed));
+  EXPECT_EQ(server.elements->size(), sent / line.size());
+}
+
+TEST(FromTcp, StopEndsAlthoughASenderContinues) {
+  Running<std::string> server(tcp_with());
+  TcpClient client(server.port);
+  std::thread sender([&] {
+    try {
+      for (;;) client.send(std::string(100'000, 'x') + "\n");
+    } catch (const std::system_error&) {
+    }
+  });
+  server.begun->next();
+  server.source.stop();
+  server.source.drain();
+  sender.join();
+  EXPECT_EQ(server.elements->next().size(), 100'000u);
 }
 
 TEST(FromTcp, SkipsALineThatIsTooLongAndReportsItsSender) {

@@ -18,6 +18,15 @@ auto websocket_with(WebsocketServerOptions options = {}) {
   };
 }
 
+constexpr const char* kHandshake =
+    "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+    "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n";
+
+// The message is masked with zeros.
+std::string frame(char kind, const std::string& text) {
+  return kind + std::string(1, static_cast<char>(0x80 | text.size())) + std::string(4, '\0') + text;
+}
+
 Program client_of(const Running<std::string>& server, const std::string& does) {
   return peer("websocket_client.py", std::to_string(server.port) + " " + does);
 }
@@ -76,6 +85,44 @@ TEST(FromWebsocket, StopSendsACloseFrameWhileTheStreamIsSlow) {
   server.valve->open();
 }
 
+TEST(FromWebsocket, StopDeliversAllMessagesThatTheClientHasSent) {
+  Running<std::string> server(websocket_with({.max_waiting_bytes = 1000}));
+  server.valve->shut();
+  auto client = client_of(server, "send_and_stay 500");
+  EXPECT_EQ(client.line(), "sent");
+  server.source.stop();
+  EXPECT_EQ(client.line(), "1001");
+  server.valve->open();
+  server.source.drain();
+  EXPECT_EQ(server.elements->values(), numbers(0, 500));
+}
+
+TEST(FromWebsocket, AnswersPingsWhileTheStreamIsSlow) {
+  Running<std::string> server(websocket_with());
+  server.valve->shut();
+  auto client = client_of(server, "send_and_ping 700");
+  EXPECT_EQ(client.line(), "pong");
+  EXPECT_EQ(client.wait(), 0);
+  EXPECT_EQ(server.elements->size(), 0u);
+  server.valve->open();
+  EXPECT_EQ(server.elements->next(700), numbers(0, 700));
+}
+
+TEST(FromWebsocket, ReadsOnlyUpToMaxWaitingBytes) {
+  Running<std::string> server(websocket_with({.max_waiting_bytes = 1000}));
+  server.valve->shut();
+  TcpClient client(server.port);
+  client.send(kHandshake);
+  EXPECT_THAT(client.answer(), StartsWith("HTTP/1.1 101"));
+  for (int x = 0; x < 100; ++x) client.send(frame('\x81', ""));
+  client.send(frame('\x89', "ping"));
+  server.begun->next();
+  EXPECT_TRUE(stays([&] { return !client.has_answer(); }, 200ms));
+  server.valve->open();
+  EXPECT_TRUE(eventually([&] { return client.has_answer(); }));
+  EXPECT_THAT(server.elements->next(100), ::testing::Each(""));
+}
+
 TEST(FromWebsocket, DropsAnIncompleteMessage) {
   Running<std::string> server(websocket_with());
   auto rude = client_of(server, "break_off");
@@ -88,13 +135,7 @@ TEST(FromWebsocket, DropsAnIncompleteMessage) {
 }
 
 TEST(FromWebsocket, AcceptsTheNextClientWhenOneDisconnectsWithinAHandshakeOrAMessage) {
-  const std::string handshake =
-      "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-      "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n";
-  // The message is masked with zeros.
-  const auto frame = [](char kind, const std::string& text) {
-    return kind + std::string(1, static_cast<char>(0x80 | text.size())) + std::string(4, '\0') + text;
-  };
+  const std::string handshake = kHandshake;
   constexpr char kText = '\x81', kFirstPart = '\x01', kNextPart = '\0', kLastPart = '\x80';
   Running<std::string> server(websocket_with({.max_connections = 1}));
   TcpClient shy(server.port), rude(server.port), polite(server.port);
@@ -158,6 +199,7 @@ TEST(FromWebsocket, DestroyedItClosesItsConnections) {
 
 TEST(FromWebsocket, RefusesOptionsThatMakeNoSense) {
   EXPECT_THROW(from_websocket(0, {.max_message_bytes = 0}), Error);
+  EXPECT_THROW(from_websocket(0, {.max_waiting_bytes = -1}), Error);
   EXPECT_THROW(from_websocket(0, {.address = "here"}), Error);
 }
 

@@ -108,12 +108,12 @@ class TcpClient {
   }
 
   // Reads an HTTP response that has a Content-Length.
-  std::string answer() {
+  std::string answer(bool has_body = true) {
     std::size_t head = 0;
     while ((head = received_.find("\r\n\r\n")) == std::string::npos) receive();
     head += 4;
     const auto at = received_.find("Content-Length: ");
-    const auto end = head + (at < head ? std::stoul(received_.substr(at + 16)) : 0);
+    const auto end = head + (has_body && at < head ? std::stoul(received_.substr(at + 16)) : 0);
     while (received_.size() < end) receive();
     const std::string text = received_.substr(0, end);
     received_.erase(0, end);

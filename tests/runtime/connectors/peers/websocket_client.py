@@ -43,6 +43,22 @@ async def stay():
         await close_code(socket)
 
 
+async def send_and_stay(messages):
+    async with websockets.connect(URI) as socket:
+        for x in range(messages):
+            await socket.send(str(x))
+        print('sent', flush=True)
+        await close_code(socket)
+
+
+async def send_and_ping(messages):
+    async with websockets.connect(URI) as socket:
+        for x in range(messages):
+            await socket.send(str(x))
+        await asyncio.wait_for(await socket.ping(), 20)
+        print('pong', flush=True)
+
+
 async def break_off():
     """Sends half of a message and breaks the connection."""
     socket = await websockets.connect(URI)

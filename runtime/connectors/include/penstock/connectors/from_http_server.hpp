@@ -6,7 +6,12 @@
 //
 // The server listens on the port from start() to stop(). It emits one request at a time, in the order in which they
 // were complete. It answers with status 200 when the element has been delivered, so clients wait if the stream is slow.
-// It also answers with 200 if a node downstream failed.
+//
+// If a node downstream throws Unavailable, the answer is 503 with Retry-After. After other exceptions, it is 200. A node
+// that stores elements, such as buffer(), scatter() or to_kafka(), ends the wait. The client does not learn what happens
+// to its element after that.
+//
+// The body is emitted as it was sent. A compressed body is not decoded: see the request's header Content-Encoding.
 //
 // The server answers other requests itself. These answers are not errors of the source:
 //
@@ -20,7 +25,8 @@
 // Connections stay open for further requests. The server closes a connection if no complete request arrives within
 // read_timeout, or if the client does not accept its answer within read_timeout.
 //
-// stop() closes the port and all connections immediately. A request that has not been delivered by then gets no answer.
+// stop() closes the port and all connections immediately. A request that has not been delivered by then gets no answer,
+// so its client must send it again.
 //
 // Security: there is no TLS; use a proxy for it.
 //
@@ -65,7 +71,7 @@ namespace penstock {
 struct HttpRequest {
   // "POST" or "PUT".
   std::string method;
-  // The path and the query, unchanged: "/orders/7?fast=1".
+  // The path and the query, unchanged: "/orders/7?fast=1". If the client sent a whole URI, scheme and host are removed.
   std::string target;
   // The names and values of the headers, unchanged.
   std::vector<std::pair<std::string, std::string>> headers;

@@ -10,8 +10,13 @@
 // Back-pressure: the server reads more from a connection only when all its previous lines have been delivered. So if
 // the stream is slow, the senders block. Connections take turns. Each one needs memory for one line and 16 KiB.
 //
-// stop() closes the port and all connections immediately. Lines that were read but not emitted are dropped. A
-// connection whose peer disappeared without closing it is detected within two minutes.
+// stop() and close() close the port, and the sending side of each connection. Senders then have 1 s to close their side.
+// The source delivers all lines that arrive until then, up to 16 MiB more from each connection. drain() and close() wait
+// for that, and a start() listens after it.
+//
+// TCP does not tell a sender which lines were delivered. So lines are lost if the program crashes, if the source is
+// destroyed, or if a sender continues after that second. A connection whose peer disappeared without closing it is
+// detected within two minutes.
 //
 // Parameters:
 // - port: the port to listen on. 0 chooses a free one, and the next start() uses it again.

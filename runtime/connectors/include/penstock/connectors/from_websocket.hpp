@@ -7,10 +7,20 @@
 // The server listens on the port from start() to stop(). It accepts text and binary messages, and any path. Messages of
 // one connection keep their order. If a connection breaks in the middle of a message, that part is dropped.
 //
-// Back-pressure: the server reads the next message of a connection only when the previous one has been delivered.
+// Back-pressure: the server stops reading from a connection while more than max_waiting_bytes of its messages wait for
+// delivery. Up to that limit, it answers pings although the stream is slow. Beyond it, a ping waits behind the unread
+// messages, and the client may give up. To prevent that, raise the limit or turn the client's timeout off, for example
+// with ping_timeout=None in Python's websockets. A function that blocks the loop also delays the answers.
 //
-// stop() closes the port immediately and closes the connections with code 1001. Clients have 5 s to acknowledge this. A
-// connection whose peer disappeared without closing it is detected within two minutes.
+// to_websocket() is the exception: it gets the answer to a ping only when its earlier messages have been delivered.
+//
+// stop() and close() close the port, and send a close frame with code 1001 to each client. Clients have 1 s to
+// acknowledge it. The source delivers all messages that arrive until then, up to 16 MiB more from each connection.
+// drain() and close() wait for that, and a start() listens after it.
+//
+// WebSocket does not tell a client which messages were delivered. So waiting messages are lost if the program crashes or
+// destroys the source, unless they come from to_websocket(). A connection whose peer disappeared without closing it is
+// detected within two minutes.
 //
 // Security: there is no TLS; use a proxy for it. Any web page that is open in a browser on this machine can connect to
 // the server, because browsers allow this for WebSockets.
@@ -23,6 +33,7 @@
 // - options.max_connections: the number of connections at a time. Further clients wait until one closes. Default: 1024.
 // - options.on_listen: called with the port when the server starts to listen.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
+// - options.max_waiting_bytes: how many bytes of one connection may wait for delivery. Default: 1 MiB.
 //
 // Errors: from_websocket() throws Error for invalid options. The source's ErrorPolicy handles the following errors; by
 // default, drain() throws them:
@@ -61,6 +72,9 @@ struct WebsocketServerOptions {
   std::function<void(std::uint16_t port)> on_listen = {};
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // How many bytes of one connection may wait for delivery. Up to this limit, the server answers pings while the stream
+  // is slow. Each message counts with 32 further bytes, and one message may exceed the limit. Default: 1 MiB.
+  Size max_waiting_bytes = 1 << 20;
 };
 
 // Returns a source that listens for WebSocket connections and emits each message. Port 0 chooses a free one.

@@ -1,0 +1,88 @@
+#include "runtime/connectors/net/reading_connection.hpp"
+
+#include <utility>
+
+#include "penstock/log.hpp"
+
+namespace penstock::net {
+namespace {
+
+// With the defaults of Linux, the buffers of sender and receiver hold up to 10 MiB.
+constexpr std::size_t kMaxBytesAfterStop = std::size_t{16} << 20;
+constexpr std::size_t kBytesPerPiece = 32;  // so that empty messages count too
+
+}  // namespace
+
+ReadingConnection::ReadingConnection(const boost::asio::any_io_executor& executor, std::string subject,
+                                     Post<std::string> post)
+    : subject_(std::move(subject)),
+      post_(std::move(post)),
+      wake_(executor, boost::asio::steady_timer::time_point::max()) {}
+
+boost::asio::awaitable<void> ReadingConnection::serve() {
+  try {
+    co_await read();
+  } catch (const boost::system::system_error&) {  // the connection has ended
+  }
+  reading_ = false;
+  post_next();
+  while (posted_ && !closed_) co_await changed();
+}
+
+void ReadingConnection::close() {
+  closed_ = true;
+  wake_.cancel();
+  hang_up();
+}
+
+void ReadingConnection::finish() {
+  finishing_ = true;
+  wake_.cancel();
+  say_goodbye();
+}
+
+// Reads then return the data that has arrived, and after that the end.
+void ReadingConnection::stop_waiting() {
+  boost::system::error_code ignored;
+  socket().shutdown(tcp::socket::shutdown_both, ignored);
+}
+
+boost::asio::awaitable<bool> ReadingConnection::keep(std::string piece, std::size_t ahead) {
+  bytes_ += piece.size() + kBytesPerPiece;
+  if (finishing_) bytes_after_stop_ += piece.size() + kBytesPerPiece;
+  pieces_.push_back(std::move(piece));
+  post_next();
+  while (bytes_ > ahead && !finishing_ && !closed_) co_await changed();
+  if (bytes_after_stop_ <= kMaxBytesAfterStop) co_return !closed_;
+  detail::log(LogLevel::kWarning, subject_, "sent more than 16 MiB after stop(); the rest is dropped");
+  co_return false;
+}
+
+void ReadingConnection::post_next() {
+  if (finishing_ && reading_) return;  // the time for reading is short, and a slow function would use it up
+  while (!posted_ && !closed_ && !pieces_.empty()) {
+    const std::size_t bytes = pieces_.front().size() + kBytesPerPiece;
+    Letter letter;
+    unpack(std::move(pieces_.front()), letter);
+    pieces_.pop_front();
+    if (letter.values.empty() && letter.errors.empty()) {
+      bytes_ -= bytes;
+      continue;
+    }
+    letter.delivered = [self = shared_from_this(), bytes](detail::Flight, const std::exception_ptr&) {
+      self->bytes_ -= bytes;
+      self->posted_ = false;
+      self->post_next();
+      self->wake_.cancel();
+    };
+    posted_ = true;
+    post_->put(std::move(letter));
+  }
+}
+
+boost::asio::awaitable<void> ReadingConnection::changed() {
+  boost::system::error_code ignored;
+  co_await wake_.async_wait(into(ignored));
+}
+
+}  // namespace penstock::net

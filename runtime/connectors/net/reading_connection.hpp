@@ -1,0 +1,59 @@
+// A connection whose peer gets no acknowledgements. So everything that has arrived is delivered, even after a stop().
+#pragma once
+
+#include "runtime/connectors/net/server_source.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+
+namespace penstock::net {
+
+// Stores the pieces of data that a derived class reads, and passes one at a time to the mailbox.
+class ReadingConnection : public Connection, public std::enable_shared_from_this<ReadingConnection> {
+ public:
+  // `subject` begins messages: "from_tcp(): 10.0.0.5:41234".
+  ReadingConnection(const boost::asio::any_io_executor& executor, std::string subject, Post<std::string> post);
+
+  boost::asio::awaitable<void> serve() final;
+  void close() final;
+  void finish() final;
+  void stop_waiting() final;
+
+ protected:
+  using Letter = Mailbox<std::string>::Letter;
+
+  // Reads until the connection ends, or until keep() returns false.
+  virtual boost::asio::awaitable<void> read() = 0;
+  // Adds the elements and errors of the next piece to the letter.
+  virtual void unpack(std::string piece, Letter& letter) = 0;
+  // Tells the peer to stop sending, without ending read().
+  virtual void say_goodbye() = 0;
+  virtual void hang_up() = 0;
+  virtual tcp::socket& socket() = 0;
+
+  // Stores a piece, and waits until at most `ahead` bytes are undelivered. Returns whether to read more.
+  boost::asio::awaitable<bool> keep(std::string piece, std::size_t ahead);
+  bool finishing() const { return finishing_; }
+  const std::string& subject() const { return subject_; }
+  Mailbox<std::string>& post() const { return *post_; }
+
+ private:
+  void post_next();
+  boost::asio::awaitable<void> changed();
+
+  const std::string subject_;
+  const Post<std::string> post_;
+  boost::asio::steady_timer wake_;
+  std::deque<std::string> pieces_;
+  std::size_t bytes_ = 0;  // of the pieces, and of the letter in the mailbox
+  std::size_t bytes_after_stop_ = 0;
+  bool posted_ = false;  // whether the mailbox has a letter of this connection
+  bool reading_ = true;
+  bool finishing_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace penstock::net
