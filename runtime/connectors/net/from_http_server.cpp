@@ -36,17 +36,6 @@ std::string origin_form(beast::string_view target) {
   return std::string(target);
 }
 
-bool is_unavailable(const std::exception_ptr& failure) {
-  try {
-    if (failure) std::rethrow_exception(failure);
-  } catch (const Unavailable&) {
-    return true;
-  } catch (...) {
-    return false;
-  }
-  return false;
-}
-
 bool is_below(std::string_view target, std::string_view path) {
   target = target.substr(0, target.find('?'));
   if (!path.empty() && path.back() == '/') path.remove_suffix(1);
@@ -136,7 +125,7 @@ class HttpConnection : public net::Connection {
     elements.push_back(element_of(parser.release()));
     co_await post_->deliver(std::move(elements), [this](detail::Flight busy, const std::exception_ptr& failure) {
       answers_ = std::move(busy);
-      unavailable_ = is_unavailable(failure);
+      unavailable_ = is_outage(failure);
     });
     const auto status = unavailable_ ? http::status::service_unavailable : http::status::ok;
     const char* const text = unavailable_ ? "the request cannot be processed now; try again later" : "OK";
