@@ -8,6 +8,7 @@
 #include "penstock/detail/task_host.hpp"
 #include "penstock/error.hpp"
 #include "proto/descriptors.hpp"
+#include "proto/features.hpp"
 #include "proto/limits.hpp"
 
 namespace penstock::client {
@@ -196,6 +197,7 @@ void Driver::tell(const TellWait& action) {
 void Driver::hello(ClientLink::Outgoing& message) {
   v1::ClientHello& hello = *message.batch.mutable_hello();
   hello.set_protocol(proto_limits::kProtocolVersion);
+  proto_features::announce(hello);
   hello.set_name(options_.name);
   hello.set_weight(options_.weight);
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();
@@ -221,6 +223,7 @@ void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome
     resent = core.load().tasks;
     core.handle(Connected{}, now, out);
   });
+  streams_.connected(options_.address, welcome);
   if (was_lost) log().info("reconnected to the scheduler at {}; resent tasks: {}", options_.address, resent);
   if (ready) ready(absl::OkStatus());
 }

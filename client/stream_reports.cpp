@@ -6,7 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "client/log.hpp"
 #include "penstock/detail/graph_report.hpp"
+#include "proto/features.hpp"
 #include "proto/text.hpp"
 
 namespace penstock::client {
@@ -76,8 +78,17 @@ void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
   if (graphs_.size() <= kMostWatchedAtOnce) detail::watch(*graph);
 }
 
+void StreamReports::connected(const std::string& address, const v1::Welcome& welcome) {
+  const detail::MutexLock lock(mutex_);
+  shows_many_ = proto_features::has(welcome, proto_features::kManyStreams);
+  upgrade_ = shows_many_ ? "" : proto_features::needs_upgrade(address, proto_features::kManyStreams);
+}
+
 void StreamReports::renew() {
+  constexpr std::size_t kFewStreams = 200;  // without the feature kManyStreams
   std::vector<detail::Shared<detail::Graph>> graphs;
+  std::size_t shown = 0;
+  std::string upgrade;
   {
     const detail::MutexLock lock(mutex_);
     if (graphs_.empty() && !had_streams_) return;
@@ -85,15 +96,18 @@ void StreamReports::renew() {
     std::erase_if(graphs_, [&](const auto& graph) { return !seen.insert(detail::id_of(*graph)).second; });
     graphs = graphs_;
     had_streams_ = !graphs.empty();
+    shown = std::min(graphs.size(), shows_many_ ? kMostStreams : kFewStreams);
+    if (shown < graphs.size()) upgrade = std::exchange(upgrade_, "");
   }
+  if (!upgrade.empty()) log().warn("{}", upgrade);
   v1::StreamReports reports;
-  for (std::size_t i = 0; i < std::min(graphs.size(), kMostStreams); ++i) {
+  for (std::size_t i = 0; i < shown; ++i) {
     const detail::GraphReport report = detail::report(*graphs[i]);
     if (report.nodes.empty()) continue;
     v1::StreamReport& stream = *reports.add_streams() = encode(report);
     stream.set_reporter(reporter_);
   }
-  reports.set_left_out(graphs.size() - std::min(graphs.size(), kMostStreams));
+  reports.set_left_out(graphs.size() - shown);
   const detail::MutexLock lock(mutex_);
   reports_ = std::move(reports);
   ready_ = true;

@@ -7,8 +7,8 @@
 
 namespace penstock::proto_limits {
 
-// Increased with every change that an older version would misunderstand. Clients and workers with another version are
-// refused.
+// Stays as it is, because released programs accept no other number. Older versions are refused, and later ones are
+// served. New things are features: see features.hpp.
 inline constexpr std::uint32_t kProtocolVersion = 7;
 
 // The default ports of the scheduler and its dashboard.

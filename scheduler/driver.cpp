@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "proto/features.hpp"
 #include "scheduler/log.hpp"
 
 namespace penstock::scheduler {
@@ -28,9 +29,9 @@ grpc::Status status_of(CloseKind kind, const std::string& reason) {
 
 grpc::Status stopping() { return {grpc::StatusCode::UNAVAILABLE, "the scheduler is stopping"}; }
 
-std::string other_protocol(std::string_view who, std::uint32_t protocol) {
-  return fmt::format("{} speaks protocol {}, this scheduler {}. Build both from the same version", who, protocol,
-                     proto_limits::kProtocolVersion);
+std::string old_protocol(std::string_view who, std::uint32_t protocol) {
+  return fmt::format("{} speaks protocol {}, but this scheduler needs at least {}. Upgrade it to a newer Penstock", who,
+                     protocol, proto_limits::kProtocolVersion);
 }
 
 // The approximate size of an item without its payload. Counting it also limits batches of tiny tasks.
@@ -63,8 +64,8 @@ void Driver::set_dashboard(std::string url) {
 
 template <class PeerType>
 std::string Driver::welcome(PeerType& peer, std::uint32_t protocol, const char* who) {
-  if (protocol != proto_limits::kProtocolVersion) {
-    const std::string text = other_protocol(fmt::format("the {}", who), protocol);
+  if (protocol < proto_limits::kProtocolVersion) {
+    const std::string text = old_protocol(fmt::format("the {}", who), protocol);
     log().warn("refused a connection: {}", text);
     return text;
   }
@@ -72,6 +73,7 @@ std::string Driver::welcome(PeerType& peer, std::uint32_t protocol, const char* 
   peer.append(kItemBytes, [&](auto& inbox) {
     auto& welcome = *inbox.batch.mutable_welcome();
     welcome.set_protocol(proto_limits::kProtocolVersion);
+    proto_features::announce(welcome);
     welcome.set_scheduler(options_.id);
     welcome.set_heartbeat_ms(milliseconds(options_.core.heartbeat));
     welcome.set_silence_ms(milliseconds(options_.core.silence));
@@ -171,8 +173,8 @@ void Driver::exited(v1::WorkerExit&& exit) {
 }
 
 void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
-  if (report.protocol() != proto_limits::kProtocolVersion) {
-    return answer({grpc::StatusCode::FAILED_PRECONDITION, other_protocol("this host", report.protocol())}, {});
+  if (report.protocol() < proto_limits::kProtocolVersion) {
+    return answer({grpc::StatusCode::FAILED_PRECONDITION, old_protocol("this host", report.protocol())}, {});
   }
   Afterwards afterwards;
   {
@@ -190,8 +192,8 @@ void Driver::reported(v1::HostReport&& report, HostAnswer answer) {
 }
 
 grpc::Status Driver::reported(const v1::LauncherReport& report, v1::LauncherOrders& orders) {
-  if (report.protocol() != proto_limits::kProtocolVersion) {
-    return {grpc::StatusCode::FAILED_PRECONDITION, other_protocol("the worker", report.protocol())};
+  if (report.protocol() < proto_limits::kProtocolVersion) {
+    return {grpc::StatusCode::FAILED_PRECONDITION, old_protocol("the worker", report.protocol())};
   }
   Afterwards afterwards;
   {

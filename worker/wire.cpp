@@ -17,6 +17,7 @@
 #include <penstock/interval.hpp>
 
 #include "proto/failure_message.hpp"
+#include "proto/features.hpp"
 #include "proto/limits.hpp"
 #include "proto/resources.hpp"
 #include "proto/value_reader.hpp"
@@ -194,6 +195,7 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
   to.clear();
   v1::WorkerHello& hello = *to.batch.mutable_hello();
   hello.set_protocol(proto_limits::kProtocolVersion);
+  proto_features::announce(hello);
   hello.set_name(identity.name);
   hello.set_threads(identity.threads);
   hello.set_memory_limit(identity.memory_limit);

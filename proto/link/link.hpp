@@ -180,9 +180,10 @@ class Link final : private Connection<Up, Down>::Owner {
   // ---- on gRPC's threads
 
   void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) override {
-    if (welcome.protocol() != proto_limits::kProtocolVersion) {
-      return hang_up("the scheduler speaks protocol " + std::to_string(welcome.protocol()) + ", this process " +
-                         std::to_string(proto_limits::kProtocolVersion) + ". Build both from the same version",
+    if (welcome.protocol() < proto_limits::kProtocolVersion) {
+      return hang_up("the scheduler speaks protocol " + std::to_string(welcome.protocol()) +
+                         ", but this process needs at least " + std::to_string(proto_limits::kProtocolVersion) +
+                         ". Upgrade penstock-scheduler",
                      true);
     }
     is_up_ = true;

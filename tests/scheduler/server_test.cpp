@@ -11,6 +11,7 @@
 
 #include "cluster.grpc.pb.h"
 #include "proto/channel.hpp"
+#include "proto/features.hpp"
 #include "proto/token.hpp"
 
 namespace penstock::scheduler {
@@ -61,28 +62,59 @@ TEST_F(BadPeers, AreDroppedWhenTheyStopReading) {
   EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("it stopped reading"));
 }
 
-TEST_F(BadPeers, AreToldThatTheirProtocolDiffers) {
+TEST_F(BadPeers, AreToldThatTheirProtocolIsTooOld) {
   start({});
   const std::string ours = std::to_string(proto_limits::kProtocolVersion);
   grpc::ClientContext contexts[3];
   for (auto& context : contexts) context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
   const auto client = stub_->ClientSession(&contexts[0]);
   v1::ClientBatch of_client;
-  of_client.mutable_hello()->set_protocol(77);
+  of_client.mutable_hello()->set_protocol(6);
   client->Write(of_client);
   const auto worker = stub_->WorkerSession(&contexts[1]);
   v1::WorkerBatch of_worker;
-  of_worker.mutable_hello()->set_protocol(77);
+  of_worker.mutable_hello()->set_protocol(6);
   worker->Write(of_worker);
   v1::HostReport report;
-  report.set_protocol(77);
+  report.set_protocol(6);
   v1::HostOrders orders;
   const auto host = stub_->HostPrograms(&contexts[2], report, &orders);
   for (const auto& [who, status] :
        {std::pair("client", client->Finish()), std::pair("worker", worker->Finish()), std::pair("this host", host)}) {
     EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
-    EXPECT_THAT(status.error_message(), HasSubstr(std::string(who) + " speaks protocol 77, this scheduler " + ours));
+    EXPECT_THAT(status.error_message(),
+                HasSubstr(std::string(who) + " speaks protocol 6, but this scheduler needs at least " + ours));
   }
+}
+
+using LaterPeers = BadPeers;
+
+TEST_F(LaterPeers, AreServedAndLearnTheFeaturesOfTheScheduler) {
+  start({});
+  const auto welcome_of = [](auto session, auto batch, auto inbox) {
+    batch.mutable_hello()->set_protocol(77);
+    batch.mutable_hello()->set_name("later");
+    batch.mutable_hello()->add_features("time travel");
+    if constexpr (requires { batch.mutable_hello()->set_threads(1); }) batch.mutable_hello()->set_threads(1);
+    EXPECT_TRUE(session->Write(batch) && session->Read(&inbox));
+    return inbox.welcome();
+  };
+  grpc::ClientContext contexts[3];
+  for (auto& context : contexts) context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(60));
+  for (const v1::Welcome& welcome :
+       {welcome_of(stub_->ClientSession(&contexts[0]), v1::ClientBatch(), v1::ClientInbox()),
+        welcome_of(stub_->WorkerSession(&contexts[1]), v1::WorkerBatch(), v1::WorkerInbox())}) {
+    EXPECT_EQ(welcome.protocol(), 7U) << "released programs accept no other number";
+    EXPECT_TRUE(proto_features::has(welcome, proto_features::kManyStreams));
+    EXPECT_FALSE(proto_features::has(welcome, {"time travel", ""}));
+  }
+  v1::LauncherReport report;
+  report.set_protocol(77);
+  report.set_name("later");
+  v1::LauncherOrders orders;
+  EXPECT_TRUE(stub_->LaunchWorkers(&contexts[2], report, &orders).ok());
+  contexts[0].TryCancel();
+  contexts[1].TryCancel();
 }
 
 TEST_F(BadPeers, AreToldThatTheirTokenIsWrong) {

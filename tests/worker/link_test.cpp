@@ -194,16 +194,16 @@ TEST_F(WorkerLink, EndsWithTheTextOfARefusal) {
   EXPECT_EQ(how->text, "worker speaks protocol 1");
 }
 
-TEST_F(WorkerLink, EndsWhenTheSchedulerSpeaksAnotherProtocol) {
+TEST_F(WorkerLink, EndsWhenTheSchedulerIsTooOld) {
   v1::Welcome welcome = FakeScheduler::default_welcome();
-  welcome.set_protocol(99);
+  welcome.set_protocol(6);
   scheduler_->welcome_with(welcome);
   start({});
   const auto how = end();
   ASSERT_TRUE(how);
   EXPECT_EQ(how->reason, LinkEnd::Reason::kRefused);
-  EXPECT_EQ(how->text, "the scheduler speaks protocol 99, this process " +
-                           std::to_string(proto_limits::kProtocolVersion) + ". Build both from the same version");
+  EXPECT_EQ(how->text,
+            "the scheduler speaks protocol 6, but this process needs at least 7. Upgrade penstock-scheduler");
 }
 
 TEST_F(WorkerLink, RetriesForAWhileIfItsNameIsInUse) {

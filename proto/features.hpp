@@ -1,0 +1,38 @@
+// Features are additions to the protocol that the other side must know. Each side lists its features in its greeting,
+// and uses one only if the other side has listed it too. The top of cluster.proto has all rules.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+
+namespace penstock::proto_features {
+
+struct Feature {
+  std::string_view name;     // in the greeting; never changes
+  std::string_view purpose;  // follows "cannot" in a message
+};
+
+inline constexpr Feature kManyStreams{"many streams", "show more than 200 streams of a program"};
+
+inline constexpr std::array kAll{kManyStreams};
+
+// `greeting` is a ClientHello, a WorkerHello or a Welcome.
+template <class Greeting>
+void announce(Greeting& greeting) {
+  for (const Feature& feature : kAll) greeting.add_features(std::string(feature.name));
+}
+
+template <class Greeting>
+bool has(const Greeting& greeting, const Feature& feature) {
+  return std::ranges::find(greeting.features(), feature.name) != greeting.features().end();
+}
+
+// The message of a client that needs a feature which its scheduler lacks.
+inline std::string needs_upgrade(std::string_view address, const Feature& feature) {
+  return "the scheduler at " + std::string(address) + " is too old and cannot " + std::string(feature.purpose) +
+         ". Upgrade penstock-scheduler to the version of Penstock that this program uses";
+}
+
+}  // namespace penstock::proto_features

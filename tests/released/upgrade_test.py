@@ -1,0 +1,106 @@
+#!/usr/bin/env python3
+"""Upgrades the scheduler while programs of a release and of today use it. released.sh prepares the folder WORK.
+
+    upgrade_test.py WORK
+
+WORK/old and WORK/new are the installed versions, and WORK/old-stream and WORK/new-stream have a program of each.
+"""
+import contextlib
+import itertools
+import json
+import pathlib
+import signal
+import socket
+import subprocess
+import sys
+import time
+import urllib.request
+
+WORK = pathlib.Path(sys.argv[1])
+VERSIONS = ("old", "new")
+DEADLINE = 120  # seconds
+
+
+def free_port():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return probe.getsockname()[1]
+
+
+PORT, DASHBOARD = free_port(), free_port()
+ADDRESS = f"127.0.0.1:{PORT}"
+
+
+@contextlib.contextmanager
+def started(name, *command):
+    with open(WORK / f"{name}.log", "w") as log:
+        process = subprocess.Popen([str(word) for word in command], stdout=log, stderr=log)
+    try:
+        yield process
+    finally:
+        process.terminate()
+        process.wait(DEADLINE)
+
+
+def log_of(name):
+    return (WORK / f"{name}.log").read_text()
+
+
+def wait_until(what, condition):
+    end = time.monotonic() + DEADLINE
+    while not condition():
+        if time.monotonic() > end:
+            sys.exit(f"FAILED: {what}. The logs are in {WORK}")
+        time.sleep(0.1)
+    print(f"ok: {what}", flush=True)
+
+
+def scheduler(version):
+    return started(f"{version}-scheduler", WORK / version / "bin/penstock-scheduler", "--port", PORT,
+                   "--dashboard-port", DASHBOARD)
+
+
+def workers_with_results():
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with opener.open(f"http://127.0.0.1:{DASHBOARD}/api/v1/status", timeout=10) as answer:
+            return sum(worker["done"] > 0 for worker in json.load(answer)["workers"])
+    except OSError:
+        return 0
+
+
+def expect_progress(version):
+    wait_until(f"four workers run tasks of the {version} scheduler", lambda: workers_with_results() == 4)
+    for client in VERSIONS:
+        before = log_of(f"{client}-client").count("100 results")
+        wait_until(f"the {client} client gets results from the {version} scheduler",
+                   lambda client=client, before=before: log_of(f"{client}-client").count("100 results") > before + 1)
+
+
+def main():
+    with contextlib.ExitStack() as running:
+        old_scheduler = running.enter_context(scheduler("old"))
+        for supervisor, program in itertools.product(VERSIONS, VERSIONS):
+            running.enter_context(started(
+                f"{supervisor}-worker-of-{program}-program", WORK / supervisor / "bin/penstock-worker",
+                "--scheduler", ADDRESS, "--app", WORK / f"{program}-stream/stream", "--threads", 1))
+        clients = {version: running.enter_context(started(f"{version}-client", WORK / f"{version}-stream/stream",
+                                                          ADDRESS, 250)) for version in VERSIONS}
+        expect_progress("old")
+        if not (WORK / "source/proto/features.hpp").exists():
+            wait_until("the new client says what to upgrade for its many streams",
+                       lambda: "Upgrade penstock-scheduler" in log_of("new-client"))
+
+        old_scheduler.send_signal(signal.SIGKILL)
+        old_scheduler.wait()
+        running.enter_context(scheduler("new"))
+        expect_progress("new")
+        for version, client in clients.items():
+            client.terminate()
+            wait_until(f"the {version} client has lost nothing",
+                       lambda version=version, client=client:
+                       client.poll() == 0 and "\n0 lost, 0 wrong\n" in log_of(f"{version}-client"))
+
+
+if __name__ == "__main__":
+    main()
