@@ -45,7 +45,8 @@ CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "
 DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
                "broadcast": "Broadcast", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
-PROJECT = {"README.md": "README", "docs/differences.md": "Differences from streamz",
+PROJECT = {"README.md": "README", "docs/upgrading.md": "Upgrading",
+           "docs/differences.md": "Differences from streamz",
            "docs/compile-errors.md": "Compiler errors",
            "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing", "CHANGELOG.md": "Changelog",
            "docs/README.md": "About these pages"}

@@ -33,9 +33,9 @@ class Bookmark {
     const std::lock_guard lock(mutex_);
     in_flight_.insert(begin);
     end_ = end;
-    return penstock::Token([this, begin] {
+    return penstock::Token::with_result([this, begin](bool done) {
       const std::lock_guard lock_again(mutex_);
-      in_flight_.erase(begin);
+      if (done) in_flight_.erase(begin);  // otherwise the next run begins here
     });
   }
 
