@@ -113,7 +113,10 @@ bool Core::inputs_are_there(TaskId id, Task& task) {
     Value& value = values_.stored.at(part.value);
     const StoredState::Need need = value.state.needed_by(id, connection_.session);
     if (need == StoredState::Need::kMake) make_again(part.value, value);
-    all = all && need == StoredState::Need::kReady;
+    if (need == StoredState::Need::kReady) continue;
+    all = false;
+    // Otherwise all lost values would be made before the first one is used, and could be lost again meanwhile.
+    if (!task.pinned) task.position = std::min(position_of(id, task), value.position);
   }
   return all;
 }

@@ -237,8 +237,27 @@ TEST_F(ClientCoreRules, ALostValueIsMadeOnceForAllWhoNeedIt) {
   handle(Written{});
   EXPECT_THAT(handle(OutcomeArrived{SendId{3}, failed(lost)}), IsEmpty());
   EXPECT_THAT(handle(OutcomeArrived{SendId{4}, on("w2")}),
-              ElementsAre("task 5 at 258: b with w2", "task 6 at 257: b with w2"));
+              ElementsAre("task 5 at 256: b with w2", "task 6 at 256: b with w2"));
   EXPECT_EQ(core_.remade_values(), 1u);
+}
+
+TEST_F(ClientCoreRules, ALostValueIsUsedBeforeLaterOnesAreMadeAgain) {
+  std::vector<ValueId> values;
+  for (const char* input : {"a", "b"}) {
+    submit(input, false);
+    handle(Written{});
+    handle(OutcomeArrived{SendId{values.size() + 1}, on("w1")});
+    values.push_back(stored_);
+  }
+  handle(Disconnected{});
+  for (const ValueId value : values) {
+    Input input{absl::Cord("use")};
+    input.parts.push_back({0, value});
+    submit(std::move(input));
+  }
+  EXPECT_THAT(handle(Connected{}), ElementsAre("plan 1", "task 1 at 256: a", "task 2 at 257: b"));
+  handle(Written{});
+  EXPECT_THAT(handle(OutcomeArrived{SendId{1}, on("w2")}), ElementsAre("task 3 at 256: use with w2"));
 }
 
 TEST_F(ClientCoreRules, APinnedTaskWaitsForItsWorkerAfterAReconnect) {
