@@ -15,6 +15,11 @@
 #
 # Checks every result, and prints how many elements were lost or duplicated, and how long an emit() waited. BUILD is a
 # folder with all programs (default: build/dev). By default, all faults are injected.
+#
+# PENSTOCK_CHAOS_WORKERS sets the number of workers (default: 3). With fewer, each of them is killed more often.
+# PENSTOCK_CHAOS_LOGS names a folder that gets the logs of all processes. This is the hardest case for stored values:
+#
+#   PENSTOCK_CHAOS_WORKERS=1 tests/chaos.sh 30 build/dev worker scheduler
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 run=(python3 "$here/chaos/chaos.py" "${2:-$here/../build/dev}" "${1:?for how many seconds? For example: tests/chaos.sh 60}"

@@ -7,6 +7,7 @@ import pathlib
 import random
 import resource
 import secrets
+import shutil
 import signal
 import subprocess
 import sys
@@ -16,6 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integratio
 from cluster_test import Cluster, alive, free_port  # noqa: E402
 
 SILENCE = 2  # seconds; the scheduler's --silence
+WORKERS = int(os.environ.get("PENSTOCK_CHAOS_WORKERS", 3))
 OWN_NAMESPACES = "PENSTOCK_OWN_NAMESPACES" in os.environ  # of the network and of mounts
 ALL_FAULTS = ["worker", "scheduler", "descriptors", "freeze", "tasks"] + ["partition", "disk"] * OWN_NAMESPACES
 
@@ -61,6 +63,14 @@ def if_alive(action, *arguments):
         return action(*arguments)
 
 
+def children(process):
+    """Returns the children of a process. A search of all processes would delay the faults on a busy machine."""
+    lists = list(pathlib.Path(f"/proc/{process.pid}/task").glob("*/children"))
+    if not lists:  # the kernel does not have these files
+        return process.children()
+    return [int(pid) for each in lists for pid in (if_alive(each.read_text) or "").split()]
+
+
 class Faults:
     """Injects faults into a cluster of real processes, at their own times."""
 
@@ -79,8 +89,8 @@ class Faults:
         self.network = Network(cluster) if "partition" in kinds else None
         self.scheduler = self.start_scheduler()
         self.workers = [cluster.worker(f"worker-{n}", "--memory-limit", "400MiB", env=self.environment)
-                        for n in range(1, 4)]
-        cluster.wait_for_workers(3)
+                        for n in range(1, WORKERS + 1)]
+        cluster.wait_for_workers(WORKERS)
 
     def start_scheduler(self):
         self.empty_disk()  # this test reads the scheduler's address from its log
@@ -91,7 +101,7 @@ class Faults:
                                       port=self.port, **place)
 
     def processes(self):
-        return [pid for worker in self.workers for pid in worker.children() if alive(pid)]
+        return [pid for worker in self.workers for pid in children(worker) if alive(pid)]
 
     def kill_worker(self):
         if pids := self.processes():
@@ -168,19 +178,23 @@ def main(build, seconds, kinds):
             for fault in plan:
                 if fault[2] <= time.monotonic():
                     fault[1]()
-                    fault[2] = time.monotonic() + fault[0]
+                    fault[2] = max(fault[2] + fault[0], time.monotonic())
             faults.repair()
-            time.sleep(0.05)
+            time.sleep(0.01)
         faults.repair(everything=True)
         status = client.wait(120)
         if "tasks" in kinds:
             faults.counts["misbehaving tasks"] = len(list(faults.misbehaved.iterdir()))
         print(", ".join(f"{count} {what}" for what, count in faults.counts.items()))
+        if folder := os.environ.get("PENSTOCK_CHAOS_LOGS"):
+            os.makedirs(folder, exist_ok=True)
+            for process in cluster.started:
+                shutil.copy(process.log_path, folder)
         if not client.out():
             sys.exit(client.log()[-3000:])
         result = json.loads(client.out())
         print("{elements} elements, {lost} lost, {duplicated} duplicated, {wrong} wrong; an emit() waited for at most "
-              "{longest_emit_ms} ms".format(**result))
+              "{longest_emit_ms} ms, in the stream {slowest}".format(**{"slowest": "?", **result}))
         return status
 
 

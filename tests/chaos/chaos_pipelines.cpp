@@ -5,7 +5,7 @@
 // If the environment variable PENSTOCK_CHAOS_TASKS names a folder, some tasks crash, never end, or take all memory the
 // first time they run. A file in the folder says that it happened.
 //
-// Prints one line of JSON: elements, lost and duplicated ones, wrong results, and the longest time in an emit().
+// Prints one line of JSON: elements, lost and duplicated ones, wrong results, the longest time in an emit(), and its stream.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -16,6 +16,7 @@
 #include <cstdlib>
 #include <functional>
 #include <iostream>
+#include <mutex>
 #include <numeric>
 #include <penstock/penstock.hpp>
 #include <string>
@@ -26,7 +27,11 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-std::atomic<std::int64_t> emitted{0}, lost{0}, duplicated{0}, wrong{0}, longest_emit_us{0};
+std::atomic<std::int64_t> emitted{0}, lost{0}, duplicated{0}, wrong{0};
+
+std::mutex longest_mutex;
+Clock::duration longest_emit{};
+std::string slowest_stream;
 
 // Takes between 0 and 0.4 ms.
 std::int64_t scramble(std::int64_t x) {
@@ -66,11 +71,11 @@ std::int64_t misbehave_once(std::int64_t x) {
   return half(x);
 }
 
-void keep_longest(Clock::duration time) {
-  const std::int64_t us = std::chrono::duration_cast<std::chrono::microseconds>(time).count();
-  std::int64_t before = longest_emit_us;
-  while (us > before && !longest_emit_us.compare_exchange_weak(before, us)) {
-  }
+void keep_longest(Clock::duration time, const char* stream) {
+  const std::lock_guard lock(longest_mutex);
+  if (time <= longest_emit) return;
+  longest_emit = time;
+  slowest_stream = stream;
 }
 
 // Compares the results of a stream, which must come in order.
@@ -96,12 +101,12 @@ class Check {
 };
 
 // Emits 0, 1, 2 and so on until the time is over. Returns how many.
-std::int64_t feed(const penstock::Stream<std::int64_t>& source, Clock::time_point end) {
+std::int64_t feed(const penstock::Stream<std::int64_t>& source, Clock::time_point end, const char* name) {
   std::int64_t next = 0;
   for (auto now = Clock::now(); now < end;) {
     source.emit(next++);
     const auto after = Clock::now();
-    keep_longest(after - now);
+    keep_longest(after - now, name);
     now = after;
     std::this_thread::sleep_for(std::chrono::milliseconds(2));  // so that the workers are not busy
   }
@@ -116,7 +121,7 @@ void map_and_branch(Clock::time_point end) {
   const auto scrambled = source.scatter().map(scramble);
   scrambled.gather().sink(std::ref(first));
   scrambled.map(half).gather().sink(std::ref(second));
-  const std::int64_t count = feed(source, end);
+  const std::int64_t count = feed(source, end, __func__);
   first.end(count);
   second.end(count);
 }
@@ -125,7 +130,7 @@ void accumulate(Clock::time_point end) {
   penstock::Stream<std::int64_t> source;
   Check check([](std::int64_t i) { return i * (i + 1) / 2; });
   source.scatter().accumulate(std::plus<std::int64_t>(), std::int64_t{0}).gather().sink(std::ref(check));
-  check.end(feed(source, end));
+  check.end(feed(source, end, __func__));
 }
 
 void windows(Clock::time_point end) {
@@ -135,14 +140,14 @@ void windows(Clock::time_point end) {
     return half(i) + half(std::max<std::int64_t>(i - 1, 0)) + half(std::max<std::int64_t>(i - 2, 0));
   });
   source.scatter().map(half).sliding_window(3).map(sum_of).gather().sink(std::ref(check));
-  check.end(feed(source, end));
+  check.end(feed(source, end, __func__));
 }
 
 void large_values(Clock::time_point end) {
   penstock::Stream<std::int64_t> source;
   Check check([](std::int64_t i) { return 32'768 * i + 32'768 * 32'767 / std::int64_t{2}; });
   source.scatter().map(large).partition(1).flatten().map(sum_of).gather().sink(std::ref(check));
-  check.end(feed(source, end));
+  check.end(feed(source, end, __func__));
 }
 
 void misbehaving_tasks(Clock::time_point end) {
@@ -151,7 +156,7 @@ void misbehaving_tasks(Clock::time_point end) {
   const penstock::TaskOptions patient{
       .retries = 1'000'000, .timeout = std::chrono::seconds(1), .grace = std::chrono::milliseconds(100)};
   source.scatter().map(misbehave_once).with(patient).gather().sink(std::ref(check));
-  check.end(feed(source, end));
+  check.end(feed(source, end, __func__));
 }
 
 }  // namespace
@@ -169,6 +174,7 @@ int main(int argc, char** argv) {
     threads.emplace_back(run, end);
   for (std::thread& thread : threads) thread.join();
   std::cout << "{\"elements\": " << emitted << ", \"lost\": " << lost << ", \"duplicated\": " << duplicated
-            << ", \"wrong\": " << wrong << ", \"longest_emit_ms\": " << longest_emit_us / 1000 << "}\n";
+            << ", \"wrong\": " << wrong << ", \"longest_emit_ms\": " << longest_emit / std::chrono::milliseconds(1)
+            << ", \"slowest\": \"" << slowest_stream << "\"}\n";
   return lost + duplicated + wrong == 0 ? 0 : 1;
 }
