@@ -11,6 +11,7 @@ penstock_library(penstock_worker
   input_assembler.cpp
   launched.cpp
   launcher.cpp
+  library_threads.cpp
   line_tail.cpp
   link.cpp
   local_address.cpp
@@ -18,6 +19,7 @@ penstock_library(penstock_worker
   orphans.cpp
   pinned_file.cpp
   process.cpp
+  process_end.cpp
   process_stat.cpp
   program_file.cpp
   program_host.cpp
@@ -25,6 +27,8 @@ penstock_library(penstock_worker
   stop_requests.cpp
   stop_signals.cpp
   supervisor.cpp
+  surroundings.cpp
+  task_threads.cpp
   value_server.cpp
   value_store.cpp
   wire.cpp

@@ -49,7 +49,7 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::open(int fd) {
   if (layout.version != kVersion || layout.slot_count != kMaxThreads) {
     return absl::InvalidArgumentError("the black box belongs to another version of Penstock");
   }
-  layout.opened.store(1, std::memory_order_relaxed);
+  layout.flags |= kOpened;
   return box;
 }
 
@@ -71,6 +71,18 @@ BlackBox::~BlackBox() {
 void BlackBox::close_fd() {
   if (fd_ >= 0) ::close(fd_);
   fd_ = -1;
+}
+
+void BlackBox::announce_exit(int code) {
+  const std::uint32_t announcement = kExits | static_cast<std::uint32_t>(code) << kExitCodeShift;
+  std::uint32_t flags = layout_->flags;
+  while (!layout_->flags.compare_exchange_weak(flags, flags % (1U << kExitCodeShift) | announcement)) {
+  }
+}
+
+std::optional<int> BlackBox::announced_exit() const {
+  if (!has(kExits)) return std::nullopt;
+  return static_cast<int>(layout_->flags >> kExitCodeShift);
 }
 
 std::vector<TaskId> BlackBox::running() const {

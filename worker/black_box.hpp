@@ -3,11 +3,11 @@
 // reads it after the worker's death.
 //
 // In the other direction, the supervisor writes the last lines of the worker's output, which the worker reports to the
-// scheduler.
+// scheduler, and its orders. Supervisor and worker may be of different versions, so both ignore flags that they do not
+// know.
 //
 // Layout, in native byte order:
-//   header: magic (8 bytes), version (4 bytes), slots (4 bytes), opened (4 bytes, 1 = by a worker),
-//     shared (4 bytes, MiB)
+//   header: magic (8 bytes), version (4 bytes), slots (4 bytes), flags (4 bytes), shared (4 bytes, MiB)
 //   each slot: task (8 bytes), attempt (4 bytes, 0 = idle), padding (4 bytes)
 //   output: version (4 bytes, odd while the supervisor writes), size (4 bytes), text (4096 bytes)
 #pragma once
@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,13 +70,39 @@ class BlackBox {
   const std::string& output();
 
   // Returns whether a worker process has opened it, so its program called penstock::init().
-  bool opened() const { return layout_->opened.load(std::memory_order_relaxed) != 0; }
+  bool opened() const { return has(kOpened); }
+
+  // Whether the worker has reached its scheduler at any time.
+  void note_connected() { layout_->flags |= kConnected; }
+  bool was_connected() const { return has(kConnected); }
+
+  // A task can exit with any code. So the worker writes the code here if the exit is its own decision.
+  void promise_to_announce_exit() { layout_->flags |= kAnnouncesExit; }
+  bool announces_exit() const { return has(kAnnouncesExit); }
+  void announce_exit(int code);
+  std::optional<int> announced_exit() const;
+
+  enum class Order : std::uint8_t {
+    kStop = 1 << 3,   // instead of SIGTERM, if the supervisor may not send it
+    kHurry = 1 << 4,  // the grace period is over
+    kKill = 1 << 5,   // as SIGKILL
+  };
+  void order(Order order) { layout_->flags |= static_cast<std::uint32_t>(order); }
+  bool is_ordered(Order order) const { return has(static_cast<std::uint32_t>(order)); }
+
   // Returns the tasks that were running, ordered by thread.
   std::vector<TaskId> running() const;
   // Prepares it for the next worker process.
   void clear();
 
  private:
+  // The other flags.
+  static constexpr std::uint32_t kOpened = 1 << 0;
+  static constexpr std::uint32_t kAnnouncesExit = 1 << 1;
+  static constexpr std::uint32_t kExits = 1 << 2;
+  static constexpr std::uint32_t kConnected = 1 << 6;
+  static constexpr int kExitCodeShift = 24;
+
   struct Slot {
     std::atomic<std::uint64_t> task;
     std::atomic<std::uint32_t> attempt;
@@ -90,7 +117,7 @@ class BlackBox {
     std::uint64_t magic;
     std::uint32_t version;
     std::uint32_t slot_count;
-    std::atomic<std::uint32_t> opened;
+    std::atomic<std::uint32_t> flags;
     std::atomic<std::uint32_t> shared_mib;
     Slot slots[kMaxThreads];
     Output output;
@@ -100,6 +127,7 @@ class BlackBox {
 
   BlackBox(int fd, Layout* layout) : fd_(fd), layout_(layout) {}
   static absl::StatusOr<std::unique_ptr<BlackBox>> map(int fd);
+  bool has(std::uint32_t flag) const { return (layout_->flags & flag) != 0; }
 
   int fd_;
   Layout* layout_;

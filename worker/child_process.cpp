@@ -17,15 +17,12 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 
-extern char** environ;
-
 namespace penstock::worker {
 namespace {
 
-std::vector<std::string> merged_environment(const Spawn& spawn) {
+std::vector<std::string> merged_environment(const Spawn& spawn, const Surroundings& surroundings) {
   std::vector<std::string> merged;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string_view text = *entry;
+  for (const std::string_view text : surroundings.variables()) {
     const std::string_view name = text.substr(0, text.find('='));
     const bool replaced = std::any_of(spawn.variables.begin(), spawn.variables.end(),
                                       [&](const auto& variable) { return variable.first == name; });
@@ -70,7 +67,8 @@ int open_input(const std::string& bytes) {
   return ends[0];
 }
 
-void settle(Settings& settings, const Spawn& spawn, int input_fd, int output_fd) {
+void settle(Settings& settings, const Spawn& spawn, int folder_fd, int input_fd, int output_fd) {
+  if (folder_fd >= 0) posix_spawn_file_actions_addfchdir_np(&settings.files, folder_fd);
   posix_spawn_file_actions_adddup2(&settings.files, input_fd, STDIN_FILENO);
   posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDOUT_FILENO);
   posix_spawn_file_actions_adddup2(&settings.files, output_fd, STDERR_FILENO);
@@ -107,10 +105,12 @@ absl::StatusOr<ChildProcess> ChildProcess::spawn(const Spawn& spawn) {
   const std::string& title = spawn.title.empty() ? spawn.program : spawn.title;
   std::vector<std::string> arguments{title};
   arguments.insert(arguments.end(), spawn.args.begin(), spawn.args.end());
-  std::vector<std::string> environment = merged_environment(spawn);
+  std::optional<Surroundings> current;
+  const Surroundings& surroundings = spawn.surroundings != nullptr ? *spawn.surroundings : current.emplace();
+  std::vector<std::string> environment = merged_environment(spawn, surroundings);
 
   Settings settings;
-  settle(settings, spawn, input_fd, pipe_fds[1]);
+  settle(settings, spawn, surroundings.folder_fd(), input_fd, pipe_fds[1]);
   pid_t pid = 0;
   const int error = posix_spawn(&pid, spawn.program.c_str(), &settings.files, &settings.attributes,
                                 pointers(arguments).data(), pointers(environment).data());
@@ -136,7 +136,7 @@ ChildProcess::~ChildProcess() {
   if (pid_ != 0 && !death_) {
     kill_group();
     siginfo_t info{};
-    waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED);
+    waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | (send(SIGKILL) ? 0 : WNOHANG));
   }
   if (pidfd_ >= 0) close(pidfd_);
   if (output_fd_ >= 0) close(output_fd_);
@@ -177,9 +177,7 @@ std::optional<Death> ChildProcess::try_wait() {
   return death_;
 }
 
-void ChildProcess::send(int signal) const {
-  if (!death_) kill(pid_, signal);
-}
+bool ChildProcess::send(int signal) const { return death_ || kill(pid_, signal) == 0 || errno != EPERM; }
 
 void ChildProcess::kill_group(int signal) const {
   if (!death_) kill(-pid_, signal);

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 
 #include "worker/line_tail.hpp"
+#include "worker/surroundings.hpp"
 
 namespace penstock::worker {
 
@@ -23,6 +24,7 @@ struct Spawn {
   int inherited_fd = -1;          // the child inherits this descriptor, with the same number
   std::string input{};            // its standard input; must fit into a pipe
   bool without_terminal = false;  // it has its own session, so that a prompt fails instead of stopping it forever
+  const Surroundings* surroundings = nullptr;  // null: those that this process has now
 };
 
 // How a process ended.
@@ -45,7 +47,7 @@ class ChildProcess {
 
   ChildProcess(ChildProcess&& other) noexcept;
   ChildProcess& operator=(ChildProcess&&) = delete;
-  // Kills the child if it still runs, and reaps it.
+  // Kills the child if it still runs, and reaps it. Does not wait for a child that it may not kill.
   ~ChildProcess();
 
   pid_t pid() const { return pid_; }
@@ -59,8 +61,9 @@ class ChildProcess {
 
   // Returns nothing while the child runs. After its end, reaps it and kills the other processes of its group.
   std::optional<Death> try_wait();
-  // Sends a signal to the child, or to the child and its group. Does nothing after the child was reaped.
-  void send(int signal) const;
+  // Sends a signal to the child, or to the child and its group. Does nothing after the child was reaped. send()
+  // returns false if this process may not signal the child, for example because it has given up root.
+  bool send(int signal) const;
   void kill_group(int signal = SIGKILL) const;
 
  private:

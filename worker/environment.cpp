@@ -23,6 +23,8 @@ constexpr const char* kGrace = "PENSTOCK_GRACE_MS";
 constexpr const char* kReconnectTimeout = "PENSTOCK_RECONNECT_TIMEOUT_MS";
 constexpr const char* kLeaveWhenIdle = "PENSTOCK_LEAVE_WHEN_IDLE_MS";
 constexpr const char* kLauncher = "PENSTOCK_LAUNCHER";
+constexpr const char* kLauncherWorkers = "PENSTOCK_LAUNCHER_WORKERS";
+constexpr const char* kLauncherCpus = "PENSTOCK_LAUNCHER_CPUS";
 constexpr const char* kBlackBox = "PENSTOCK_BLACK_BOX_FD";
 constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
 
@@ -67,6 +69,8 @@ Variables to_variables(const Environment& environment) {
           {kReconnectTimeout, absl::StrCat(environment.reconnect_timeout.count())},
           {kLeaveWhenIdle, absl::StrCat(environment.leave_when_idle.count())},
           {kLauncher, environment.launcher},
+          {kLauncherWorkers, absl::StrCat(environment.launcher_workers)},
+          {kLauncherCpus, environment.launcher_cpus},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
           {kSupervisor, absl::StrCat(environment.supervisor)}};
 }
@@ -80,6 +84,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   status.Update(read_number(lookup, kGrace, out.grace));
   status.Update(read_number(lookup, kReconnectTimeout, out.reconnect_timeout));
   status.Update(read_number(lookup, kLeaveWhenIdle, out.leave_when_idle));
+  status.Update(read_number(lookup, kLauncherWorkers, out.launcher_workers));
   status.Update(read_number(lookup, kBlackBox, out.black_box_fd));
   status.Update(read_number(lookup, kSupervisor, out.supervisor));
   if (!status.ok()) return status;
@@ -90,6 +95,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   out.resources = lookup(kResources).value_or("");
   out.resource_group = lookup(kResourceGroup).value_or("");
   out.launcher = lookup(kLauncher).value_or("");
+  out.launcher_cpus = lookup(kLauncherCpus).value_or("");
   out.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
   return out;
 }

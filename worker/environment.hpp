@@ -37,6 +37,9 @@ struct Environment {
   std::string launcher{};                          // PENSTOCK_LAUNCHER; empty: none
   int black_box_fd = -1;                           // PENSTOCK_BLACK_BOX_FD
   pid_t supervisor = 0;                            // PENSTOCK_SUPERVISOR_PID
+  // From a launcher to its supervisors: how many workers it runs at most, and its name_of_cpus().
+  unsigned launcher_workers = 1;  // PENSTOCK_LAUNCHER_WORKERS
+  std::string launcher_cpus{};    // PENSTOCK_LAUNCHER_CPUS
 };
 
 using Variables = std::vector<std::pair<std::string, std::string>>;

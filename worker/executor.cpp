@@ -1,8 +1,10 @@
 #include "worker/executor.hpp"
 
+#include <unistd.h>
+
 #include <condition_variable>
+#include <cstdlib>
 #include <exception>
-#include <thread>
 #include <utility>
 
 #include <penstock/detail/task_host.hpp>
@@ -10,6 +12,8 @@
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
 #include "worker/input_assembler.hpp"
+#include "worker/library_threads.hpp"
+#include "worker/task_threads.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -87,16 +91,19 @@ struct Executor::Threads : std::enable_shared_from_this<Threads> {
       : driver(std::move(with_driver)), inputs(std::move(with_inputs)), black_box(std::move(with_black_box)) {}
 
   void start(std::uint32_t thread);
+  void leave_client();
   void ended();
 
   const std::shared_ptr<Driver> driver;
   const std::shared_ptr<InputAssembler> inputs;
   const std::shared_ptr<BlackBox> black_box;  // can be null
   detail::TaskCluster cluster;
+  unsigned openmp_threads = 0;
 
   detail::Mutex mutex;
   std::condition_variable one_ended;
   std::uint32_t alive PENSTOCK_GUARDED_BY(mutex) = 0;
+  std::uint32_t taking_tasks PENSTOCK_GUARDED_BY(mutex) = 0;  // the others destroy their thread_local objects
 };
 
 // One of these threads.
@@ -127,6 +134,7 @@ void Executor::Thread::run() {
   detail::TaskContext& context = detail::task_context();
   context.worker = threads_.cluster.worker;
   context.host = this;
+  if (threads_.openmp_threads > 0) limit_openmp_on_this_thread(threads_.openmp_threads);
   job_ = driver.first(number_);
   while (job_ != nullptr) {
     context.attempt = job_->attempt;
@@ -137,12 +145,17 @@ void Executor::Thread::run() {
     note_begin();
     Clock::time_point begin = Clock::now();
     job_->begun.store(begin.time_since_epoch().count(), std::memory_order_relaxed);
+    note_in_task(true);
     Result result = worker::run(*job_, *threads_.inputs, driver, number_, begin);
+    // A forked child has left the task, probably with an exception. It must not write to the worker's connection.
+    if (detail::cluster_stayed_in_parent()) _exit(EXIT_FAILURE);
+    note_in_task(false);
     const Duration time = Clock::now() - begin;
     keep(result, *job_->plan, driver);
     note_end();
     job_ = driver.next(number_, std::move(result), time);
   }
+  context = {};  // destructors of thread_local objects may read it
 }
 
 void Executor::Thread::begin_wait() {
@@ -159,38 +172,41 @@ void Executor::Threads::start(std::uint32_t thread) {
   {
     const detail::MutexLock lock(mutex);
     ++alive;
+    ++taking_tasks;
   }
   try {
-    std::thread([self = shared_from_this(), thread] {
-      Thread(*self, thread).run();
-      self->ended();
-    }).detach();
+    const auto run = [this, thread] {
+      Thread(*this, thread).run();
+      leave_client();
+    };
+    start_task_thread(run, [self = shared_from_this()] { self->ended(); });
   } catch (...) {
+    leave_client();
     ended();
     throw;
   }
 }
 
+// The last thread closes the client of the tasks, before the destructor of the Executor can return.
+void Executor::Threads::leave_client() {
+  std::shared_ptr<void> client;  // destroyed after the mutexes are released
+  const detail::MutexLock lock(mutex);
+  if (--taking_tasks > 0) return;
+  const detail::MutexLock none_uses_it(cluster.mutex);
+  client = std::move(cluster.client);
+}
+
 void Executor::Threads::ended() {
-  detail::UniqueLock lock(mutex);
-  if (alive == 1) {
-    std::shared_ptr<void> client;
-    {
-      const detail::MutexLock none_uses_it(cluster.mutex);
-      client = std::move(cluster.client);
-    }
-    lock.unlock();
-    client.reset();  // before the destructor of the Executor can return
-    lock.lock();
-  }
+  const detail::MutexLock lock(mutex);
   --alive;
   one_ended.notify_all();
 }
 
 Executor::Executor(std::shared_ptr<Driver> driver, std::shared_ptr<InputAssembler> inputs, std::uint32_t threads,
-                   WorkerAddress address, std::shared_ptr<BlackBox> black_box)
+                   WorkerAddress address, std::shared_ptr<BlackBox> black_box, unsigned openmp_threads)
     : threads_(std::make_shared<Threads>(std::move(driver), std::move(inputs), std::move(black_box))) {
   proto_values::share_large_values();
+  threads_->openmp_threads = openmp_threads;
   threads_->cluster.worker = std::move(address.worker);
   threads_->cluster.scheduler = std::move(address.scheduler);
   threads_->cluster.token = std::move(address.token);

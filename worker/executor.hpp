@@ -34,15 +34,15 @@ struct WorkerAddress {
 
 class Executor {
  public:
-  // Starts the threads. `black_box` can be null.
+  // Starts the threads. `black_box` can be null. `openmp_threads` is as in WorkerParts.
   Executor(std::shared_ptr<Driver> driver, std::shared_ptr<InputAssembler> inputs, std::uint32_t threads,
-           WorkerAddress address, std::shared_ptr<BlackBox> black_box);
+           WorkerAddress address, std::shared_ptr<BlackBox> black_box, unsigned openmp_threads = 0);
   // Stops the threads, without waiting for running functions.
   ~Executor();
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
-  // Starts no more tasks and waits for the threads. Returns false if a function still runs.
+  // Starts no more tasks and waits for the threads, and for the destructors of their thread_local objects. Returns false if a function still runs.
   bool stop(std::chrono::steady_clock::time_point deadline);
 
  private:

@@ -14,6 +14,7 @@
 
 #include "proto/log.hpp"
 #include "proto/token.hpp"
+#include "worker/library_threads.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
 #include "worker/scheduler_address.hpp"
@@ -83,6 +84,8 @@ absl::StatusOr<SupervisorOptions> launched_options() {
   if (!settings.ok()) return settings.status();
   const auto scheduler = choose_address(settings->scheduler);
   if (!scheduler.ok()) return scheduler.status();
+  // On another machine, or with CPUs that the engine has reserved, the worker cannot know of others.
+  const unsigned workers_here = settings->launcher_cpus == name_of_cpus() ? settings->launcher_workers : 1;
   return SupervisorOptions{.program = kThisProgram,
                            .args = own_arguments(),
                            .scheduler = *scheduler,
@@ -96,18 +99,24 @@ absl::StatusOr<SupervisorOptions> launched_options() {
                            .grace = settings->grace,
                            .reconnect_timeout = settings->reconnect_timeout,
                            .leave_when_idle = settings->leave_when_idle,
-                           .launcher = settings->launcher};
+                           .launcher = settings->launcher,
+                           .workers_here = workers_here};
 }
 
 }  // namespace
 
-Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker) {
+Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker, const Surroundings& surroundings) {
   Spawn spawn{.program = "/bin/sh",
               .args = {"-c", absl::StrCat(kOutliveSigterm, absl::StripAsciiWhitespace(prefix), " \"$@\""), "sh", "env"},
               .input = std::string(kTokenLine) + percent_encoded(worker.token) + "\n",
-              .without_terminal = true};
-  Variables settings = to_variables(environment_of(worker));
-  if (const char* level = std::getenv(proto_log::kEnvironment)) settings.emplace_back(proto_log::kEnvironment, level);
+              .without_terminal = true,
+              .surroundings = &surroundings};
+  Environment environment = environment_of(worker);
+  environment.launcher_workers = worker.workers_here;
+  environment.launcher_cpus = name_of_cpus();
+  Variables settings = to_variables(environment);
+  const std::string_view level = surroundings.value_of(proto_log::kEnvironment);
+  if (!level.empty()) settings.emplace_back(proto_log::kEnvironment, level);
   for (const auto& [name, value] : settings) {
     spawn.args.push_back(name + "=" + (name == kRoleVariable ? kSupervisorRole : percent_encoded(value)));
   }

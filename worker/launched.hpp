@@ -15,7 +15,7 @@
 namespace penstock::worker {
 
 // `prefix` is the beginning of a shell command, and can be empty. `worker.scheduler` is as for choose_address().
-Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker);
+Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker, const Surroundings& surroundings);
 
 // Hides the token in the output of a command. A terminal, as with `ssh -tt`, echoes its input.
 std::string without_token(std::string output, const std::string& token);

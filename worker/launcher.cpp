@@ -68,8 +68,9 @@ LineTail forwarding_tail(const std::string& worker, const std::string& token) {
 
 class Launcher::Thread {
  public:
-  explicit Thread(LauncherOptions options)
+  Thread(LauncherOptions options, const Surroundings& surroundings)
       : options_(std::move(options)),
+        surroundings_(surroundings),
         worker_(portable(options_.worker)),
         fleet_({worker_.name, options_.min_workers, options_.max_workers, worker_.grace, worker_.reconnect_timeout}) {}
 
@@ -215,12 +216,13 @@ class Launcher::Thread {
     SupervisorOptions worker = worker_;
     worker.name = action.worker;
     worker.scheduler = addresses_;
+    worker.workers_here = options_.max_workers;
     if (!action.is_extra && options_.min_workers < options_.max_workers) worker.leave_when_idle = {};
     if (options_.through.empty()) {
       worker.program = program_.path_for_others();
       for (std::size_t i = 0; i < libraries_.size(); ++i) worker.load[i] = libraries_[i].path_for_others();
     }
-    auto process = ChildProcess::spawn(launch_command(options_.through, worker));
+    auto process = ChildProcess::spawn(launch_command(options_.through, worker, surroundings_));
     if (!process.ok()) return handle(fleet::Ended{action.worker, std::string(process.status().message())});
     log().info("starting {}{}", action.worker, action.is_extra ? ", because tasks wait" : "");
     commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker, worker_.token)});
@@ -241,6 +243,7 @@ class Launcher::Thread {
   }
 
   const LauncherOptions options_;
+  const Surroundings& surroundings_;
   const SupervisorOptions worker_;
   const PinnedFile program_{worker_.program};  // for workers on this machine
   const std::vector<PinnedFile> libraries_{worker_.load.begin(), worker_.load.end()};
@@ -253,7 +256,8 @@ class Launcher::Thread {
 };
 
 Launcher::Launcher(LauncherOptions options)
-    : end_(std::async(std::launch::async, [this, with = std::move(options)] { return Thread(with).run(*this); })) {}
+    : end_(std::async(std::launch::async,
+                      [this, with = std::move(options)] { return Thread(with, surroundings_).run(*this); })) {}
 
 Launcher::~Launcher() { stop(); }
 

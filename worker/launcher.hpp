@@ -42,6 +42,7 @@ class Launcher {
  private:
   class Thread;
 
+  const Surroundings surroundings_;
   std::atomic<bool> stop_requested_{false};
   std::atomic<bool> at_once_{false};
   const std::shared_future<SupervisorEnd> end_;

@@ -141,6 +141,7 @@ void Link::hello(SchedulerLink::Outgoing& message) {
 void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&) {
   log().info("connected to the scheduler at {} as {} with {} thread{}", options_.scheduler, options_.identity.name,
              options_.identity.threads, options_.identity.threads == 1 ? "" : "s");
+  if (options_.black_box) options_.black_box->note_connected();
   const auto session = std::make_shared<Session>(*this, connection);
   {
     const detail::MutexLock lock(mutex_);

@@ -39,6 +39,7 @@ SupervisorOptions worker_options(const ProgramOptions& program) {
   options.scheduler = program.scheduler;
   options.name = program.name.empty() ? default_worker_name() : program.name;
   options.threads = program.threads;
+  options.workers_here = program.workers;
   options.memory_limit = program.memory_limit;
   options.resources = program.resources;
   options.max_value_bytes = program.max_value_bytes;

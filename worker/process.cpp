@@ -7,6 +7,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <thread>
@@ -21,11 +22,18 @@
 #include "worker/environment.hpp"
 #include "worker/launched.hpp"
 #include "worker/log.hpp"
+#include "worker/process_end.hpp"
 #include "worker/stop_signals.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock::worker {
 namespace {
+
+// How often a worker that leaves checks whether its supervisor has ended the grace period.
+constexpr std::chrono::milliseconds kGraceSlice{20};
+
+// After the end of the worker, tasks that obey their stop token have this time to return.
+constexpr std::chrono::milliseconds kLastMoment{100};
 
 void die_with(pid_t supervisor) {
   if (supervisor == 0) return;
@@ -48,19 +56,42 @@ WorkerParts parts_of(const Environment& environment) {
   return parts;
 }
 
-// Waits for a signal to stop, and then ends the process.
-void obey_signals(Worker& worker, std::chrono::milliseconds grace, bool supervised) {
+// Waits for a signal to stop, and then ends the worker.
+void obey_signals(Worker& worker, std::chrono::milliseconds grace, bool supervised, const BlackBox* black_box) {
   wait_for_stop_signal(std::chrono::milliseconds(-1));
   log().info("{} was told to stop and finishes its running tasks", worker.name());
   worker.leave();
-  if (supervised) {
-    std::this_thread::sleep_for(grace);
-  } else if (wait_for_stop_signal(grace)) {
-    log().warn("{} was told to stop twice and exits at once", worker.name());
-    _exit(kExitCut);
+  const auto deadline = std::chrono::steady_clock::now() + grace;
+  const auto is_hurried = [&] { return black_box != nullptr && black_box->is_ordered(BlackBox::Order::kHurry); };
+  while (true) {
+    const bool is_over = is_hurried() || std::chrono::steady_clock::now() >= deadline;
+    if (is_over && !worker.wait_for(std::chrono::seconds(0))) {
+      announce_exit(kExitLeft);
+      if (!is_hurried()) {
+        log().warn("{} exits although some tasks have not finished within {} ms", worker.name(), grace.count());
+      }
+      worker.stop(std::chrono::seconds(0));
+    }
+    if (wait_for_stop_signal(kGraceSlice) && !supervised) {
+      log().warn("{} was told to stop twice and exits at once", worker.name());
+      _exit(kExitCut);
+    }
   }
-  log().warn("{} exits although some tasks have not finished within {} ms", worker.name(), grace.count());
-  _exit(kExitLeft);
+}
+
+// Logs why the worker has ended, and returns the exit code for that.
+int conclude(const Worker& worker, const WorkerEnd& end, const std::string& scheduler) {
+  if (end.reason == WorkerEnd::Reason::kRefused) {
+    log().error("the scheduler at {} refused this worker: {}", scheduler, end.text);
+    return kExitRefused;
+  }
+  if (end.reason == WorkerEnd::Reason::kAbandoned) {
+    log().error("{} gives up: {}", worker.name(), end.text);
+    return kExitAbandoned;
+  }
+  log().info("{} has stopped", worker.name());
+  if (end.reason == WorkerEnd::Reason::kRetired) return kExitRetired;
+  return end.reason == WorkerEnd::Reason::kStuck ? kExitStuck : kExitLeft;
 }
 
 [[noreturn]] void refuse(const std::string& why) {
@@ -89,6 +120,8 @@ void run_worker_process() {
   if (const absl::Status loaded = load_libraries(environment->load); !loaded.ok()) {
     refuse(std::string(loaded.message()));
   }
+  const WorkerParts parts = parts_of(*environment);
+  guard_process(environment->supervisor, parts.black_box);
   // Never destroyed, because the signal thread may use it until the process ends.
   auto* worker = new Worker(WorkerOptions{.scheduler = environment->scheduler,
                                           .name = environment->name,
@@ -100,23 +133,14 @@ void run_worker_process() {
                                           .supervised = environment->supervisor != 0,
                                           .reconnect_timeout = environment->reconnect_timeout,
                                           .leave_when_idle = environment->leave_when_idle},
-                            parts_of(*environment));
-  std::thread([worker, grace = environment->grace, supervised = environment->supervisor != 0] {
-    obey_signals(*worker, grace, supervised);
-  }).detach();
+                            parts);
+  std::thread(obey_signals, std::ref(*worker), environment->grace, environment->supervisor != 0, parts.black_box.get())
+      .detach();
   worker->start();
-  const WorkerEnd end = worker->wait();
-  if (end.reason == WorkerEnd::Reason::kRefused) {
-    refuse(absl::StrCat("the scheduler at ", environment->scheduler, " refused this worker: ", end.text));
-  }
-  if (end.reason == WorkerEnd::Reason::kAbandoned) {
-    log().error("{} gives up: {}", worker->name(), end.text);
-    _exit(kExitAbandoned);
-  }
-  log().info("{} has stopped", worker->name());
-  std::fflush(nullptr);
-  if (end.reason == WorkerEnd::Reason::kRetired) _exit(kExitRetired);
-  _exit(end.reason == WorkerEnd::Reason::kStuck ? kExitStuck : kExitLeft);
+  const int code = conclude(*worker, worker->wait(), environment->scheduler);
+  announce_exit(code);
+  worker->stop(kLastMoment);
+  exit_in_order(code);
 }
 
 absl::Status load_libraries(const std::vector<std::string>& paths) {

@@ -25,12 +25,10 @@ std::chrono::microseconds cpu_used() {
 
 std::uint64_t resident_bytes(pid_t pid) {
   std::ifstream status("/proc/" + std::to_string(pid) + "/status");
-  std::uint64_t kib = 0;
   for (std::string name; status >> name;) {
-    std::uint64_t part = 0;
-    if ((name == "RssAnon:" || name == "RssFile:") && status >> part) kib += part;
+    if (std::uint64_t kib = 0; name == "RssAnon:" && status >> kib) return kib << 10;
   }
-  return kib << 10;
+  return 0;
 }
 
 std::uint64_t machine_bytes() {

@@ -9,7 +9,7 @@
 namespace penstock::worker {
 
 // Returns the resident memory in bytes, or 0 if there is no such process. Does not count shared memory, because other
-// processes may use it too.
+// processes may use it too, or mapped files, because the system takes their pages back when it needs them.
 std::uint64_t resident_bytes(pid_t pid);
 
 // Returns the memory of the machine, or the limit of the container if that is smaller.

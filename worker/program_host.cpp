@@ -330,7 +330,6 @@ void ProgramHost::look_after(Program& program) {
 
 void ProgramHost::end(Program& program) {
   for (auto& supervisor : program.supervisors) supervisor->request_stop(at_once_);
-  bool told = at_once_;
   const auto patience_ends = std::chrono::steady_clock::now() + kUnneededGrace;
   for (auto& supervisor : program.supervisors) {
     while (true) {
@@ -338,9 +337,10 @@ void ProgramHost::end(Program& program) {
       const bool ended = supervisor->wait_for(Milliseconds(50)).has_value();
       mutex_.lock();
       if (ended) break;
-      const bool is_over = at_once_ || (!stopping_ && std::chrono::steady_clock::now() >= patience_ends);
-      if (is_over && !std::exchange(told, true)) {
-        for (auto& each : program.supervisors) each->request_stop(true);
+      const bool is_over = !stopping_ && std::chrono::steady_clock::now() >= patience_ends;
+      for (auto& each : program.supervisors) {
+        if (at_once_) each->request_stop(true);
+        if (is_over) each->request_stop_without_grace();
       }
     }
   }

@@ -13,24 +13,36 @@
 namespace penstock::worker {
 namespace {
 
-int signal_fd = -1;  // written before the handler is installed
+// Written before the handler is installed.
+int signal_fd = -1;
+pid_t signal_owner = 0;
+struct sigaction before_sigterm {};
+struct sigaction before_sigint {};
 
-void note_signal(int) {
+// A forked child has this handler and the descriptor too. A fork handler could not change that in time, because the
+// signal may arrive before it runs.
+void note_signal(int signal) {
   const int saved = errno;
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const ssize_t written = write(signal_fd, &one, sizeof one);
+  if (getpid() == signal_owner) {
+    const std::uint64_t one = 1;
+    [[maybe_unused]] const ssize_t written = write(signal_fd, &one, sizeof one);
+  } else {
+    sigaction(signal, signal == SIGTERM ? &before_sigterm : &before_sigint, nullptr);
+    raise(signal);  // arrives when this handler returns
+  }
   errno = saved;
 }
 
 int install() {
   signal_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
   PENSTOCK_CHECK(signal_fd >= 0);
+  signal_owner = getpid();
   struct sigaction action {};
   action.sa_handler = note_signal;
   action.sa_flags = SA_RESTART;  // system calls in users' functions continue
   sigemptyset(&action.sa_mask);
-  sigaction(SIGTERM, &action, nullptr);
-  sigaction(SIGINT, &action, nullptr);
+  sigaction(SIGTERM, &action, &before_sigterm);
+  sigaction(SIGINT, &action, &before_sigint);
   return signal_fd;
 }
 

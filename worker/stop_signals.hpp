@@ -6,7 +6,7 @@
 namespace penstock::worker {
 
 // Returns a descriptor that becomes readable once for each of these signals. From the first call on, they no longer end
-// the process. Signal masks do not change, so child processes are not affected. The descriptor is never closed.
+// the process. Child processes are not affected, even if they only fork. The descriptor is never closed.
 int stop_signal_fd();
 
 // Takes one signal. Returns false if none arrived within the timeout. A negative timeout means unlimited.

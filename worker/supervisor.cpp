@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdlib>
 #include <utility>
 
 #include <grpcpp/grpcpp.h>
@@ -23,21 +22,16 @@
 #include "worker/black_box.hpp"
 #include "worker/child_process.hpp"
 #include "worker/environment.hpp"
+#include "worker/library_threads.hpp"
 #include "worker/line_tail.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
+#include "worker/process_end.hpp"
 #include "worker/process_stat.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock::worker {
 namespace {
-
-// Speeds up workers with large values. Copying a value takes at least half of its time for memory pages that are used
-// for the first time. So the allocator uses huge pages, and keeps up to 64 MiB for each thread instead of returning
-// them after each task.
-constexpr const char* kTunables = "GLIBC_TUNABLES";
-constexpr const char* kForLargeValues =
-    "glibc.malloc.hugetlb=1:glibc.malloc.trim_threshold=67108864:glibc.malloc.mmap_threshold=16777216";
 
 // How often the memory is checked. Without pidfds, this loop also has to check often whether the child still runs.
 constexpr std::chrono::milliseconds kTick{1000};
@@ -45,6 +39,12 @@ constexpr std::chrono::milliseconds kTickWithoutPidfd{20};
 
 // The child's grace period is shorter than ours, so that it can tell the scheduler that it leaves.
 constexpr std::chrono::milliseconds kChildMargin{200};
+
+// The time for a worker to begin with its destructors, even if its tasks get no grace period.
+constexpr std::chrono::milliseconds kLeastStopTime{1000};
+
+// The time for a child to kill itself, if this process may not signal it.
+constexpr std::chrono::seconds kKillOrderTimeout{3};
 
 // The time for reporting a child that had to be killed while it was leaving.
 constexpr std::chrono::milliseconds kLastReport{300};
@@ -75,13 +75,24 @@ struct Supervisor::Life {
         black_box(recorder),
         log_tail([name](std::string_view line) { detail::forward_log(name, line); }) {}
 
+  // Returns the exit code if the worker has decided to exit, and nothing if it crashed or a task called exit().
+  std::optional<int> own_exit_code() const {
+    if (black_box.announces_exit()) return black_box.announced_exit();
+    // The program has not become a worker, or was built with an earlier version.
+    if (death->exit_code == kExitRefused && !black_box.running().empty()) return std::nullopt;
+    return death->exit_code;
+  }
+
   ChildProcess process;
   BlackBox& black_box;
   LineTail log_tail;
   Clock::time_point born = Clock::now();
   Clock::time_point next_memory_check = born + kTick;
   std::optional<Clock::time_point> kill_at;  // after SIGTERM
+  std::optional<Clock::time_point> killed;
   std::optional<Death> death;
+  bool has_exit_time = false;    // kill_at includes the time for destructors
+  bool is_out_of_reach = false;  // of SIGKILL
   bool exceeded_memory = false;
   std::chrono::milliseconds lived{0};
 };
@@ -137,6 +148,11 @@ void Supervisor::request_stop(bool at_once) {
   [[maybe_unused]] const ssize_t written = write(stop_fd_, &one, sizeof one);
 }
 
+void Supervisor::request_stop_without_grace() {
+  without_grace_ = true;
+  request_stop();
+}
+
 SupervisorEnd Supervisor::stop() {
   request_stop();
   return wait();
@@ -189,12 +205,14 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   environment.supervisor = getpid();
   Variables variables = to_variables(environment);
   if (!options_.token.empty()) variables.emplace_back(proto_token::kEnvironment, options_.token);
-  if (std::getenv(kTunables) == nullptr) variables.emplace_back(kTunables, kForLargeValues);
+  const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.threads);
+  for (auto& limit : library_thread_variables(surroundings_, cpus)) variables.push_back(std::move(limit));
   auto child = ChildProcess::spawn({.program = program_.path(),
                                     .title = program_name(),
                                     .args = options_.args,
                                     .variables = std::move(variables),
-                                    .inherited_fd = (*black_box)->fd()});
+                                    .inherited_fd = (*black_box)->fd(),
+                                    .surroundings = &surroundings_});
   if (!child.ok()) {
     return SupervisorEnd{Reason::kCannotStart, std::string(child.status().message())};
   }
@@ -204,9 +222,12 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   log().info("started {} as process {}", options_.name, life.process.pid());
   watch(life);
   child_ = 0;
+  if (life.black_box.announced_exit() && life.death->signal != 0 && !life.killed) {
+    log().warn("{} died before its destructors had finished: {}", options_.name, life.death->in_words());
+  }
   if (is_news(life)) bury(life);
   std::optional<SupervisorEnd> end = judge(life);
-  if (!end) pause(life.lived);
+  if (!end) pause(life);
   return end;
 }
 
@@ -215,13 +236,18 @@ void Supervisor::watch(Life& life) {
   while (true) {
     const auto tick = life.process.pidfd() >= 0 ? kTick : kTickWithoutPidfd;
     Clock::time_point next = std::min(life.next_memory_check, Clock::now() + tick);
-    if (life.kill_at) next = std::min(next, *life.kill_at);
+    if (life.kill_at && !life.killed) next = std::min(next, *life.kill_at);
     const auto wait = std::chrono::ceil<std::chrono::milliseconds>(next - Clock::now());
     std::array<pollfd, 3> wanted{
         {{life.process.pidfd(), POLLIN, 0}, {life.process.output_fd(), POLLIN, 0}, {stop_fd_, POLLIN, 0}}};
     poll(wanted.data(), wanted.size(), static_cast<int>(std::max<std::int64_t>(wait.count(), 0)));
     life.death = life.process.try_wait();
     if (life.process.read_output(life.log_tail)) life.black_box.note_output(life.log_tail.last_lines());
+    if (!life.death && life.is_out_of_reach && Clock::now() > *life.killed + kKillOrderTimeout) {
+      log().error("{} does not exit, and this process may not kill it: kill process {} yourself", options_.name,
+                  life.process.pid());
+      life.death = Death{};
+    }
     if (life.death) break;
     obey(life);
     check_memory(life);
@@ -236,21 +262,33 @@ void Supervisor::obey(Life& life) {
   std::uint64_t requests = 0;  // otherwise poll() would return at once until the child has ended
   [[maybe_unused]] const ssize_t taken = read(stop_fd_, &requests, sizeof requests);
   const Clock::time_point now = Clock::now();
+  const auto least = life.black_box.announces_exit() ? kLeastStopTime : std::chrono::milliseconds(0);
+  if (without_grace_) life.black_box.order(BlackBox::Order::kHurry);
   if (!life.kill_at) {
-    life.kill_at = now + options_.grace;
-    life.process.send(SIGTERM);
+    life.kill_at = now + std::max(options_.grace, least);
+    if (!life.process.send(SIGTERM)) life.black_box.order(BlackBox::Order::kStop);
   }
-  if (!at_once_ && now < *life.kill_at) return;
+  if (without_grace_ && !life.has_exit_time) life.kill_at = std::min(*life.kill_at, now + least);
+  if (life.black_box.announced_exit() && !std::exchange(life.has_exit_time, true)) {
+    life.kill_at = now + kExitTimeout + kTick;  // the child enforces the time limit itself, unless it is frozen
+  }
+  if (life.killed || (!at_once_ && now < *life.kill_at)) return;
   if (!at_once_) log().warn("{} did not stop in time and is killed", options_.name);
+  kill_child(life);
+}
+
+void Supervisor::kill_child(Life& life) {
+  if (!life.killed) life.killed = Clock::now();
+  life.black_box.order(BlackBox::Order::kKill);
   life.process.kill_group();
-  life.kill_at = now + kTick;
+  life.is_out_of_reach = !life.process.send(SIGKILL);
 }
 
 void Supervisor::check_memory(Life& life) {
   const Clock::time_point now = Clock::now();
   if (now < life.next_memory_check) return;
   life.next_memory_check = now + kTick;
-  if (options_.memory_limit == 0) return;
+  if (options_.memory_limit == 0 || life.killed) return;
   const std::uint64_t used = resident_bytes(life.process.pid()) + life.black_box.shared();
   if (static_cast<double>(used) <= static_cast<double>(options_.memory_limit) * kMemoryTolerance) {
     return;
@@ -261,7 +299,7 @@ void Supervisor::check_memory(Life& life) {
   log().warn("{}", text);
   life.log_tail.feed(text + "\n");
   life.exceeded_memory = true;
-  life.process.kill_group();
+  kill_child(life);
 }
 
 bool Supervisor::is_no_worker(const Life& life) const {
@@ -269,12 +307,12 @@ bool Supervisor::is_no_worker(const Life& life) const {
 }
 
 void Supervisor::check_init(Life& life) {
-  if (is_no_worker(life) && Clock::now() > life.born + options_.init_timeout) life.process.kill_group();
+  if (is_no_worker(life) && Clock::now() > life.born + options_.init_timeout) kill_child(life);
 }
 
 // Returns whether to report the end of the child. If it was asked to stop, the scheduler knows, unless it was killed.
 bool Supervisor::is_news(const Life& life) const {
-  const int code = life.death->exit_code;
+  const std::optional<int> code = life.own_exit_code();
   if (stopping()) return life.death->signal != 0;
   return code != kExitRetired && code != kExitAbandoned;
 }
@@ -282,7 +320,7 @@ bool Supervisor::is_news(const Life& life) const {
 void Supervisor::bury(const Life& life) {
   const Death& death = *life.death;
   const std::vector<TaskId> running = life.black_box.running();
-  const bool was_stuck = death.exit_code == kExitStuck;
+  const bool was_stuck = life.own_exit_code() == kExitStuck;
   if (!stopping() && !was_stuck) {
     log().warn("worker {} died: {}{}", options_.name, death.in_words(),
                running.empty() ? "" : fmt::format(", running tasks: {}", running.size()));
@@ -316,20 +354,22 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
   if (stopping()) return SupervisorEnd{Reason::kStopped, ""};
   const Death& death = *life.death;
   if (is_no_worker(life)) return SupervisorEnd{Reason::kGaveUp, no_worker_text(life)};
-  if (death.exit_code == kExitRetired) return SupervisorEnd{Reason::kStopped, ""};
-  if (death.exit_code == kExitAbandoned) {
+  const std::optional<int> code = life.own_exit_code();
+  if (code == kExitRetired) return SupervisorEnd{Reason::kStopped, ""};
+  if (code == kExitAbandoned) {
     return SupervisorEnd{
         Reason::kGaveUp,
         fmt::format("{} could not reach the scheduler at {} for {} s and is not restarted", options_.name,
                     options_.scheduler, std::chrono::duration<double>(options_.reconnect_timeout).count())};
   }
-  if (death.exit_code == kExitRefused) {
+  if (code == kExitRefused) {
     const std::string last_lines = options_.init_timeout.count() > 0 ? "\n" + life.log_tail.last_lines() : "";
     return SupervisorEnd{Reason::kRefused,
                          fmt::format("{} cannot run tasks, for the reason logged above, and is not restarted{}",
                                      options_.name, last_lines)};
   }
-  const bool quick = death.signal == 0 && death.exit_code != kExitStuck && life.lived < options_.quick_exit;
+  const bool quick =
+      !life.black_box.opened() && death.signal == 0 && code != kExitStuck && life.lived < options_.quick_exit;
   quick_exits_ = quick ? quick_exits_ + 1 : 0;
   if (quick_exits_ < options_.max_quick_exits) return std::nullopt;
   return SupervisorEnd{
@@ -339,8 +379,10 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
                   program_name(), quick_exits_, death.in_words())};
 }
 
-void Supervisor::pause(std::chrono::milliseconds lived) {
-  if (lived >= options_.long_life) next_pause_ = options_.first_pause;
+// The pause grows only for a program that fails to start. If workers are killed again and again, longer pauses would leave
+// fewer of them to be hit. Each would then die even sooner, and its stored values with it.
+void Supervisor::pause(const Life& life) {
+  if (life.black_box.was_connected() || life.lived >= options_.long_life) next_pause_ = options_.first_pause;
   pollfd wanted{stop_fd_, POLLIN, 0};
   poll(&wanted, 1, static_cast<int>(next_pause_.count()));
   next_pause_ = std::min(next_pause_ * 2, options_.longest_pause);

@@ -19,6 +19,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "worker/environment.hpp"
 #include "worker/pinned_file.hpp"
+#include "worker/surroundings.hpp"
 
 namespace penstock::worker {
 
@@ -37,14 +38,15 @@ struct SupervisorOptions {
   std::vector<std::string> load;  // shared libraries with tasks
   std::string token;              // the scheduler's token; empty: from the environment
 
-  std::chrono::milliseconds grace{1700};           // from SIGTERM to SIGKILL
+  std::chrono::milliseconds grace{1700};           // for running tasks after SIGTERM
   std::chrono::milliseconds reconnect_timeout{0};  // as in WorkerOptions
   std::chrono::milliseconds leave_when_idle{0};    // as in WorkerOptions
   std::string launcher{};                          // as in WorkerParts
-  std::chrono::milliseconds first_pause{100};      // before a restart; doubles each time
+  unsigned workers_here = 1;                       // how many workers share the CPUs, including this one
+  std::chrono::milliseconds first_pause{100};      // before a restart; doubles while children fail to connect
   std::chrono::milliseconds longest_pause{500};  // longer ones would keep a cluster down whose workers are often killed
   std::chrono::milliseconds long_life{1000};     // a child that lived this long resets the pause
-  std::chrono::milliseconds quick_exit{2000};    // a child that exits sooner is probably not a worker
+  std::chrono::milliseconds quick_exit{2000};    // for a child that exits without calling penstock::init()
   int max_quick_exits = 5;                       // in a row; crashes by a signal do not count
   std::chrono::milliseconds report_timeout{1000};
   // For programs that may not be workers: if a child ends before it has called penstock::init(), or does not call it
@@ -77,9 +79,12 @@ class Supervisor {
 
   void start();
 
-  // Sends SIGTERM to the child, and SIGKILL after the grace period, or at once. Does not block.
+  // Sends SIGTERM to the child, and SIGKILL after the grace period, or at once. A child that runs its destructors by
+  // then gets kExitTimeout more. Does not block.
   void request_stop(bool at_once = false);
-  // Stops the child and waits for its end, which takes at most the grace period and 0.6 s.
+  // The same, but running tasks get no more time. Destructors still run.
+  void request_stop_without_grace();
+  // Stops the child and waits for its end.
   SupervisorEnd stop();
   // Blocks until the supervisor has ended, by itself or because of a stop.
   SupervisorEnd wait();
@@ -102,18 +107,21 @@ class Supervisor {
   bool is_no_worker(const Life& life) const;
   std::string no_worker_text(const Life& life) const;
   void obey(Life& life);
+  void kill_child(Life& life);
   bool is_news(const Life& life) const;
   void bury(const Life& life);
   std::optional<SupervisorEnd> judge(const Life& life);
-  void pause(std::chrono::milliseconds lived);
+  void pause(const Life& life);
   const std::string& program_name() const { return options_.title.empty() ? program_.name() : options_.title; }
   bool stopping() const { return stop_requested_; }
 
   SupervisorOptions options_;
+  const Surroundings surroundings_;
   const PinnedFile program_;
   const std::vector<PinnedFile> libraries_;
   int stop_fd_;  // an eventfd that becomes readable with request_stop()
   std::atomic<bool> stop_requested_{false};
+  std::atomic<bool> without_grace_{false};
   std::atomic<bool> at_once_{false};
   std::atomic<pid_t> child_{0};
   std::atomic<std::uint64_t> starts_{0};

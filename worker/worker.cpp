@@ -107,12 +107,14 @@ struct Worker::State {
                                                 std::make_shared<worker::ValueStore>(value_limits(options)))),
         channel(parts.channel),
         black_box(std::move(parts.black_box)),
+        openmp_threads(parts.openmp_threads),
         link(link_options(options, parts, black_box), driver) {}
 
   const WorkerOptions options;
   const std::shared_ptr<worker::Driver> driver;
   const std::shared_ptr<proto_channel::InProcessChannel> channel;  // to a scheduler in this process, or null
   const std::shared_ptr<worker::BlackBox> black_box;
+  const unsigned openmp_threads;
   worker::Link link;
   detail::Mutex mutex;
   std::unique_ptr<worker::Executor> executor PENSTOCK_GUARDED_BY(mutex);
@@ -139,7 +141,8 @@ void Worker::start() {
   auto inputs = std::make_shared<worker::InputAssembler>(options.name, state_->driver->values(), options.token);
   state_->executor = std::make_unique<worker::Executor>(
       state_->driver, std::move(inputs), options.threads,
-      worker::WorkerAddress{options.name, options.scheduler, options.token, state_->channel}, state_->black_box);
+      worker::WorkerAddress{options.name, options.scheduler, options.token, state_->channel}, state_->black_box,
+      state_->openmp_threads);
   state_->link.start();
 }
 

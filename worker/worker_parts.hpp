@@ -16,7 +16,8 @@ struct WorkerParts {
   std::shared_ptr<proto_channel::InProcessChannel> channel;  // can be null; then the worker connects to the address
   std::shared_ptr<BlackBox> black_box;                       // can be null
   Binder bind = bind_stages;
-  std::string launcher = {};  // the name of the launcher that has started this worker, if any
+  std::string launcher = {};    // the name of the launcher that has started this worker, if any
+  unsigned openmp_threads = 0;  // for each task; 0: as OpenMP decides
 };
 
 // Returns a unique name of host name, process id and random letters.

@@ -13,6 +13,7 @@
 #include "scheduler/server.hpp"
 #include "worker/control_groups.hpp"
 #include "worker/launcher.hpp"
+#include "worker/library_threads.hpp"
 #include "worker/process_stat.hpp"
 #include "worker/supervisor.hpp"
 #include "worker/worker_parts.hpp"
@@ -23,7 +24,7 @@ namespace {
 struct LocalCluster {
   std::shared_ptr<scheduler::Server> server;
   std::vector<std::unique_ptr<Worker>> workers;
-  std::vector<std::unique_ptr<worker::Supervisor>> supervisors;
+  std::vector<std::shared_ptr<worker::Supervisor>> supervisors;
   std::shared_ptr<worker::Launcher> launcher;
 
   // Tells all workers to stop before it waits for the first, so that they stop at the same time.
@@ -32,8 +33,10 @@ struct LocalCluster {
     for (auto& each : workers) each->leave();
     for (auto& each : supervisors) each->request_stop();
     workers.clear();
+    // Before the pointers are reset, so that ~RetireAtExit() can wait too.
+    for (auto& each : supervisors) each->wait();
+    if (launcher) launcher->stop();
     supervisors.clear();
-    if (launcher) launcher->stop();  // before the pointer is reset, so that ~RetireAtExit() can wait too
     server.reset();
   }
 };
@@ -47,6 +50,8 @@ constexpr std::chrono::seconds kNoWorkerTimeout{60};
 // Workers on other machines exit after this time if this program was killed.
 constexpr std::chrono::seconds kOrphanTimeout{10};
 
+unsigned count_of(Size size) { return size.count_at_least(0, "LocalOptions: the number of workers or threads"); }
+
 std::string worker_name(unsigned number) { return "local-" + std::to_string(getpid()) + "-" + std::to_string(number); }
 
 void add_thread_worker(LocalCluster& cluster, const LocalOptions& options, const std::string& token, unsigned number) {
@@ -59,6 +64,7 @@ void add_thread_worker(LocalCluster& cluster, const LocalOptions& options, const
   with.token = token;
   worker::WorkerParts parts;
   parts.channel = cluster.server->in_process_channel();
+  parts.openmp_threads = worker::cpus_of_a_task(count_of(options.workers), count_of(*options.threads));
   cluster.workers.push_back(std::make_unique<Worker>(std::move(with), std::move(parts)));
   cluster.workers.back()->start();
 }
@@ -71,6 +77,7 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
   with.threads = *options.threads;
   with.resources = options.resources;
   with.token = token;
+  with.workers_here = count_of(options.workers);
   return with;
 }
 
@@ -78,18 +85,20 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
   worker::SupervisorOptions with = process_options(cluster, options, token);
   with.name = worker_name(number);
   with.max_value_bytes = worker::default_value_bytes(0, options.workers);
-  cluster.supervisors.push_back(std::make_unique<worker::Supervisor>(std::move(with)));
-  cluster.supervisors.back()->start();
+  auto supervisor = std::make_shared<worker::Supervisor>(std::move(with));
+  supervisor->start();
+  cluster.supervisors.push_back(std::move(supervisor));
 }
 
-// Stops the workers on other machines, which would outlive this process. The destructor of their client may not run: after
-// exit(), or if main() returns while a callback on another thread holds the last reference to the client.
+// Stops the worker processes. Otherwise those on this machine would be killed without running their destructors, and those
+// on other machines would outlive this process. The destructor of their client may not run: after exit(),
+// or if main() returns while a callback on another thread holds the last reference to the client.
 class RetireAtExit {
  public:
   void add(const LocalCluster& cluster) {
     const detail::MutexLock lock(mutex_);
-    std::erase_if(clusters_, [](const auto& each) { return each.launcher.expired(); });
-    clusters_.push_back({cluster.server, cluster.launcher});
+    std::erase_if(clusters_, [](const auto& each) { return each.server.expired(); });
+    clusters_.push_back({cluster.server, cluster.launcher, {cluster.supervisors.begin(), cluster.supervisors.end()}});
   }
 
   ~RetireAtExit() {
@@ -98,9 +107,15 @@ class RetireAtExit {
     for (const auto& each : clusters_) {
       if (const auto server = each.server.lock()) server->expect_end();
       if (const auto launcher = each.launcher.lock()) launcher->request_stop(/*at_once=*/true);
+      for (const auto& weak : each.supervisors) {
+        if (const auto supervisor = weak.lock()) supervisor->request_stop_without_grace();
+      }
     }
     for (const auto& each : clusters_) {
       if (const auto launcher = each.launcher.lock()) launcher->wait_for(kRetireTimeout);
+      for (const auto& weak : each.supervisors) {
+        if (const auto supervisor = weak.lock()) supervisor->wait_for(kRetireTimeout);
+      }
     }
   }
 
@@ -111,6 +126,7 @@ class RetireAtExit {
   struct Parts {
     std::weak_ptr<scheduler::Server> server;
     std::weak_ptr<worker::Launcher> launcher;
+    std::vector<std::weak_ptr<worker::Supervisor>> supervisors;
   };
 
   detail::Mutex mutex_;
@@ -125,7 +141,6 @@ void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std:
   with.worker.reconnect_timeout = kOrphanTimeout;
   with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
   cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
-  retire_at_exit.add(cluster);
 }
 
 std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token) {
@@ -187,6 +202,7 @@ Client Client::local(LocalOptions options) {
     processes ? add_process_worker(*cluster, options, connection.token, number)
               : add_thread_worker(*cluster, options, connection.token, number);
   }
+  if (processes) retire_at_exit.add(*cluster);
   connection.address = "127.0.0.1:" + std::to_string(cluster->server->port());
   connection.channel = cluster->server->in_process_channel();
   connection.has_own_workers = true;

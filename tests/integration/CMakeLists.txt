@@ -38,6 +38,12 @@ set_tests_properties(replaced_program PROPERTIES LABELS integration TIMEOUT 60)
 penstock_test_program(by_name by_name.cpp)
 target_link_libraries(by_name PRIVATE penstock::penstock)
 
+# Has tasks that exit, fork, and use static objects, much memory or OpenMP. Workers load the library with --load.
+penstock_test_program(ordinary_code ordinary_code.cpp)
+target_link_libraries(ordinary_code PRIVATE penstock::penstock ${CMAKE_DL_LIBS})
+add_library(farewell_plugin MODULE farewell_plugin.cpp)
+add_dependencies(ordinary_code farewell_plugin)
+
 # penstock_cluster_test(CASE LABEL [SCRIPT])
 function(penstock_cluster_test case label)
   set(script cluster_test.py ${ARGN})
@@ -100,6 +106,22 @@ foreach(case
   penstock_cluster_test(${case} integration input_test.py)
 endforeach()
 penstock_cluster_test(shows_the_dashboard_below_the_path_of_a_proxy browser input_test.py)
+foreach(case
+    runs_destructors_when_a_local_cluster_ends
+    runs_destructors_when_a_worker_is_stopped_or_retired
+    limits_the_time_of_destructors
+    halts_running_tasks_before_it_runs_destructors
+    restarts_a_worker_whose_task_exits_with_any_code
+    lets_tasks_signal_their_children
+    needs_no_more_memory_for_a_task_than_the_program
+    gives_tasks_the_stack_of_a_main_thread
+    shares_the_cpus_among_the_threads_of_libraries
+    restarts_workers_in_their_first_folder_and_environment
+    leaves_no_process_behind_when_the_program_vanishes
+    leaves_no_process_behind_after_giving_up_root)
+  penstock_cluster_test(${case} integration ordinary_code_test.py)
+  set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
 penstock_cluster_test(reads_a_value_on_one_machine_and_from_others integration values_test.py)
 set_tests_properties(cluster.reads_a_value_on_one_machine_and_from_others PROPERTIES SKIP_RETURN_CODE 77)
 penstock_cluster_test(shows_a_running_stream_in_a_browser browser dashboard_test.py)

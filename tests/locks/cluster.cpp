@@ -24,6 +24,7 @@
 #include "worker/program_host.cpp"
 #include "worker/stop_requests.cpp"
 #include "worker/supervisor.cpp"
+#include "worker/task_threads.cpp"
 #include "worker/value_store.cpp"
 #include "worker/worker.cpp"
 

@@ -203,6 +203,18 @@ TEST_F(WorkerSupervisor, ReplacesAWorkerThatIsKilled) {
   EXPECT_EQ(supervisor_->starts(), 2u);
 }
 
+// With pauses that double, the test would wait for more than an hour.
+TEST_F(WorkerSupervisor, DoesNotPauseLongerForAWorkerThatIsKilledAgainAndAgain) {
+  SupervisorOptions hunted = options({"serve"});
+  hunted.longest_pause = hunted.long_life = std::chrono::hours(1);
+  start(std::move(hunted));
+  for (int life = 0; life < 20; ++life) {
+    const auto session = scheduler_.accept();
+    ASSERT_TRUE(session && session->batches.take());
+    kill(supervisor_->child(), SIGKILL);
+  }
+}
+
 TEST_F(WorkerSupervisor, GivesUpOnAProgramThatIsNoWorker) {
   start(options({"exit", "0"}));
   const SupervisorEnd how = end();

@@ -1,0 +1,57 @@
+#include "worker/library_threads.hpp"
+
+#include <dlfcn.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+
+#include "worker/control_groups.hpp"
+
+namespace penstock::worker {
+namespace {
+
+constexpr const char* kOpenMp = "OMP_NUM_THREADS";
+
+struct ThreadVariable {
+  const char* name;
+  std::array<const char*, 2> fallbacks;  // the library reads these if `name` is not set
+};
+
+constexpr std::array<ThreadVariable, 7> kThreadVariables{{{kOpenMp, {}},
+                                                          {"OPENBLAS_NUM_THREADS", {"GOTO_NUM_THREADS", kOpenMp}},
+                                                          {"MKL_NUM_THREADS", {"MKL_DOMAIN_NUM_THREADS", kOpenMp}},
+                                                          {"BLIS_NUM_THREADS", {kOpenMp}},
+                                                          {"NUMEXPR_NUM_THREADS", {"NUMEXPR_MAX_THREADS", kOpenMp}},
+                                                          {"OPENCV_FOR_THREADS_NUM", {}},
+                                                          {"RAYON_NUM_THREADS", {}}}};
+
+}  // namespace
+
+unsigned cpus_of_a_task(unsigned workers, unsigned threads) {
+  return threads == 0 ? 1 : std::max(usable_cpus() / std::max(workers, 1U) / threads, 1U);
+}
+
+Variables library_thread_variables(const Surroundings& surroundings, unsigned cpus) {
+  const auto is_set = [&](const char* name) { return name != nullptr && !surroundings.value_of(name).empty(); };
+  Variables variables;
+  for (const auto& [name, fallbacks] : kThreadVariables) {
+    if (!is_set(name) && std::ranges::none_of(fallbacks, is_set)) variables.emplace_back(name, std::to_string(cpus));
+  }
+  return variables;
+}
+
+void limit_openmp_on_this_thread(unsigned cpus) {
+  if (const char* given = std::getenv(kOpenMp); given != nullptr && *given != '\0') return;
+  const auto set_threads = reinterpret_cast<void (*)(int)>(dlsym(RTLD_DEFAULT, "omp_set_num_threads"));
+  if (set_threads != nullptr) set_threads(static_cast<int>(cpus));
+}
+
+std::string name_of_cpus() {
+  std::array<char, 256> host{};
+  if (gethostname(host.data(), host.size() - 1) != 0) host[0] = '\0';
+  return std::string(host.data()) + "/" + std::to_string(usable_cpus());
+}
+
+}  // namespace penstock::worker

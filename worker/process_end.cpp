@@ -1,0 +1,151 @@
+#include "worker/process_end.hpp"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include <spdlog/fmt/fmt.h>
+
+#include "worker/log.hpp"
+#include "worker/process.hpp"
+#include "worker/task_threads.hpp"
+
+namespace penstock::worker {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// How often the guard looks at the time and at the supervisor.
+constexpr std::chrono::milliseconds kGuardPeriod{200};
+
+// The part of kExitTimeout for thread_local objects. If one of them hangs, the static objects are still destroyed.
+constexpr std::chrono::seconds kThreadLocalTimeout{3};
+
+// The guard takes no lock and allocates nothing, because a halted thread may hold any lock.
+struct Guard {
+  const pid_t process;
+  const pid_t supervisor;
+  const int output_fd;  // the pipe that the supervisor reads, or -1
+  const std::shared_ptr<BlackBox> black_box;
+  const std::string timeout_warning;
+  std::atomic<bool> is_exiting{false};
+  std::atomic<int> exit_code{kExitCut};
+
+  bool is_ordered(BlackBox::Order order) const { return black_box && black_box->is_ordered(order); }
+};
+
+constinit Guard* guard = nullptr;  // never destroyed
+
+// Kills the processes that tasks have left behind, if the supervisor may not. Runs after the program's destructors.
+[[gnu::destructor(101)]] void kill_rest_of_group() {
+  if (guard == nullptr || getpid() != guard->process || !guard->is_ordered(BlackBox::Order::kStop)) return;
+  if (setpgid(0, getpgid(guard->supervisor)) == 0) kill(-guard->process, SIGKILL);
+}
+
+[[noreturn]] void exit_at_once() {
+  kill_rest_of_group();
+  _exit(guard->exit_code);
+}
+
+// Returns a new descriptor, so that tasks may redirect the output. Returns -1 if the program has done that already.
+int open_output_pipe() {
+  struct stat out {};
+  struct stat error {};
+  const bool is_ours = fstat(STDOUT_FILENO, &out) == 0 && fstat(STDERR_FILENO, &error) == 0 && S_ISFIFO(out.st_mode) &&
+                       out.st_ino == error.st_ino;
+  return is_ours ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : -1;
+}
+
+// Waits up to `time` for the end of the supervisor. The pipe also shows that its program has called exec().
+bool loses_supervisor(std::chrono::milliseconds time) {
+  pollfd output{guard->output_fd, 0, 0};
+  if (poll(&output, 1, static_cast<int>(time.count())) > 0) {
+    if ((output.revents & POLLERR) != 0) return true;
+    std::this_thread::sleep_for(time);  // a task has closed the descriptor
+  }
+  return guard->supervisor != 0 && getppid() != guard->supervisor;
+}
+
+void kill_whole_group() {
+  kill(-guard->process, SIGKILL);
+  kill(guard->process, SIGKILL);  // a task may have moved the process to another group
+}
+
+// After the supervisor's end, a line of the log could end this process before the guard has killed its group.
+void handle_broken_pipe(int) {
+  if (getpid() == guard->process && loses_supervisor(std::chrono::milliseconds(0))) kill_whole_group();
+  std::signal(SIGPIPE, SIG_DFL);
+  raise(SIGPIPE);
+}
+
+// Until now, the kernel would kill only this process. SIGCONT lets the guard act even if the process is frozen.
+void leave_killing_to_guard() {
+  struct sigaction action {};
+  if (sigaction(SIGPIPE, nullptr, &action) == 0 && action.sa_handler == SIG_DFL)
+    std::signal(SIGPIPE, handle_broken_pipe);
+  prctl(PR_SET_PDEATHSIG, SIGCONT);
+}
+
+void stand_guard() {
+  bool has_passed_stop_on = false;
+  for (Clock::time_point deadline = Clock::time_point::max(); Clock::now() < deadline;) {
+    if (loses_supervisor(kGuardPeriod) || guard->is_ordered(BlackBox::Order::kKill)) kill_whole_group();
+    if (guard->is_ordered(BlackBox::Order::kStop) && !std::exchange(has_passed_stop_on, true)) {
+      kill(guard->process, SIGTERM);
+    }
+    if (guard->is_exiting && deadline == Clock::time_point::max()) deadline = Clock::now() + kExitTimeout;
+  }
+  const std::string& warning = guard->timeout_warning;
+  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, warning.data(), warning.size());
+  exit_at_once();
+}
+
+// Other tasks would compute their results with objects that exit() has destroyed.
+void prepare_exit_of_task() {
+  guard->is_exiting = true;
+  if (halt_task_threads(Clock::now()) == Halted::kFailed) exit_at_once();
+}
+
+}  // namespace
+
+void guard_process(pid_t supervisor, std::shared_ptr<BlackBox> black_box) {
+  if (black_box) black_box->promise_to_announce_exit();
+  std::string warning;
+  if (log().should_log(spdlog::level::warn)) {
+    warning = fmt::format("penstock: the worker's destructors and atexit() functions did not finish within {} s\n",
+                          kExitTimeout.count());
+  }
+  guard = new Guard{getpid(), supervisor, supervisor != 0 ? open_output_pipe() : -1, std::move(black_box),
+                    std::move(warning)};
+  on_exit_in_task(prepare_exit_of_task);
+  std::thread(stand_guard).detach();
+  if (guard->output_fd >= 0) leave_killing_to_guard();
+}
+
+void announce_exit(int code) {
+  guard->exit_code = code;
+  guard->is_exiting = true;
+  if (guard->black_box) guard->black_box->announce_exit(code);
+}
+
+void exit_in_order(int code) {
+  announce_exit(code);
+  const Halted halted = halt_task_threads(Clock::now() + kThreadLocalTimeout);
+  // Flushes first, because a destructor may hang. But a halted thread may hold the lock of a file.
+  if (halted != Halted::kSome) std::fflush(nullptr);
+  if (halted != Halted::kFailed) std::exit(code);
+  log().warn("the worker exits without running destructors, because a task cannot be halted");
+  exit_at_once();
+}
+
+}  // namespace penstock::worker

@@ -1,0 +1,159 @@
+#include "worker/task_threads.hpp"
+
+#include <pthread.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <cstddef>
+#include <fstream>
+#include <memory>
+#include <set>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::worker {
+namespace {
+
+// The stack of a thread cannot grow, and glibc gives it only 2 MiB after `ulimit -s unlimited`. Unused pages of a stack
+// take no memory, but some systems limit the address space.
+constexpr std::size_t kLeastStack = std::size_t{8} << 20;
+constexpr std::size_t kUnlimitedStack = std::size_t{1} << 30;
+constexpr std::size_t kUnlimitedStackInLimitedSpace = std::size_t{32} << 20;
+
+constexpr std::chrono::seconds kHaltTimeout{1};  // for a thread to handle the signal
+constexpr std::chrono::milliseconds kBetweenLooks{2};
+
+rlim_t soft_limit(int resource) {
+  rlimit limit{};
+  return getrlimit(resource, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
+}
+
+bool is_address_space_limited() {
+  constexpr int kNeverOvercommit = 2;
+  int mode = 0;
+  std::ifstream("/proc/sys/vm/overcommit_memory") >> mode;
+  return mode == kNeverOvercommit || soft_limit(RLIMIT_AS) != RLIM_INFINITY || soft_limit(RLIMIT_DATA) != RLIM_INFINITY;
+}
+
+std::size_t stack_bytes() {
+  const rlim_t limit = soft_limit(RLIMIT_STACK);
+  if (limit != RLIM_INFINITY) return std::max<std::size_t>(limit, kLeastStack);
+  return is_address_space_limited() ? kUnlimitedStackInLimitedSpace : kUnlimitedStack;
+}
+
+struct TaskThread {
+  std::function<void()> run;
+  std::function<void()> ended;
+  pthread_t id{};
+  std::atomic<bool> is_in_task{false};
+  std::atomic<bool> is_halted{false};
+  bool was_signalled = false;
+};
+
+struct TaskThreads {
+  detail::Mutex mutex;
+  std::set<TaskThread*> all PENSTOCK_GUARDED_BY(mutex);
+};
+
+TaskThreads& task_threads() {
+  static auto* const threads = new TaskThreads;
+  return *threads;
+}
+
+constinit thread_local TaskThread* own_thread = nullptr;
+constinit std::atomic<void (*)()> exit_handler{nullptr};
+
+// The first thread_local object of its thread, so it is destroyed last: at the end of the thread, or by exit().
+class ThreadLife {
+ public:
+  explicit ThreadLife(TaskThread* thread) {
+    own_thread = thread;
+    thread->id = pthread_self();
+    const detail::MutexLock lock(task_threads().mutex);
+    task_threads().all.insert(thread);
+  }
+  ThreadLife(const ThreadLife&) = delete;
+  ThreadLife& operator=(const ThreadLife&) = delete;
+  ~ThreadLife() {
+    if (detail::cluster_stayed_in_parent()) return;  // a child of a task exits
+    if (own_thread->is_in_task) {
+      if (const auto handler = exit_handler.load()) handler();
+      return;
+    }
+    {
+      const detail::MutexLock lock(task_threads().mutex);
+      task_threads().all.erase(own_thread);
+    }
+    const std::unique_ptr<TaskThread> thread(std::exchange(own_thread, nullptr));
+    thread->ended();
+  }
+};
+
+void* run_task_thread(void* thread) {
+  static thread_local const ThreadLife life(static_cast<TaskThread*>(thread));
+  std::exchange(own_thread->run, nullptr)();
+  return nullptr;
+}
+
+void sleep_until_exit(int) {
+  if (own_thread == nullptr) return;
+  own_thread->is_halted = true;
+  while (true) pause();
+}
+
+int halt_signal() { return SIGRTMAX - 1; }  // Valgrind uses the last one
+
+}  // namespace
+
+void start_task_thread(std::function<void()> run, std::function<void()> ended) {
+  auto thread = std::make_unique<TaskThread>();
+  thread->run = std::move(run);
+  thread->ended = std::move(ended);
+  pthread_attr_t attributes;
+  pthread_attr_init(&attributes);
+  pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+  std::size_t usual = 0;  // the program may have raised it
+  pthread_attr_getstacksize(&attributes, &usual);
+  int error = EAGAIN;
+  for (std::size_t bytes = std::max(stack_bytes(), usual); error == EAGAIN && bytes >= kLeastStack; bytes /= 2) {
+    pthread_attr_setstacksize(&attributes, bytes);
+    pthread_t id{};
+    error = pthread_create(&id, &attributes, run_task_thread, thread.get());
+  }
+  pthread_attr_destroy(&attributes);
+  if (error != 0) throw std::system_error(error, std::generic_category(), "cannot start a thread for tasks");
+  static_cast<void>(thread.release());  // its ThreadLife deletes it
+}
+
+void note_in_task(bool is_in_task) { own_thread->is_in_task.store(is_in_task, std::memory_order_relaxed); }
+
+void on_exit_in_task(void (*handler)()) { exit_handler = handler; }
+
+Halted halt_task_threads(std::chrono::steady_clock::time_point deadline) {
+  struct sigaction action {};
+  action.sa_handler = sleep_until_exit;
+  sigfillset(&action.sa_mask);
+  sigaction(halt_signal(), &action, nullptr);
+  for (;; std::this_thread::sleep_for(kBetweenLooks)) {
+    const auto now = std::chrono::steady_clock::now();
+    Halted halted = Halted::kNone;
+    const detail::MutexLock lock(task_threads().mutex);
+    for (TaskThread* thread : task_threads().all) {
+      if (thread == own_thread) continue;
+      halted = std::max(halted, thread->is_halted ? Halted::kSome : Halted::kFailed);
+      const bool is_due = thread->is_in_task || now >= deadline;
+      if (is_due && !std::exchange(thread->was_signalled, true)) pthread_kill(thread->id, halt_signal());
+    }
+    if (halted != Halted::kFailed || now >= deadline + kHaltTimeout) return halted;
+  }
+}
+
+}  // namespace penstock::worker
