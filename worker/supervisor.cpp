@@ -40,8 +40,8 @@ constexpr std::chrono::milliseconds kTickWithoutPidfd{20};
 // The child's grace period is shorter than ours, so that it can tell the scheduler that it leaves.
 constexpr std::chrono::milliseconds kChildMargin{200};
 
-// The time for a worker to begin with its destructors, even if its tasks get no grace period.
-constexpr std::chrono::milliseconds kLeastStopTime{1000};
+// The time after the grace period for a worker to begin with its destructors, even on a busy machine.
+constexpr std::chrono::milliseconds kTimeToBeginExit{1500};
 
 // The time for a child to kill itself, if this process may not signal it.
 constexpr std::chrono::seconds kKillOrderTimeout{3};
@@ -262,13 +262,13 @@ void Supervisor::obey(Life& life) {
   std::uint64_t requests = 0;  // otherwise poll() would return at once until the child has ended
   [[maybe_unused]] const ssize_t taken = read(stop_fd_, &requests, sizeof requests);
   const Clock::time_point now = Clock::now();
-  const auto least = life.black_box.announces_exit() ? kLeastStopTime : std::chrono::milliseconds(0);
+  const auto extra = life.black_box.announces_exit() ? kTimeToBeginExit : std::chrono::milliseconds(0);
   if (without_grace_) life.black_box.order(BlackBox::Order::kHurry);
   if (!life.kill_at) {
-    life.kill_at = now + std::max(options_.grace, least);
+    life.kill_at = now + options_.grace + extra;
     if (!life.process.send(SIGTERM)) life.black_box.order(BlackBox::Order::kStop);
   }
-  if (without_grace_ && !life.has_exit_time) life.kill_at = std::min(*life.kill_at, now + least);
+  if (without_grace_ && !life.has_exit_time) life.kill_at = std::min(*life.kill_at, now + extra);
   if (life.black_box.announced_exit() && !std::exchange(life.has_exit_time, true)) {
     life.kill_at = now + kExitTimeout + kTick;  // the child enforces the time limit itself, unless it is frozen
   }

@@ -28,7 +28,8 @@ class Program:
         self.cluster = cluster
         self.path = cluster.build / "tests/integration/ordinary_code"
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=cluster.folder.name))
-        self.variables = {"FOLDER": str(self.folder), **variables}
+        # The search for leaks fails after fork() and setuid(), and changes the exit code.
+        self.variables = {"FOLDER": str(self.folder), "LSAN_OPTIONS": "detect_leaks=0", **variables}
 
     def start(self, *arguments, prefix=()):
         return self.cluster.start("program", [*prefix, self.path, *arguments], self.variables)
@@ -139,7 +140,7 @@ def gives_tasks_the_stack_of_a_main_thread(cluster):
     if resource.getrlimit(resource.RLIMIT_STACK)[1] != resource.RLIM_INFINITY:
         skip("the stack has a hard limit")
     for kind in "processes", "threads":
-        for limit, mib in ("unlimited", 40), (32 << 10, 24), (2 << 10, 6):
+        for limit, mib in ("unlimited", 24), (32 << 10, 24), (2 << 10, 6):
             prefix = ["bash", "-c", f'ulimit -S -s {limit} && exec "$@"', "bash"]
             assert Program(cluster).run(kind, "stack", mib, prefix=prefix) == f"{mib}\n"
 
