@@ -33,6 +33,7 @@ penstock_public_library(penstock_runtime
   function_name.cpp
   graph.cpp
   graph_report.cpp
+  group_guard.cpp
   interval.cpp
   join.cpp
   join_wait.cpp

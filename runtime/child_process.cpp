@@ -137,6 +137,7 @@ ChildProcess::ChildProcess(const ChildCommand& command) : ChildProcess() {
     // glibc 2.36 declares pidfd_open() only for C.
     exit_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
     if (exit_ < 0) reason = errno;
+    guard_.emplace(pid_, command.kill_after);
   }
   if (reason != 0) cannot_start(command, reason);
 }
@@ -153,6 +154,7 @@ ChildProcess::~ChildProcess() {
 void ChildProcess::signal_group(int signal) const { ::kill(-pid_, signal); }
 
 std::string ChildProcess::reap() {
+  guard_.reset();
   const pid_t pid = std::exchange(pid_, -1);
   int status = 0;
   for (;;) {

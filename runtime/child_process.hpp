@@ -1,4 +1,4 @@
-// A child process whose standard output can be read. It leads its own process group.
+// A child process whose standard output can be read. It leads its own process group, which ends with this program.
 #pragma once
 
 #include <sys/types.h>
@@ -9,12 +9,16 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/interval.hpp"
+#include "runtime/group_guard.hpp"
+
 namespace penstock::detail {
 
 struct ChildCommand {
   std::vector<std::string> arguments;  // the first is the program
   std::optional<std::filesystem::path> working_directory;
   std::vector<std::pair<std::string, std::string>> environment;  // added to the environment of this process
+  Duration kill_after;  // the time between SIGTERM and SIGKILL if this program ends first
 
   // For messages, such as "'journalctl --follow'".
   std::string text() const;
@@ -47,6 +51,7 @@ class ChildProcess {
   pid_t pid_ = -1;  // -1 after reap()
   int output_ = -1;
   int exit_ = -1;
+  std::optional<GroupGuard> guard_;
 };
 
 }  // namespace penstock::detail

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "penstock/error.hpp"
+#include "runtime/group_guard.hpp"
 #include "runtime/process_locks.hpp"
 
 namespace penstock::detail {
@@ -20,7 +21,7 @@ constinit std::uint64_t survivor = 0;
 
 constinit std::atomic<std::uint64_t> cluster{0};  // the thread number at first use; 0: never used
 
-constexpr Mutex& (*kLocks[])() = {shape_mutex, domains_mutex, names_mutex, log_mutex, links_mutex};
+constexpr Mutex& (*kLocks[])() = {shape_mutex, domains_mutex, names_mutex, log_mutex, links_mutex, guards_mutex};
 
 // The analysis cannot follow locks in a loop.
 void lock_all() PENSTOCK_NOT_ANALYSED {
@@ -31,6 +32,7 @@ void unlock_all() PENSTOCK_NOT_ANALYSED {
 }
 void begin_child() {
   unlock_all();
+  GroupGuard::leave_all_to_parent();
   survivor = this_thread_number();
   last_of_parent = last_number;
 }

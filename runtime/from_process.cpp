@@ -186,7 +186,7 @@ Source<std::string> from_process(std::vector<std::string> command, FromProcessOp
   detail::LineSplitter("from_process()", options.delimiter, options.max_line_bytes);  // checks the options
   const LoopRef loop = std::exchange(options.loop, {});
   const bool finite = !options.restart;
-  detail::ChildCommand child{std::move(command), options.working_directory, options.environment};
+  detail::ChildCommand child{std::move(command), options.working_directory, options.environment, options.kill_after};
   auto shared = std::make_shared<const Command>(Command{std::move(child), std::move(options)});
   return detail::make_coroutine_source<std::string>(
       "from_process", [shared](Out out) { return emit_process(out, shared); }, {loop, finite});

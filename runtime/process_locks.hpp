@@ -12,5 +12,6 @@ Mutex& domains_mutex();  // the event loops of graphs
 Mutex& names_mutex();    // the names of nodes
 Mutex& log_mutex();      // the log handler
 Mutex& links_mutex();    // which loops wait for one another
+Mutex& guards_mutex();   // the pipes to the guards of child processes
 
 }  // namespace penstock::detail

@@ -27,7 +27,7 @@ penstock_test(runtime_test LABEL unit
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(penstock_test_loops REQUIRED IMPORTED_TARGET libuv glib-2.0)
 penstock_test(runtime_integration_test LABEL integration BUSY
-  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp strand_test.cpp
+  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp group_guard_test.cpp strand_test.cpp
   LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)
 
 # Separate programs, because they replace operator new.

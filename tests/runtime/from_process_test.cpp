@@ -11,6 +11,7 @@
 #include <mutex>
 #include <thread>
 
+#include "tests/runtime/process_support.hpp"
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
 
@@ -20,28 +21,6 @@ namespace {
 using namespace testing;  // NOLINT: for tests
 using ::testing::HasSubstr;
 using ::testing::SizeIs;
-
-// Polls until the condition is true. Returns false after the deadline.
-template <class Condition>
-bool comes_true(Condition condition) {
-  const auto deadline = std::chrono::steady_clock::now() + kDeadline;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(1ms);
-  }
-  return true;
-}
-
-// The state letter of a process, such as Z for a zombie, or "" if there is no such process.
-std::string state_of(pid_t pid) {
-  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-  std::string text;
-  if (!std::getline(file, text)) return "";
-  return text.substr(text.rfind(')') + 2, 1);
-}
-bool is_gone(pid_t pid) { return state_of(pid).empty(); }
-// For grandchildren: another process reaps them, so they may remain zombies.
-bool is_dead(pid_t pid) { return is_gone(pid) || state_of(pid) == "Z"; }
 
 // Includes zombies, and does not reap them.
 bool has_children() {
@@ -419,6 +398,26 @@ TEST_F(FromProcess, StartsNothingWhereSigchldIsIgnored) {
   signal(SIGCHLD, SIG_DFL);
   EXPECT_THAT(seen, IsEmpty());
   EXPECT_THAT(wait_for_errors(1), ElementsAre(HasSubstr("ignores SIGCHLD")));
+}
+
+TEST_F(FromProcess, AChildOutlivesTheThreadThatStartedIt) {
+  const TempFolder folder;
+  asio::io_context io;
+  const auto source = from_process({"/bin/sh", "-c", "echo one; until test -e go; do sleep 0.01; done; echo two"},
+                                   {.working_directory = folder.string(), .loop = io});
+  source.sink([&](const std::string& line) {
+    seen.push_back(line);
+    if (line == "one") io.stop();
+  });
+  source.start();
+  std::thread([&] { io.run(); }).join();
+  folder.write("go", "");
+  io.restart();
+  EXPECT_TRUE(comes_true([&] {
+    io.run_for(1ms);
+    io.restart();
+    return seen.size() == 2;
+  }));
 }
 
 TEST(FromProcessInVirtualTime, RunsOnAnyLoop) {

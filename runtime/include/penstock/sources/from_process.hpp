@@ -17,8 +17,10 @@
 // kill_after, they send SIGKILL to the processes that are left. A start() in the meantime waits for the end of the
 // child. If the io_context of the loop is destroyed first, the child is killed immediately.
 //
-// The child reads /dev/null, shares standard error with this program, and inherits no other open files. If this program
-// crashes, the child continues to run until it writes output.
+// The child reads /dev/null, shares standard error with this program, and inherits no other open files.
+//
+// If this program ends first, for example by Ctrl-C, a crash or SIGKILL, the process group gets the same two signals.
+// A small /bin/sh process waits beside each child for this purpose. Processes that have left the group are not ended.
 //
 // Parameters:
 // - command: the program and its arguments. No shell interprets them. The program is searched in PATH.
