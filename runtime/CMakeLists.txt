@@ -37,11 +37,13 @@ penstock_public_library(penstock_runtime
   interval.cpp
   join.cpp
   join_wait.cpp
+  line_reader.cpp
   line_splitter.cpp
   log.cpp
   loop.cpp
   loop_domain.cpp
   module.cpp
+  name_finder.cpp
   node.cpp
   node_life.cpp
   node_meter.cpp
@@ -50,12 +52,16 @@ penstock_public_library(penstock_runtime
   progress.cpp
   readable.cpp
   reconnect.cpp
+  rotated_files.cpp
+  rotations.cpp
   shape.cpp
   size.cpp
   sliding_aggregate.cpp
   sorted_window.cpp
   stream.cpp
+  tail.cpp
   task_registry.cpp
+  text_decoder.cpp
   text_file.cpp
   shared_values.cpp
   stack.cpp

@@ -2,15 +2,34 @@
 #pragma once
 
 #include <asio/awaitable.hpp>
+#include <exception>
+#include <optional>
 #include <string>
+#include <utility>
 
+#include "penstock/detail/coroutine_source.hpp"
 #include "penstock/detail/line_splitter.hpp"
 #include "penstock/emitter.hpp"
+#include "penstock/error.hpp"
 
 namespace penstock::detail {
 
-// Emits all complete lines, and reports lines that are too long. A stop loses no line: the splitter keeps the rest.
-asio::awaitable<void> emit_lines(Emitter<std::string> out, LineSplitter& splitter);
+// Emits lines until lines.next() returns nothing, and reports the errors that it throws. A stop loses no line, because
+// the coroutine ends before it takes the next one.
+template <class Lines>
+asio::awaitable<void> emit_lines(Emitter<std::string> out, Lines& lines) {
+  for (;;) {
+    std::optional<std::string> line;
+    try {
+      line = lines.next();
+    } catch (const Error&) {
+      out.report(std::current_exception());
+      continue;
+    }
+    if (!line) co_return;
+    co_await out.emit(std::move(*line));
+  }
+}
 
 // Emits what is left at the end of the text, as the last line.
 asio::awaitable<void> emit_rest(Emitter<std::string> out, LineSplitter& splitter);

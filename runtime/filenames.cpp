@@ -1,96 +1,32 @@
 #include "penstock/sources/filenames.hpp"
 
-#include <fnmatch.h>
-
-#include <algorithm>
-#include <filesystem>
 #include <memory>
-#include <set>
+#include <optional>
 #include <utility>
-#include <vector>
 
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/change_watch.hpp"
+#include "runtime/name_finder.hpp"
 
 namespace penstock {
 namespace {
 
-namespace fs = std::filesystem;
+// State that survives stop(). The finder is made at the first start(), because it takes an inotify instance.
+struct NamesFound {
+  NamesFound(std::string chosen, Duration interval) : pattern(std::move(chosen)), poll_interval(interval) {}
 
-// A pattern, and the names that have matched it.
-class NamesFound {
- public:
-  NamesFound(fs::path pattern, const FilenamesOptions& options) : pattern_(std::move(pattern)), options_(options) {}
-
-  void look(detail::ChangeWatch& watch) {
-    std::vector<fs::path> there;
-    const bool whole = is_folder() ? entries_of(pattern_, "*", watch, there) : matches(pattern_, watch, there);
-    for (const auto& path : there) {
-      if (seen_.insert(path).second) new_.push_back(path);
-    }
-    std::sort(new_.begin(), new_.end(), std::greater<>());
-    if (seen_.size() > options_.max_names && whole) forget_all_but(std::move(there));
-  }
-
-  bool any_new() const { return !new_.empty(); }
-  std::string take_new() {
-    const fs::path path = std::move(new_.back());
-    new_.pop_back();
-    return path.native();
-  }
-
-  Duration poll_interval() const { return options_.poll_interval; }
-
- private:
-  // Both functions watch a folder before they read it, and append the matches to `found`. They return false if a folder
-  // could not be read to its end.
-  static bool entries_of(const fs::path& folder, const std::string& name, detail::ChangeWatch& watch,
-                         std::vector<fs::path>& found) {
-    watch.note_folder(folder);
-    std::error_code error;
-    for (fs::directory_iterator it(folder, error), end; !error && it != end; it.increment(error)) {
-      if (fnmatch(name.c_str(), it->path().filename().c_str(), FNM_PERIOD) == 0) found.push_back(it->path());
-    }
-    return !error;
-  }
-  static bool matches(const fs::path& pattern, detail::ChangeWatch& watch, std::vector<fs::path>& found) {
-    std::vector<fs::path> folders{pattern.has_parent_path() ? pattern.parent_path() : fs::path(".")};
-    bool whole = true;
-    if (folders[0].native().find_first_of("*?") != std::string::npos) {
-      const fs::path parents = std::exchange(folders, {})[0];
-      whole = matches(parents, watch, folders);
-      std::erase_if(folders, [](const fs::path& path) {
-        std::error_code ignored;
-        return !fs::is_directory(path, ignored);
-      });
-    }
-    for (const auto& folder : folders) {
-      whole = entries_of(folder, pattern.filename(), watch, found) && whole;
-    }
-    return whole;
-  }
-
-  bool is_folder() const {
-    std::error_code ignored;
-    return fs::is_directory(pattern_, ignored);
-  }
-  void forget_all_but(std::vector<fs::path> there) {
-    std::sort(there.begin(), there.end());
-    std::erase_if(seen_, [&](const fs::path& path) { return !std::binary_search(there.begin(), there.end(), path); });
-  }
-
-  const fs::path pattern_;
-  const FilenamesOptions options_;
-  std::set<fs::path> seen_;
-  std::vector<fs::path> new_;  // in reverse order
+  const std::string pattern;
+  const Duration poll_interval;
+  std::optional<detail::NameFinder> finder;
 };
 
 asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<NamesFound> names) {
-  detail::ChangeWatch watch(out.loop());
+  auto& finder = names->finder ? *names->finder : names->finder.emplace(names->pattern);
+  detail::ChangeWait changes(out.loop(), finder.watch());
   for (;;) {
-    names->look(watch);
-    while (names->any_new()) co_await out.emit(names->take_new());
-    co_await watch.wait(names->poll_interval());
+    finder.look();
+    while (auto path = finder.next()) co_await out.emit(std::move(*path));
+    co_await changes.wait(names->poll_interval);
   }
 }
 
@@ -106,7 +42,7 @@ Source<std::string> filenames(const std::string& pattern, FilenamesOptions optio
   const LoopRef loop = std::exchange(options.loop, {});
   return detail::make_coroutine_source<std::string>(
       "filenames",
-      [names = std::make_shared<NamesFound>(pattern, options)](Emitter<std::string> out) {
+      [names = std::make_shared<NamesFound>(pattern, options.poll_interval)](Emitter<std::string> out) {
         return emit_filenames(out, names);
       },
       {loop, false});

@@ -1,47 +1,82 @@
-// A file that is read while it grows.
+// An open file that is read while it grows.
 #pragma once
 
+#include <sys/stat.h>
+
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace penstock::detail {
+
+struct FileStatus {
+  // Returns nothing if the path leads to no regular file.
+  static std::optional<FileStatus> of(const std::filesystem::path& path);
+
+  std::pair<dev_t, ino_t> id;  // unique as long as the file is open
+  std::uint64_t size = 0;
+  std::chrono::nanoseconds modified{0};
+  bool deleted = false;
+};
 
 // Not thread-safe. Throws Error with the path and the reason.
 class FollowedFile {
  public:
   static constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
+  // The file remembers this many bytes at its start and before its position, to notice that they were replaced.
+  static constexpr std::size_t kSampleBytes = 1024;
 
-  explicit FollowedFile(std::string path) : path_(std::move(path)) {}
-  ~FollowedFile() { close(); }
+  // Returns null if the file does not exist and `may_be_missing` is true. Throws if it cannot be opened or is not a
+  // regular file.
+  static std::shared_ptr<FollowedFile> open(const std::string& path, bool may_be_missing);
+  FollowedFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
+  ~FollowedFile();
   FollowedFile(const FollowedFile&) = delete;
   FollowedFile& operator=(const FollowedFile&) = delete;
 
-  bool is_open() const { return file_ >= 0; }
   int handle() const { return file_; }
+  std::uint64_t position() const { return position_; }
+  // The status at open(), or at the last check() that returned true.
+  const FileStatus& status() const { return status_; }
+  FileStatus status_now() const;
 
-  // Returns false if the file does not exist and `may_be_missing` is true. Throws if it cannot be opened or is not a
-  // regular file.
-  bool open(bool may_be_missing);
-  void close();
   void go_to(std::uint64_t position);
-
   // Returns the next bytes, or nothing at the end of the file. The view is valid until the next call.
-  std::string_view read();
+  std::string_view read(std::size_t most = kChunkBytes);
+  // The same for a file that may be truncated at any time. Returns nullopt if check() fails. Then call start_again().
+  std::optional<std::string_view> read_checked();
 
-  // Whether the open file has become shorter than the current position.
-  bool was_truncated() const;
-  // Whether the path now leads to another file.
-  bool was_replaced() const;
+  // Returns false if the file was truncated, even if it has grown again.
+  bool check();
+  // Whether `other` has the content that this file had up to its position.
+  bool was_copied_to(const FollowedFile& other) const;
+  // Whether this file begins with the first bytes of `other`.
+  bool starts_like(const FollowedFile& other) const;
+  // Goes to the start of the new content after a truncation.
+  void start_again();
 
  private:
-  [[noreturn]] void throw_error(const char* what, int reason) const;
+  std::string_view fetch(std::size_t most);
+  void advance(std::string_view bytes);
+  void skip_hole();
+  std::uint64_t end_of_hole() const;
+  std::string bytes_at(std::uint64_t position, std::size_t size) const;
 
   const std::string path_;
-  int file_ = -1;
+  const int file_;
+  FileStatus status_;
   std::uint64_t position_ = 0;
+  std::uint64_t start_ = 0;  // of the content, after a hole
+  std::string first_bytes_;  // begin at start_
+  std::string last_bytes_;   // end at position_
+  bool may_have_hole_ = false;
   std::vector<char> chunk_;
 };
 

@@ -7,10 +7,11 @@
 
 namespace penstock::detail {
 
-LineSplitter::LineSplitter(std::string subject, std::string delimiter, Size max_line_bytes)
+LineSplitter::LineSplitter(std::string subject, std::string delimiter, Size max_line_bytes, bool drops_return)
     : subject_(std::move(subject)),
       delimiter_(std::move(delimiter)),
-      max_line_bytes_(max_line_bytes.at_least(1, subject_ + ": max_line_bytes")) {
+      max_line_bytes_(max_line_bytes.at_least(1, subject_ + ": max_line_bytes")),
+      drops_return_(drops_return) {
   if (delimiter_.empty()) throw Error(subject_ + ": delimiter must not be empty");
 }
 
@@ -28,14 +29,14 @@ std::optional<std::string> LineSplitter::next() {
   if (overlong_ && !skip_overlong()) return std::nullopt;
   const std::size_t found = bytes_.find(delimiter_, searched_);
   if (found != std::string::npos) {
-    if (found - begin_ <= max_line_bytes_) return take(found, delimiter_.size());
+    if (length_to(found) <= max_line_bytes_) return take(found, delimiter_.size());
     drop_to(found + delimiter_.size());
     throw_too_long();
   }
   // The last bytes may be the start of a delimiter.
   const std::size_t open = delimiter_.size() - 1;
   searched_ = std::max(begin_, bytes_.size() - std::min(bytes_.size(), open));
-  if (searched_ - begin_ <= max_line_bytes_) return std::nullopt;
+  if (length_to(searched_) <= max_line_bytes_) return std::nullopt;
   overlong_ = true;
   drop_to(searched_);
   throw_too_long();
@@ -43,7 +44,7 @@ std::optional<std::string> LineSplitter::next() {
 
 std::optional<std::string> LineSplitter::rest() {
   const bool none = overlong_ || size() == 0;
-  const bool too_long = !none && size() > max_line_bytes_;
+  const bool too_long = !none && length_to(bytes_.size()) > max_line_bytes_;
   std::optional<std::string> line;
   if (!none && !too_long) line = take(bytes_.size(), 0);
   clear();
@@ -65,8 +66,13 @@ bool LineSplitter::skip_overlong() {
   return !overlong_;
 }
 
+// The length of the current line if it ends at `end`.
+std::size_t LineSplitter::length_to(std::size_t end) const {
+  return end - begin_ - (drops_return_ && end > begin_ && bytes_[end - 1] == '\r' ? 1 : 0);
+}
+
 std::string LineSplitter::take(std::size_t end, std::size_t skip) {
-  std::string line = bytes_.substr(begin_, end - begin_);
+  std::string line = bytes_.substr(begin_, length_to(end));
   drop_to(end + skip);
   return line;
 }

@@ -1,6 +1,11 @@
+#include <sys/inotify.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <optional>
 
+#include "runtime/change_watch.hpp"
+#include "tests/runtime/file_support.hpp"
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
 
@@ -146,23 +151,139 @@ TEST_F(Filenames, CloseEndsItAndReleasesItsGraph) {
   EXPECT_EQ(token.use_count(), 1);
 }
 
-TEST_F(Filenames, ForgetsDeletedFilesAboveTheLimit) {
-  const auto source = filenames(folder.string(), {.poll_interval = 100ms, .loop = loop, .max_names = 2});
+// The parameter says whether the source has inotify.
+class NewFilenames : public Filenames, public ::testing::WithParamInterface<bool> {
+ protected:
+  ~NewFilenames() override {
+    source->stop();
+    loop.run();
+  }
+  void start(const std::string& pattern) {
+    source = watch(pattern);
+    source->sink(note());
+    source->start();
+    if (!GetParam()) without_inotify([&] { loop.run_pending(); });
+    loop.run_pending();
+  }
+  // Returns the names since the last call.
+  std::vector<std::string> news() {
+    loop.advance(1s);
+    return std::exchange(seen, {});
+  }
+
+  std::optional<Source<std::string>> source;
+};
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutInotify, NewFilenames, ::testing::Bool());
+
+TEST_P(NewFilenames, ANewFileWithTheNameOfAnEarlierOneIsEmitted) {
+  touch("a");
+  start("*");
+  EXPECT_THAT(news(), ElementsAre("a"));
+  folder.remove("a");
+  EXPECT_THAT(news(), IsEmpty());
+  touch("a");
+  EXPECT_THAT(news(), ElementsAre("a"));
+  folder.remove("a");
+  touch("a");  // may get the same inode
+  EXPECT_THAT(news(), ElementsAre("a"));
+  touch(".upload");
+  folder.rename(".upload", "a");
+  EXPECT_THAT(news(), ElementsAre("a"));
+  folder.rename("a", ".failed");
+  EXPECT_THAT(news(), IsEmpty());
+  folder.rename(".failed", "a");
+  EXPECT_THAT(news(), ElementsAre("a"));
+}
+
+TEST_P(NewFilenames, AFileThatChangesIsNotEmittedAgain) {
+  touch("a");
+  start("*");
+  EXPECT_THAT(news(), ElementsAre("a"));
+  folder.write("a", "other text");
+  fs::permissions(folder / "a", fs::perms::owner_read);
+  touch("b");
+  EXPECT_THAT(news(), ElementsAre("b"));
+}
+
+TEST_P(NewFilenames, FindsTheNewFilesAfterAStopWithTooManyChanges) {
+  for (const char* name : {"kept", "replaced"}) touch(name);
+  start("*");
+  EXPECT_THAT(news(), ElementsAre("kept", "replaced"));
+  source->stop();
+  loop.run();
+  overflow_inotify(folder);
+  folder.remove("replaced");
+  for (const char* name : {"replaced", "new"}) touch(name);
+  source->start();
+  EXPECT_THAT(news(), ElementsAre("new", "replaced"));
+}
+
+TEST_P(NewFilenames, FollowsFoldersThatComeAndGo) {
+  start("data/*/in/*");
+  for (int i = 0; i < 2; ++i) {
+    fs::create_directories(folder / "data/day/in");
+    touch("data/day/in/a");
+    EXPECT_THAT(news(), ElementsAre("a"));
+    fs::remove_all(folder / "data/day/in");
+    fs::create_directory(folder / "data/day/in");
+    EXPECT_THAT(news(), IsEmpty());
+    touch("data/day/in/a");
+    EXPECT_THAT(news(), ElementsAre("a"));
+    fs::remove_all(folder / "data");
+  }
+}
+
+TEST_P(NewFilenames, FollowsALinkToAFolderThatIsCreatedLater) {
+  fs::create_directory_symlink(".real", folder / "link");
+  start("*/*");
+  fs::create_directory(folder / ".real");
+  touch(".real/a");
+  EXPECT_THAT(news(), ElementsAre("a"));
+}
+
+TEST_P(NewFilenames, APatternMayBecomeAFolderAndBeMissingForAWhile) {
+  start("inbox");
+  fs::create_directory(folder / "inbox");
+  touch("inbox/a");
+  EXPECT_THAT(news(), ElementsAre("a"));
+  folder.rename("inbox", "away");
+  EXPECT_THAT(news(), IsEmpty());
+  touch("away/b");
+  folder.rename("away", "inbox");
+  EXPECT_THAT(news(), ElementsAre("b"));
+}
+
+TEST_F(Filenames, EmitsFilesAsTheyAreWhenTheirTurnComes) {
+  for (const char* name : {"a", "b", "c"}) touch(name);
+  const auto source = watch("*");
+  source.sink(note());
+  source.sink([&](const fs::path& path) {
+    if (path.filename() != "a") return;
+    for (const char* name : {"b", "c"}) folder.remove(name);
+    touch("c");
+  });
+  source.start();
+  loop.advance(1s);
+  EXPECT_THAT(seen, ElementsAre("a", "c"));
+  source.stop();
+  loop.run();
+}
+
+TEST_F(Filenames, ReadsALocalFolderOnlyOnce) {
+  if (!detail::reports_all_changes(folder.string())) GTEST_SKIP() << "the temporary folder is not local";
+  fs::create_directory(folder / "day");
+  const auto source = watch("*/*.csv");
   source.sink(note());
   source.start();
-  for (const char* name : {"a", "b"}) touch(name);
-  loop.advance(100ms);
-  fs::remove(folder / "a");
-  loop.advance(100ms);
-  touch("a");  // has been emitted before
-  loop.advance(100ms);
-  EXPECT_THAT(seen, ElementsAre("a", "b"));
-  fs::remove(folder / "a");
-  touch("c");
-  loop.advance(100ms);
-  touch("a");
-  loop.advance(100ms);
-  EXPECT_THAT(seen, ElementsAre("a", "b", "c", "a"));
+  loop.run_pending();
+  const int opens = inotify_init1(IN_NONBLOCK);
+  ASSERT_GE(inotify_add_watch(opens, folder.string().c_str(), IN_OPEN), 0);
+  touch("day/a.csv");
+  loop.advance(1min);
+  EXPECT_THAT(seen, ElementsAre("a.csv"));
+  std::array<char, 1024> events{};
+  EXPECT_EQ(::read(opens, events.data(), events.size()), -1);
+  ::close(opens);
   source.stop();
   loop.run();
 }

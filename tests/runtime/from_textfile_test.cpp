@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "tests/runtime/file_support.hpp"
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
 
@@ -82,6 +83,64 @@ TEST_F(FromTextfile, TakesAnyDelimiterAlsoAcrossChunks) {
   ASSERT_GT(text.size(), 8u * 65'536);
   EXPECT_EQ(read(text, {.delimiter = "<br>"}), expected);
   EXPECT_THAT(read(std::string("a\0b\0", 4), {.delimiter = std::string(1, '\0')}), ElementsAre("a", "b"));
+}
+
+TEST_F(FromTextfile, ReadsTextAsWindowsSavesIt) {
+  EXPECT_THAT(read("id\r\n\r\n1\r2\n3\r"), ElementsAre("id", "", "1\r2", "3"));
+  EXPECT_THAT(read("\xEF\xBB\xBFid\r\n7"), ElementsAre("id", "7"));
+  EXPECT_THAT(read("\xEF\xBB\xBF"), IsEmpty());
+  EXPECT_THAT(read(utf16(u"\uFEFFid\r\n7 €\r\n")), ElementsAre("id", "7 €"));
+}
+
+TEST_F(FromTextfile, ALineEndOrACharacterMaySpanTwoChunks) {
+  const std::string line(65'535, 'x');
+  EXPECT_THAT(read(line + "\r\nnext", {.max_line_bytes = line.size()}), ElementsAre(line, "next"));
+  EXPECT_THAT(read(utf16(u"\uFEFF" + std::u16string(32'766, u'x') + u"😀\n")),
+              ElementsAre(std::string(32'766, 'x') + "😀"));
+}
+
+TEST_F(FromTextfile, AnExplicitDelimiterKeepsEveryByte) {
+  folder.write("file", "\xEF\xBB\xBFid\r\n7\r");
+  std::vector<FromTextfileOptions> all(4);
+  all[0] = {.delimiter = "\n"};
+  all[1].delimiter = "\n";
+  all[2].delimiter = '\n';
+  all[3].delimiter.assign(1, '\n');
+  for (const auto& options : all) EXPECT_THAT(read(options), ElementsAre("\xEF\xBB\xBFid\r", "7\r"));
+  EXPECT_THAT(read(FromTextfileOptions{.delimiter = FromTextfileOptions().delimiter}), ElementsAre("id", "7"));
+  EXPECT_THAT(read(utf16(u"\uFEFFx\n"), {.delimiter = "\n"}), ElementsAre(utf16(u"\uFEFFx"), std::string(1, '\0')));
+}
+
+TEST_F(FromTextfile, TheDelimiterIsUsedLikeAString) {
+  FromTextfileOptions options;
+  const std::string copy = options.delimiter;
+  const std::string_view view = options.delimiter;
+  EXPECT_TRUE(options.delimiter == "\n" && options.delimiter == copy && view == "\n");
+  EXPECT_EQ("a" + options.delimiter + "b", "a\nb");
+  EXPECT_EQ(copy.empty() ? copy : options.delimiter, "\n");
+  EXPECT_EQ(copy.empty() ? ";" : options.delimiter, "\n");
+  std::string& reference = options.delimiter;
+  reference += '-';
+  EXPECT_THAT(read("a\r\n-b", options), ElementsAre("a\r", "b"));
+  options.delimiter = std::string_view(";");
+  EXPECT_EQ(options.delimiter, ";");
+  options.delimiter = {'a', 'b'};
+  EXPECT_EQ(options.delimiter, "ab");
+  options.delimiter = {};
+  EXPECT_EQ(options.delimiter, "");
+  EXPECT_EQ((FromTextfileOptions{.delimiter = {"\0", 1}}).delimiter, std::string(1, '\0'));
+  EXPECT_EQ((FromTextfileOptions{.delimiter = {';'}}).delimiter, ";");
+  EXPECT_EQ((FromTextfileOptions{copy, true}).delimiter, "\n");
+}
+
+TEST_F(FromTextfile, ReportsThatTheFileWasTruncatedWhileItWasRead) {
+  folder.write("file", "one\n" + std::string(99'996, 'x'));
+  const auto source = lines();
+  auto out = source.sink_to_vector();
+  source.sink([&](const std::string&) { folder.write("file", ""); });
+  source.start();
+  EXPECT_THROW(source.drain(), Unavailable);
+  EXPECT_THAT(out.values(), ElementsAre("one"));
 }
 
 TEST_F(FromTextfile, ReadsLinesLongerThanAChunk) {

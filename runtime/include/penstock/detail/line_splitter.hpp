@@ -20,8 +20,8 @@ namespace penstock::detail {
 class LineSplitter {
  public:
   // `subject` is the start of error messages, such as "from_textfile('a.txt')". Throws Error if the delimiter is empty
-  // or max_line_bytes is below 1.
-  LineSplitter(std::string subject, std::string delimiter, Size max_line_bytes);
+  // or max_line_bytes is below 1. With `drops_return`, a \r at the end of a line does not belong to the line.
+  LineSplitter(std::string subject, std::string delimiter, Size max_line_bytes, bool drops_return = false);
 
   void append(std::string_view bytes);
 
@@ -33,6 +33,9 @@ class LineSplitter {
   // after next() has returned nothing. Throws like next(). Afterwards the splitter is empty and can be used again.
   std::optional<std::string> rest();
 
+  // Skips the current line without an error, including its bytes that have not arrived yet.
+  void skip_line() { overlong_ = true; }
+
   // Discards all bytes.
   void clear();
 
@@ -41,6 +44,7 @@ class LineSplitter {
 
  private:
   bool skip_overlong();
+  std::size_t length_to(std::size_t end) const;
   std::string take(std::size_t end, std::size_t skip);
   void drop_to(std::size_t end);
   [[noreturn]] void throw_too_long() const;
@@ -48,6 +52,7 @@ class LineSplitter {
   const std::string subject_;
   const std::string delimiter_;
   const std::size_t max_line_bytes_;
+  const bool drops_return_;
   std::string bytes_;
   std::size_t begin_ = 0;     // start of the current line
   std::size_t searched_ = 0;  // no delimiter starts before this position

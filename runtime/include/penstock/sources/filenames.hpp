@@ -2,8 +2,12 @@
 //
 //   out  a.csv,b.csv----c.csv----      c.csv was made later
 //
-// Each path is emitted once. Paths that are found together are sorted. A path is emitted when the file appears, which
+// Each file is emitted once. Paths that are found together are sorted. A path is emitted when the file appears, which
 // may be before the file is complete. To avoid this, write to a temporary name and rename the file when it is complete.
+//
+// A path is emitted again when a new file gets the name: after the old one was deleted or moved away, or by a rename
+// that overwrites it. Writing to an existing file does not make it new. A file that is deleted before its turn is
+// skipped. The source remembers only the files that exist.
 //
 // The source runs until stop() or close(). After a stop(), start() continues with the files that have appeared in the
 // meantime. If you only need the files that exist now, use from_iterable() with a vector of paths.
@@ -12,12 +16,13 @@
 // - pattern: a folder, or a path with the wildcards * and ? in any part: "/data/*/in/*.csv". A folder that does not
 //   exist yet counts as empty.
 // - options.poll_interval: the time between two searches on file systems that do not report changes, such as network
-//   file systems. Others report changes through inotify. Default: 100 ms.
-// - options.max_names: the number of paths that the source remembers, so that it does not emit them again. When it is
-//   exceeded, the source forgets files that no longer exist. Default: 1,000,000.
+//   file systems. A large folder whose time of change is the same is searched less often. Local file systems report
+//   changes through inotify, and are searched only once. Default: 100 ms.
+// - options.max_names: deprecated, and has no effect.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
 //
 // Errors: throws Error if the pattern is empty or contains **, if poll_interval is not positive, or if max_names is 0.
+// If a folder cannot be read, the source logs a warning and tries again.
 //
 // Thread safety: filenames() may be called from any thread. The source blocks its loop while it reads a folder.
 //
@@ -41,8 +46,7 @@ struct FilenamesOptions {
   Interval poll_interval = std::chrono::milliseconds{100};
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
-  // The number of paths to remember. When it is exceeded, files that no longer exist are forgotten; if they are created
-  // again, they are emitted again. Existing files are always remembered. Default: 1,000,000.
+  // Deprecated, and has no effect: the source remembers exactly the files that exist. At least 1. Default: 1,000,000.
   Size max_names = 1'000'000;
 };
 

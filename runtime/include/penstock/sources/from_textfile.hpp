@@ -5,37 +5,50 @@
 //
 // The stream ends at the end of the file, and drain() waits for that. The last line may lack a delimiter.
 //
+// By default, the source reads text as editors save it. A line ends with \n or \r\n, and a byte order mark is removed.
+// UTF-16 and UTF-32 are converted to UTF-8, with U+FFFD for invalid characters. UTF-16 without a byte order mark is
+// recognised if it begins with four ASCII characters. Other encodings are not converted. If you set a delimiter, even
+// "\n", the source removes only the delimiters. A \r alone ends a line only with {.delimiter = "\r"}.
+//
 // With {.tail = true}, the source waits for more lines at the end of the file, like `tail -F`. It emits a line only
 // when its delimiter has been written. drain() then waits only for the lines that were emitted.
 //
 // A tail follows the path, not the file:
 //
-// - If another file replaces the old one (log rotation), the source reads the old one to its end. When nothing was
-//   appended for a poll_interval, it continues with the start of the new one. If several files replaced each other in
-//   that time, it continues with the last.
-// - If the file became shorter, the source reads it again from the start. It cannot detect this if the file has already
-//   grown beyond its old length.
-// - If the file was deleted, the source keeps reading it until a new one appears.
+// - If the file is renamed, deleted or replaced, or a symbolic link is swapped (log rotation), the source continues to
+//   read the old file. It switches when the new file has content and the old one has been quiet for a poll_interval.
+// - The last four rotated files stay open for writers that switch late. Their lines follow those already emitted from
+//   the new file. A rotated file that was deleted is closed after 5 s without new lines.
+// - If the file is rotated several times while the stream is slow or stopped, the source reads all files in order.
+// - If the file is truncated, the source reads it again from the start. First it emits the remaining lines from the
+//   copy, if one is in the same folder and its name begins like that of the file (copytruncate). Without a copy, it
+//   logs a warning. It misses a truncation if the file was empty at its last check, or if the first and the
+//   last 1 KiB that it has read are the same again. So rotation by renaming is safer.
 //
-// When the source changes to new content, it emits the unfinished last line of the old content.
+// When the source switches to new content, it emits the unfinished last line of the old content.
 //
 // stop() takes effect before the next line, and start() continues there. The position is lost with the source. At most
-// one line and 64 KiB are in memory.
+// one line and 64 KiB of each file that is being read are in memory.
 //
 // Parameters:
 // - path: the file. start() opens it.
-// - options.delimiter: ends a line. Default: "\n".
+// - options.delimiter: ends a line. Default: "\n" or "\r\n", in decoded text.
 // - options.tail: waits for more lines at the end of the file. Default: false.
-// - options.from_end: skips the lines that exist at the first start(). Default: false.
+// - options.from_end: skips the lines that exist at the first start(). If the writer is in the middle of a line, the
+//   source emits that line whole. It skips the line if more than 1 MiB of it exists. Default: false.
 // - options.poll_interval: the time between two checks of a tail on file systems that do not report changes, such as
 //   network file systems. Others report changes through inotify. Default: 100 ms.
 // - options.max_line_bytes: the length limit of a line, without the delimiter. Default: 1 MiB.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
 //
 // Errors: from_textfile() throws Error for invalid options. The source's ErrorPolicy handles the following errors:
-// - The file is missing (a tail waits for it), cannot be read, or is not a regular file. The source then stops until
-//   the next start(). For pipes and devices, use from_process({"cat", path}).
+// - The file is missing, cannot be read, or is not a regular file. The source then stops until the next start(). A tail
+//   waits until it can open the file. For pipes and devices, use from_process({"cat", path}).
 // - A line exceeds max_line_bytes. The source skips the line.
+//
+// If lines are gone before the source could read them, it raises Unavailable, whatever its policy. This happens if the
+// file is truncated without a copy, or if a rotated file is deleted or compressed before the source has opened it. A
+// tail continues after the gap.
 //
 // Thread safety: from_textfile() may be called from any thread. The source reads the file on its loop, 64 KiB at a
 // time, and blocks the loop while it reads.
@@ -49,16 +62,67 @@
 #pragma once
 
 #include <cstddef>
+#include <initializer_list>
 #include <string>
+#include <type_traits>
+#include <utility>
 
 #include "penstock/source.hpp"
 
 namespace penstock {
 
+// The delimiter of from_textfile(): a std::string that knows whether you have set it.
+class TextDelimiter : public std::string {
+ public:
+  // Takes the arguments of any constructor of std::string.
+  template <class... Arguments>
+    requires(sizeof...(Arguments) != 1 && std::is_constructible_v<std::string, Arguments...>)
+  TextDelimiter(Arguments&&... arguments) : std::string(std::forward<Arguments>(arguments)...) {}  // NOLINT: implicit
+  // Takes anything that converts to std::string.
+  template <class Text>
+    requires(std::is_constructible_v<std::string, Text> && !std::is_same_v<std::remove_cvref_t<Text>, TextDelimiter>)
+  explicit(!std::is_convertible_v<Text, std::string>) TextDelimiter(Text&& text)  // NOLINT: implicit by design
+      : std::string(std::forward<Text>(text)) {}
+  // Takes a list of characters.
+  TextDelimiter(std::initializer_list<char> characters) : std::string(characters) {}
+
+  // The default: any usual line end. It compares equal to "\n".
+  static TextDelimiter line_end() {
+    TextDelimiter delimiter("\n");
+    delimiter.set_ = false;
+    return delimiter;
+  }
+
+  // Takes anything that can be assigned to a std::string.
+  template <class Text>
+    requires(std::is_assignable_v<std::string&, Text> && !std::is_same_v<std::remove_cvref_t<Text>, TextDelimiter>)
+  TextDelimiter& operator=(Text&& text) {
+    std::string::operator=(std::forward<Text>(text));
+    set_ = true;
+    return *this;
+  }
+
+  // Like std::string::assign().
+  template <class... Arguments>
+  TextDelimiter& assign(Arguments&&... arguments) {
+    std::string::assign(std::forward<Arguments>(arguments)...);
+    set_ = true;
+    return *this;
+  }
+  // The same for a list of characters.
+  TextDelimiter& assign(std::initializer_list<char> characters) { return *this = characters; }
+
+  // Whether this is line_end(), unchanged.
+  bool is_default() const { return !set_ && compare("\n") == 0; }
+
+ private:
+  bool set_ = true;
+};
+
 // Options of from_textfile().
 struct FromTextfileOptions {
-  // Ends a line. At least one byte. Default: "\n".
-  std::string delimiter = "\n";
+  // Ends a line. At least one byte. If you set it, the file is not decoded. Default: "\n" or "\r\n", in decoded text.
+  TextDelimiter delimiter = TextDelimiter::line_end();
   // Waits for more lines at the end of the file. Default: false.
   bool tail = false;
   // Skips the lines that exist at the first start(). Default: false.
