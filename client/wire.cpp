@@ -223,10 +223,11 @@ void add(ClientBatch& to, SendWithdraw&& action) { to.batch.add_withdraw(std::mo
 void add(ClientBatch& to, SendReply&& action) { *to.batch.add_given() = std::move(action.reply->given); }
 
 std::exception_ptr error_of(Failure&& failure) {
-  const bool outage = failure.kind == FailureKind::kInputLost ||
-                      (failure.kind == FailureKind::kWorkerLost && failure.type == kOnlyWorker) ||
+  const bool raised = failure.kind == FailureKind::kRaised;
+  const bool outage = failure.kind == FailureKind::kInputLost || (!raised && failure.type == proto_limits::kOutage) ||
                       (failure.kind == FailureKind::kRefused && failure.type != proto_limits::kTooLarge);
-  if (failure.kind == FailureKind::kWorkerLost || failure.kind == FailureKind::kRefused) failure.type.clear();
+  if (!raised && (failure.type == proto_limits::kOutage || failure.type == proto_limits::kTooLarge))
+    failure.type.clear();
   return make_task_error({kind_of(failure.kind), std::move(failure.type), std::move(failure.text),
                           std::move(failure.task), std::move(failure.worker), failure.attempt, outage});
 }

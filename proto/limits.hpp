@@ -55,5 +55,7 @@ inline constexpr const char* kSharedValue = "broadcast";
 // The exception type in a refusal that means: the arguments or the result of this task are too large. Other refusals
 // are not the fault of the task.
 inline constexpr const char* kTooLarge = "too large";
+// The exception type in a failure that means: the task is not at fault, although its kind may suggest that.
+inline constexpr const char* kOutage = "outage";
 
 }  // namespace penstock::proto_limits

@@ -33,8 +33,9 @@ PlanFunction always(Failure failure) {
 
 Failure unrunnable(const absl::Status& status, std::span<const detail::Stage> stages) {
   const bool missing = status.code() == absl::StatusCode::kFailedPrecondition;
-  return Failure{missing ? FailureKind::kCodeNotAvailable : FailureKind::kBadArguments, "",
-                 std::string(status.message()), stages.empty() ? "" : stages.front().function};
+  return Failure{missing ? FailureKind::kCodeNotAvailable : FailureKind::kBadArguments,
+                 missing ? "" : proto_limits::kOutage, std::string(status.message()),
+                 stages.empty() ? "" : stages.front().function};
 }
 
 Result run(const detail::BoundPlan& plan, const TaskInput& input) {
@@ -166,7 +167,7 @@ Interval duration_of(std::uint64_t nanoseconds) { return std::chrono::duration<s
 RunnablePlan decode_plan(const v1::WorkerPlan& from, const Binder& bind) {
   v1::Plan plan;
   if (!plan.ParseFromString(from.definition()) || plan.stages().empty()) {
-    return {always(Failure{FailureKind::kBadArguments, "", "the plan cannot be read", ""})};
+    return {always(Failure{FailureKind::kBadArguments, proto_limits::kOutage, "the plan cannot be read", ""})};
   }
   std::vector<detail::Stage> stages;
   stages.reserve(static_cast<std::size_t>(plan.stages_size()));

@@ -116,7 +116,7 @@ bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
     }
     case FailureKind::kWorkerLost:
       // All tasks of that worker fail, also those that have never run.
-      if (task.plan->terms.worker != nullptr) failure.type = kOnlyWorker;
+      if (task.plan->terms.worker != nullptr) failure.type = proto_limits::kOutage;
       return false;
     case FailureKind::kRefused:
       // The worker that needs a broadcast value has its limit of tasks. Those that miss the value pause meanwhile.

@@ -23,9 +23,6 @@ namespace penstock::client {
 using proto_failure::Failure;
 using proto_failure::FailureKind;
 
-// The exception type in a failure of kind kWorkerLost if no other worker may run the task. It is never sent.
-inline constexpr const char* kOnlyWorker = "only worker";
-
 // Monotonic time, which the driver passes in. The core never reads a clock.
 using TimePoint = std::chrono::steady_clock::time_point;
 using Duration = std::chrono::nanoseconds;

@@ -65,6 +65,22 @@ TEST_F(NamedTasks, OfOtherTypesAreRefusedAndTheErrorNamesBothTypes) {
                                                              "caller ({s;f8;f8;},)->i4, worker ({s;f8;f8;},)->f8")));
 }
 
+TEST_F(NamedTasks, ThatTheWorkersLackOrHaveWithOtherTypesAreNotSkipped) {
+  const std::string worker = client.list_workers().at(0).name;  // so the tasks fail without waiting for another one
+  for (const char* name : {"missing", "spread"}) {
+    Stream<Quote> source;
+    source.scatter(client)
+        .map(remote<int(Quote)>(name))
+        .with({.worker = worker})
+        .gather()
+        .on_error(ErrorPolicy::skip());
+    std::atomic<int> not_done{0};
+    for (int i = 0; i < 50; ++i) source.emit({}, Token::with_result([&](bool done) { not_done += done ? 0 : 1; }));
+    EXPECT_THROW(source.drain(), TaskError) << name;
+    EXPECT_EQ(not_done, 50) << name;
+  }
+}
+
 TEST_F(NamedTasks, NamesHaveALimitedLength) {
   EXPECT_THROW(remote<int()>(""), Error);
   EXPECT_THROW(remote<int()>(std::string(201, 'x')), Error);

@@ -48,7 +48,7 @@ struct TaskErrorInfo {
   std::string task;           // the function's name; "parse | score" if several functions ran as one task
   std::string worker;         // the last worker that ran it; empty if it never ran
   std::uint32_t attempt = 0;  // 1 is the first
-  bool outage = false;        // for kRefused and kWorkerLost: the cluster is at fault, not the task
+  bool outage = false;        // the cluster is at fault, although `kind` may suggest otherwise
 };
 
 // The base of all errors of tasks. Its message names the task and the reason.
@@ -71,7 +71,7 @@ class TaskError : public Error {
   std::uint32_t attempt() const { return info_.attempt; }
   // Whether the task is not at fault. This is true for CodeNotAvailable, NoWorker and TaskCancelled, for TaskRefused
   // unless a value is too large, for WorkerLost if the only worker that may run the task is gone or a stored value
-  // cannot be read, and for TaskRaised if the function threw Unavailable.
+  // cannot be read, for BadArguments if the worker's function has other types, and for TaskRaised if the function threw Unavailable.
   bool is_outage() const override;
 
  private:

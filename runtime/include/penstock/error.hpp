@@ -11,7 +11,8 @@ class Error : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
 
-  // Whether the element that failed is not at fault: see Unavailable.
+  // Whether the element that failed is not at fault: see Unavailable. Do not override it: of your own exceptions, a
+  // worker reports only Unavailable as an outage.
   virtual bool is_outage() const { return false; }
 };
 
