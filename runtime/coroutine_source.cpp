@@ -78,15 +78,19 @@ void CoroutineNode::end_before_coroutine(Delivery& delivery) {
   });
 }
 
-asio::awaitable<void> CoroutineNode::wind_down(std::function<bool()> all_released, Duration patience) {
+asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration patience) {
   const WindingDown keeps_drain_waiting(graph());
-  TimePoint last_busy = loop()->now();
-  while (!all_released() && !end_delivered_ && !life()->destroyed() && !(stopped_ && wanted_)) {
+  if (!std::exchange(stopped_, true)) wanted_ = false;  // it has failed, and a start() from now on runs it again
+  TimePoint deadline{};
+  for (std::size_t before = 0; unreleased() > 0 && !wanted_ && !life()->destroyed();) {
     stopping_ = {};  // otherwise the graph would always be busy
-    const Graph::Activity activity = graph()->activity();
-    if (activity == Graph::Activity::kBusy || life()->closed()) {
-      last_busy = loop()->now();
-    } else if (activity == Graph::Activity::kDrained || loop()->now() - last_busy >= patience) {
+    const auto [busy, drain_waits] = graph()->activity();
+    if (!busy && (drain_waits || end_delivered_)) break;
+    const bool awaited = drain_waits || (life()->closed() && !end_delivered_);
+    const std::size_t now = unreleased();
+    if (std::exchange(before, now) != now || awaited) {
+      deadline = loop()->now() + patience;
+    } else if (loop()->now() >= deadline) {
       break;
     }
     co_await wait_for(context().domain->shared_loop(), kWindDownLook);

@@ -245,8 +245,7 @@ void Graph::end_wind_down() {
 
 Graph::Activity Graph::activity() {
   const MutexLock lock(shape_mutex());
-  if (root().in_flight_.any()) return Activity::kBusy;
-  return errors().waiters.empty() ? Activity::kIdle : Activity::kDrained;
+  return {root().in_flight_.any(), !errors().waiters.empty()};
 }
 
 bool Graph::keeps_drain_waiting() {

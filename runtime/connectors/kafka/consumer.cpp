@@ -154,8 +154,9 @@ void Consumer::throw_if_undelivered() const {
                            first->topic + " [" + std::to_string(first->partition) +
                            "] could not be delivered. It is not committed: call start() or restart the program to "
                            "read it again";
-  // Also a notice, because the errors of the elements may have used up the rate limit of the log.
-  detail::notice(setup_->options.reconnect, setup_->call, text);
+  // Also a notice, because the errors of the elements may have used up the rate limit of the log. It comes
+  // when the source has stopped, so that its receiver can call start().
+  context_.loop->post([setup = setup_, text] { detail::notice(setup->options.reconnect, setup->call, text); });
   throw Unavailable(std::string(setup_->call) + ": " + text);
 }
 
@@ -235,7 +236,11 @@ void Consumer::handle(rd_kafka_event_t* event) {
 
 void Consumer::handle_error(rd_kafka_resp_err_t failed, const std::string& text) {
   if (failed == RD_KAFKA_RESP_ERR__PARTITION_EOF || brokers_->take(failed, text.c_str())) return;
-  context_.report(std::make_exception_ptr(error(text)));
+  const bool refused = failed == RD_KAFKA_RESP_ERR__AUTHENTICATION ||
+                       failed == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+                       failed == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED;
+  context_.report(refused ? std::make_exception_ptr(Unavailable(error(text).what()))
+                          : std::make_exception_ptr(error(text)));
 }
 
 // take() throws the error in the coroutine of the source.

@@ -52,7 +52,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   // Returns a token that marks the messages as done when it is released, unless they failed because of an outage.
   Token token(OffsetTracker::Position position) const;
   Token token(std::vector<OffsetTracker::Position> positions) const;
-  bool all_released() const { return offsets_->all_released(); }
+  std::size_t unreleased() const { return offsets_->unreleased(); }
 
   // Commits the messages that are done and leaves the group. Blocks for up to close_timeout, and 6 s more to leave the
   // group.

@@ -68,7 +68,7 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup) {
     end = std::current_exception();
   }
   co_await asio::this_coro::reset_cancellation_state(asio::disable_cancellation());
-  auto last_elements = out.node().wind_down([&] { return consumer->all_released(); }, setup->options.close_timeout);
+  auto last_elements = out.node().wind_down([&] { return consumer->unreleased(); }, setup->options.close_timeout);
   co_await std::move(last_elements);
   consumer->leave();
   std::rethrow_exception(end);

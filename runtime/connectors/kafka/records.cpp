@@ -79,6 +79,7 @@ bool is_of_contents(rd_kafka_resp_err_t error) {
 
 bool is_fault_of(const KafkaPayload& payload, rd_kafka_resp_err_t error) {
   if (error == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION) return payload.partition.has_value();
+  if (error == RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP) return payload.timestamp.has_value();
   // A queue that is full with one record is too small for it.
   return is_of_size(error) || is_of_contents(error) || error == RD_KAFKA_RESP_ERR__QUEUE_FULL;
 }

@@ -13,9 +13,9 @@ void TrackedOffsets::hold() {
   ++tokens_;
 }
 
-bool TrackedOffsets::all_released() {
+std::size_t TrackedOffsets::unreleased() {
   const detail::MutexLock lock(mutex_);
-  return tokens_ == 0;
+  return tokens_;
 }
 
 std::optional<Commit> TrackedOffsets::undelivered() {

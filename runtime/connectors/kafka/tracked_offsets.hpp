@@ -24,7 +24,7 @@ class TrackedOffsets {
   // they are never committed, and `room` is notified.
   void hold();
   void release(const OffsetTracker::Position* first, std::size_t count, bool done);
-  bool all_released();
+  std::size_t unreleased();
   // The first element that was released without being done.
   std::optional<Commit> undelivered();
 

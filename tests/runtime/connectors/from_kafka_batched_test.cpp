@@ -123,6 +123,7 @@ TEST_F(FromKafkaBatched, StopCommitsTheBatchInTheSinkWhenItIsDone) {
   kafka.create("t", 1);
   kafka.fill("t", 0, 30);
   auto small = options();
+  small.close_timeout = 1min;
   small.max_batch = 10;
   const auto source = from_kafka_batched({"t"}, small);
   source.sink([&](const std::vector<KafkaMessage>& batch) -> asio::awaitable<void> {

@@ -60,6 +60,7 @@ TEST_F(KafkaCommits, UpToAnOutageAndStartContinuesThere) {
 }
 
 TEST_F(KafkaCommits, TheElementsThatAreInFlightAtStopBeforeDrainReturns) {
+  lazy.close_timeout = 1min;
   const auto source = from_kafka({"t"}, lazy);
   source.sink(note_value());
   source.buffer(100).sink([&](const KafkaMessage&) { return valve.pass(); });
@@ -73,7 +74,9 @@ TEST_F(KafkaCommits, TheElementsThatAreInFlightAtStopBeforeDrainReturns) {
 }
 
 TEST_F(KafkaCommits, TheElementInTheSinkAtStop) {
-  const auto source = from_kafka({"t"}, options());
+  auto patient = options();
+  patient.close_timeout = 1min;
+  const auto source = from_kafka({"t"}, patient);
   source.sink([&](const KafkaMessage& message) -> asio::awaitable<void> {
     seen.add(message.value);
     if (message.offset == 3) co_await valve.pass();
@@ -116,6 +119,54 @@ TEST_F(KafkaCommits, AndLeavesAfterStopAloneAlthoughAWindowHoldsMessages) {
   source.stop();
   EXPECT_TRUE(eventually([&] { return committed() == 8; }));
   source.drain();
+}
+
+TEST_F(KafkaCommits, TheElementsAfterAUnionBeforeCloseReturns) {
+  lazy.close_timeout = 1min;
+  const auto source = from_kafka({"t"}, lazy);
+  source.sink(note_value());
+  const Stream<KafkaMessage> other;
+  source.union_with(other).buffer(100).sink([&](const KafkaMessage&) { return valve.pass(); });
+  source.start();
+  ASSERT_TRUE(seen.has(10));
+  auto closed = source.async_close(asio::use_future);
+  EXPECT_TRUE(stays([&] { return committed() == -1; }));
+  valve.open();
+  ASSERT_TRUE(arrives(closed));
+  EXPECT_EQ(committed(), 10);
+}
+
+TEST_F(KafkaCommits, AndLeavesAfterStopAlthoughItsGraphStaysBusy) {
+  lazy.close_timeout = 1s;
+  const auto source = from_kafka({"t"}, lazy);
+  source.sink(note_value());
+  source.buffer(100).sink([&](const KafkaMessage& message) -> asio::awaitable<void> {
+    if (message.offset == 6) co_await valve.pass();
+  });
+  source.start();
+  ASSERT_TRUE(seen.has(10) && eventually([&] { return valve.arrived() == 1; }));
+  source.stop();
+  EXPECT_TRUE(eventually([&] { return committed() == 6; }));
+  valve.open();
+  source.drain();
+}
+
+TEST_F(KafkaCommits, AfterAStartWhileTheFailedSourceWaitsForItsElements) {
+  lazy.close_timeout = 1h;
+  std::atomic<bool> down{true};
+  const auto source = from_kafka({"t"}, lazy);
+  source.set_error_handler([](std::exception_ptr) {});
+  source.filter([](const KafkaMessage& message) { return message.offset == 0; }).partition(100).sink([](const auto&) {
+  });
+  source.sink([&](const KafkaMessage& message) {
+    if (message.offset == 4 && down.exchange(false)) throw Unavailable("down");
+    seen.add(message.value);
+  });
+  source.start();
+  EXPECT_THAT(notices.next(), HasSubstr("call start()"));
+  source.start();
+  EXPECT_TRUE(seen.is([](const auto& values) { return values.back() == "9"; }));
+  EXPECT_THROW(source.close(), Unavailable);
 }
 
 TEST_F(KafkaCommits, TheMarkerAtTheEndOfATransaction) {

@@ -47,10 +47,10 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void dismantle() override;
 
   // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
-  // all_released() is true, or until the remaining elements will not move soon: a drain() or close() has delivered all
-  // that it can, or nothing has been in flight for `patience`. start() and destroy() end the wait too. drain() and
-  // close() return only after the coroutine has ended.
-  asio::awaitable<void> wind_down(std::function<bool()> all_released, Duration patience);
+  // unreleased() is 0, or until a drain() or close() has delivered all that it can. If neither of them waits, it ends when
+  // no element was released for `patience`. start() and destroy() end the wait too. drain() and close() return only
+  // after the coroutine has ended.
+  asio::awaitable<void> wind_down(std::function<std::size_t()> unreleased, Duration patience);
 
   // ---- called by the Emitter ----
   bool has_delivered() const { return !delivering_; }

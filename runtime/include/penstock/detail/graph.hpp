@@ -123,13 +123,12 @@ class Graph : public Counted {
   void end_flight();
 
   // Between these calls, drain() waits, but nothing counts as in flight. For a source that has stopped and must act
-  // after its last elements: it ends the wait when activity() is kDrained, at the latest.
+  // after its last elements: it must end the wait when a drain() waits and the graph is not busy.
   void begin_wind_down();
   void end_wind_down();
-  enum class Activity {
-    kBusy,     // elements are in flight
-    kIdle,     // no element is in flight
-    kDrained,  // no element is in flight, and a drain() waits
+  struct Activity {
+    bool busy;  // elements are in flight
+    bool drain_waits;
   };
   Activity activity();
 

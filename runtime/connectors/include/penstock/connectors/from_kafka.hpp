@@ -30,7 +30,7 @@
 // Before your program exits, call source.stop() and then source.drain() or source.close(). After stop(), the source
 // waits for the elements in flight, commits them, and leaves the group. drain() and close() wait for that. Messages in
 // an incomplete window are committed only by close(), which emits the window. Without either call, the source leaves
-// the group when no element has been in flight for close_timeout. start() continues after the last commit.
+// the group when no message has become done for close_timeout. start() continues after the last commit.
 //
 // Parameters:
 // - topics: the names of the topics.
@@ -49,7 +49,7 @@
 //
 // Errors: from_kafka() throws Error for invalid options, and names an unknown key of config. If no broker is available,
 // librdkafka reconnects; reconnect.on_notice is called when the connection is lost and when it works again. The
-// source's ErrorPolicy handles permanent errors, such as a missing topic or a missing permission. After a fatal error,
+// source's ErrorPolicy handles permanent errors, such as a missing topic. A refused login or permission is Unavailable. After a fatal error,
 // the source stops until the next start(). A commit that failed is repeated with the next one.
 //
 // Thread safety: from_kafka() may be called from any thread. The source runs on its loop; librdkafka has its own
