@@ -86,6 +86,16 @@ TEST_F(Outage, OfOneBranchIsEnough) {
   EXPECT_EQ(done, (Results{{2, false}}));
 }
 
+TEST_F(Outage, AnElementWhosePartnerNeverComesIsNotDone) {
+  Stream<int> other;
+  source.zip(other).sink([](const auto&) {});
+  source.emit(1, token(1));
+  source.emit(2, token(2));
+  other.emit(10);
+  other.close();
+  EXPECT_EQ(done, (Results{{1, true}, {2, false}}));
+}
+
 TEST_F(Outage, OfAFileLeavesItsBufferedLinesNotDone) {
   {
     Stream<int> lines;

@@ -56,6 +56,20 @@ class SendingSink : public ::testing::Test {
   Tokens tokens;
 };
 
+TEST_F(SendingSink, ElementsThatItSendsWhenItIsDestroyedAreNotDone) {
+  const Sink sending = sink(3).on_error(ErrorPolicy::skip());
+  std::vector<bool> done;
+  for (int x = 0; x < 3; ++x) source.emit(x, Token::with_result([&](bool is_done) { done.push_back(is_done); }));
+  outside.arrived();
+  outside.lost("a bad element");
+  loop.run_pending();
+  sending.destroy();
+  loop.run_pending();
+  outside.entries.clear();
+  loop.run_pending();
+  EXPECT_EQ(done, (std::vector{true, true, false}));
+}
+
 TEST_F(SendingSink, EmitReturnsWhenTheElementIsSentAndReleasesTheTokenWhenItHasArrived) {
   sink(2);
   Outcome emitted;

@@ -5,7 +5,8 @@
 // was destroyed.
 //
 // To acknowledge or commit an element, use Token::with_result(). Its callback also learns whether the element is done:
-// an element that failed because of an outage (error.hpp) is not. `from_kafka` commits offsets this way.
+// an element that failed because of an outage (error.hpp) is not. Neither is one that a sink was still sending when it
+// was destroyed, or that waited in a zip() when another input ended. `from_kafka` commits offsets this way.
 //
 // Windows and joins hold the tokens of all their elements. Each item of flatten() holds the token of its range.
 //
@@ -34,8 +35,7 @@ class Token {
   Token() = default;
   // Calls `released` once, when the last copy of the token is destroyed. It must not throw.
   explicit Token(absl::AnyInvocable<void()> released);
-  // The same, and `done` tells whether the element was delivered or failed for a reason of its own. It is false after
-  // mark_not_done().
+  // The same, and `done` is false after mark_not_done().
   static Token with_result(absl::AnyInvocable<void(bool done)> released);
 
   // Combines tokens into one that holds all of them. Empty tokens are ignored.

@@ -29,6 +29,12 @@ template <class Derived, class T>
 class SendingSink : public Operator<Derived, T, Nothing> {
  protected:
   struct Item {
+    template <class U>
+    Item(Flight in_flight, U&& element, Token of_element)
+        : flight(std::move(in_flight)), value(keep<T>(std::forward<U>(element))), token(std::move(of_element)) {}
+    // An element that still has its token is destroyed with the sink, before it has arrived or failed.
+    ~Item() { token.mark_not_done(); }
+
     Flight flight;  // destroyed last, so that all tokens are released when drain() returns
     T value;
     Token token;
@@ -73,7 +79,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    auto item = std::make_unique<Item>(Item{Flight(this->graph()), keep<T>(std::forward<U>(value)), delivery.token()});
+    auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.token());
     if (in_flight_ < max_in_flight_ && waiting_.empty()) return send_item(std::move(item));
     waiting_.push_back({std::move(item), delivery.hold()});
   }
@@ -142,7 +148,11 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     }
     if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
     --in_flight_;
-    if (error) failed(std::move(item), std::move(error));
+    if (error) {
+      failed(std::move(item), std::move(error));
+    } else {
+      item->token = {};
+    }
     item.reset();
     while (in_flight_ < max_in_flight_ && !waiting_.empty()) {
       auto next = std::move(waiting_.front());
@@ -163,7 +173,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
       }));
       return;
     }
-    Delivery delivery(item->token);
+    Delivery delivery(std::move(item->token));
     std::any element;
     if constexpr (kRetriable<T>) {
       if (this->is_careful()) element = std::move(item->value);

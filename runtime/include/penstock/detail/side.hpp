@@ -60,7 +60,10 @@ class Side {
     return items_.size() < maxsize ? Delivery() : std::move(items_[maxsize - 1].delivery);
   }
 
-  void drop() { const auto dropped = std::exchange(items_, {}); }
+  // The elements will never get partners. They are not at fault, so a source that commits must emit them again.
+  void drop() {
+    for (const Item& item : std::exchange(items_, {})) item.token.mark_not_done();
+  }
 
   bool any_waits(std::size_t maxsize) const { return items_.size() > maxsize; }
   // Removes the elements of waiting emits, which fail. Returns false if there are none.

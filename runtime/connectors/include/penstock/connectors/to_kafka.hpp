@@ -13,7 +13,7 @@
 // The sink is idempotent by default (enable.idempotence): when librdkafka resends elements, they are neither duplicated
 // nor reordered. After a crash, a program does write the results of uncommitted messages again.
 //
-// Destroying the sink or its graph drops the elements in flight: call drain() or close() first.
+// Destroying the sink or its graph drops the elements in flight, which are not done: call drain() or close() first.
 //
 // Parameters:
 // - topic: the name of the topic.
