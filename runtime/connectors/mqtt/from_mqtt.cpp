@@ -1,6 +1,7 @@
 #include <mosquitto.h>
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <exception>
 #include <utility>
@@ -50,6 +51,8 @@ class Subscriber final : public Events {
   Subscriber(std::vector<std::string> filters, const FromMqttOptions& options)
       : filters_(std::move(filters)),
         qos_(options.qos),
+        has_session_(!options.client_id.empty() && options.qos > 0),
+        reconnect_(options.reconnect),
         limit_(options),
         max_bytes_(options.max_waiting_bytes),
         connection_(std::make_shared<Connection>(settings_of(kFromMqtt, options))) {}
@@ -70,6 +73,7 @@ class Subscriber final : public Events {
   void begin() {
     error_ = nullptr;
     stopped_ = false;
+    *outage_ = false;
   }
   void open(std::shared_ptr<Loop> loop) {
     if (stopped_) return;
@@ -102,6 +106,24 @@ class Subscriber final : public Events {
   }
 
   void note_delivery(Duration took) { limit_.note_delivery(took); }
+
+  // The token of the next message. Without a session, stopping would lose more messages than an outage does.
+  Token token() const {
+    if (!has_session_) return {};
+    return Token::with_result([outage = outage_](bool done) {
+      if (!done) *outage = true;
+    });
+  }
+  // Otherwise the source would acknowledge and lose all messages that the broker has stored.
+  void throw_after_an_outage() const {
+    if (!*outage_ || stopped_) return;
+    const std::string text =
+        "stopping, because a message could not be delivered. The broker keeps further messages: call start() or "
+        "restart the program to receive them";
+    // Also a notice, because the errors of the elements may have used up the rate limit of the log.
+    detail::notice(reconnect_, kFromMqtt, text);
+    throw Unavailable(std::string(kFromMqtt) + ": " + text);
+  }
 
   // Throws the error that ended the subscription, if there was one.
   void rethrow() const {
@@ -140,12 +162,15 @@ class Subscriber final : public Events {
 
   const std::vector<std::string> filters_;
   const int qos_;
+  const bool has_session_;  // whether the broker keeps messages while the source is disconnected
+  const ReconnectOptions reconnect_;
   WaitingLimit limit_;
   const std::size_t max_bytes_;
   std::deque<MqttMessage> waiting_;
   std::size_t bytes_ = 0;
   bool subscribed_ = false;
   bool stopped_ = false;
+  const std::shared_ptr<std::atomic<bool>> outage_ = std::make_shared<std::atomic<bool>>(false);
   std::exception_ptr error_;
   absl::AnyInvocable<void()> on_change_;
   const std::shared_ptr<Connection> connection_;
@@ -176,10 +201,13 @@ asio::awaitable<void> emit_messages(Emitter<MqttMessage> out, std::shared_ptr<Su
   const auto loop = out.loop();
   const Opened opened(subscriber, loop);
   for (;;) {
-    while (auto message = subscriber->take()) {
+    subscriber->throw_after_an_outage();
+    if (auto message = subscriber->take()) {
       const TimePoint begin = loop->now();
-      co_await out.emit(std::move(*message));
+      Token token = subscriber->token();
+      co_await out.emit(std::move(*message), std::move(token));
       subscriber->note_delivery(loop->now() - begin);
+      continue;
     }
     subscriber->rethrow();
     if (subscriber->has_stopped()) co_return;

@@ -70,6 +70,7 @@ class MessageConnection : public net::ReadingConnection {
   }
 
   tcp::socket& socket() override { return socket_.socket(); }
+  bool peer_resends() const override { return resends_; }
 
   boost::asio::awaitable<void> shake_hands() {
     socket_.expires_after(kServerHandshake);
@@ -78,7 +79,9 @@ class MessageConnection : public net::ReadingConnection {
     co_await http::async_read(socket_, buffer, request, boost::asio::use_awaitable);
     socket_.expires_never();
     requested_ = true;
-    if (request[net::kPongHeader] == net::kPongAfterDelivery) ahead_ = 0;
+    // The to_websocket() of earlier releases has no header of its own.
+    resends_ = request[net::kPongHeader] == net::kPongAfterDelivery;
+    if (resends_ || request[http::field::user_agent].starts_with("Boost.Beast")) ahead_ = 0;
     // No idle timeout: while the stream is slow, nothing is read, and the peer would seem to be disconnected.
     stream_.set_option(websocket::stream_base::timeout{kServerHandshake, websocket::stream_base::none(), false});
     stream_.read_message_max(max_bytes_);
@@ -97,6 +100,7 @@ class MessageConnection : public net::ReadingConnection {
   const std::size_t max_bytes_;
   std::size_t ahead_;
   bool requested_ = false;  // whether the request of the handshake was read
+  bool resends_ = false;
   bool closing_ = false;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "penstock/error.hpp"
 #include "penstock/log.hpp"
 
 namespace penstock::net {
@@ -69,9 +70,10 @@ void ReadingConnection::post_next() {
       bytes_ -= bytes;
       continue;
     }
-    letter.delivered = [self = shared_from_this(), bytes](detail::Flight, const std::exception_ptr&) {
+    letter.delivered = [self = shared_from_this(), bytes](detail::Flight, const std::exception_ptr& failure) {
       self->bytes_ -= bytes;
       self->posted_ = false;
+      if (self->peer_resends() && is_outage(failure)) return self->close();
       self->post_next();
       self->wake_.cancel();
     };

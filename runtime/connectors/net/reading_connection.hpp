@@ -33,6 +33,8 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   virtual void say_goodbye() = 0;
   virtual void hang_up() = 0;
   virtual tcp::socket& socket() = 0;
+  // Whether the peer sends elements again if the connection ends before they are confirmed.
+  virtual bool peer_resends() const { return false; }
 
   // Stores a piece, and waits until at most `ahead` bytes are undelivered. Returns whether to read more.
   boost::asio::awaitable<bool> keep(std::string piece, std::size_t ahead);

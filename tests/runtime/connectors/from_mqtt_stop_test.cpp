@@ -65,6 +65,30 @@ TEST_P(StoppedMqtt, LeavesExactlyTheUndeliveredMessagesToTheNextRun) {
   EXPECT_THAT(notices.values(), IsEmpty());
 }
 
+TEST_P(StoppedMqtt, AnOutageStopsTheSourceSoThatOnlyOneMessageIsLost) {
+  publish();
+  const auto source = subscriber("meter");
+  Inbox<std::string> errors;
+  source.set_error_handler([&](std::exception_ptr error) { errors.add(what(error)); });
+  std::atomic<bool> down{true};
+  source.sink([&](const MqttMessage& message) {
+    if (down) throw Unavailable("down");
+    payloads.add(message.payload);
+  });
+  source.start();
+  EXPECT_EQ(errors.next(), "down");
+  EXPECT_THAT(errors.next(), ::testing::HasSubstr("from_mqtt(): stopping"));
+  down = false;
+  source.start();
+  ASSERT_TRUE(payloads.is([](const auto& all) { return !all.empty() && all.back() == "499"; }));
+  source.stop();
+  EXPECT_THROW(source.drain(), Unavailable);
+  const auto all = payloads.values();
+  std::set<std::string> distinct(all.begin(), all.end());
+  distinct.erase("0");  // which comes again if the broker has missed its acknowledgement
+  EXPECT_EQ(distinct.size(), 499U);
+}
+
 TEST_P(StoppedMqtt, CloseEndsTheStreamAfterTheAcknowledgedMessages) {
   publish();
   const auto source = subscriber("meter");

@@ -123,6 +123,29 @@ TEST(FromWebsocket, ReadsOnlyUpToMaxWaitingBytes) {
   EXPECT_THAT(server.elements->next(100), ::testing::Each(""));
 }
 
+TEST(FromWebsocket, LetsToWebsocketResendAMessageThatMetAnOutage) {
+  LoopThread thread;
+  Inbox<std::uint16_t> ports;
+  Inbox<std::string> written;
+  std::atomic<bool> down{true};
+  const auto server = from_websocket(0, {.on_listen = ports.note(), .loop = thread});
+  server.set_error_handler([](std::exception_ptr) {});
+  server.sink([&](const std::string& message) {
+    if (down.exchange(false)) throw Unavailable("the disk is full");
+    written.add(message);
+  });
+  server.start();
+  Stream<std::string> sender(thread);
+  sender.pipe(
+      to_websocket("ws://127.0.0.1:" + std::to_string(ports.next()), {.reconnect = {.on_notice = [](auto) {}}}));
+  sender.emit("a");
+  sender.emit("b");
+  sender.close();
+  EXPECT_THAT(written.values(), ElementsAre("a", "b"));
+  server.stop();
+  EXPECT_THROW(server.drain(), Unavailable);
+}
+
 TEST(FromWebsocket, DropsAnIncompleteMessage) {
   Running<std::string> server(websocket_with());
   auto rude = client_of(server, "break_off");

@@ -12,7 +12,8 @@
 // messages, and the client may give up. To prevent that, raise the limit or turn the client's timeout off, for example
 // with ping_timeout=None in Python's websockets. A function that blocks the loop also delays the answers.
 //
-// to_websocket() is the exception: it gets the answer to a ping only when its earlier messages have been delivered.
+// to_websocket() is the exception: it gets the answer to a ping only when its earlier messages have been delivered. If
+// the emit() of one fails because of an outage (error.hpp), the connection is closed, and to_websocket() resends it.
 //
 // stop() and close() close the port, and send a close frame with code 1001 to each client. Clients have 1 s to
 // acknowledge it. The source delivers all messages that arrive until then, up to 16 MiB more from each connection.

@@ -30,6 +30,9 @@
 // received again. At QoS 2, a message takes two steps: if the program exits while the broker is unreachable, it also
 // loses the messages between these steps.
 //
+// With a client_id and QoS 1 or 2, the source stops when a message has failed because of an outage (error.hpp). The
+// broker then keeps further messages, and start() continues with those that wait in the source.
+//
 // The broker keeps the subscriptions of a client_id, including those that an earlier run of the program made with other
 // filters.
 //
