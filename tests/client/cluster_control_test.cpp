@@ -51,32 +51,45 @@ TEST_F(Timeouts, DoNotAffectTasksThatFinishInTime) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(all[i].get(), i);
 }
 
+// Every attempt is endless, because a busy machine could make a short one time out too. core_test.cpp has a retry that
+// succeeds.
 TEST_F(Timeouts, MayBeRetried) {
   static std::atomic<int> runs{0};
   runs = 0;
-  // On a busy machine, even a short attempt may time out.
-  const auto future = client.with({.retries = 50, .timeout = 50ms}).submit([] { return ++runs < 3 ? endless() : 7; });
-  EXPECT_EQ(future.get(), 7);
-  EXPECT_GE(runs, 3);
+  const auto future =
+      client.with({.retries = 2, .timeout = 50ms, .grace = 1h}).submit([] { return ++runs, endless(); });
+  EXPECT_THROW(future.get(), TaskTimedOut);
+  EXPECT_EQ(runs, 3);
 }
 
 TEST_F(Timeouts, ApplyToOneMapOfAStream) {
+  static std::atomic<int> before, runs;
+  before = runs = 0;
   Stream<int> source;
-  std::vector<std::string> errors;
-  auto out = source.scatter(client)
-                 .map([](int x) { return x + 1; })
-                 .map([](int x) { return x == 3 ? endless() : x; })
-                 .with({.retries = 9, .timeout = 50ms})  // on a busy machine, even a short attempt may time out
-                 .map([](int x) {
-                   std::this_thread::sleep_for(x == 2 ? 100ms : 0ms);  // only for one of them
-                   return x;
-                 })
-                 .gather()
-                 .on_error(ErrorPolicy::skip())
-                 .sink_to_vector();
-  for (int x = 1; x <= 3; ++x) source.emit(x);
+  source.scatter(client)
+      .map([](int x) {
+        std::this_thread::sleep_for(100ms);  // longer than the timeout of the next map
+        if (!this_task::stop_token().stop_requested()) ++before;
+        return x;
+      })
+      .map([](int) { return ++runs, endless(); })
+      .with({.timeout = 50ms, .grace = 1h})
+      .gather()
+      .sink([](int) { ADD_FAILURE() << "it did not time out"; });
+  EXPECT_THROW((source.emit(1), source.drain()), TaskTimedOut);
+  EXPECT_EQ(before, 1);
+  EXPECT_EQ(runs, 1);
+}
+
+TEST_F(Timeouts, OfOneMapDoNotCoverTheMapsAroundIt) {
+  const auto add_one = [](int x) { return x + 1; };
+  Stream<int> source;
+  auto out =
+      source.scatter(client).map(add_one).map(add_one).with({.timeout = 1h}).map(add_one).gather().sink_to_vector();
+  source.emit(1);
   source.drain();
-  EXPECT_THAT(out.values(), ElementsAre(2, 4));
+  EXPECT_THAT(out.values(), ElementsAre(4));
+  EXPECT_EQ(client.list_workers().at(0).done, 3u) << "each map must be a separate task";
 }
 
 TEST_F(Timeouts, ThatAreNegativeAreRefused) {
@@ -307,6 +320,29 @@ TEST(Fairness, ClientsShareByWeight) {
   // arrived.
   EXPECT_LT(share_of_light, 150);
   EXPECT_GT(share_of_light, 40);
+}
+
+TEST(Retries, ARetriedTaskRunsBeforeThoseSubmittedAfterIt) {
+  auto one = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 1, .threads = 1, .dashboard = false});
+  static std::atomic<int> finished;
+  finished = 0;
+  const auto run = [](int x, const std::string& door) {
+    std::this_thread::sleep_for(30ms);  // a worker gets shorter tasks in advance
+    wait_at(door);
+    if (x == 0 && this_task::attempt() == 1) throw std::runtime_error("the first time");
+    return finished++;
+  };
+  const Door first, others;
+  std::vector<Future<int>> order;
+  const Client retrying = one.with({.retries = 1, .batch = 1});
+  for (int x = 0; x < 5; ++x) order.push_back(retrying.submit(run, x, (x == 0 ? first : others).name()));
+  one.list_workers();  // the scheduler answers after it has read all tasks
+  first.open();
+  ASSERT_TRUE(others.is_reached());  // task 1 has the thread before the client knows of the failure
+  one.list_workers();                // the client has read the failure
+  one.list_workers();                // the scheduler has read the retry
+  others.open();
+  EXPECT_THAT(one.gather(order), ElementsAre(1, 0, 2, 3, 4));
 }
 
 // With one worker that has one thread, the tasks of a stream must run in this order.

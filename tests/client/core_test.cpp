@@ -170,6 +170,17 @@ TEST_F(ClientCoreRules, ARetriedTaskKeepsItsPosition) {
   EXPECT_THAT(handle(OutcomeArrived{SendId{4}, raised()}), ElementsAre("failed: no, can rerun"));
 }
 
+TEST_F(ClientCoreRules, ATaskThatTimesOutTwiceGetsTheResultOfItsThirdAttempt) {
+  EXPECT_THAT(submit("a"), ElementsAre("plan 1", "task 1 at 256: a"));
+  handle(Written{});
+  EXPECT_THAT(handle(OutcomeArrived{SendId{1}, failed({FailureKind::kTimedOut})}), ElementsAre("task 2 at 256: a"));
+  handle(Written{});
+  EXPECT_THAT(handle(OutcomeArrived{SendId{2}, failed({FailureKind::kTimedOut})}), ElementsAre("task 3 at 256: a"));
+  handle(Written{});
+  EXPECT_THAT(handle(OutcomeArrived{SendId{3}, std::string("7")}), ElementsAre("value 7"));
+  EXPECT_THAT(wait(1h), IsEmpty());
+}
+
 TEST_F(ClientCoreRules, APauseSurvivesAReconnect) {
   make_plan(2, {"g", 1, 10s, 1});
   submit("a", true, 2);

@@ -137,14 +137,19 @@ TEST_F(DistributedNodes, APartitionMayBeLargerThanTheInFlightLimit) {
 }
 
 TEST_F(DistributedNodes, PartitionsTimeOut) {
-  auto out = scattered.partition(10, {.timeout = 20ms}).gather().sink_to_vector();
-  const auto start = std::chrono::steady_clock::now();
-  for (int x : {1, 2}) {
-    source.emit(x);
-    source.drain();
-  }
-  EXPECT_GE(std::chrono::steady_clock::now() - start, 40ms);
-  EXPECT_THAT(out.values(), ElementsAre(ElementsAre(1), ElementsAre(2)));
+  VirtualLoop loop;
+  ClientOptions with_loop;
+  with_loop.loop = loop;
+  Stream<int> numbers(loop);
+  auto out = numbers.scatter(Client::connect(client.address(), with_loop))
+                 .partition(10, {.timeout = 20s})
+                 .gather()
+                 .sink_to_vector();
+  numbers.emit(1);
+  numbers.emit(2);
+  numbers.drain();
+  EXPECT_THAT(out.values(), ElementsAre(ElementsAre(1, 2)));
+  EXPECT_EQ(loop.elapsed(), 20s);
 }
 
 TEST_F(DistributedNodes, PartitionsByKey) {

@@ -202,12 +202,16 @@ TEST_F(Futures, CancelsMany) {
 }
 
 TEST_F(Futures, ComeInTheOrderOfCompletion) {
+  const Door last;
+  const Client singly = client.with({.batch = 1});
+  const std::vector futures{singly.submit(when_open, 400, last.name()), singly.submit(add, 0, 1),
+                            singly.submit(when_open, 200, door.name())};
   std::vector<int> order;
-  for (const auto& future : as_completed(late_and_early())) {
+  for (const auto& future : as_completed(futures)) {
     order.push_back(future.get());
-    door.open();
+    (order.size() == 1 ? door : last).open();
   }
-  EXPECT_THAT(order, ElementsAre(2, 1));
+  EXPECT_THAT(order, ElementsAre(1, 200, 400));
 }
 
 TEST_F(Futures, ManyComeEachOnce) {
@@ -346,22 +350,6 @@ TEST_F(Futures, TellTheFunctionWhichAttemptItIs) {
       EXPECT_EQ(error.attempt(), 3u);
     }
   }
-}
-
-TEST_F(FuturesHere, ARetriedTaskRunsBeforeThoseSubmittedAfterIt) {
-  auto one = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 1, .dashboard = false});
-  static std::atomic<int> finished;
-  finished = 0;
-  const auto run = [](int x) {
-    std::this_thread::sleep_for(20ms);  // long enough that the worker gets the tasks one after the other
-    if (x == 0 && this_task::attempt() == 1) throw std::runtime_error("the first time");
-    return finished++;
-  };
-  std::vector<int> numbers(500);
-  std::iota(numbers.begin(), numbers.end(), 0);
-  const auto order = one.with({.retries = 1}).map(run, numbers);
-  EXPECT_LT(order.front().get(), 250);  // 1 or 2, unless this process was suspended
-  one.cancel(order);
 }
 
 TEST_F(Futures, OneThatWaitsForItsNextAttemptCanBeCancelled) {

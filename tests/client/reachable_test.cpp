@@ -44,16 +44,19 @@ TEST(LocalCluster, AcceptsATokenOfAnyBytes) {
   EXPECT_EQ(client.submit([] { return 42; }).get(), 42);
 }
 
-TEST(Scheduler, ThatSendsGarbageIsAskedAgainUntilTheTimeout) {
-  // A busy machine needs a longer timeout for three attempts.
-  for (const int milliseconds : {500, 2'000, 8'000}) {
-    GarbageServer scheduler;
-    EXPECT_THAT(
-        [&] { Client::connect(scheduler.address(), {.connect_timeout = std::chrono::milliseconds(milliseconds)}); },
-        testing::ThrowsMessage<Error>(HasSubstr("no scheduler at " + scheduler.address())));
-    if (scheduler.calls() >= 3) return;
-  }
-  FAIL() << "the client did not try three times";
+// dialler_test.cpp has the times of the attempts.
+TEST(Scheduler, ThatSendsGarbageIsAskedAgain) {
+  GarbageServer scheduler;
+  scheduler.refuse_after(3);
+  EXPECT_THAT([&] { Client::connect(scheduler.address(), {.connect_timeout = std::chrono::minutes(1)}); },
+              testing::ThrowsMessage<Error>(HasSubstr("enough garbage")));
+  EXPECT_EQ(scheduler.calls(), 4);
+}
+
+TEST(Scheduler, ThatSendsGarbageIsGivenUpAfterTheTimeout) {
+  GarbageServer scheduler;
+  EXPECT_THAT([&] { Client::connect(scheduler.address(), {.connect_timeout = std::chrono::milliseconds(500)}); },
+              testing::ThrowsMessage<Error>(HasSubstr("no scheduler at " + scheduler.address())));
 }
 
 // A proxy for the web cannot reach the machines of a cluster. No server listens on port 9.

@@ -142,6 +142,18 @@ TEST_F(DiallerTest, GivesUpAfterItsTimeouts) {
   EXPECT_EQ(now_, TimePoint(1h) + 3s);
 }
 
+TEST_F(DiallerTest, DialsAgainUntilTheFirstTimeout) {
+  dialler_.emplace(Policy{.first_timeout = 500ms});
+  const TimePoint start = now_;
+  EXPECT_EQ(handle(Start{}), "dial");
+  EXPECT_EQ(handle(lost()), "lost: broken");
+  for (const Duration time : {50ms, 150ms, 350ms, 500ms}) {
+    EXPECT_EQ(wait(), "dial");
+    EXPECT_EQ(now_ - start, time);
+    EXPECT_EQ(handle(lost()), time < 500ms ? "" : over(Ending::kAbandoned, "broken"));
+  }
+}
+
 TEST_F(DiallerTest, LeavesWhenItsConnectionEnds) {
   connect();
   EXPECT_EQ(handle(Leave{}), "");

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <limits>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -27,6 +28,12 @@ class GarbageServer final : public grpc::CallbackGenericService {
 
   std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
 
+  // Refuses all calls after the first `count`, as a scheduler refuses a wrong token.
+  void refuse_after(int count) {
+    const std::lock_guard lock(mutex_);
+    garbage_calls_ = count;
+  }
+
   int calls() {
     const std::lock_guard lock(mutex_);
     return calls_;
@@ -41,6 +48,7 @@ class GarbageServer final : public grpc::CallbackGenericService {
  private:
   struct Answer final : grpc::ServerGenericBidiReactor {
     Answer() { StartWriteAndFinish(&bytes, {}, grpc::Status::OK); }
+    explicit Answer(const grpc::Status& refusal) { Finish(refusal); }
     void OnDone() override { delete this; }
     const grpc::Slice garbage{std::string("\xff\xff garbage")};
     const grpc::ByteBuffer bytes{&garbage, 1};
@@ -50,6 +58,7 @@ class GarbageServer final : public grpc::CallbackGenericService {
     const std::lock_guard lock(mutex_);
     ++calls_;
     called_.notify_all();
+    if (calls_ > garbage_calls_) return new Answer({grpc::StatusCode::UNAUTHENTICATED, "enough garbage"});
     return new Answer;
   }
 
@@ -57,6 +66,7 @@ class GarbageServer final : public grpc::CallbackGenericService {
   std::mutex mutex_;
   std::condition_variable called_;
   int calls_ = 0;
+  int garbage_calls_ = std::numeric_limits<int>::max();
   std::unique_ptr<grpc::Server> server_;
 };
 
