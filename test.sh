@@ -1,23 +1,21 @@
 #!/usr/bin/env bash
 # Usage: ./test.sh [CTEST OPTIONS...]
-# Installs missing packages, builds Penstock, and runs all tests.
+# Installs missing packages, builds Penstock, and runs all tests and linters.
 set -euo pipefail
 cd "$(dirname "$0")"
 say() { echo "==> $*"; }
 
 say "installing missing packages"
-deploy/install-packages.sh build test
+deploy/install-packages.sh build test lint
+tests/lint/install.sh
 say "building (dev)"
 if [ $# = 0 ]; then
   # This mostly waits for downloads, so it runs beside the compiler. If it fails, the test deploy_base says why.
   tests/integration/deploy_test.sh --base >/dev/null 2>&1 &
   trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 fi
-mkdir -p build/preload
-gcc -O2 -shared -fPIC tests/compiler/huge_pages.c -o build/preload/huge_pages.so
-export PATH=$PATH:$PWD/tests/compiler CCACHE_PREFIX=${CCACHE_PREFIX:-with-fast-memory}
 cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF
 cmake --build --preset dev
 wait
 say "testing"
-ctest --preset dev "$@" | python3 tests/report.py
+PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev "$@" | python3 tests/report.py

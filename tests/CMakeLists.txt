@@ -1,4 +1,4 @@
-# The folders of the tests correspond to those of the sources. Labels: unit, sim, integration, browser, deploy.
+# The folders of the tests correspond to those of the sources. Labels: unit, sim, integration, browser, deploy, lint.
 find_package(GTest REQUIRED)
 # Prefers the system's Python, because only that one finds packages such as python3-markdown.
 find_program(Python3_EXECUTABLE python3 HINTS /usr/bin REQUIRED)
@@ -85,7 +85,8 @@ if(PENSTOCK_BUILD_CLUSTER)
   include(integration/deploy.cmake)
 endif()
 
+add_subdirectory(lint)
 add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy_test.py)
-set_tests_properties(tidy PROPERTIES LABELS unit)
+set_tests_properties(tidy PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 add_test(NAME release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/release_test.sh)
 set_tests_properties(release PROPERTIES LABELS unit TIMEOUT 120)

@@ -9,10 +9,14 @@ import sys
 
 import prose
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lint"))
+import tools
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMIT = 500  # lines of one file
 # Headers that declare one public class. They and the .proto files may be longer, because no split would help a reader.
 ONE_CLASS = ("stream_class.hpp", "distributed_stream.hpp", "client.hpp")
+FORMATTER = "clang-format-16"  # other versions format some lines differently
 breaches = []
 
 
@@ -170,10 +174,9 @@ def squeeze(text):
 
 
 def check_format():
-    """Other versions than 16 format some lines differently."""
-    tool = shutil.which("clang-format-16")
+    tool = shutil.which(FORMATTER)
     if not tool:
-        return
+        return  # main() reports this after the other rules
     found = subprocess.run([tool, "--dry-run", *sources("runtime", "client", "scheduler", "worker", "proto", "tests",
                                                         "examples")],
                            capture_output=True, text=True, check=False).stderr
@@ -245,6 +248,8 @@ def main():
     for name, check in list(globals().items()):
         if name.startswith("check_"):
             check()
+    if not breaches and not shutil.which(FORMATTER):
+        tools.missing(FORMATTER)
     print("\n".join(breaches) or "all rules are kept")
     sys.exit(1 if breaches else 0)
 

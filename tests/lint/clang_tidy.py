@@ -1,0 +1,147 @@
+"""Runs clang-tidy on new C++ files.
+
+Most of its time goes into the headers of libraries. So the new sources that CMake compiles together are also checked
+together, as one unit, with the new headers that they include. A unit that has passed is checked again only if one of
+its files has changed.
+"""
+
+import dataclasses
+import functools
+import hashlib
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import time
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import tools
+
+CONFIG = Path(__file__).resolve().with_name("clang-tidy.yaml")
+MAX_JOBS = 8  # each needs up to 2 GB of memory
+FINDING = re.compile(r"^(?:(.+?):\d+:\d+: )?(warning|error): .*(?:\n(?!(?:.+?:\d+:\d+: )?(?:warning|error): ).*)*", re.M)
+
+
+@dataclasses.dataclass
+class Unit:
+    flags: list[str]
+    sources: list[Path]
+    headers: list[Path] = dataclasses.field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        folders = (Path(re.sub("^-(I|isystem)", "", flag)) for flag in self.flags if flag.startswith(("-I", "-isystem")))
+        self.folders = tuple(folder for folder in folders if not folder.is_relative_to("/usr/include"))
+
+    def reach(self, files: Iterable[Path]) -> set[Path]:
+        """Returns the files and all files that they include, except those of the system."""
+        found, todo = set(), list(files)
+        while todo:
+            if (file := todo.pop()) not in found:
+                found.add(file)
+                todo += includes(file, self.folders)
+        return found
+
+
+@functools.cache
+def includes(file: Path, folders: tuple[Path, ...]) -> list[Path]:
+    names = re.findall(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', file.read_text(errors="replace"), re.M)
+    return [path.resolve() for name in names for folder in (file.parent, *folders) if (path := folder / name).is_file()]
+
+
+def flags_of(command: str) -> list[str]:
+    """Returns the options that change the meaning of the code. clang does not know all other options of GCC."""
+    words = iter(shlex.split(command))
+    joined = (word + next(words) if word in ("-I", "-isystem") else word for word in words)
+    return [word for word in joined if word.startswith(("-I", "-isystem", "-D", "-U", "-std=", "-pthread"))]
+
+
+def compiled_units(build: Path) -> Iterator[Unit]:
+    database = build / "compile_commands.json"
+    if not database.exists():
+        tools.missing(str(database))
+    for entry in json.loads(database.read_text()):
+        file = Path(entry["file"])
+        names = re.findall(r'#include "(.+)"', file.read_text()) if file.parent.name == "Unity" else [file]
+        yield Unit(flags_of(entry["command"]), [Path(name).resolve() for name in names])
+
+
+def units_of(build: Path, files: list[Path]) -> list[Unit]:
+    """Puts each file into one unit."""
+    sources = {file for file in files if file.suffix not in (".hpp", ".h")}
+    headers = set(files) - sources
+    units, all_flags = [], {}
+    for unit in compiled_units(build):
+        all_flags |= dict.fromkeys(flag for flag in unit.flags if not flag.startswith("-std=") and "NDEBUG" not in flag)
+        unit.sources = [source for source in unit.sources if source in sources]
+        sources -= set(unit.sources)
+        if unit.sources:
+            units.append(unit)
+    # Files outside of this build, such as benchmarks, get the options of all targets.
+    general = [*all_flags, "-std=c++20"]
+    units += [Unit([] if source.suffix == ".c" else general, [source]) for source in sorted(sources)]
+    for unit in units:
+        unit.headers = sorted(headers & unit.reach(unit.sources))
+        headers -= set(unit.headers)
+    for folder in sorted({header.parent for header in headers}):
+        units.append(Unit(general, [], sorted(header for header in headers if header.parent == folder)))
+    return units
+
+
+def digest(tool: str, unit: Unit) -> str:
+    summary = hashlib.sha256(repr((unit, os.stat(tool).st_mtime)).encode())
+    for file in sorted(unit.reach(unit.sources + unit.headers) | {CONFIG, Path(__file__).resolve()}):
+        summary.update(hashlib.sha256(file.read_bytes()).digest())
+    return summary.hexdigest()
+
+
+def prepare(unit: Unit, folder: Path) -> list[str]:
+    """Writes the main file of a unit, and returns the arguments that check it.
+
+    The analyzer skips included files, except .cpp files that a file named UnifiedSource includes directly. So header
+    number N is replaced by a copy, N.cpp, which the main file includes before the headers that need it.
+    """
+    included, flags = [], list(unit.flags)
+    for number, header in sorted(enumerate(unit.headers), key=lambda pair: len(unit.reach([pair[1]]))):
+        copy, forward = folder / f"{number}.cpp", folder / f"{number}.hpp"
+        shutil.copy(header, copy)
+        forward.write_text(f'#include "{copy}"\n')
+        included.append(copy)
+        flags += ["-Xclang", "-remap-file", "-Xclang", f"{header};{forward}", f"-iquote{header.parent}"]
+    main = folder / ("UnifiedSource.c" if unit.sources and unit.sources[0].suffix == ".c" else "UnifiedSource.cpp")
+    main.write_text("".join(f'#include "{file}"\n' for file in included + unit.sources))
+    return [str(main), "--", *flags]
+
+
+def check_unit(tool: str, root: Path, folder: Path, unit: Unit) -> list[str]:
+    if (folder / "passed").exists():
+        return []
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    files = unit.sources + unit.headers
+    start = time.monotonic()
+    result = subprocess.run([tool, "--quiet", f"--config-file={CONFIG}", *prepare(unit, folder)],
+                            capture_output=True, text=True, errors="replace", check=False)
+    print(f"{time.monotonic() - start:5.1f} s: {files[0].relative_to(root)} and {len(files) - 1} more", flush=True)
+    output = re.sub(rf"{re.escape(str(folder))}/(\d+)\.cpp", lambda copy: str(unit.headers[int(copy[1])]), result.stdout)
+    must_not_compile = files[0].is_relative_to(root / "tests/compile_fail")
+    findings = [found[0].rstrip() for found in FINDING.finditer(output)
+                if (not must_not_compile if found[2] == "error" else found[1] and Path(found[1]).resolve() in files)]
+    if not findings and result.returncode != 0 and not (must_not_compile and result.returncode == 1):
+        findings = [f"{files[0]}: clang-tidy failed with status {result.returncode}\n{result.stderr}"]
+    if not findings:
+        (folder / "passed").touch()
+    return findings
+
+
+def check(tool: str, root: Path, build: Path, files: list[Path]) -> list[str]:
+    cache = build / "lint/clang-tidy"
+    units = {cache / digest(tool, unit): unit for unit in units_of(build, files)}
+    for outdated in set(cache.glob("*")) - set(units):
+        shutil.rmtree(outdated)
+    with ThreadPoolExecutor(min(len(os.sched_getaffinity(0)), MAX_JOBS)) as pool:
+        results = pool.map(lambda folder: check_unit(tool, root, folder, units[folder]), units)
+        return [finding for findings in results for finding in findings]
