@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: tests/deploy/github_test.sh
-# Checks the workflow and the templates in .github. Installs check-jsonschema from PyPI into a temporary folder.
+# Checks the workflows and the templates in .github. Installs check-jsonschema from PyPI into a temporary folder.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 deploy/install-packages.sh bench  # python3-venv
