@@ -21,6 +21,25 @@ namespace penstock {
 
 // A number of elements, bytes or threads. Negative numbers throw Error.
 class Size {
+ private:
+  // These come first, because clang needs their definitions before the constructors that use them.
+  template <class Number>
+  static constexpr std::integral auto integer(const Number& number) {
+    const auto plain = +number;  // also of an enumeration, or of a class that converts to a number
+    if constexpr (std::is_floating_point_v<decltype(+number)>) {
+      if (plain != plain) return std::int64_t{0};
+      return plain >= 0x1p63    ? std::numeric_limits<std::int64_t>::max()
+             : plain <= -0x1p63 ? std::numeric_limits<std::int64_t>::min()
+                                : static_cast<std::int64_t>(plain);
+    } else {
+      return plain;
+    }
+  }
+
+  template <std::integral Integer>
+  constexpr Size(Integer integer, std::nullptr_t)
+      : negative_(std::cmp_less(integer, 0)), value_(static_cast<std::size_t>(integer)) {}
+
  public:
   // Zero.
   constexpr Size() : Size(0, nullptr) {}
@@ -91,23 +110,6 @@ class Size {
 
  private:
   constexpr std::size_t value() const { return *this; }
-
-  template <class Number>
-  static constexpr std::integral auto integer(const Number& number) {
-    const auto plain = +number;  // also of an enumeration, or of a class that converts to a number
-    if constexpr (std::is_floating_point_v<decltype(+number)>) {
-      if (plain != plain) return std::int64_t{0};
-      return plain >= 0x1p63    ? std::numeric_limits<std::int64_t>::max()
-             : plain <= -0x1p63 ? std::numeric_limits<std::int64_t>::min()
-                                : static_cast<std::int64_t>(plain);
-    } else {
-      return plain;
-    }
-  }
-
-  template <std::integral Integer>
-  constexpr Size(Integer integer, std::nullptr_t)
-      : negative_(std::cmp_less(integer, 0)), value_(static_cast<std::size_t>(integer)) {}
 
   [[noreturn]] void refuse(std::string_view what, std::size_t least) const;
 
