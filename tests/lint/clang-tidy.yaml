@@ -35,6 +35,7 @@ Checks: >
   clang-analyzer-unix.*
 CheckOptions:
   performance-move-const-arg.CheckTriviallyCopyableMove: false
+  performance-unnecessary-value-param.AllowedTypes: exception_ptr  # handlers take it by value, as in Asio
 HeaderFilterRegex: '.*'  # clang_tidy.py drops the findings in exempt files
 ExtraArgs: [
   -DASIO_HAS_CO_AWAIT, -DBOOST_ASIO_HAS_CO_AWAIT,  # Asio 1.22 does not detect the coroutines of clang
