@@ -50,10 +50,12 @@ class Source : public Stream<T> {
 
   // Sets what happens when this source fails: see failure.hpp. Returns the same source.
   Source on_error(ErrorPolicy policy) const& { return this->with_policy(*this, std::move(policy)); }
+  // The same for a variable. Returns a reference to it.
   Source& on_error(ErrorPolicy policy) & { return this->with_policy(*this, std::move(policy)); }
 
   // Sets the name that errors, logs and pictures show. Returns the same source.
   Source named(std::string name) const& { return this->with_name(*this, std::move(name)); }
+  // The same for a variable. Returns a reference to it.
   Source& named(std::string name) & { return this->with_name(*this, std::move(name)); }
 
  private:

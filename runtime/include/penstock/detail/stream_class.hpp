@@ -174,9 +174,11 @@ class Sink : public NodeHandle {
   using NodeHandle::NodeHandle;
   // Sets what happens to elements that fail: see failure.hpp. Returns the same sink.
   Sink on_error(ErrorPolicy policy) const& { return with_policy(*this, std::move(policy)); }
+  // The same for a variable. Returns a reference to it.
   Sink& on_error(ErrorPolicy policy) & { return with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same sink.
   Sink named(std::string name) const& { return with_name(*this, std::move(name)); }
+  // The same for a variable. Returns a reference to it.
   Sink& named(std::string name) & { return with_name(*this, std::move(name)); }
 };
 
@@ -238,9 +240,11 @@ class Stream : public NodeHandle {
 
   // Sets what happens to elements that fail: see failure.hpp. Returns the same stream.
   Stream on_error(ErrorPolicy policy) const& { return with_policy(*this, std::move(policy)); }
+  // The same for a variable. Returns a reference to it.
   Stream& on_error(ErrorPolicy policy) & { return with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same stream.
   Stream named(std::string name) const& { return with_name(*this, std::move(name)); }
+  // The same for a variable. Returns a reference to it.
   Stream& named(std::string name) & { return with_name(*this, std::move(name)); }
 
   // Calls op(stream) and returns its result, so that your own functions fit into a chain of nodes.

@@ -83,9 +83,11 @@ class Collected : public Stream<std::vector<T>> {
 
   // Sets what happens to elements that fail: see failure.hpp. Returns the same stream.
   Collected on_error(ErrorPolicy policy) const& { return this->with_policy(*this, std::move(policy)); }
+  // The same for a variable. Returns a reference to it.
   Collected& on_error(ErrorPolicy policy) & { return this->with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same stream.
   Collected named(std::string name) const& { return this->with_name(*this, std::move(name)); }
+  // The same for a variable. Returns a reference to it.
   Collected& named(std::string name) & { return this->with_name(*this, std::move(name)); }
 
  private:

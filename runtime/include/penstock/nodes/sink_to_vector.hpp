@@ -62,9 +62,11 @@ class VectorSink : public Sink {
 
   // Sets what happens to elements that fail: see failure.hpp. Returns the same sink.
   VectorSink on_error(ErrorPolicy policy) const& { return this->with_policy(*this, std::move(policy)); }
+  // The same for a variable. Returns a reference to it.
   VectorSink& on_error(ErrorPolicy policy) & { return this->with_policy(*this, std::move(policy)); }
   // Sets the name of the node in errors, logs and pictures. Returns the same sink.
   VectorSink named(std::string name) const& { return this->with_name(*this, std::move(name)); }
+  // The same for a variable. Returns a reference to it.
   VectorSink& named(std::string name) & { return this->with_name(*this, std::move(name)); }
 
  private:
