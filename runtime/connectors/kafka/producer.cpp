@@ -71,6 +71,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     events_.reset(rd_kafka_queue_get_main(client_));
     static constexpr std::uint64_t kOne = 1;
     rd_kafka_queue_io_event_enable(events_.get(), ready_->get(), &kOne, sizeof kOne);
+    ready_->notify();  // librdkafka signals only the first event of an empty queue, and one may be there already
     outdated_ = false;
   }
 
