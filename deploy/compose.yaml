@@ -29,7 +29,7 @@ services:
       target: scheduler
     environment:
       <<: *environment
-      PENSTOCK_DASHBOARD_ALLOWED_HOSTS: ${PENSTOCK_DASHBOARD_ALLOWED_HOSTS:-}
+      PENSTOCK_DASHBOARD_ALLOWED_HOSTS: ${PENSTOCK_DASHBOARD_ALLOWED_HOSTS:-localhost,scheduler} # and all numeric addresses
     ports:
       - "127.0.0.1:${PENSTOCK_DASHBOARD_PORT:-8787}:8787"
     healthcheck: # the image defines the test
@@ -43,6 +43,7 @@ services:
       <<: *environment
       PENSTOCK_WORKER_THREADS: ${PENSTOCK_WORKER_THREADS:-1}
       PENSTOCK_WORKER_MAX_VALUE_BYTES: ${PENSTOCK_WORKER_MAX_VALUE_BYTES:-}
+    stop_grace_period: 14s # six seconds more than PENSTOCK_GRACE, for destructors
     depends_on:
       scheduler:
         condition: service_healthy

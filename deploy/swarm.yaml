@@ -28,7 +28,7 @@ services:
     image: ${PENSTOCK_WORKER_IMAGE:-penstock-demo}
     environment:
       PENSTOCK_WORKER_THREADS: ${PENSTOCK_WORKER_THREADS:-1}
-    stop_grace_period: 10s # two seconds more than PENSTOCK_GRACE
+    stop_grace_period: 14s # six seconds more than PENSTOCK_GRACE, for destructors
     deploy:
       replicas: ${PENSTOCK_REPLICAS:-3}
       endpoint_mode: dnsrr

@@ -31,6 +31,7 @@ spec:
         restartPolicy: Never
         enableServiceLinks: false # their variables could be taken for options
         automountServiceAccountToken: false
+        terminationGracePeriodSeconds: 31 # six seconds more than PENSTOCK_GRACE, for destructors
         containers:
           - name: worker
             image: penstock-worker
@@ -39,7 +40,7 @@ spec:
                 valueFrom:
                   secretKeyRef: {name: penstock, key: token}
               - {name: PENSTOCK_SCHEDULER, value: "penstock-scheduler:8786"}
-              - {name: PENSTOCK_GRACE, value: 25s} # Kubernetes waits for 30 s
+              - {name: PENSTOCK_GRACE, value: 25s}
               - {name: PENSTOCK_WORKER_MEMORY_LIMIT, value: 1600MiB} # restarts before the limit below is reached
               - {name: PENSTOCK_LEAVE_WHEN_IDLE, value: 60s}
               - {name: PENSTOCK_RECONNECT_TIMEOUT, value: 60s}

@@ -15,6 +15,7 @@ spec:
     spec:
       enableServiceLinks: false # their variables could be taken for options
       automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 31 # six seconds more than PENSTOCK_GRACE, for destructors
       containers:
         - name: worker
           image: penstock-worker
@@ -23,7 +24,7 @@ spec:
               valueFrom:
                 secretKeyRef: {name: penstock, key: token}
             - {name: PENSTOCK_SCHEDULER, value: "penstock-scheduler:8786"}
-            - {name: PENSTOCK_GRACE, value: 25s} # Kubernetes waits for 30 s
+            - {name: PENSTOCK_GRACE, value: 25s}
             - {name: PENSTOCK_WORKER_MEMORY_LIMIT, value: 1600MiB} # restarts before the limit below is reached
           resources:
             limits: {cpu: "2", memory: 2Gi} # the worker has one thread for each CPU
