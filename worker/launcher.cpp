@@ -231,7 +231,14 @@ class Launcher::Thread {
   void perform(const fleet::Terminate& action) {
     log().warn("{} cannot be stopped through the scheduler, so its command gets {}", action.worker,
                action.kill ? "SIGKILL" : "SIGTERM");
-    commands_.at(action.worker).process.kill_group(action.kill ? SIGKILL : SIGTERM);
+    const ChildProcess& process = commands_.at(action.worker).process;
+    process.kill_group(action.kill ? SIGKILL : SIGTERM);
+    if (!action.kill || process.send(SIGKILL)) return;
+    // This program has given up root.
+    log().error("the command of {} does not exit, and this process may not kill it: kill process group {} yourself",
+                action.worker, process.pid());
+    commands_.erase(action.worker);
+    handle(fleet::Ended{action.worker, "a command that cannot be killed"});
   }
 
   void perform(const fleet::GiveUp& action) {

@@ -4,13 +4,17 @@
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/time.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -31,6 +35,9 @@ constexpr std::chrono::milliseconds kGuardPeriod{200};
 // The part of kExitTimeout for thread_local objects. If one of them hangs, the static objects are still destroyed.
 constexpr std::chrono::seconds kThreadLocalTimeout{3};
 
+// The time for writing the buffers of C's files, if the destructors do not run to their end.
+constexpr std::chrono::microseconds kFlushTimeout{500'000};
+
 // The guard takes no lock and allocates nothing, because a halted thread may hold any lock.
 struct Guard {
   const pid_t process;
@@ -38,6 +45,7 @@ struct Guard {
   const int output_fd;  // the pipe that the supervisor reads, or -1
   const std::shared_ptr<BlackBox> black_box;
   const std::string timeout_warning;
+  const std::string supervisor_status;  // a path in /proc
   std::atomic<bool> is_exiting{false};
   std::atomic<int> exit_code{kExitCut};
 
@@ -46,15 +54,44 @@ struct Guard {
 
 constinit Guard* guard = nullptr;  // never destroyed
 
+// Returns whether the supervisor may not signal this process, because its program has given up root.
+bool is_out_of_reach() {
+  if (guard->is_ordered(BlackBox::Order::kStop)) return true;
+  const int file = open(guard->supervisor_status.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return false;
+  std::array<char, 1024> status{};
+  const ssize_t size = read(file, status.data(), status.size() - 1);
+  close(file);
+  char* ids = size > 0 ? std::strstr(status.data(), "\nUid:") : nullptr;
+  if (ids == nullptr) return false;
+  const auto real = std::strtoul(std::strchr(ids, ':') + 1, &ids, 10);
+  const auto effective = std::strtoul(ids, nullptr, 10);
+  return effective != 0 && real != getuid() && effective != getuid();
+}
+
 // Kills the processes that tasks have left behind, if the supervisor may not. Runs after the program's destructors.
 [[gnu::destructor(101)]] void kill_rest_of_group() {
-  if (guard == nullptr || getpid() != guard->process || !guard->is_ordered(BlackBox::Order::kStop)) return;
+  if (guard == nullptr || getpid() != guard->process || !is_out_of_reach()) return;
   if (setpgid(0, getpgid(guard->supervisor)) == 0) kill(-guard->process, SIGKILL);
 }
 
 [[noreturn]] void exit_at_once() {
   kill_rest_of_group();
   _exit(guard->exit_code);
+}
+
+// Writes the buffers of C's files as exit() does, but runs no destructors.
+[[noreturn]] void flush_and_exit(std::string_view last_words = {}) {
+  std::signal(SIGALRM, [](int) { exit_at_once(); });
+  sigset_t alarm;
+  sigemptyset(&alarm);
+  sigaddset(&alarm, SIGALRM);
+  pthread_sigmask(SIG_UNBLOCK, &alarm, nullptr);
+  const itimerval timer{{}, {0, kFlushTimeout.count()}};
+  setitimer(ITIMER_REAL, &timer, nullptr);
+  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, last_words.data(), last_words.size());
+  fcloseall();  // fflush(nullptr) would stop at the first file that a thread has locked
+  exit_at_once();
 }
 
 // Returns a new descriptor, so that tasks may redirect the output. Returns -1 if the program has done that already.
@@ -105,15 +142,18 @@ void stand_guard() {
     }
     if (guard->is_exiting && deadline == Clock::time_point::max()) deadline = Clock::now() + kExitTimeout;
   }
-  const std::string& warning = guard->timeout_warning;
-  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, warning.data(), warning.size());
-  exit_at_once();
+  flush_and_exit(guard->timeout_warning);
 }
 
 // Other tasks would compute their results with objects that exit() has destroyed.
 void prepare_exit_of_task() {
   guard->is_exiting = true;
-  if (halt_task_threads(Clock::now()) == Halted::kFailed) exit_at_once();
+  if (halt_task_threads(Clock::now()) == Halted::kFailed) flush_and_exit();
+}
+
+// For exit() on a thread that a task has started. Static objects that tasks have created are destroyed before this runs.
+void prepare_exit_of_other_thread() {
+  if (getpid() == guard->process && !guard->is_exiting) prepare_exit_of_task();
 }
 
 }  // namespace
@@ -125,9 +165,14 @@ void guard_process(pid_t supervisor, std::shared_ptr<BlackBox> black_box) {
     warning = fmt::format("penstock: the worker's destructors and atexit() functions did not finish within {} s\n",
                           kExitTimeout.count());
   }
-  guard = new Guard{getpid(), supervisor, supervisor != 0 ? open_output_pipe() : -1, std::move(black_box),
-                    std::move(warning)};
+  guard = new Guard{getpid(),
+                    supervisor,
+                    supervisor != 0 ? open_output_pipe() : -1,
+                    std::move(black_box),
+                    std::move(warning),
+                    fmt::format("/proc/{}/status", supervisor)};
   on_exit_in_task(prepare_exit_of_task);
+  std::atexit(prepare_exit_of_other_thread);
   std::thread(stand_guard).detach();
   if (guard->output_fd >= 0) leave_killing_to_guard();
 }
@@ -141,11 +186,11 @@ void announce_exit(int code) {
 void exit_in_order(int code) {
   announce_exit(code);
   const Halted halted = halt_task_threads(Clock::now() + kThreadLocalTimeout);
-  // Flushes first, because a destructor may hang. But a halted thread may hold the lock of a file.
-  if (halted != Halted::kSome) std::fflush(nullptr);
+  // Flushes first, because a destructor may crash. Not the other files: a thread that waits for input holds their lock.
+  if (halted == Halted::kNone) std::fflush(stdout);
   if (halted != Halted::kFailed) std::exit(code);
   log().warn("the worker exits without running destructors, because a task cannot be halted");
-  exit_at_once();
+  flush_and_exit();
 }
 
 }  // namespace penstock::worker

@@ -7,6 +7,7 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 #include "penstock/worker.hpp"
 #include "proto/random.hpp"
 #include "proto/resources.hpp"
@@ -105,7 +106,10 @@ class RetireAtExit {
     if (detail::cluster_stayed_in_parent()) return;
     const detail::MutexLock lock(mutex_);
     for (const auto& each : clusters_) {
-      if (const auto server = each.server.lock()) server->expect_end();
+      if (const auto server = each.server.lock()) {
+        set_log_handler({});  // it may use global variables, which are destroyed
+        server->expect_end();
+      }
       if (const auto launcher = each.launcher.lock()) launcher->request_stop(/*at_once=*/true);
       for (const auto& weak : each.supervisors) {
         if (const auto supervisor = weak.lock()) supervisor->request_stop_without_grace();

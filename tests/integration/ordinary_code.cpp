@@ -1,7 +1,8 @@
 // ordinary_code CLUSTER CASE [ARGUMENT...]: runs tasks that do what ordinary programs do, and prints what happened.
 //
 // CLUSTER is "processes", "threads" or "through" for a local cluster with WORKERS workers (default: 1), or the address of
-// a scheduler. Tasks write their files to the folder that the environment variable FOLDER names.
+// a scheduler. Tasks write their files to the folder that the environment variable FOLDER names. ENGINE is the command
+// for "through".
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <spawn.h>
@@ -68,6 +69,63 @@ int make_hanging_objects() {
 }
 
 void hang(const Client& client, const Arguments&) { client.submit(make_hanging_objects).get(); }
+
+// Leaves a buffer of C unwritten, and then a thread that holds the lock of a newer file.
+int write_and_listen() {
+  std::fputs("written\n", std::fopen(file("stdio").c_str(), "w"));
+  FILE* const pipe = popen("sleep 200", "r");
+  std::thread([pipe] { std::fgetc(pipe); }).detach();
+  for (; ftrylockfile(pipe) == 0; std::this_thread::sleep_for(1ms)) funlockfile(pipe);
+  return 0;
+}
+
+void keep_listening(const Client& client, const Arguments&) {
+  write_files(client, {});
+  client.submit(write_and_listen).get();
+}
+
+int never_return() {
+  std::this_thread::sleep_for(1h);
+  return 0;
+}
+
+// The worker is replaced. With "hang", its last destructor does not return.
+void time_out(const Client& client, const Arguments& how) {
+  if (how == Arguments{"hang"}) hang(client, {});
+  keep_listening(client, {});
+  const int first = client.submit(process).get();
+  client.with({.timeout = 10ms, .grace = 10ms}).submit(never_return).wait();
+  while (client.submit(process).get() == first) std::this_thread::sleep_for(10ms);
+}
+
+// A global object, whose destructor does what a case has asked for.
+struct Global {
+  std::atomic<void (*)()> last_action{nullptr};
+  ~Global() {
+    if (const auto action = last_action.load()) action();
+  }
+} global;
+
+int exit_on_other_thread() {
+  global.last_action = [] { never_return(); };
+  std::thread([] { std::exit(3); }).join();
+  return 0;
+}
+
+void exit_elsewhere(const Client& client, const Arguments&) {
+  const int first = client.submit(process).get();
+  std::cout << client.submit([](int id) { return process() == id ? exit_on_other_thread() : 42; }, first).get() << '\n';
+}
+
+void log_and_exit(const Client& client, const Arguments&) {
+  static std::atomic<bool> is_destroyed{false};
+  global.last_action = [] { is_destroyed = true; };
+  penstock::set_log_handler([](penstock::LogLevel, std::string_view) {
+    if (is_destroyed) std::ofstream(file("used after destruction")).close();
+  });
+  client.submit([] { return std::atexit([] { std::puts("last words"); }); }).get();
+  std::exit(0);
+}
 
 // Gives a task that still runs the time to notice the destruction.
 struct Watched {
@@ -252,13 +310,21 @@ void vanish(const Client& client, const Arguments& how) {
   raise(SIGKILL);
 }
 
-// With "stop", the worker is frozen. With "kill", this process is killed.
+// With "stop", the worker is frozen. With "kill", this process is killed. With "exit", a task calls exit(). With
+// "queue", the command of the worker ends, and the next one waits in the queue of its engine.
 void give_up_root(const Client& client, const Arguments& signal) {
   constexpr int kNobody = 65534;
   const int worker = start_processes(client);
   if (signal == Arguments{"stop"}) kill(worker, SIGSTOP);
+  if (signal == Arguments{"queue"}) {
+    kill(client.submit([] { return int{getppid()}; }).get(), SIGKILL);
+    wait_for_file("queued");
+  }
   if (setgid(kNobody) != 0 || setuid(kNobody) != 0) std::exit(77);
   if (signal == Arguments{"kill"}) raise(SIGKILL);
+  if (signal != Arguments{"exit"}) return;
+  const auto exits = client.submit([]() -> int { std::exit(3); });
+  never_return();
 }
 
 Client cluster(const std::string& kind) {
@@ -266,7 +332,7 @@ Client cluster(const std::string& kind) {
   return Client::local({.mode = kind == "threads" ? Client::Workers::kThreads : Client::Workers::kProcesses,
                         .workers = variable("WORKERS") == "-" ? 1 : std::stoi(variable("WORKERS")),
                         .threads = 1,
-                        .through = kind == "through" ? "env" : "",
+                        .through = kind == "through" ? variable("ENGINE") : "",
                         .dashboard = false});
 }
 
@@ -276,10 +342,22 @@ int main(int argc, char** argv) {
   if (variable("OPENMP") != "-" && dlopen("libgomp.so.1", RTLD_NOW | RTLD_GLOBAL) == nullptr) return 77;
   penstock::init();
   if (argc < 3) return 2;
-  const std::map<std::string, void (*)(const Client&, const Arguments&)> cases{
-      {"write", write_files}, {"retire", retire},       {"hang", hang},       {"keep_running", keep_running},
-      {"exit", exit_with},    {"children", children},   {"sparse", sparse},   {"mapped", mapped},
-      {"stack", stack},       {"libraries", libraries}, {"restart", restart}, {"give_up_root", give_up_root},
-      {"vanish", vanish}};
+  const std::map<std::string, void (*)(const Client&, const Arguments&)> cases{{"write", write_files},
+                                                                               {"retire", retire},
+                                                                               {"hang", hang},
+                                                                               {"keep_running", keep_running},
+                                                                               {"exit", exit_with},
+                                                                               {"children", children},
+                                                                               {"sparse", sparse},
+                                                                               {"mapped", mapped},
+                                                                               {"stack", stack},
+                                                                               {"libraries", libraries},
+                                                                               {"restart", restart},
+                                                                               {"give_up_root", give_up_root},
+                                                                               {"vanish", vanish},
+                                                                               {"keep_listening", keep_listening},
+                                                                               {"time_out", time_out},
+                                                                               {"exit_elsewhere", exit_elsewhere},
+                                                                               {"log_and_exit", log_and_exit}};
   cases.at(argv[2])(cluster(argv[1]), Arguments(argv + 3, argv + argc));
 }

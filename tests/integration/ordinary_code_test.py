@@ -29,7 +29,7 @@ class Program:
         self.path = cluster.build / "tests/integration/ordinary_code"
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=cluster.folder.name))
         # The search for leaks fails after fork() and setuid(), and changes the exit code.
-        self.variables = {"FOLDER": str(self.folder), "LSAN_OPTIONS": "detect_leaks=0", **variables}
+        self.variables = {"FOLDER": str(self.folder), "LSAN_OPTIONS": "detect_leaks=0", "ENGINE": "env", **variables}
 
     def start(self, *arguments, prefix=()):
         return self.cluster.start("program", [*prefix, self.path, *arguments], self.variables)
@@ -92,6 +92,33 @@ def limits_the_time_of_destructors(cluster):
         assert process.wait() == 0 and TOO_SLOW in process.log(), process.log()
     assert program.files() == WRITTEN, program.files()  # these objects are destroyed before those that hang
     assert worker.log().count(" as process ") == 1, worker.log()
+
+
+def runs_destructors_while_a_thread_reads_a_file(cluster):
+    program = Program(cluster)
+    program.run("processes", "keep_listening")
+    assert program.files() == {**WRITTEN, "stdio": "written\n"}, (program.files(), program.last.log())
+
+
+def keeps_the_output_of_a_worker_that_is_replaced(cluster):
+    for how in [], ["hang"]:
+        program = Program(cluster)
+        program.run("processes", "time_out", *how)
+        # The thread of the halted task keeps its thread_local objects.
+        assert program.files() == {**WRITTEN, "thread_local": "", "stdio": "written\n"}, (how, program.files())
+        assert (TOO_SLOW in program.last.log()) == bool(how), program.last.log()
+
+
+def limits_the_time_of_exit_on_a_thread_of_a_task(cluster):
+    program = Program(cluster)
+    assert program.run("processes", "exit_elsewhere") == "42\n"
+    assert TOO_SLOW in program.last.log(), program.last.log()
+
+
+def calls_no_log_handler_after_the_destruction_of_globals(cluster):
+    program = Program(cluster)
+    program.run("processes", "log_and_exit")
+    assert program.files() == {} and "last words" in program.last.log(), (program.files(), program.last.log())
 
 
 def halts_running_tasks_before_it_runs_destructors(cluster):
@@ -198,6 +225,11 @@ def leaves_no_process_behind_after_giving_up_root(cluster):
         wait_for_end(program.run(kind, "give_up_root"))
         assert program.files() == WRITTEN and "killed" not in program.last.log(), (program.files(), program.last.log())
 
+    running = Program(cluster).start("processes", "give_up_root", "exit")
+    wait_until(lambda: running.out().endswith("\n"), "the ids of the processes")
+    wait_for_end(running.out())
+    running.kill()
+
     killed = Program(cluster).start("processes", "give_up_root", "kill")
     assert killed.wait() == -signal.SIGKILL, killed.log()
     wait_for_end(killed.out())
@@ -208,6 +240,19 @@ def leaves_no_process_behind_after_giving_up_root(cluster):
     with contextlib.suppress(ProcessLookupError):  # the kernel may have continued it
         os.kill(int(frozen.split()[0]), signal.SIGCONT)
     wait_for_end(frozen)
+
+
+def exits_with_a_queued_command_after_giving_up_root(cluster):
+    if os.geteuid() != 0:
+        skip("needs root")
+    engine = 'mkdir "$FOLDER/first" || { echo $$ >"$FOLDER/id"; mv "$FOLDER/id" "$FOLDER/queued"; exec sleep 200; }; env'
+    program = Program(cluster, ENGINE=engine)
+    try:
+        program.run("through", "give_up_root", "queue")
+    finally:
+        queued = int((program.folder / "queued").read_text())
+        os.kill(queued, signal.SIGKILL)
+    assert f"kill process group {queued} yourself" in program.last.log(), program.last.log()
 
 
 if __name__ == "__main__":
