@@ -1,6 +1,7 @@
 #include "client/driver.hpp"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "client/log.hpp"
@@ -29,6 +30,20 @@ proto_link::LinkOptions link_options(const DriverOptions& options) {
   return link;
 }
 
+// How long the end of a client waits for the scheduler to receive the last errors of its streams.
+constexpr std::chrono::seconds kLastReportTimeout{2};
+
+// The end of a connection drops the messages that are under way. An answer shows that they have arrived.
+void make_round_trip(Driver& driver) {
+  const auto answered = std::make_shared<std::promise<void>>();
+  const std::future<void> answer = answered->get_future();
+  const auto question = std::make_shared<Question>();
+  question->request.set_published(true);
+  question->answer = [answered](const auto&) { answered->set_value(); };
+  driver.ask(question);
+  answer.wait_for(kLastReportTimeout);
+}
+
 }  // namespace
 
 std::shared_ptr<Driver> Driver::start(DriverOptions options, Ready ready) {
@@ -43,6 +58,7 @@ Driver::Driver(DriverOptions options, Ready ready)
     : options_(std::move(options)),
       dropped_(std::make_shared<DroppedHandles>([this] { link_.wake(Clock::now() + proto_limits::kLongestHold); })),
       state_{.core = {}, .ready = std::move(ready)},
+      streams_([this] { make_round_trip(*this); }),
       fetcher_(options_.token),
       link_(link_options(options_), *this) {
   if (!options_.shared_memory || (options_.channel == nullptr && !is_this_machine(options_.address))) return;
@@ -57,6 +73,7 @@ Driver::~Driver() {
 }
 
 void Driver::close() {
+  streams_.close();
   link_.stop();
   fetcher_.stop();
 }

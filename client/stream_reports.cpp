@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "client/log.hpp"
+#include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph_report.hpp"
 #include "proto/features.hpp"
+#include "proto/link/callback_thread.hpp"
 #include "proto/text.hpp"
 
 namespace penstock::client {
@@ -32,6 +35,8 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   to.set_failed(from.figures.failed);
   to.set_busy_ns(from.figures.busy_ns);
   to.set_running_ns(from.figures.running_ns);
+  to.set_shortest_ns(from.figures.shortest_ns);
+  to.set_longest_ns(from.figures.longest_ns);
   if (from.figures.taken > 0)
     to.mutable_run_times()->Assign(from.figures.run_times.begin(), from.figures.run_times.end());
   for (const detail::NodeMeter::Error& error : from.figures.errors) {
@@ -70,12 +75,31 @@ v1::StreamReport encode(const detail::GraphReport& from) {
   return to;
 }
 
+// For the exit of the process. A client may exist then: after exit(), or if another thread holds its last reference.
+struct OpenReports {
+  detail::Mutex mutex;  // also held during the last delivery, so that the exit waits for it
+  std::set<StreamReports*> all PENSTOCK_GUARDED_BY(mutex);
+};
+
+OpenReports& open_reports() {
+  static auto* const open = new OpenReports;
+  return *open;
+}
+
+// A thread that serves a connection must not wait for an answer.
+bool can_deliver() { return !proto_link::CallbackThread::here() && !detail::cluster_stayed_in_parent(); }
+
 }  // namespace
 
 void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
+  if (!detail::cluster_stayed_in_parent() && !is_open_.exchange(true)) {
+    [[maybe_unused]] static const int registered = std::atexit(deliver_all_last_errors);
+    const detail::MutexLock lock(open_reports().mutex);
+    open_reports().all.insert(this);
+  }
   const detail::MutexLock lock(mutex_);
   graphs_.push_back(graph);
-  if (graphs_.size() <= kMostWatchedAtOnce) detail::watch(*graph);
+  if (graphs_.size() <= kMostWatchedAtOnce) detail::watch(*graph, ended_);
 }
 
 void StreamReports::connected(const std::string& address, const v1::Welcome& welcome) {
@@ -118,6 +142,43 @@ void StreamReports::add_to(v1::ClientBatch& batch) {
   const detail::MutexLock lock(mutex_);
   if (!ready_.exchange(false)) return;
   *batch.mutable_streams() = std::exchange(reports_, {});
+  std::vector<detail::GraphReport> ended;
+  {
+    const detail::MutexLock shape_lock(detail::shape_mutex());
+    ended.swap(ended_->reports);
+  }
+  for (const detail::GraphReport& report : ended) {
+    v1::StreamReport& stream = *batch.mutable_streams()->add_streams() = encode(report);
+    stream.set_reporter(reporter_);
+    stream.set_has_ended(true);
+    had_streams_ = true;  // an older scheduler shows the stream until the next reports
+  }
+}
+
+void StreamReports::close() {
+  if (!is_open_ || !can_deliver()) return;
+  const detail::MutexLock lock(open_reports().mutex);
+  if (open_reports().all.erase(this) == 0) return;
+  is_open_ = false;
+  deliver_last_errors();
+}
+
+void StreamReports::deliver_all_last_errors() {
+  if (!can_deliver()) return;
+  const detail::MutexLock lock(open_reports().mutex);
+  for (StreamReports* each : std::exchange(open_reports().all, {})) each->deliver_last_errors();
+}
+
+// All other figures disappear from the dashboard with their client.
+void StreamReports::deliver_last_errors() {
+  {
+    const detail::MutexLock lock(mutex_);
+    const detail::MutexLock shape_lock(detail::shape_mutex());
+    for (const auto& graph : graphs_) detail::report_end(*graph);
+    if (ended_->reports.empty()) return;
+    ready_ = true;
+  }
+  deliver_();
 }
 
 }  // namespace penstock::client

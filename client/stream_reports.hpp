@@ -2,11 +2,15 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster.pb.h"
 #include "penstock/detail/graph.hpp"
+#include "penstock/detail/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "proto/random.hpp"
 
@@ -15,6 +19,9 @@ namespace penstock::client {
 // Thread-safe.
 class StreamReports {
  public:
+  // deliver() sends a message, and waits a short time until the scheduler has it.
+  explicit StreamReports(std::function<void()> deliver) : deliver_(std::move(deliver)) {}
+
   // Measures the graph from now on.
   void watch(const detail::Shared<detail::Graph>& graph);
   // Learns what the scheduler of a new connection can show.
@@ -23,8 +30,16 @@ class StreamReports {
   void renew();
   // Adds the reports to a message, unless they were sent.
   void add_to(v1::ClientBatch& batch);
+  // Delivers the last errors. Call it before the destructor. If the process exits first, it delivers them then.
+  void close();
 
  private:
+  static void deliver_all_last_errors();
+  void deliver_last_errors();
+
+  const std::function<void()> deliver_;
+  const std::shared_ptr<detail::LastReports> ended_ = std::make_shared<detail::LastReports>();
+  std::atomic<bool> is_open_{false};                        // between watch() and close()
   const std::string reporter_ = proto_random::letters(12);  // as in StreamReport
   detail::Mutex mutex_;
   std::vector<detail::Shared<detail::Graph>> graphs_ PENSTOCK_GUARDED_BY(mutex_);

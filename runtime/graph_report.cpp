@@ -1,8 +1,10 @@
 #include "penstock/detail/graph_report.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/node.hpp"
 
@@ -27,6 +29,25 @@ std::string name_of(const std::vector<NodeReport>& nodes) {
   return nodes.empty() ? "" : nodes.front().node.name;
 }
 
+GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
+  GraphReport report;
+  std::vector<NodeBase*> nodes = graph.borrowed_nodes();
+  if (nodes.size() > kMostNodes) {
+    report.left_out = nodes.size() - kMostNodes;
+    nodes.resize(kMostNodes);
+  }
+  Description description = describe(nodes);
+  report.edges = std::move(description.edges);
+  report.nodes.reserve(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
+    nodes[i]->report(node);
+    if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
+  }
+  report.name = name_of(report.nodes);
+  return report;
+}
+
 }  // namespace
 
 void watch(NodeBase& node) {
@@ -42,29 +63,45 @@ void watch(Graph& graph) {
   for (std::size_t i = 0; i < std::min(nodes.size(), kMostNodes); ++i) watch(*nodes[i]);
 }
 
+void watch(Graph& graph, const std::shared_ptr<LastReports>& heir) {
+  watch(graph);
+  const MutexLock lock(shape_mutex());
+  for (NodeBase* node : graph.borrowed_nodes()) {
+    if (node->meter() == nullptr) continue;
+    auto& heirs = node->meter()->heirs;
+    std::erase_if(heirs, [&](const auto& each) { return each.expired() || each.lock() == heir; });
+    heirs.push_back(heir);
+    return;
+  }
+}
+
+void report_end(Graph& graph) {
+  std::set<std::shared_ptr<LastReports>> heirs;
+  bool has_errors = false;
+  for (NodeBase* node : graph.borrowed_nodes()) {
+    if (node->meter() == nullptr) continue;
+    has_errors = has_errors || node->meter()->has_failed();
+    for (const auto& weak : node->meter()->heirs) {
+      if (auto heir = weak.lock(); heir && heir->reports.size() < LastReports::kMost) heirs.insert(std::move(heir));
+    }
+  }
+  // In a forked child, a thread of the parent may have the lock of a meter forever.
+  if (!has_errors || heirs.empty() || cluster_stayed_in_parent()) return;
+  GraphReport report = report_with_lock(graph);
+  for (NodeReport& node : report.nodes) node.rest = nullptr;
+  for (const auto& heir : heirs) heir->reports.push_back(report);
+}
+
 GraphReport report(Graph& graph) {
   GraphReport report;
   {
     // With the lock, nobody can destroy the nodes. So they are destroyed where the program wants it.
     const MutexLock lock(shape_mutex());
-    std::vector<NodeBase*> nodes = graph.borrowed_nodes();
-    if (nodes.size() > kMostNodes) {
-      report.left_out = nodes.size() - kMostNodes;
-      nodes.resize(kMostNodes);
-    }
-    Description description = describe(nodes);
-    report.edges = std::move(description.edges);
-    report.nodes.reserve(nodes.size());
-    for (std::size_t i = 0; i < nodes.size(); ++i) {
-      NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
-      nodes[i]->report(node);
-      if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
-    }
+    report = report_with_lock(graph);
   }
   for (NodeReport& node : report.nodes) {
     if (const auto rest = std::exchange(node.rest, nullptr)) rest(node);
   }
-  report.name = name_of(report.nodes);
   return report;
 }
 

@@ -48,6 +48,8 @@ NodeRun::~NodeRun() {
 }
 
 void NodeMeter::ran(std::uint64_t ns, std::uint32_t weight) {
+  if (ns < shortest_ns_.load(std::memory_order_relaxed)) shortest_ns_.store(ns, std::memory_order_relaxed);
+  if (ns > longest_ns_.load(std::memory_order_relaxed)) longest_ns_.store(ns, std::memory_order_relaxed);
   add(busy_ns_, ns * weight);
   add(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], weight);
 }
@@ -70,6 +72,8 @@ void NodeMeter::failed(const std::exception_ptr& error) {
 NodeMeter::Figures NodeMeter::figures() const {
   Figures figures{taken_, emitted_, failed_, busy_ns_};
   for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
+  figures.longest_ns = longest_ns_;
+  figures.shortest_ns = std::min(shortest_ns_.load(), figures.longest_ns);
   const std::int64_t running = running_;
   const std::int64_t running_ns = running > 0 ? clock_ns(Clock::now()) - running : -running;
   figures.running_ns = static_cast<std::uint64_t>(std::max<std::int64_t>(running_ns, 0));

@@ -74,6 +74,7 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   node.emitted = from.emitted();
   node.busy = duration_of(from.busy_ns());
   node.running = duration_of(from.running_ns());
+  node.range = {duration_of(from.shortest_ns()), duration_of(from.longest_ns())};
   node.finished = from.in_flight().finished();
   node.blocked = duration_of(from.in_flight().blocked_ns());
   node.oldest = duration_of(from.in_flight().oldest_ns());
@@ -83,6 +84,7 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
 StreamReport report_of(v1::StreamReport& from, TimePoint now) {
   StreamReport report{from.id(), std::move(*from.mutable_name()), {}, {}, from.left_out()};
   report.reporter = std::move(*from.mutable_reporter());
+  report.has_ended = from.has_ended();
   for (auto& node : *from.mutable_nodes()) report.nodes.push_back(node_of(node, now));
   for (const auto& edge : from.edges()) {
     report.edges.push_back({edge.from(), edge.to(), edge.order(), edge.input(), edge.errors()});
@@ -197,6 +199,7 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
     for (const auto& stage : plan.stages()) {
       event.stages.push_back({stage.calls(), stage.failures(), stage.timed(), stage.time_ns()});
       event.run_times.emplace_back(stage.run_times().begin(), stage.run_times().end());
+      event.ranges.push_back({duration_of(stage.shortest_ns()), duration_of(stage.longest_ns())});
     }
     events.emplace_back(std::move(event));
   }

@@ -38,6 +38,8 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.emitted = node.figures.emitted;
     made.busy = scheduler::Duration{static_cast<std::int64_t>(node.figures.busy_ns)};
     made.running = scheduler::Duration{static_cast<std::int64_t>(node.figures.running_ns)};
+    made.range = {scheduler::Duration{static_cast<std::int64_t>(node.figures.shortest_ns)},
+                  scheduler::Duration{static_cast<std::int64_t>(node.figures.longest_ns)}};
   }
   for (const auto& edge : from.edges) to.edges.push_back({edge.from, edge.to, edge.order, edge.input, edge.errors});
   return to;

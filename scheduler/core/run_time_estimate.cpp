@@ -15,11 +15,14 @@ double bucket_begin_ns(std::size_t bucket) { return std::ldexp(0.5, static_cast<
 
 }  // namespace
 
-void RunTimeEstimate::add(const std::vector<std::uint64_t>& run_times, double total_ns) {
+void RunTimeEstimate::add(const std::vector<std::uint64_t>& run_times, double total_ns, RunRange range) {
   const std::size_t buckets = std::min(run_times.size(), kReportedBuckets);
   double least_ns = 0;
   for (std::size_t i = 0; i < buckets; ++i) least_ns += static_cast<double>(run_times[i]) * bucket_begin_ns(i);
   if (least_ns == 0) return;
+  if (range.longest <= Duration{0} || range.shortest > range.longest) range = {Duration{0}, Duration::max()};
+  shortest_ = std::min(shortest_, range.shortest);
+  longest_ = std::max(longest_, range.longest);
   // Assumes that all runs exceed the lower bounds of their buckets by the same factor.
   double factor = std::max(total_ns / least_ns, 1.0);
   if (buckets < kReportedBuckets || run_times[buckets - 1] == 0) factor = std::min(factor, 2.0);
@@ -38,7 +41,7 @@ Duration RunTimeEstimate::percentile(double share) const {
   double below = 0;
   for (const auto& [key, cell] : cells_) {
     below += cell.runs;
-    if (below >= share * runs_) return Duration{std::llround(cell.ns / cell.runs)};
+    if (below >= share * runs_) return std::clamp(Duration{std::llround(cell.ns / cell.runs)}, shortest_, longest_);
   }
   return {};
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "scheduler/core/run_time_estimate.hpp"
 #include "scheduler/core/snapshot.hpp"
 #include "scheduler/core/types.hpp"
 
@@ -22,6 +23,8 @@ struct StreamReport {
     std::uint64_t finished = 0;
     Duration blocked{};
     Duration oldest{};
+
+    RunRange range = {};
   };
   std::uint64_t id = 0;
   std::string name;
@@ -29,6 +32,7 @@ struct StreamReport {
   std::vector<StreamEdge> edges;
   std::uint64_t left_out = 0;
   std::string reporter = {};  // the same on all connections of a client; empty: unknown
+  bool has_ended = false;     // only its errors count
 };
 
 }  // namespace penstock::scheduler

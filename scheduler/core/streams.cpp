@@ -82,6 +82,17 @@ std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {
   return reached(std::move(scatters), up);
 }
 
+// The stream without the figures that need a calculation.
+StreamSnapshot nodes_of(const StreamReport& report, ClientId client, const std::string& client_name) {
+  StreamSnapshot stream;
+  stream.client = client;
+  stream.client_name = client_name;
+  stream.id = report.id;
+  stream.name = report.name;
+  for (const StreamReport::Node& node : report.nodes) stream.nodes.push_back(node.shown);
+  return stream;
+}
+
 }  // namespace
 
 void Streams::report(ClientId client, const std::string& name, std::vector<StreamReport>&& reports, TimePoint now,
@@ -91,11 +102,15 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
   for (auto& [id, node] : own.nodes) node.is_shown = false;
   own.left_out = std::min<std::uint64_t>(context.streams_left_out, UINT32_MAX);
   for (StreamReport& report : reports) {
+    if (report.nodes.size() > kMostNodes) report.nodes.resize(kMostNodes);
+    if (report.has_ended) {
+      errors_.report(nodes_of(report, client, name), report.reporter, now);
+      continue;
+    }
     if (reported.size() >= kMostStreams) {
       ++own.left_out;
       continue;
     }
-    if (report.nodes.size() > kMostNodes) report.nodes.resize(kMostNodes);
     reported.insert(report.id);
     const auto [found, is_new] = own.streams.try_emplace(report.id);
     Watched& watched = found->second;
@@ -176,7 +191,8 @@ Streams::Totals Streams::renew_in_client(StreamReport::Node& node, InClient& bef
   for (std::size_t i = 0; i < std::min(added.size(), before.run_times.size()); ++i) {
     added[i] -= std::min(added[i], before.run_times[i]);
   }
-  before.estimate.add(added, static_cast<double>(node.busy.count()) - static_cast<double>(before.busy.count()));
+  before.estimate.add(added, static_cast<double>(node.busy.count()) - static_cast<double>(before.busy.count()),
+                      node.range);
   before.run_times = run_times;
   before.busy = node.busy;
   const std::uint64_t finished = node.taken - (node.running > Duration{0} ? 1 : 0);
@@ -291,7 +307,8 @@ void Streams::measured(ClientId client, const std::vector<std::uint64_t>& nodes,
     node.all.add(stages[i]);
     if (i < figures.run_times.size()) {
       add(node.run_times, figures.run_times[i]);
-      node.estimate.add(figures.run_times[i], static_cast<double>(stages[i].time));
+      node.estimate.add(figures.run_times[i], static_cast<double>(stages[i].time),
+                        i < figures.ranges.size() ? figures.ranges[i] : RunRange{});
     }
     if (node.workers.size() < kMostWorkers || node.workers.contains(worker)) node.workers[worker].add(stages[i]);
   }

@@ -110,6 +110,11 @@ foreach(case
     runs_destructors_when_a_local_cluster_ends
     runs_destructors_when_a_worker_is_stopped_or_retired
     limits_the_time_of_destructors
+    runs_destructors_while_a_thread_reads_a_file
+    keeps_the_output_of_a_worker_that_is_replaced
+    limits_the_time_of_exit_on_a_thread_of_a_task
+    calls_no_log_handler_after_the_destruction_of_globals
+    exits_with_a_queued_command_after_giving_up_root
     halts_running_tasks_before_it_runs_destructors
     restarts_a_worker_whose_task_exits_with_any_code
     lets_tasks_signal_their_children
@@ -135,6 +140,7 @@ penstock_cluster_test(shows_its_progress_in_a_terminal integration dashboard_tes
 foreach(case
     says_that_the_workers_have_another_build
     counts_the_first_elements_and_errors_of_a_stream
+    counts_the_last_errors_of_a_stream
     counts_very_many_streams
     prints_equal_errors_in_one_row)
   penstock_cluster_test(${case} integration figures_test.py)

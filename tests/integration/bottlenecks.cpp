@@ -99,6 +99,16 @@ void run_burst(const penstock::Client& client) {
   std::this_thread::sleep_for(1h);
 }
 
+// A job with 20 errors that is over before the first heartbeat. Its stream ends before the program, except with exit().
+void run_short_job(const penstock::Client& client) {
+  penstock::Stream<int> source;
+  source.map(fail_sometimes).on_error(penstock::ErrorPolicy::skip()).scatter(client).map(pass).gather().sink([](int) {
+  });
+  for (int i = 0; i < 20; ++i) source.emit(3);
+  source.drain();
+  if (kind == "short_job_exits") std::exit(0);
+}
+
 // One element and its 24 parts are in flight, and never finish.
 void run_flatten(const penstock::Client& client) {
   penstock::Stream<std::vector<int>> source;
@@ -127,6 +137,11 @@ int main(int argc, char** argv) {
   if (kind == "1200_streams") run_many_idle_streams(client, 1200);
   if (kind == "burst") run_burst(client);
   if (kind == "flatten") run_flatten(client);
+  if (kind.starts_with("short_job")) {
+    run_short_job(client);
+    if (kind == "short_job_stays") std::this_thread::sleep_for(1h);
+    return 0;
+  }
   if (kind == "equal_failures") {
     for (int i = 0; i < 47; ++i) client.submit(fail_always, i).wait();
     return client.submit(fail_sometimes, 3).wait(), 0;

@@ -63,6 +63,16 @@ def counts_the_first_elements_and_errors_of_a_stream(cluster):
     assert ", 20 errors in the last 10 min" in ask(cluster, "status").stdout
 
 
+def counts_the_last_errors_of_a_stream(cluster):
+    start(cluster, [])
+    for errors, kind in (20, "short_job"), (40, "short_job_exits"), (60, "short_job_stays"):
+        program = cluster.start(kind, [cluster.demo_bin, cluster.address, kind])
+        assert kind == "short_job_stays" or program.wait() == 0, program.log()
+        text = f", {errors} errors in the last 10 min"
+        wait_until(lambda text=text: text in ask(cluster, "status").stdout, f"the errors of {kind}")
+    wait_until(lambda: "0 streams" in ask(cluster, "status").stdout, "the end of the stream")
+
+
 def counts_very_many_streams(cluster):
     [program] = start(cluster, ["500_streams"])
     wait_until(lambda: ask(cluster, "status").stdout.startswith("500 streams, "), "500 streams")

@@ -186,6 +186,22 @@ TEST_F(StreamFigures, HaveThePercentilesOfDifferentRuns) {
   EXPECT_NEAR(shown().nodes[2].p99 / 1.0ms, 990, 40);
 }
 
+TEST_F(StreamFigures, HavePercentilesBetweenTheShortestAndTheLongestRun) {
+  PlanMeasured figures = figures_of({200ms, 200ms, 200ms, 200ms, 270ms});
+  figures.ranges = {{200ms, 270ms}};
+  streams_.measured(kClient, {3}, figures, "w1", start_);
+  StreamReport stream = after(1);
+  stream.nodes[4].taken = 5;
+  stream.nodes[4].busy = 1070ms;
+  stream.nodes[4].shown.run_times = figures.run_times[0];
+  stream.nodes[4].range = figures.ranges[0];
+  report({stream}, 1);
+  for (const std::size_t node : {2, 4}) {
+    EXPECT_EQ(shown().nodes[node].p50, 200ms);
+    EXPECT_EQ(shown().nodes[node].p99, 270ms);
+  }
+}
+
 TEST_F(StreamFigures, CountALongRunInTheClientWhileItLasts) {
   for (std::uint64_t second = 1; second <= 12; ++second) {
     StreamReport slow = after(second);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,17 @@ inline constexpr std::size_t kMostNodes = 1000;
 void watch(Graph& graph);
 // The same for one node.
 void watch(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+// The last reports of graphs that had errors and were destroyed. They lack the figures of NodeReport::rest.
+struct LastReports {
+  static constexpr std::size_t kMost = 200;  // further ones are dropped
+  std::vector<GraphReport> reports PENSTOCK_GUARDED_BY(shape_mutex());
+};
+
+// Watches the graph, and adds its last report to `heir`, if that still exists then. Thread-safe.
+void watch(Graph& graph, const std::shared_ptr<LastReports>& heir);
+// Makes this report. The graph calls it before it gives up its nodes.
+void report_end(Graph& graph) PENSTOCK_REQUIRES(shape_mutex());
 
 // Watches all nodes, and returns their figures since they are watched. The result is empty if the graph was destroyed.
 // Does not keep the graph or its nodes alive. Thread-safe.

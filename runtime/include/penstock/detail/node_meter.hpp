@@ -11,11 +11,15 @@
 #include <cstdint>
 #include <deque>
 #include <exception>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
+
+struct LastReports;
 
 // Thread-safe. Counts may miss an element if several threads push into one node at the same time.
 class NodeMeter {
@@ -38,11 +42,17 @@ class NodeMeter {
     std::array<std::uint64_t, kBuckets> run_times{};
     std::deque<Error> errors = {};  // the newest ones
     std::uint64_t running_ns = 0;   // for the present element; not yet part of busy_ns
+    std::uint64_t shortest_ns = 0;  // of run_times
+    std::uint64_t longest_ns = 0;
   };
 
   Figures figures() const;
   void emitted() { add(emitted_, 1); }
   void failed(const std::exception_ptr& error);
+  bool has_failed() const { return failed_ > 0; }
+
+  // They get the last report of the node's graph. Protected by shape_mutex().
+  mutable std::vector<std::weak_ptr<LastReports>> heirs;
 
  private:
   friend class NodeRun;
@@ -73,6 +83,8 @@ class NodeMeter {
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<std::uint64_t> busy_ns_{0};
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
+  std::atomic<std::uint64_t> shortest_ns_{UINT64_MAX};
+  std::atomic<std::uint64_t> longest_ns_{0};
   // During a timed run: the time of the clock minus the node's run time. While a downstream node runs: the node's run
   // time, negated. Otherwise 0.
   std::atomic<std::int64_t> running_{0};
