@@ -167,6 +167,7 @@ void Graph::release() {
     const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::holds_)) return;
     Graph& whole = root();
+    if (whole.nodes_->are_watched()) report_end(whole);
     freed.assign(whole.nodes_->begin(), whole.nodes_->end());
     whole.nodes_->clear();
     if (Errors* const errors = whole.errors_.get()) {

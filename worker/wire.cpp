@@ -236,6 +236,8 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
       figures.set_time_ns(stage.time);
       const auto& run_times = stage.run_times.counts();
       figures.mutable_run_times()->Assign(run_times.begin(), run_times.end());
+      figures.set_shortest_ns(stage.run_times.shortest());
+      figures.set_longest_ns(stage.run_times.longest());
     }
   }
   to.batch.set_leaving(from.leaving);

@@ -26,20 +26,29 @@ class RunTimes {
     const std::size_t bucket = std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1);
     counts_[bucket] += elements;
     used_ |= std::uint64_t{1} << bucket;
+    shortest_ = std::min(shortest_, ns);
+    longest_ = std::max(longest_, ns);
   }
   // Visits only the buckets that are not empty, because it is called after each task.
   void move_to(RunTimes& to) {
     to.used_ |= used_;
+    to.shortest_ = std::min(to.shortest_, std::exchange(shortest_, UINT64_MAX));
+    to.longest_ = std::max(to.longest_, std::exchange(longest_, 0));
     for (; used_ != 0; used_ &= used_ - 1) {
       const auto bucket = static_cast<std::size_t>(std::countr_zero(used_));
       to.counts_[bucket] += std::exchange(counts_[bucket], 0);
     }
   }
   const std::array<std::uint64_t, kBuckets>& counts() const { return counts_; }
+  // In nanoseconds; 0 without runs.
+  std::uint64_t shortest() const { return std::min(shortest_, longest_); }
+  std::uint64_t longest() const { return longest_; }
 
  private:
   std::array<std::uint64_t, kBuckets> counts_{};
   std::uint64_t used_ = 0;  // bit i: bucket i is not empty
+  std::uint64_t shortest_ = UINT64_MAX;
+  std::uint64_t longest_ = 0;
 };
 
 struct StageFigures {
