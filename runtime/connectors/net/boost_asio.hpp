@@ -1,9 +1,20 @@
-// Allows Boost.Asio and standalone Asio in one source file. Both define the same thirteen names outside of their
-// namespaces, so this header renames those of Boost. Include it before any other header of Boost.Asio or Boost.Beast.
+// Allows Boost.Asio and standalone Asio in one source file. Both define the same names outside of their namespaces, so
+// those of Boost get other names. Include this header before any other header of Boost.Asio or Boost.Beast.
 #pragma once
 
+#include <boost/version.hpp>
 #include <utility>  // boost/asio/awaitable.hpp forgets it
 
+#if BOOST_VERSION >= 109100
+
+// Boost.Asio adds this word to all of its global names, including those of its C functions.
+#ifndef BOOST_ASIO_VERSION_NAMESPACE
+#define BOOST_ASIO_VERSION_NAMESPACE for_penstock
+#endif
+
+#else
+
+// Older releases have no such option. These are all the names that they share with standalone Asio.
 #define asio_execution_bulk_execute_fn boost_asio_execution_bulk_execute_fn
 #define asio_execution_connect_fn boost_asio_execution_connect_fn
 #define asio_execution_execute_fn boost_asio_execution_execute_fn
@@ -37,3 +48,5 @@
 #undef asio_query_fn
 #undef asio_require_fn
 #undef asio_require_concept_fn
+
+#endif
