@@ -22,5 +22,7 @@ penstock_program(penstock-cli cli/http.cpp cli/main.cpp cli/report.cpp)
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(penstock-cli
-  PRIVATE penstock_asio penstock_command_line penstock_runtime fmt::fmt http_parser nlohmann_json::nlohmann_json)
+  PRIVATE penstock_asio penstock_command_line penstock_runtime fmt::fmt ${penstock_restinio}
+          nlohmann_json::nlohmann_json)
+target_compile_definitions(penstock-cli PRIVATE PENSTOCK_HAS_LLHTTP=$<BOOL:${PENSTOCK_LINKS_RESTINIO}>)
 target_compile_options(penstock-cli PRIVATE -O0)  # its speed does not matter

@@ -1,7 +1,6 @@
 #include "scheduler/cli/http.hpp"
 
 #include <fmt/format.h>
-#include <http_parser.h>
 #include <strings.h>
 
 #include <algorithm>
@@ -9,6 +8,8 @@
 #include <asio.hpp>
 #include <chrono>
 #include <stdexcept>
+
+#include "scheduler/cli/http_parser.hpp"
 
 namespace penstock::cli {
 namespace {
@@ -64,40 +65,39 @@ struct Answer {
   bool is_http = true;
 };
 
-http_parser_settings answer_callbacks() {
-  http_parser_settings callbacks{};
-  callbacks.on_headers_complete = [](http_parser* parser) {
+Callbacks answer_callbacks() {
+  Callbacks callbacks{};
+  callbacks.on_headers_complete = [](Parser* parser) {
     static_cast<Answer*>(parser->data)->status = parser->status_code;
     return 0;
   };
-  callbacks.on_body = [](http_parser* parser, const char* bytes, std::size_t size) {
+  callbacks.on_body = [](Parser* parser, const char* bytes, std::size_t size) {
     std::string& body = static_cast<Answer*>(parser->data)->body;
-    return body.append(bytes, size).size() > kMaxAnswerBytes ? 1 : 0;
+    return body.append(bytes, size).size() > kMaxAnswerBytes ? -1 : 0;
   };
-  callbacks.on_message_complete = [](http_parser* parser) {
+  callbacks.on_message_complete = [](Parser* parser) {
     if (parser->status_code < 200) return 0;  // the real answer follows
     static_cast<Answer*>(parser->data)->is_complete = true;
-    return 1;  // stops the parser
+    return -1;  // stops the parser
   };
   return callbacks;
 }
 
 // Does not wait for the end of the connection, because a proxy may keep it open.
 Answer read_answer(asio::ip::tcp::iostream& stream) {
-  const http_parser_settings callbacks = answer_callbacks();
+  const Callbacks callbacks = answer_callbacks();
   Answer answer;
-  http_parser parser{};
-  http_parser_init(&parser, HTTP_RESPONSE);
+  Parser parser{};
+  expect_response(parser, callbacks);
   parser.data = &answer;
   std::array<char, 4096> bytes{};
   while (!answer.is_complete && answer.is_http) {
     if (stream.peek() == std::char_traits<char>::eof()) {
-      if (stream.error() == asio::error::eof) http_parser_execute(&parser, &callbacks, nullptr, 0);
+      if (stream.error() == asio::error::eof) parse(parser, callbacks, {});
       break;
     }
     const auto size = static_cast<std::size_t>(stream.readsome(bytes.data(), bytes.size()));
-    http_parser_execute(&parser, &callbacks, bytes.data(), size);
-    answer.is_http = answer.is_complete || HTTP_PARSER_ERRNO(&parser) == HPE_OK;
+    answer.is_http = parse(parser, callbacks, {bytes.data(), size}) || answer.is_complete;
   }
   return answer;
 }
@@ -130,8 +130,7 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path) {
   }
   if (answer.status > 200 && answer.status != 404) {
     throw std::runtime_error(fmt::format("the server at {} answered {} {}. Check --dashboard, and the proxy if any",
-                                         where, answer.status,
-                                         http_status_str(static_cast<http_status>(answer.status))));
+                                         where, answer.status, reason_of(answer.status)));
   }
   throw std::runtime_error("the server at " + where + " is not a dashboard of this version of Penstock");
 }

@@ -1,12 +1,15 @@
 # The dashboard. Its pages and the chart library are embedded in the program.
-find_package(restinio REQUIRED)
 find_package(prometheus-cpp REQUIRED COMPONENTS core)
 find_package(nlohmann_json REQUIRED)
 
 find_file(PENSTOCK_CHART_JS chart.min.js
   PATHS /usr/share/javascript/chart.js /usr/share/nodejs/chart.js/dist
-  NO_DEFAULT_PATH REQUIRED
+  NO_DEFAULT_PATH
   DOC "Chart.js 3, from libjs-chart.js")
+if(NOT PENSTOCK_CHART_JS MATCHES "/chart\\.min\\.js$")  # the pages ask for this name
+  message(FATAL_ERROR "The dashboard needs the file chart.min.js of Chart.js 3. Install Debian's libjs-chart.js, or get "
+                      "it with `npm install chart.js@3` and configure with -DPENSTOCK_CHART_JS=/path/to/chart.min.js")
+endif()
 
 set(pages ${CMAKE_CURRENT_SOURCE_DIR}/pages)
 set(dashboard_files
@@ -35,11 +38,9 @@ penstock_library(penstock_dashboard
   streams_json.cpp
   traffic.cpp
   utf8.cpp)
-# Links the parts of RESTinio without its own target, because that defines macros which change Asio's headers for this
-# library only.
 target_include_directories(penstock_dashboard SYSTEM PRIVATE
   $<TARGET_PROPERTY:restinio::restinio,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(penstock_dashboard
   PUBLIC penstock_scheduler_core absl::status absl::statusor
-  PRIVATE penstock_runtime penstock_asio fmt::fmt http_parser prometheus-cpp::core spdlog::spdlog absl::strings
-          $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+  PRIVATE penstock_runtime penstock_asio fmt::fmt ${penstock_restinio} prometheus-cpp::core spdlog::spdlog
+          absl::strings $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

@@ -7,16 +7,18 @@
 #include <atomic>
 #include <exception>
 #include <restinio/all.hpp>
+#include <restinio/version.hpp>
 #include <string_view>
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <variant>
 
 #include "scheduler/dashboard/router.hpp"
 #include "scheduler/dashboard/traffic.hpp"
 #include "scheduler/log.hpp"
 
-#ifdef ASIO_NO_DEPRECATED
+#if defined(ASIO_NO_DEPRECATED) && RESTINIO_VERSION < RESTINIO_VERSION_MAKE(0, 7, 0)
 // Defining it only for the rest of the program does not help: it changes inline functions of Asio that allocate
 // handlers, and the linker keeps one version of each.
 #error "RESTinio 0.6 needs names that ASIO_NO_DEPRECATED takes out of Asio"
@@ -82,9 +84,9 @@ class Listener {
   void state_changed(const restinio::connection_state::notice_t& notice) noexcept {
     using restinio::connection_state::accepted_t;
     using restinio::connection_state::closed_t;
-    if (restinio::holds_alternative<accepted_t>(notice.cause())) {
+    if (std::holds_alternative<accepted_t>(notice.cause())) {
       traffic_->opened(notice.connection_id(), SteadyClock::now());
-    } else if (restinio::holds_alternative<closed_t>(notice.cause())) {
+    } else if (std::holds_alternative<closed_t>(notice.cause())) {
       traffic_->closed(notice.connection_id(), SteadyClock::now());
     }
   }
