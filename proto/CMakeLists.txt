@@ -17,6 +17,25 @@ target_compile_options(penstock_proto PRIVATE -w)
 set_source_files_properties(${out}/launchers.pb.cc ${out}/streams.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_include_directories(penstock_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(penstock_proto PUBLIC gRPC::grpc++ protobuf::libprotobuf)
+
+# Lets builds without NDEBUG link with a release build of Abseil: see abseil_mutex.cpp.
+get_target_property(abseil_is_installed absl::synchronization IMPORTED)
+if(abseil_is_installed)
+  include(CheckCXXSourceCompiles)
+  set(CMAKE_REQUIRED_LIBRARIES absl::synchronization)
+  set(CMAKE_REQUIRED_QUIET ON)
+  set(use_mutex "#undef NDEBUG\n#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }")
+  check_cxx_source_compiles("${use_mutex}" PENSTOCK_ABSEIL_LINKS)
+  if(NOT PENSTOCK_ABSEIL_LINKS)
+    check_cxx_source_compiles("#include \"${CMAKE_CURRENT_SOURCE_DIR}/abseil_mutex.cpp\"\n${use_mutex}"
+                              PENSTOCK_ABSEIL_LACKS_DTOR)
+  endif()
+  if(PENSTOCK_ABSEIL_LACKS_DTOR)
+    target_sources(penstock_proto PRIVATE abseil_mutex.cpp)
+    set_source_files_properties(abseil_mutex.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  endif()
+endif()
+
 penstock_library(penstock_transport frame.cpp listener.cpp sha256.cpp shared_bytes.cpp value_reader.cpp)
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
