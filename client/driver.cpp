@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <future>
+#include <tuple>
 #include <utility>
 
 #include "client/log.hpp"
@@ -175,7 +176,7 @@ void Driver::settle(Settle&& end) {
 
 void Driver::read(const ReadValue& action) {
   v1::KeptValue where;
-  where.ParseFromString(action.value->details);
+  std::ignore = where.ParseFromString(action.value->details);  // was parsed when it arrived
   const auto read = [task = action.task](absl::StatusOr<proto_values::Bytes> bytes) {
     if (!bytes.ok()) {
       const bool unreachable = absl::IsUnavailable(bytes.status());

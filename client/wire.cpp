@@ -1,6 +1,7 @@
 #include "client/wire.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "client/handles.hpp"
@@ -142,7 +143,7 @@ void add(ClientBatch& to, SendTask&& action) {
   for (const SendTask::Stored& stored : action.stored) {
     v1::KeptInput& input = *kept.add_inputs();
     input.set_at(stored.at);
-    input.mutable_value()->ParseFromString(stored.value->details);
+    std::ignore = input.mutable_value()->ParseFromString(stored.value->details);  // was parsed when it arrived
   }
   v1::Submit& submit = add_submit(to, std::move(action.dispatch), action.form, std::move(action.input));
   if (kept.inputs_size() > 0) submit.set_kept(kept.SerializeAsString());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <tuple>
 
 namespace penstock::proto_frame {
 namespace {
@@ -42,7 +43,9 @@ grpc::Slice slice_of(const char* data, std::size_t size, std::unique_ptr<Owner> 
 
 // ---- writing ------------------------------------------------------------------------------------
 
-void FrameWriter::add_message(const google::protobuf::MessageLite& message) { message.AppendToString(&open_); }
+void FrameWriter::add_message(const google::protobuf::MessageLite& message) {
+  std::ignore = message.AppendToString(&open_);  // fails only above 2 GiB, and payloads are not part of it
+}
 
 void FrameWriter::add_item(std::uint32_t field, const google::protobuf::MessageLite& item, std::uint32_t payload_field,
                            const absl::Cord& payload) {
@@ -55,7 +58,7 @@ void FrameWriter::add_item(std::uint32_t field, const google::protobuf::MessageL
   append_varint(size, open_);
   const std::size_t end = open_.size();
   open_.resize(end + fields);
-  item.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(open_.data() + end));
+  std::ignore = item.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(open_.data() + end));
   if (payload.empty()) return;
   append_varint(tag_of(payload_field), open_);
   append_varint(payload.size(), open_);

@@ -22,6 +22,7 @@ namespace {
 
 using Out = Emitter<std::string>;
 constexpr std::size_t kChunkBytes = std::size_t{64} << 10;
+constexpr auto kByPidfd = static_cast<idtype_t>(3);  // P_PIDFD of Linux, which glibc declares only since 2.36
 
 struct Command {
   detail::ChildCommand child;
@@ -100,7 +101,7 @@ class Run {
     siginfo_t info{};
     // An error means that another part of the program has reaped the child.
     const auto child = static_cast<id_t>(exit_.native_handle());
-    return ::waitid(P_PIDFD, child, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
+    return ::waitid(kByPidfd, child, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
   }
 
   // Terminates the child after a stop or an error.

@@ -69,7 +69,7 @@ class FakeSession {
     v1::WorkerInbox inbox;
     v1::WorkerPlan& out = *inbox.add_plans();
     out.set_plan(1);
-    plan.SerializeToString(out.mutable_definition());
+    out.set_definition(plan.SerializeAsString());
     send(inbox);
   }
   void run(std::uint64_t first, std::uint64_t count, const std::string& input) {

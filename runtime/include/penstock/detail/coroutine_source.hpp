@@ -56,6 +56,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool has_delivered() const { return !delivering_; }
   const std::exception_ptr& failure() const { return failure_; }
   void report(std::exception_ptr error);
+  using NodeBase::report;
 
  protected:
   // These belong to emit(), in this order.
