@@ -21,6 +21,8 @@ if(jobs EQUAL 0)
 endif()
 set_property(GLOBAL APPEND PROPERTY JOB_POOLS penstock_tests=${jobs})
 
+add_custom_target(unit_tests)  # builds what the tests with the label unit need
+
 # penstock_test(NAME LABEL label [BUSY] [COST n] [EACH_ALONE] [OPTIMISED] [SHARDS n] SOURCES ... LIBRARIES ...) defines
 # a GoogleTest program and a ctest test, or one ctest test for each shard. Prefer adding a source to an existing program:
 # each program compiles the same templates again.
@@ -57,6 +59,9 @@ function(penstock_test name)
     set(tests ${name})
   endif()
   set_tests_properties(${tests} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
+  if(arg_LABEL STREQUAL "unit")
+    add_dependencies(unit_tests ${name})
+  endif()
   if(arg_BUSY)
     set_tests_properties(${tests} PROPERTIES PROCESSORS 2)
   endif()

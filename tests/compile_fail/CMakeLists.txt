@@ -116,6 +116,7 @@ foreach(header runtime/include/penstock/runtime.hpp client/include/penstock/pens
 endforeach()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
   add_custom_target(compile_fail_headers ALL DEPENDS ${compiled_headers})
+  add_dependencies(unit_tests compile_fail_headers)
 endif()
 
 foreach(case IN LISTS compile_fail_cases)

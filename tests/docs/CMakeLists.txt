@@ -39,6 +39,7 @@ endif()
 add_test(NAME docs_snippets COMMAND docs_snippets)
 set_tests_properties(docs_snippets PROPERTIES LABELS unit TIMEOUT 120 PROCESSORS 2)
 penstock_sanitized_test(docs_snippets)
+add_dependencies(unit_tests docs_snippets)
 
 # Compiled but not linked, because the examples use functions that are only declared.
 add_library(docs_examples OBJECT header_examples.cpp node_examples.cpp client_examples.cpp)

@@ -12,6 +12,7 @@ target_link_libraries(large_value PRIVATE penstock::penstock penstock_transport)
 # It calls init(), but not Client::local().
 add_test(NAME client_contains_no_scheduler COMMAND ${CMAKE_NM} --demangle $<TARGET_FILE:large_value>)
 set_tests_properties(client_contains_no_scheduler PROPERTIES LABELS unit FAIL_REGULAR_EXPRESSION "scheduler::Server")
+add_dependencies(unit_tests large_value)
 
 # A program that its client uploads to the workers.
 penstock_test_program(uploader uploader.cpp)

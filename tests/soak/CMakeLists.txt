@@ -5,6 +5,7 @@ target_link_libraries(soak PRIVATE penstock_runtime)
 add_test(NAME soak_short COMMAND soak --elements 1000000)
 set_tests_properties(soak_short PROPERTIES LABELS unit TIMEOUT 300 PROCESSORS 2)
 penstock_sanitized_test(soak_short)
+add_dependencies(unit_tests soak)
 
 if(NOT PENSTOCK_BUILD_CLUSTER)
   return()
