@@ -174,7 +174,8 @@ template <class Batch>
     std::remove_reference_t<decltype(items)> read;
     read.Swap(&items);
     frame.batch.Clear();  // removes the fields that were merged before the error
-    items.Swap(&read);
+    // Not through `items`: the message notes which lists were asked for since Clear(), and takes the others as empty.
+    Items<Batch>::of(frame.batch).Swap(&read);
     merge_readable(reader.rest(), frame.batch);
   }
   return frame.payloads.size() == static_cast<std::size_t>(items.size());

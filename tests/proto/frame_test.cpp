@@ -191,6 +191,15 @@ TEST(Frame, LeavesOutAFieldThatCannotBeRead) {
   for (const auto& plan : read.batch.plans()) EXPECT_EQ(plan.plan(), 1u);
 }
 
+TEST(Frame, KeepsNoItemsOfAnEarlierBatchWithAFieldThatCannotBeRead) {
+  const std::string bytes = whole(batch_of({10, 20})).SerializeAsString();
+  Frame<v1::ClientBatch> read;
+  ASSERT_TRUE(decode(pieces_of(bytes + broken_field(v1::ClientBatch::kPlansFieldNumber, "\x08\x02"), 5), read));
+  ASSERT_EQ(read.batch.submits_size(), 2);
+  ASSERT_TRUE(decode(pieces_of(bytes, 5), read));
+  EXPECT_EQ(read.batch.submits_size(), 2);
+}
+
 // A `string` field would end the connection if its text is not UTF-8, because protobuf then rejects the whole message.
 TEST(Protocol, HasNoFieldThatMustBeUtf8) {
   const auto* file = v1::ClientBatch::descriptor()->file();
