@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/config_file.hpp"
 #include "proto/printable.hpp"
 
@@ -133,8 +134,9 @@ CLI::ExtrasError unexpected(std::vector<std::string> arguments, const Kinds& kin
       argument = "***";
     }
   }
-  std::reverse(arguments.begin(), arguments.end());  // CLI11 prints the last one first
-  return CLI::ExtrasError(std::move(arguments));
+  // The versions of CLI11 print a list in different orders, so this makes the text itself.
+  const std::string subject = arguments.size() > 1 ? "arguments were" : "argument was";
+  return {"The following " + subject + " not expected: " + absl::StrJoin(arguments, " "), CLI::ExitCodes::ExtrasError};
 }
 
 CLI::Option* describe(CLI::Option* added, const Option& option) {
