@@ -45,6 +45,6 @@ set_source_files_properties(sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 find_package(CLI11 REQUIRED)
 penstock_library(penstock_command_line command_line.cpp config_file.cpp config_value.cpp)
-target_link_libraries(penstock_command_line PRIVATE penstock_runtime CLI11::CLI11 absl::statusor absl::strings)
+target_link_libraries(penstock_command_line PRIVATE penstock_runtime $<BUILD_INTERFACE:CLI11::CLI11> absl::statusor absl::strings)
 target_compile_definitions(penstock_command_line PRIVATE PENSTOCK_VERSION="${PROJECT_VERSION}")
 target_compile_options(penstock_command_line PRIVATE -O0)  # saves half of the compile time of CLI11

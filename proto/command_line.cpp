@@ -18,10 +18,19 @@
 
 namespace penstock::proto_command_line {
 
-// How a file is read for the options that are not of the kind kWord.
-struct Kinds : std::map<const CLI::Option*, Kind> {};
-
 namespace {
+
+// How a file is read for the options that are not of the kind kWord.
+using Kinds = std::map<const CLI::Option*, Kind>;
+
+struct Program final : CLI::App {
+  using App::App;
+  Kinds kinds;  // also of the subcommands
+};
+
+Kinds& kinds_of(CLI::App& app) {
+  return app.get_parent() != nullptr ? kinds_of(*app.get_parent()) : static_cast<Program&>(app).kinds;
+}
 
 static_assert(kInvalidValue == static_cast<int>(CLI::ExitCodes::ValidationError));
 
@@ -177,13 +186,13 @@ void add_seconds(CLI::App& app, const Option& option, Seconds now, Seconds least
 }  // namespace
 
 CommandLine::CommandLine(const char* program, const char* description)
-    : app_(std::make_shared<CLI::App>(description, program)), kinds_(std::make_shared<Kinds>()) {
+    : app_(std::make_shared<Program>(description, program)) {
   app_->set_version_flag("--version", PENSTOCK_VERSION, "Print the version and exit");
   app_->formatter(std::make_shared<HelpFormatter>());
 }
 
 void CommandLine::add_config_file() {
-  const auto reader = std::make_shared<ConfigFile>(*app_, *kinds_);
+  const auto reader = std::make_shared<ConfigFile>(*app_, kinds_of(*app_));
   app_->set_config("--config", "",
                    "File with one line `name = value` for each option, without the dashes.\n"
                    "Put a token in quotes. The environment has priority. - means standard input")
@@ -197,11 +206,11 @@ void CommandLine::add_config_file() {
 }
 
 void CommandLine::add_flag(const Option& option, bool& target) {
-  kinds_->emplace(app_->add_flag(option.name, target, option.help)->envname(option.variable), Kind::kFlag);
+  kinds_of(*app_).emplace(app_->add_flag(option.name, target, option.help)->envname(option.variable), Kind::kFlag);
 }
 
 void CommandLine::add_text(const Option& option, std::string& target) {
-  kinds_->emplace(add(*app_, option, target)->default_str(target), Kind::kText);
+  kinds_of(*app_).emplace(add(*app_, option, target)->default_str(target), Kind::kText);
 }
 
 void CommandLine::add_secret(const Option& option, std::string& target) {
@@ -210,7 +219,7 @@ void CommandLine::add_secret(const Option& option, std::string& target) {
       return absl::StrCat("has more than ", kMaxSecretBytes, " bytes. Use a shorter one");
     return text.empty() ? "is empty. Write the secret, or remove the option" : "";
   };
-  kinds_->emplace(add(*app_, option, target)->check(check), Kind::kSecret);
+  kinds_of(*app_).emplace(add(*app_, option, target)->check(check), Kind::kSecret);
 }
 
 void CommandLine::add_log_level(std::string& target) {
@@ -223,7 +232,7 @@ void CommandLine::add_log_level(std::string& target) {
 }
 
 void CommandLine::add_list(const Option& option, std::vector<std::string>& target, char separator) {
-  kinds_->emplace(add(*app_, option, target)->delimiter(separator)->allow_extra_args(false), Kind::kList);
+  kinds_of(*app_).emplace(add(*app_, option, target)->delimiter(separator)->allow_extra_args(false), Kind::kList);
 }
 
 void CommandLine::add_arguments(const Option& option, std::vector<std::string>& target) { add(*app_, option, target); }
@@ -278,7 +287,7 @@ void CommandLine::add_custom(const Option& option, const char* default_value,
 CommandLine CommandLine::add_subcommand(const char* name, const char* help) {
   CLI::App* const added = app_->add_subcommand(name, help)->fallthrough();
   app_->require_subcommand(1);
-  return CommandLine(std::shared_ptr<CLI::App>(app_, added), kinds_);
+  return CommandLine(std::shared_ptr<CLI::App>(app_, added));
 }
 
 bool CommandLine::is_chosen() const { return app_->parsed(); }
@@ -296,9 +305,9 @@ std::optional<int> CommandLine::parse(int argc, const char* const* argv, std::os
   } catch (const CLI::RequiredError& error) {
     // CLI11 says only that a subcommand is required, even if it is misspelt.
     const std::vector<std::string> unknown = app_->remaining();
-    return unknown.empty() ? report(error) : report(unexpected(unknown, *kinds_));
+    return unknown.empty() ? report(error) : report(unexpected(unknown, kinds_of(*app_)));
   } catch (const CLI::ExtrasError&) {
-    return report(unexpected(app_->remaining(true), *kinds_));
+    return report(unexpected(app_->remaining(true), kinds_of(*app_)));
   } catch (const CLI::ParseError& error) {
     return report(error);
   }

@@ -25,8 +25,6 @@ struct Option {
   const char* help;
 };
 
-struct Kinds;
-
 // parse() writes the value of each option to its `target`. --help shows the initial value of `target` as the default.
 class CommandLine {
  public:
@@ -69,11 +67,9 @@ class CommandLine {
   std::optional<int> parse(int argc, const char* const* argv, std::ostream& out, std::ostream& errors);
 
  private:
-  CommandLine(std::shared_ptr<CLI::App> app, std::shared_ptr<Kinds> kinds)
-      : app_(std::move(app)), kinds_(std::move(kinds)) {}
+  explicit CommandLine(std::shared_ptr<CLI::App> app) : app_(std::move(app)) {}
 
-  std::shared_ptr<CLI::App> app_;
-  std::shared_ptr<Kinds> kinds_;
+  std::shared_ptr<CLI::App> app_;  // the only member: the demo of a release links this library with its own header
 };
 
 }  // namespace penstock::proto_command_line

@@ -23,7 +23,7 @@ if(PENSTOCK_BUILD_CLUSTER)
   penstock_install(dashboard penstock_scheduler_core penstock_dashboard penstock_stream_dashboard)
   penstock_install(cluster
     penstock_proto penstock_transport penstock_scheduler penstock_worker_core penstock_worker penstock_client_core penstock_client penstock
-    penstock_penstock_pch penstock_plugin penstock_plugin_host)
+    penstock_penstock_pch penstock_plugin penstock_plugin_host penstock_command_line)
   list(APPEND folders client worker)
   install(TARGETS penstock-scheduler penstock-worker penstock-cli
           RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)

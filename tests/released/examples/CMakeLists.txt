@@ -27,3 +27,4 @@ endfunction()
 
 add_subdirectory(${RELEASE}/examples examples)
 add_subdirectory(${RELEASE}/tests/examples tests)
+add_test(NAME demo_reads_its_options COMMAND penstock-demo --help)
