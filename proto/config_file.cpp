@@ -96,7 +96,7 @@ std::string why_unknown(absl::string_view line, const KnownOptions& options) {
   if (!word.empty() && !absl::StartsWith(rest, "=") && absl::StartsWith(absl::StripAsciiWhitespace(rest), "=")) {
     return absl::StrCat("unknown option ", word);
   }
-  return "unknown option, or no `=`. Write `name = value`";
+  return "unknown option, or no `=`. Write `name = value`, with a name from --help, such as `token`";
 }
 
 // Finds a secret whose line was joined to another one. As a part of that line's value, it could appear in an error.

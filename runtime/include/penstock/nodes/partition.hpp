@@ -18,7 +18,7 @@
 // - options.timeout: emits a smaller vector when its first element has waited this long. Each key has its own timeout.
 //   Default: unlimited.
 // - options.max_keys: the number of keys that may have an incomplete vector. If there is one more, the oldest vector is
-//   emitted early. Default: unlimited.
+//   emitted early, as if this emit() had completed it. Default: unlimited.
 // - options.loop: the event loop for the timeout. Default: the graph's loop or, if it has none, default_loop().
 //
 // Errors: throws Error if n or max_keys is 0 or negative, or if the timeout is negative. If key throws, the node's

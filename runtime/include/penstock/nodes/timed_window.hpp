@@ -26,11 +26,11 @@
 // - options.loop: the event loop of the graph. A second, different loop throws LoopError. Default: the graph's loop or,
 //   if it has none, default_loop().
 //
-// Errors: throws Error if the interval or the limit is 0 or negative. Exceptions of nodes downstream do not reach
-// emit(): the graph's error handler receives them, and the next drain() throws the first one.
+// Errors: throws Error if the interval or the limit is 0 or negative. The graph's error handler receives the
+// exceptions of nodes downstream, and the next drain() throws the first one. They reach emit() only at the limit.
 //
 // Thread safety: any thread except the loop's own may call emit(). emit() blocks only while the previous window is
-// being delivered.
+// being delivered, or at the limit.
 //
 // Example:
 //

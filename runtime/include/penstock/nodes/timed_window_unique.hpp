@@ -16,11 +16,11 @@
 // - options: as in timed_window.hpp.
 //
 // Errors: throws Error if the interval is 0 or negative. If key throws, the node's error policy handles the exception
-// (failure.hpp), and the element is left out. Exceptions of nodes downstream do not reach emit(): the graph's error
-// handler receives them, and the next drain() throws the first one.
+// (failure.hpp), and the element is left out. The graph's error handler receives the exceptions of nodes downstream,
+// and the next drain() throws the first one. They reach emit() only at options.limit.
 //
 // Thread safety: any thread except the loop's own may call emit(). emit() blocks only while the previous window is
-// being delivered.
+// being delivered, or at options.limit.
 //
 // Example:
 //
