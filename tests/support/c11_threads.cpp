@@ -35,6 +35,8 @@ int result(int error) {
 
 }  // namespace
 
+// The project hides symbols by default, and librdkafka would not see them.
+#pragma GCC visibility push(default)
 extern "C" {
 
 int thrd_create(thrd_t* thread, thrd_start_t run, void* argument) {
@@ -75,3 +77,4 @@ int cnd_timedwait(cnd_t* condition, mtx_t* mutex, const timespec* until) {
 
 void call_once(once_flag* flag, void (*run)()) { pthread_once(reinterpret_cast<pthread_once_t*>(flag), run); }
 }
+#pragma GCC visibility pop
