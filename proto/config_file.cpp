@@ -11,18 +11,13 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "penstock/detail/utf8.hpp"
 
 namespace penstock::proto_command_line {
 namespace {
 
 constexpr std::size_t kShortestSetting = 3;  // shorter lines, such as the Ctrl-Z at the end of a file, are ignored
 constexpr absl::string_view kNameLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_";
-
-void append_utf8(char32_t code, std::string& out) {
-  const int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>((more == 0 ? 0 : 0xFF80 >> more) | code >> (6 * more));
-  for (int i = more - 1; i >= 0; --i) out += static_cast<char>(0x80 | (code >> (6 * i) & 0x3F));
-}
 
 // `bytes` begin with a byte order mark.
 absl::StatusOr<std::string> from_utf16(absl::string_view bytes) {
@@ -40,7 +35,7 @@ absl::StatusOr<std::string> from_utf16(absl::string_view bytes) {
       if (code >= 0xDC00 || at == bytes.size() || (unit(at) & 0xFC00) != 0xDC00) return broken;
       code = 0x10000 + ((code & 0x3FF) << 10 | (unit(at) & 0x3FF));
     }
-    append_utf8(code, text);
+    detail::append_utf8(text, code);
   }
   return text;
 }

@@ -4,6 +4,8 @@
 #include <array>
 #include <cstdint>
 
+#include "penstock/detail/utf8.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -40,11 +42,7 @@ bool is_low_surrogate(char32_t unit) { return unit >= 0xDC00 && unit < 0xE000; }
 
 void append_character(std::string& text, char32_t code) {
   if (code > 0x10FFFF || is_high_surrogate(code) || is_low_surrogate(code)) code = kReplacementCharacter;
-  if (code < 0x80) return text.push_back(static_cast<char>(code));
-  const unsigned following = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  text.push_back(static_cast<char>((0xFF80U >> following) | (code >> (6 * following))));
-  for (unsigned left = following; left-- > 0;)
-    text.push_back(static_cast<char>(0x80U | ((code >> (6 * left)) & 0x3FU)));
+  append_utf8(text, code);
 }
 
 }  // namespace

@@ -56,6 +56,14 @@ bool is_utf8(std::string_view text) {
   return true;
 }
 
+void append_utf8(std::string& text, char32_t code) {
+  if (code < 0x80) return text.push_back(static_cast<char>(code));
+  const unsigned following = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+  text.push_back(static_cast<char>((0xFF80U >> following) | (code >> (6 * following))));
+  for (unsigned left = following; left-- > 0;)
+    text.push_back(static_cast<char>(0x80U | ((code >> (6 * left)) & 0x3FU)));
+}
+
 std::string valid_utf8(std::string_view text) {
   std::string valid;
   while (!text.empty()) {

@@ -20,14 +20,15 @@ namespace {
 
 constexpr const char* kFromMqtt = "from_mqtt()";
 
+bool has_session(const FromMqttOptions& options) { return !options.client_id.empty() && options.qos > 0; }
+
 // How many messages may wait. They must be delivered before the program can exit, and its supervisor does not wait long.
 // So by default, a slow stream leaves more of them with a broker that keeps them for the next run.
 class WaitingLimit {
  public:
   explicit WaitingLimit(const FromMqttOptions& options)
       : most_(options.max_waiting),
-        adapts_(options.max_waiting == FromMqttOptions{}.max_waiting && !options.client_id.empty() && options.qos > 0) {
-  }
+        adapts_(options.max_waiting == FromMqttOptions{}.max_waiting && has_session(options)) {}
 
   void note_delivery(Duration took) { mean_ += (std::min(took, kTime) - mean_) / 16; }
   std::size_t messages() const {
@@ -51,7 +52,7 @@ class Subscriber final : public Events {
   Subscriber(std::vector<std::string> filters, const FromMqttOptions& options)
       : filters_(std::move(filters)),
         qos_(options.qos),
-        has_session_(!options.client_id.empty() && options.qos > 0),
+        has_session_(has_session(options)),
         reconnect_(options.reconnect),
         limit_(options),
         max_bytes_(options.max_waiting_bytes),

@@ -8,6 +8,9 @@ namespace penstock::detail {
 
 bool is_utf8(std::string_view text);
 
+// `code` must be a valid character: at most U+10FFFF, and no surrogate.
+void append_utf8(std::string& text, char32_t code);
+
 // Replaces each invalid byte with U+FFFD.
 std::string valid_utf8(std::string_view text);
 
