@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/task_host.hpp"
 #include "penstock/detail/task_port.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
 #include "penstock/future.hpp"
 #include "penstock/task_error.hpp"

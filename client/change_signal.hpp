@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/task_host.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 
 namespace penstock::client {
 

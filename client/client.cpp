@@ -13,7 +13,7 @@
 #include "client/connect.hpp"
 #include "client/driver.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/task_host.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
 #include "proto/address.hpp"
 #include "proto/limits.hpp"

@@ -7,7 +7,7 @@
 
 #include "client/log.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/task_host.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
 #include "proto/descriptors.hpp"
 #include "proto/features.hpp"

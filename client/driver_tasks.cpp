@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "client/driver.hpp"
-#include "penstock/detail/bound_plan.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/task_host.hpp"
+#include "penstock/detail/tasks/bound_plan.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
 #include "penstock/task_error.hpp"
 

@@ -8,7 +8,7 @@
 #include "client/remote_nodes.hpp"
 #include "client/remote_outcome.hpp"
 #include "client/scatter_gate.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
 
 namespace penstock::detail {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/delivery.hpp"
+#include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"

@@ -10,7 +10,7 @@
 #include <cstring>
 #include <utility>
 
-#include "penstock/detail/module.hpp"
+#include "penstock/detail/tasks/module.hpp"
 #include "proto/limits.hpp"
 #include "proto/sha256.hpp"
 

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "penstock/detail/task_host.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 
 namespace penstock::client {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/remote_outcome.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 
 namespace penstock::detail {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "client/ordered_queue.hpp"
 #include "client/scatter_gate.hpp"
-#include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_join.hpp"

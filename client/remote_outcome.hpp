@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/encoding.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/task_error.hpp"

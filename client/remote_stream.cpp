@@ -5,8 +5,8 @@
 
 #include "client/remote_nodes.hpp"
 #include "penstock/client.hpp"
-#include "penstock/detail/bound_plan.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {

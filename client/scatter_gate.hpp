@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/delivery.hpp"
 #include "penstock/detail/export.hpp"
-#include "penstock/detail/graph.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 

@@ -9,7 +9,7 @@
 
 #include "client/log.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "proto/features.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/text.hpp"

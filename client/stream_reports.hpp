@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster.pb.h"
-#include "penstock/detail/graph.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "proto/random.hpp"
 

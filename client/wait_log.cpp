@@ -6,7 +6,7 @@
 #include <set>
 #include <string_view>
 
-#include "penstock/detail/module.hpp"
+#include "penstock/detail/tasks/module.hpp"
 
 namespace penstock::client {
 namespace {

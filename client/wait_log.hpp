@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "penstock/detail/stage.hpp"
+#include "penstock/detail/tasks/stage.hpp"
 
 namespace penstock::client {
 

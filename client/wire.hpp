@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "client/core/action.hpp"
 #include "client/core/event.hpp"
-#include "penstock/detail/stage.hpp"
+#include "penstock/detail/tasks/stage.hpp"
 #include "proto/frame.hpp"
 
 namespace penstock::client {

@@ -21,7 +21,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "penstock/detail/payload.hpp"
+#include "penstock/detail/codec/payload.hpp"
 
 namespace penstock::proto_values {
 
@@ -79,7 +79,7 @@ class SharedBytes final : public detail::SharedMemory, public std::enable_shared
   std::atomic<bool> prepended_{false};
 };
 
-// Lets encoders put large values into shared memory. See penstock/detail/payload.hpp.
+// Lets encoders put large values into shared memory. See penstock/detail/codec/payload.hpp.
 void share_large_values();
 
 // Returns shared bytes of another process or of this one. Returns NOT_FOUND if they do not exist. While more than kMostShared values or a third of the

@@ -4,74 +4,74 @@ target_compile_features(penstock_runtime_headers INTERFACE cxx_std_20)  # also f
 target_include_directories(penstock_runtime_headers INTERFACE
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 
-penstock_public_library(penstock_asio asio.cpp)
+penstock_public_library(penstock_asio loop/asio.cpp)
 target_link_libraries(penstock_asio PUBLIC penstock_asio_headers)
 
 penstock_public_library(penstock_runtime
-  async_call.cpp
-  attempts.cpp
-  batch_tokens.cpp
-  change_watch.cpp
   child_process.cpp
-  coroutine.cpp
-  coroutine_source.cpp
-  cycles.cpp
-  decoder.cpp
-  decoupled.cpp
-  delivery.cpp
-  description.cpp
-  downstreams.cpp
-  elf_symbols.cpp
-  emit_lines.cpp
-  error_log.cpp
-  filenames.cpp
-  followed_file.cpp
   fork.cpp
-  from_process.cpp
-  from_textfile.cpp
-  function_codec.cpp
-  function_name.cpp
-  graph.cpp
-  graph_report.cpp
-  group_guard.cpp
-  interval.cpp
-  join.cpp
-  join_wait.cpp
-  line_reader.cpp
-  line_splitter.cpp
   log.cpp
-  loop.cpp
-  loop_domain.cpp
-  module.cpp
-  name_finder.cpp
-  node.cpp
-  node_life.cpp
-  node_meter.cpp
-  payload.cpp
-  picture.cpp
-  progress.cpp
-  readable.cpp
   reconnect.cpp
-  rotated_files.cpp
-  rotations.cpp
-  shape.cpp
   size.cpp
-  sliding_aggregate.cpp
-  sorted_window.cpp
-  stream.cpp
-  tail.cpp
-  task_registry.cpp
-  text_decoder.cpp
-  text_file.cpp
-  shared_values.cpp
   stack.cpp
-  this_task.cpp
-  timers.cpp
-  token.cpp
   utf8.cpp
-  virtual_loop.cpp
-  waiter.cpp
-  window_tokens.cpp)
+  codec/decoder.cpp
+  codec/payload.cpp
+  graph/async_call.cpp
+  graph/attempts.cpp
+  graph/cycles.cpp
+  graph/decoupled.cpp
+  graph/delivery.cpp
+  graph/description.cpp
+  graph/downstreams.cpp
+  graph/error_log.cpp
+  graph/graph.cpp
+  graph/graph_report.cpp
+  graph/node.cpp
+  graph/node_life.cpp
+  graph/node_meter.cpp
+  graph/picture.cpp
+  graph/progress.cpp
+  graph/shape.cpp
+  graph/stream.cpp
+  graph/token.cpp
+  graph/waiter.cpp
+  loop/coroutine.cpp
+  loop/interval.cpp
+  loop/loop.cpp
+  loop/loop_domain.cpp
+  loop/timers.cpp
+  loop/virtual_loop.cpp
+  nodes/batch_tokens.cpp
+  nodes/join.cpp
+  nodes/join_wait.cpp
+  nodes/sliding_aggregate.cpp
+  nodes/sorted_window.cpp
+  nodes/text_file.cpp
+  nodes/window_tokens.cpp
+  sources/change_watch.cpp
+  sources/coroutine_source.cpp
+  sources/emit_lines.cpp
+  sources/filenames.cpp
+  sources/followed_file.cpp
+  sources/from_process.cpp
+  sources/from_textfile.cpp
+  sources/group_guard.cpp
+  sources/line_reader.cpp
+  sources/line_splitter.cpp
+  sources/name_finder.cpp
+  sources/readable.cpp
+  sources/rotated_files.cpp
+  sources/rotations.cpp
+  sources/tail.cpp
+  sources/text_decoder.cpp
+  tasks/elf_symbols.cpp
+  tasks/function_codec.cpp
+  tasks/function_name.cpp
+  tasks/module.cpp
+  tasks/shared_values.cpp
+  tasks/task_registry.cpp
+  tasks/this_task.cpp)
 target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
   absl::function_ref ${CMAKE_DL_LIBS})

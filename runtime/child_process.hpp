@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "penstock/interval.hpp"
-#include "runtime/group_guard.hpp"
+#include "runtime/sources/group_guard.hpp"
 
 namespace penstock::detail {
 

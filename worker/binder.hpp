@@ -4,7 +4,7 @@
 #include <functional>
 #include <span>
 
-#include "penstock/detail/stage.hpp"
+#include "penstock/detail/tasks/stage.hpp"
 #include "worker/plan.hpp"
 
 namespace penstock::worker {

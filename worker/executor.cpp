@@ -7,7 +7,7 @@
 #include <exception>
 #include <utility>
 
-#include <penstock/detail/task_host.hpp>
+#include <penstock/detail/tasks/task_host.hpp>
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 
-#include <penstock/detail/stage_meter.hpp>
+#include <penstock/detail/tasks/stage_meter.hpp>
 
 #include "proto/limits.hpp"
 #include "proto/shared_bytes.hpp"

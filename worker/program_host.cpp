@@ -8,7 +8,7 @@
 #include <grpcpp/grpcpp.h>
 #include <spdlog/fmt/fmt.h>
 
-#include <penstock/detail/module.hpp>
+#include <penstock/detail/tasks/module.hpp>
 
 #include "cluster.grpc.pb.h"
 #include "proto/channel.hpp"

@@ -11,9 +11,9 @@
 
 #include "absl/strings/str_cat.h"
 
-#include <penstock/detail/bound_plan.hpp>
-#include <penstock/detail/shared_values.hpp>
-#include <penstock/detail/task_context.hpp>
+#include <penstock/detail/tasks/bound_plan.hpp>
+#include <penstock/detail/tasks/shared_values.hpp>
+#include <penstock/detail/tasks/task_context.hpp>
 #include <penstock/interval.hpp>
 
 #include "proto/failure_message.hpp"

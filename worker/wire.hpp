@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include <penstock/detail/stage.hpp>
+#include <penstock/detail/tasks/stage.hpp>
 
 #include "proto/frame.hpp"
 #include "proto/resources.hpp"

@@ -9,7 +9,7 @@
 
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/shared_values.hpp"
+#include "penstock/detail/tasks/shared_values.hpp"
 #include "penstock/error.hpp"
 #include "proto/random.hpp"
 #include "proto/token.hpp"

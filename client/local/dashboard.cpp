@@ -6,7 +6,7 @@
 
 #include "penstock/dashboard.hpp"
 #include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "scheduler/core/streams.hpp"

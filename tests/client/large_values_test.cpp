@@ -10,7 +10,7 @@
 #include <atomic>
 #include <csignal>
 #include <numeric>
-#include <penstock/detail/task_context.hpp>
+#include <penstock/detail/tasks/task_context.hpp>
 #include <penstock/penstock.hpp>
 #include <set>
 #include <string>

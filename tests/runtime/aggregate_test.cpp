@@ -1,4 +1,4 @@
-#include "penstock/detail/aggregate.hpp"
+#include "penstock/detail/codec/aggregate.hpp"
 
 #include <gtest/gtest.h>
 

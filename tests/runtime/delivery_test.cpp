@@ -1,4 +1,4 @@
-#include "penstock/detail/delivery.hpp"
+#include "penstock/detail/graph/delivery.hpp"
 
 #include "tests/runtime/stream_support.hpp"
 

@@ -10,8 +10,8 @@
 #include <typeinfo>
 #include <vector>
 
-#include "penstock/detail/module.hpp"
-#include "runtime/elf_symbols.hpp"
+#include "penstock/detail/tasks/module.hpp"
+#include "runtime/tasks/elf_symbols.hpp"
 
 namespace penstock::detail {
 namespace {

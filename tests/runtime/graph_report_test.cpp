@@ -1,5 +1,5 @@
 // The figures of nodes for the dashboard.
-#include "penstock/detail/graph_report.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 
 #include <chrono>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "penstock/detail/coroutine.hpp"
+#include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/sources/from_periodic.hpp"
 #include "tests/runtime/stream_support.hpp"
 

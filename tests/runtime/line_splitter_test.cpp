@@ -1,5 +1,5 @@
 // Splitting bytes that arrive in chunks into lines.
-#include "penstock/detail/line_splitter.hpp"
+#include "penstock/detail/sources/line_splitter.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // The base class of sinks that learn later whether an element has arrived.
-#include "penstock/detail/sending_sink.hpp"
+#include "penstock/detail/nodes/sending_sink.hpp"
 
 #include <thread>
 

@@ -1,5 +1,5 @@
 // The cache of broadcast values in a worker.
-#include "penstock/detail/shared_values.hpp"
+#include "penstock/detail/tasks/shared_values.hpp"
 
 #include <gtest/gtest.h>
 

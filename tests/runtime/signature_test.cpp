@@ -1,4 +1,4 @@
-#include "penstock/detail/signature.hpp"
+#include "penstock/detail/codec/signature.hpp"
 
 #include <gtest/gtest.h>
 

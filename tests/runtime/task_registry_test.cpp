@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "penstock/detail/module.hpp"
+#include "penstock/detail/tasks/module.hpp"
 #include "penstock/task.hpp"
 #include "tests/runtime/codec_values.hpp"
 #include "tests/runtime/same_name.hpp"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "penstock/codec.hpp"
-#include "penstock/detail/bound_plan.hpp"
+#include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/task.hpp"
 
 namespace penstock::detail {

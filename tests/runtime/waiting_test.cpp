@@ -1,7 +1,7 @@
 // Blocking calls that could wait forever.
 #include <asio/io_context.hpp>
 
-#include "penstock/detail/waiter.hpp"
+#include "penstock/detail/graph/waiter.hpp"
 #include "tests/runtime/join_support.hpp"
 
 namespace penstock {

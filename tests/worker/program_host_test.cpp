@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include <penstock/detail/module.hpp>
+#include <penstock/detail/tasks/module.hpp>
 
 #include "proto/sha256.hpp"
 #include "tests/worker/fake_scheduler.hpp"

@@ -49,8 +49,8 @@
 
 #include "penstock/client.hpp"
 #include "penstock/detail/distributed_parts.hpp"
+#include "penstock/detail/nodes/plucker.hpp"
 #include "penstock/detail/not_on_futures.hpp"
-#include "penstock/detail/plucker.hpp"
 #include "penstock/scatter_options.hpp"
 #include "penstock/stream.hpp"
 

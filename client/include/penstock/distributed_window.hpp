@@ -18,7 +18,7 @@
 #include <functional>
 #include <utility>
 
-#include "penstock/detail/window_aggregates.hpp"
+#include "penstock/detail/nodes/window_aggregates.hpp"
 #include "penstock/distributed_stream.hpp"
 #include "penstock/nodes/window.hpp"
 

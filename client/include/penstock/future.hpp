@@ -36,8 +36,8 @@
 
 #include "penstock/codec.hpp"
 #include "penstock/detail/cell.hpp"
-#include "penstock/detail/task_host.hpp"
 #include "penstock/detail/task_port.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/detail/when_done.hpp"
 #include "penstock/error.hpp"
 #include "penstock/interval.hpp"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "penstock/detail/coroutine.hpp"
+#include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "penstock/detail/sending_sink.hpp"
+#include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/error.hpp"
 #include "runtime/connectors/mqtt/connection.hpp"
 

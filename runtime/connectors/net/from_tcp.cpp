@@ -5,7 +5,7 @@
 #include <array>
 #include <utility>
 
-#include "penstock/detail/line_splitter.hpp"
+#include "penstock/detail/sources/line_splitter.hpp"
 
 namespace penstock {
 namespace {

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "penstock/detail/graph.hpp"
+#include "penstock/detail/graph/graph.hpp"
 
 namespace penstock::net {
 

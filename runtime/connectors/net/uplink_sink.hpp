@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "penstock/detail/sending_sink.hpp"
+#include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/error.hpp"
 #include "penstock/stream.hpp"
 

@@ -40,7 +40,7 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/encoding.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/size.hpp"
 
 namespace penstock {

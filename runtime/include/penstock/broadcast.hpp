@@ -32,7 +32,7 @@
 
 #include "penstock/codec.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "penstock/detail/shared_values.hpp"
+#include "penstock/detail/tasks/shared_values.hpp"
 
 namespace penstock {
 

@@ -9,7 +9,7 @@
 //   static auto penstock_fields(auto& t) { return std::tie(t.sensor_, t.value_); }
 //
 // A derived class inherits this function, so it needs its own. For types that you cannot edit, specialise
-// penstock::Codec: see detail/codec_kind.hpp.
+// penstock::Codec: see detail/codec/codec_kind.hpp.
 //
 // Only programs of the same build can read each other's bytes. The encoding has no versions and no field names.
 //
@@ -33,7 +33,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "penstock/detail/encoding.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 
 namespace penstock {
 

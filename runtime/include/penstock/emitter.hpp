@@ -16,8 +16,8 @@
 #include <memory>
 #include <utility>
 
-#include "penstock/detail/coroutine.hpp"
-#include "penstock/detail/graph.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/token.hpp"
 

@@ -46,9 +46,9 @@
 //   numbers.pipe(every_other).sink(print);
 #pragma once
 
-#include "penstock/detail/decoupled.hpp"
-#include "penstock/detail/join.hpp"
-#include "penstock/detail/sending_sink.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

@@ -24,7 +24,7 @@
 
 #include <utility>
 
-#include "penstock/detail/source_control.hpp"
+#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/stream.hpp"
 
 namespace penstock {

@@ -32,15 +32,15 @@
 #include <vector>
 
 #include "penstock/codec.hpp"
-#include "penstock/detail/accumulate_batch.hpp"
-#include "penstock/detail/function_codec.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/registration.hpp"
-#include "penstock/detail/shared_values.hpp"
-#include "penstock/detail/stage.hpp"
-#include "penstock/detail/value.hpp"
-#include "penstock/detail/view_arguments.hpp"
-#include "penstock/detail/with_extra.hpp"
+#include "penstock/detail/nodes/with_extra.hpp"
+#include "penstock/detail/tasks/accumulate_batch.hpp"
+#include "penstock/detail/tasks/function_codec.hpp"
+#include "penstock/detail/tasks/registration.hpp"
+#include "penstock/detail/tasks/shared_values.hpp"
+#include "penstock/detail/tasks/stage.hpp"
+#include "penstock/detail/tasks/value.hpp"
+#include "penstock/detail/tasks/view_arguments.hpp"
 
 namespace penstock::detail {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "penstock/detail/node.hpp"
+#include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
 

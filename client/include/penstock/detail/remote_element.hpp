@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "penstock/detail/cell.hpp"
-#include "penstock/detail/passing.hpp"
-#include "penstock/detail/payload.hpp"
+#include "penstock/detail/codec/payload.hpp"
+#include "penstock/detail/graph/passing.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/token.hpp"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/encoding.hpp"
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/invoke.hpp"
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "penstock/detail/cell.hpp"
-#include "penstock/detail/graph.hpp"
-#include "penstock/detail/payload.hpp"
-#include "penstock/detail/stage.hpp"
+#include "penstock/detail/codec/payload.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/tasks/stage.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/task_options.hpp"
 

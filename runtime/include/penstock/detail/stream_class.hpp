@@ -16,10 +16,10 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/local_call.hpp"
-#include "penstock/detail/node.hpp"
-#include "penstock/detail/with_extra.hpp"
+#include "penstock/detail/nodes/local_call.hpp"
+#include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/error.hpp"
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "penstock/detail/completion.hpp"
-#include "penstock/detail/source_control.hpp"
+#include "penstock/detail/graph/completion.hpp"
+#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

@@ -25,7 +25,7 @@
 //   batches.flush();  // emits [1, 2]
 #pragma once
 
-#include "penstock/detail/batch.hpp"
+#include "penstock/detail/nodes/batch.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

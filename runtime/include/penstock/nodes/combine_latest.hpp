@@ -35,8 +35,8 @@
 #include <tuple>
 
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/join.hpp"
-#include "penstock/detail/latest.hpp"
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/latest.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {

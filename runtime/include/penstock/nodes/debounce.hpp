@@ -23,8 +23,8 @@
 //   keystrokes.debounce(300ms).sink(search);
 #pragma once
 
-#include "penstock/detail/decoupled.hpp"
-#include "penstock/detail/newest.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/newest.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

@@ -26,7 +26,7 @@
 
 #include <deque>
 
-#include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 

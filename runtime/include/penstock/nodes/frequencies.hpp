@@ -19,7 +19,7 @@
 //   words.frequencies().sink([](const auto& counts) { std::cout << counts.size() << " different words\n"; });
 #pragma once
 
-#include "penstock/detail/keyed.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/nodes/accumulate.hpp"
 
 namespace penstock {

@@ -33,7 +33,7 @@
 #include <optional>
 
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/recent_keys.hpp"
+#include "penstock/detail/nodes/recent_keys.hpp"
 #include "penstock/nodes/accumulate.hpp"
 #include "penstock/nodes/options.hpp"
 

@@ -20,8 +20,8 @@
 //   positions.latest().sink(draw);
 #pragma once
 
-#include "penstock/detail/decoupled.hpp"
-#include "penstock/detail/newest.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/newest.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

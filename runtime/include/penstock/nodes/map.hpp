@@ -23,9 +23,9 @@
 
 #include <deque>
 
-#include "penstock/detail/awaited_call.hpp"
+#include "penstock/detail/nodes/awaited_call.hpp"
+#include "penstock/detail/sources/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
-#include "penstock/detail/while_running.hpp"
 
 namespace penstock {
 namespace detail {

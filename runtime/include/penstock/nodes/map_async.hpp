@@ -30,10 +30,10 @@
 #include <deque>
 #include <optional>
 
-#include "penstock/detail/awaited_call.hpp"
-#include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/awaited_call.hpp"
+#include "penstock/detail/sources/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
-#include "penstock/detail/while_running.hpp"
 
 namespace penstock {
 namespace detail {

@@ -36,9 +36,9 @@
 //   orders.partition(10, &Order::symbol).sink(write_orders);
 #pragma once
 
-#include "penstock/detail/batch_tokens.hpp"
-#include "penstock/detail/decoupled.hpp"
-#include "penstock/detail/keyed_partition.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/batch_tokens.hpp"
+#include "penstock/detail/nodes/keyed_partition.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 

@@ -27,7 +27,7 @@
 //   orders.partition_unique(10, &Order::symbol, penstock::Keep::kLast).sink(write_orders);
 #pragma once
 
-#include "penstock/detail/batch.hpp"
+#include "penstock/detail/nodes/batch.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

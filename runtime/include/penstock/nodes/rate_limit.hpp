@@ -22,7 +22,7 @@
 
 #include <list>
 
-#include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 

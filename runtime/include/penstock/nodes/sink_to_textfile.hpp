@@ -29,8 +29,8 @@
 //   lines.sink_to_textfile("out.txt", {.truncate = true});
 #pragma once
 
-#include "penstock/detail/element_text.hpp"
-#include "penstock/detail/text_file.hpp"
+#include "penstock/detail/nodes/element_text.hpp"
+#include "penstock/detail/nodes/text_file.hpp"
 #include "penstock/nodes/sink.hpp"
 
 namespace penstock {

@@ -28,7 +28,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "penstock/detail/window_tokens.hpp"
+#include "penstock/detail/nodes/window_tokens.hpp"
 #include "penstock/nodes/accumulate.hpp"
 
 namespace penstock {

@@ -37,8 +37,8 @@
 //   readings.timed_window(10s, {.emit_empty = false}).sink(write_batch);
 #pragma once
 
-#include "penstock/detail/batch.hpp"
-#include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/batch.hpp"
 #include "penstock/detail/owned.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"

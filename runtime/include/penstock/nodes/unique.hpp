@@ -25,7 +25,7 @@
 
 #include <limits>
 
-#include "penstock/detail/recent_keys.hpp"
+#include "penstock/detail/nodes/recent_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {

@@ -49,10 +49,10 @@
 #include <type_traits>
 #include <utility>
 
-#include "penstock/detail/keyed.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/nodes/window_aggregates.hpp"
+#include "penstock/detail/nodes/window_nodes.hpp"
 #include "penstock/detail/stream_class.hpp"
-#include "penstock/detail/window_aggregates.hpp"
-#include "penstock/detail/window_nodes.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {

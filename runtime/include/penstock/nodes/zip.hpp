@@ -38,8 +38,8 @@
 #include <tuple>
 
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/join.hpp"
-#include "penstock/detail/side.hpp"
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/side.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {

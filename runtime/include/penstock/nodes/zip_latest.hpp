@@ -30,11 +30,11 @@
 
 #include <tuple>
 
-#include "penstock/detail/decoupled.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/join.hpp"
-#include "penstock/detail/latest.hpp"
-#include "penstock/detail/side.hpp"
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/latest.hpp"
+#include "penstock/detail/nodes/side.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {

@@ -33,7 +33,7 @@
 #include <string>
 #include <utility>
 
-#include "penstock/detail/coroutine_source.hpp"
+#include "penstock/detail/sources/coroutine_source.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {

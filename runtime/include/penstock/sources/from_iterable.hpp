@@ -31,9 +31,9 @@
 #include <utility>
 #include <vector>
 
-#include "penstock/detail/decoupled.hpp"
-#include "penstock/detail/source_control.hpp"
-#include "penstock/detail/waiter.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/waiter.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/source.hpp"
 

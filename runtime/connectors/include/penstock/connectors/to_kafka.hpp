@@ -57,7 +57,7 @@
 
 #include "penstock/connectors/detail/kafka_producer.hpp"
 #include "penstock/connectors/kafka_message.hpp"
-#include "penstock/detail/sending_sink.hpp"
+#include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/stream.hpp"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "penstock/connectors/kafka_message.hpp"
-#include "penstock/detail/graph.hpp"
+#include "penstock/detail/graph/graph.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {

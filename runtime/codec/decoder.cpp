@@ -1,0 +1,74 @@
+#include "penstock/detail/codec/decoder.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+#include "penstock/detail/codec/coder.hpp"
+#include "penstock/detail/codec/signature.hpp"
+#include "penstock/task.hpp"
+
+namespace penstock {
+namespace {
+
+std::string plural(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " byte" : " bytes"); }
+
+}  // namespace
+
+bool Decoder::fail(std::string message) {
+  if (error_.empty()) error_ = std::move(message);
+  left_ = 0;
+  return false;
+}
+
+std::string Decoder::error() const {
+  if (!error_.empty() || left_ == 0) return error_;
+  return plural(left_) + " left over at the end";
+}
+
+bool Decoder::truncated(std::size_t need) {
+  return fail("truncated: need " + plural(need) + ", have " + std::to_string(left_));
+}
+
+bool Decoder::too_long(std::uint64_t count, std::size_t min_size) {
+  return fail("truncated: " + std::to_string(count) + " elements of at least " + plural(min_size) +
+              " announced, have " + plural(left_));
+}
+
+bool Decoder::too_deep() { return fail("nested deeper than " + std::to_string(kMaxDecodeDepth) + " levels"); }
+
+namespace detail {
+
+void throw_too_deep() {
+  throw std::invalid_argument("a value cannot be encoded, because it is nested deeper than " +
+                              std::to_string(kMaxDecodeDepth) + " levels: store its parts in a vector instead");
+}
+
+std::string error_of(const Decoder& in, bool ok) {
+  const std::string error = in.error();
+  return ok || !error.empty() ? error : "cannot be decoded";  // a codec returned false without a reason
+}
+
+bool invalid_flag(Decoder& in, const char* what, std::uint8_t byte) {
+  return in.fail("invalid " + std::string(what) + ": " + std::to_string(byte));
+}
+
+Signature& Signature::text(std::string_view part) {
+  text_ += part;
+  return *this;
+}
+
+Signature& Signature::number(unsigned long long value) { return text(std::to_string(value)); }
+
+bool Signature::open(const std::type_info& type) {
+  const auto found = std::find(open_.begin(), open_.end(), &type);
+  if (found != open_.end()) {
+    text("@").number(static_cast<unsigned long long>(found - open_.begin()));
+    return true;
+  }
+  open_.push_back(&type);
+  return false;
+}
+
+}  // namespace detail
+}  // namespace penstock

@@ -1,0 +1,76 @@
+#include "penstock/detail/codec/payload.hpp"
+
+#include <atomic>
+#include <cstring>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::atomic<SharedAllocator> allocator{nullptr};
+
+}  // namespace
+
+void set_shared_allocator(SharedAllocator allocate) { allocator = allocate; }
+
+SharedMemoryPtr allocate_shared(std::size_t size, std::size_t aligned) {
+  const SharedAllocator allocate = allocator;
+  return allocate == nullptr ? nullptr : allocate(size, aligned);
+}
+
+void refuse_writing() {
+  throw Error(
+      "Array::writable(): the elements cannot change any more, because the Array was copied, sent or received: copy "
+      "them into a new Array::make(n)");
+}
+
+std::string Payload::take() {
+  if (!memory_) return std::move(bytes_);
+  std::string copy(view());
+  memory_ = nullptr;
+  return copy;
+}
+
+LargeRuns::Noting::Target& LargeRuns::Noting::current() {
+  static thread_local Target target;
+  return target;
+}
+
+bool LargeRuns::note(std::string_view array, const std::string& out, SharedMemoryPtr memory) {
+  const auto [runs, target] = Noting::current();
+  if (target != &out || array.size() < kLeast) return false;
+  runs->runs_.push_back({out.size(), array, std::move(memory)});
+  return true;
+}
+
+Payload LargeRuns::join(std::string bytes) {
+  if (runs_.empty()) return bytes;
+  std::vector<Run> runs = std::exchange(runs_, {});
+  if (const Run& last = runs.front(); runs.size() == 1 && last.at == bytes.size() && last.memory) {
+    // The array is the end of the value and in shared memory already.
+    if (last.memory->prepend(bytes)) return Payload(std::move(runs.front().memory));
+  }
+  std::size_t size = bytes.size();
+  for (const Run& run : runs) size += run.bytes.size();
+  SharedMemoryPtr memory = allocate_shared(size, runs.front().at);
+  std::string joined;
+  if (!memory) joined.reserve(size);
+  char* to = memory ? memory->begin() : nullptr;
+  const auto add = [&](std::string_view part) {
+    if (!memory) return static_cast<void>(joined.append(part));
+    std::memcpy(to, part.data(), part.size());
+    to += part.size();
+  };
+  const std::string_view between = bytes;
+  std::size_t done = 0;
+  for (const Run& run : runs) {
+    add(between.substr(done, run.at - done));
+    add(run.bytes);
+    done = run.at;
+  }
+  add(between.substr(done));
+  return memory ? Payload(std::move(memory)) : Payload(std::move(joined));
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,104 @@
+#include "runtime/graph/async_call.hpp"
+
+#include <asio/system_executor.hpp>
+
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/completion.hpp"
+#include "penstock/stream.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// An asynchronous emit(), close() or flush(), with its completion handler.
+class AsyncCall {
+ public:
+  AsyncCall(GraphHold hold, Shared<NodeLife> life, Token token, bool closes, StreamAction&& action,
+            Completion&& completion)
+      : hold_(std::move(hold)),
+        life_(std::move(life)),
+        flight_(hold_.get()),
+        token_(std::move(token)),
+        closes_(closes),
+        action_(std::move(action)),
+        completion_(std::move(completion)) {}
+
+  // Runs as a callback of the loop.
+  void operator()() { run(&Completion::tell_here); }
+  // Runs inside the initiating call, on the thread where elements pass.
+  void run_now() { run(&Completion::tell_later); }
+
+ private:
+  void run(void (Completion::*tell)(std::exception_ptr) &&) {
+    Delivery delivery(std::move(token_));
+    run_action(action_, *life_, delivery);
+    action_ = nullptr;  // destroys the element before the handler is called
+    if (!delivery.immediate()) return tell_when_over(std::move(delivery));
+    auto error = outcome(*hold_, closes_, delivery.take_error());
+    delivery = {};
+    flight_ = {};
+    (std::move(completion_).*tell)(std::move(error));
+  }
+
+  void tell_when_over(Delivery delivery) {
+    finish_while_lasts(life_->loop(), std::move(delivery),
+                       [hold = std::move(hold_), closes = closes_, done = std::move(completion_).until_later(),
+                        flight = std::move(flight_)](std::exception_ptr error) mutable {
+                         flight = {};
+                         done(outcome(*hold, closes, std::move(error)));
+                       });
+  }
+
+  static std::exception_ptr outcome(Graph& graph, bool closes, std::exception_ptr error) {
+    return closes && !error ? graph.take_error() : error;
+  }
+
+  GraphHold hold_;  // keeps the graph until the handler was called
+  Shared<NodeLife> life_;
+  Flight flight_;
+  Token token_;
+  bool closes_;
+  StreamAction action_;
+  Completion completion_;
+};
+
+}  // namespace
+
+Loop* running_loop(const NodeLife& life) {
+  Loop* const loop = life.loop();
+  return loop != nullptr && loop->stayed_in_parent() ? nullptr : loop;
+}
+
+void start_async(GraphHold hold, const Shared<NodeLife>& life, Token token, bool closes, StreamAction&& action,
+                 Completion&& completion) {
+  Loop* const loop = running_loop(*life);  // without one, the action throws the error
+  AsyncCall call(std::move(hold), life, std::move(token), closes, std::move(action), std::move(completion));
+  if (loop == nullptr) {
+    const InlineEmit scope;
+    call.run_now();
+  } else if (loop->on_loop_thread() && !stack_is_short()) {
+    call.run_now();
+  } else {
+    loop->post(std::move(call));
+  }
+}
+
+asio::any_io_executor completion_executor(Loop* loop) {
+  if (loop != nullptr) return loop->executor();
+  if (in_forked_child()) return default_loop()->executor();  // the system executor has no threads here
+  return asio::system_executor();
+}
+
+Delivery::Done posted_to(const asio::any_io_executor& executor, Delivery::Done handler) {
+  return posted_to<asio::any_io_executor, Delivery::Done>(executor, std::move(handler));
+}
+
+void Completion::tell_later(std::exception_ptr error) && {
+  if (loop_ == nullptr) return std::move(tell_)(std::move(error));
+  loop_->post([tell = std::move(tell_), error = std::move(error)]() mutable { std::move(tell)(std::move(error)); });
+}
+
+Delivery::Done Completion::until_later() && {
+  return loop_ == nullptr ? std::move(tell_) : posted_to(loop_->executor(), std::move(tell_));
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,53 @@
+// Retries failed elements, and keeps the element for policies that pass it on with its error. The order is preserved:
+// while one element waits for its next attempt, later elements wait too.
+#pragma once
+
+#include <any>
+#include <deque>
+#include <exception>
+#include <optional>
+
+#include "penstock/detail/graph/delivery.hpp"
+
+namespace penstock::detail {
+
+class NodeBase;
+class Upstreams;
+
+// The retries of one inlet. Use it on the node's thread only. Elements are stored as std::any, so that this class is
+// not compiled again for each node type.
+class Attempts {
+ public:
+  // Passes the element to the inlet's node again.
+  using Receive = void (*)(Upstreams& inlet, const std::any& element, Delivery& delivery);
+
+  Attempts(Upstreams& inlet, Receive receive) : inlet_(inlet), receive_(receive) {}
+
+  // Whether any element waits.
+  bool busy() const { return !waiting_.empty(); }
+
+  // Call it after the first attempt of an element failed. Must not be busy().
+  void failed(std::exception_ptr error, std::any element, Delivery& delivery);
+  // Queues an element after those that wait.
+  void take(std::any element, Delivery& delivery);
+  // Returns true if elements wait. Then the end of the stream is queued after them, and arrives through
+  // Upstreams::end_now().
+  bool hold_back_end(Delivery& delivery);
+
+ private:
+  struct Item {
+    std::optional<std::any> element;  // empty: the end of the stream
+    Delivery delivery;
+    unsigned failed;
+  };
+
+  std::exception_ptr attempt(const std::any& element, Delivery& delivery);
+  void wait();
+  void go_on();
+
+  Upstreams& inlet_;
+  const Receive receive_;
+  std::deque<Item> waiting_;  // the first waits for its pause, the others for the first
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,376 @@
+#include "penstock/detail/graph/downstreams.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <memory>
+#include <unordered_set>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "runtime/graph/attempts.hpp"
+#include "runtime/graph/peers.hpp"
+
+namespace penstock::detail {
+
+// ---- downstreams --------------------------------------------------------------------------------
+
+struct Downstreams::Edges {
+  Peers<Upstreams> inlets;
+  // Inlets that were connected before this stream ended count it as an upstream that will end. This is the number of
+  // the first inlet that was connected later.
+  std::uint64_t first_uncounted = std::numeric_limits<std::uint64_t>::max();
+  std::unordered_set<Upstreams*> closing_cycles;
+  int deaf = 0;
+};
+
+struct Downstreams::Edge {
+  Upstreams* inlet;
+  bool closes_cycle;
+};
+// A snapshot of the downstreams. The first element after a change creates it.
+struct Downstreams::List {
+  std::vector<Edge> edges;
+  std::unique_ptr<List> replaced;  // older lists that a thread may still read
+};
+
+// Created when a node gets a second downstream or an edge that closes a cycle. Most nodes never need it.
+struct Downstreams::Several {
+  Several();
+  ~Several();
+  const List& make_list();
+  void drop_replaced();
+  void add(Upstreams* inlet, bool counted) PENSTOCK_REQUIRES(shape_mutex());  // call changed() afterwards
+  void changed() PENSTOCK_REQUIRES(shape_mutex());
+  void drop_all_replaced() PENSTOCK_REQUIRES(shape_mutex());
+  Upstreams* only() const PENSTOCK_REQUIRES(shape_mutex());
+
+  std::atomic<std::size_t> count{0};
+  std::atomic<List*> current{nullptr};  // owned; null until the next element needs it
+  std::atomic<int> walkers{0};
+  std::atomic<bool> any_replaced{false};
+  std::unique_ptr<List> replaced PENSTOCK_GUARDED_BY(shape_mutex());
+  const std::unique_ptr<Edges> edges PENSTOCK_PT_GUARDED_BY(shape_mutex());
+  bool watched PENSTOCK_GUARDED_BY(shape_mutex()) = false;
+};
+
+// Reads the current list, and keeps it alive while it is replaced.
+class Downstreams::Walk {
+ public:
+  explicit Walk(Several& of) : of_(of) {
+    of_.walkers.fetch_add(1);
+    const List* list = of_.current.load();
+    list_ = list != nullptr ? list : &of_.make_list();
+  }
+  ~Walk() {
+    if (of_.walkers.fetch_sub(1) == 1 && of_.any_replaced.load(std::memory_order_relaxed)) of_.drop_replaced();
+  }
+  const List& list() const { return *list_; }
+
+ private:
+  Several& of_;
+  const List* list_;
+};
+
+template <class Visit>
+void Downstreams::each(Visit visit) {
+  if (Upstreams* one = only()) {
+    if (!one->destroyed()) visit(*one, true, false);
+    return;
+  }
+  Several* const several = several_.load();
+  if (several == nullptr) return;
+  const Walk walk(*several);
+  const auto& edges = walk.list().edges;
+  for (std::size_t i = 0; i < edges.size(); ++i) {
+    const Edge edge = edges[i];
+    if (!edge.inlet->destroyed()) visit(*edge.inlet, i + 1 == edges.size(), edge.closes_cycle);
+  }
+}
+
+std::size_t Downstreams::count() const {
+  const Several* several = several_.load(std::memory_order_acquire);
+  return several != nullptr ? several->count.load(std::memory_order_relaxed) : only() != nullptr ? 1 : 0;
+}
+
+Downstreams::Downstreams() = default;
+Downstreams::~Downstreams() { delete several_.load(); }
+
+void Downstreams::connect(Upstreams* inlet, OutletBase& outlet) {
+  {
+    const MutexLock lock(shape_mutex());
+    check_not_destroyed(*outlet.node().life());
+    check_not_destroyed(*inlet->node().life());
+    const bool counted = !ended_;  // an inlet that is connected after the end never sees it
+    const bool closes_cycle = leads_to(inlet->node(), outlet.node());
+    inlet->add_upstream(outlet, counted);
+    add(inlet, counted, closes_cycle);
+    note_new_shape();
+  }
+  tell_sources(outlet);
+}
+
+void Downstreams::add(Upstreams* inlet, bool counted, bool closes_cycle) {
+  Several* several = several_.load();
+  Upstreams* const only = only_.load();
+  if (several == nullptr && only == nullptr && !closes_cycle) {
+    only_counted_ = counted;
+    only_.store(inlet);
+    return;
+  }
+  several = &need_several();
+  several->add(inlet, counted);
+  if (closes_cycle) several->edges->closing_cycles.insert(inlet);
+  several->changed();
+  only_.store(several->only());
+}
+
+Downstreams::Several& Downstreams::need_several() {
+  if (Several* const several = several_.load()) return *several;
+  auto* const several = new Several;
+  if (Upstreams* const only = only_.load()) several->add(only, only_counted_);
+  several->count = several->edges->inlets.size();
+  several_.store(several);  // before only_ is cleared: a reader that finds no only_ must find this
+  return *several;
+}
+
+void Downstreams::watch() {
+  if (watched_) return;
+  need_several().watched = true;
+  watched_ = true;
+  only_.store(nullptr);
+}
+
+bool Downstreams::disconnect(Upstreams* inlet, OutletBase& outlet) {
+  {
+    const MutexLock lock(shape_mutex());
+    if (!remove(inlet, outlet)) return false;
+  }
+  if (inlet->deserted()) inlet->tell_deserted();
+  tell_sources(outlet);
+  return true;
+}
+
+bool Downstreams::remove(Upstreams* inlet, OutletBase& outlet) {
+  bool counted = only_counted_;
+  if (Several* const several = several_.load()) {
+    Edges& edges = *several->edges;
+    const std::uint64_t number = edges.inlets.remove(inlet);
+    if (number == 0) return false;
+    counted = number < edges.first_uncounted;
+    if (!inlet->listens()) --edges.deaf;
+    if (!edges.inlets.contains(inlet)) edges.closing_cycles.erase(inlet);
+    several->changed();
+    only_.store(several->only());
+  } else {
+    if (only_.load() != inlet) return false;
+    only_.store(nullptr);
+  }
+  inlet->remove_upstream(outlet, counted, ended_);
+  note_new_shape();
+  return true;
+}
+
+std::vector<Upstreams*> Downstreams::inlets() const {
+  std::vector<Upstreams*> all;
+  if (const Several* const several = several_.load()) {
+    all.reserve(several->count);
+    several->edges->inlets.each([&](Upstreams* inlet) { all.push_back(inlet); });
+  } else if (Upstreams* const only = only_.load()) {
+    all.push_back(only);
+  }
+  return all;
+}
+
+void Downstreams::add_deaf(int change) {
+  if (Several* const several = several_.load()) several->edges->deaf += change;
+}
+
+bool Downstreams::update_listening() {
+  const Several* const several = several_.load();
+  const Upstreams* const only = only_.load();
+  const bool all_deaf = several != nullptr
+                            ? several->count > 0 && several->edges->deaf == static_cast<int>(several->count)
+                            : only != nullptr && !only->listens();
+  const bool anybody = !ended_ && !all_deaf;
+  return anybody_listens_.exchange(anybody) != anybody;
+}
+
+void Downstreams::end(Delivery& delivery, OutletBase& outlet) {
+  if (ended_.exchange(true)) return;
+  each([&](Upstreams& inlet, bool, bool) { inlet.end(delivery); });
+  tell_sources(outlet);
+}
+
+void Downstreams::Several::add(Upstreams* inlet, bool counted) {
+  const std::uint64_t number = edges->inlets.add(inlet);
+  if (!counted) edges->first_uncounted = std::min(edges->first_uncounted, number);
+  if (!inlet->listens()) ++edges->deaf;
+}
+
+Downstreams::Several::Several() : edges(std::make_unique<Edges>()) {}
+Downstreams::Several::~Several() {
+  drop_all_replaced();
+  delete current.load();
+}
+
+// The list is replaced while other threads may still read it, so old lists are kept until no thread walks. A walker
+// that starts after the exchange builds a new list. This needs sequentially consistent atomics.
+void Downstreams::Several::changed() {
+  count = edges->inlets.size();
+  if (List* const old = current.exchange(nullptr)) {
+    old->replaced = std::move(replaced);
+    replaced.reset(old);
+    any_replaced = true;
+  }
+  if (any_replaced && walkers == 0) drop_all_replaced();
+}
+
+Upstreams* Downstreams::Several::only() const {
+  Upstreams* const first = count == 1 && !watched ? edges->inlets.first() : nullptr;
+  return edges->closing_cycles.contains(first) ? nullptr : first;
+}
+
+const Downstreams::List& Downstreams::Several::make_list() {
+  const MutexLock lock(shape_mutex());
+  if (const List* made = current.load()) return *made;
+  auto list = std::make_unique<List>();
+  list->edges.reserve(count);
+  const auto& closing = edges->closing_cycles;
+  edges->inlets.each([&](Upstreams* inlet) { list->edges.push_back({inlet, closing.contains(inlet)}); });
+  current.store(list.get());
+  return *list.release();
+}
+
+void Downstreams::Several::drop_replaced() {
+  const MutexLock lock(shape_mutex());
+  if (walkers == 0) drop_all_replaced();  // otherwise the last walker comes here
+}
+
+void Downstreams::Several::drop_all_replaced() {
+  // One at a time, because a recursive destruction could overflow the stack.
+  while (replaced) replaced = std::move(replaced->replaced);
+  any_replaced = false;
+}
+
+void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
+  const bool watched = downstreams_.watched();
+  if (watched) [[unlikely]]
+    node().meter()->emitted();
+  downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
+    if (closes_cycle) [[unlikely]]
+      return push_in_next_round(inlet, value, last && may_move, calls, delivery);
+    NodeMeter* const meter = watched ? inlet.node().meter() : nullptr;
+    if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
+    const NodeRun run(*meter);
+    calls.push(inlet, value, last && may_move, delivery);
+  });
+}
+
+// ---- upstreams ----------------------------------------------------------------------------------
+
+struct Upstreams::More {
+  Peers<OutletBase> from;  // all but the first
+  std::unordered_set<NodeBase*> dead_letters_of;
+  std::uint64_t deserted_by = 0;
+};
+
+Upstreams::Upstreams() = default;
+Upstreams::~Upstreams() = default;
+
+Upstreams::More& Upstreams::more() {
+  if (!more_) more_.reset(new More());
+  return *more_;
+}
+
+std::vector<OutletBase*> Upstreams::from() const {
+  std::vector<OutletBase*> all;
+  if (first_from_ != nullptr) all.push_back(first_from_);
+  if (more_) more_->from.each([&](OutletBase* outlet) { all.push_back(outlet); });
+  return all;
+}
+
+std::size_t Upstreams::feeders() const {
+  const std::size_t first = first_from_ != nullptr ? 1 : 0;
+  return more_ ? first + more_->from.size() + more_->dead_letters_of.size() : first;
+}
+
+void Upstreams::add_upstream(OutletBase& from, bool counted) {
+  if (first_from_ == nullptr) {
+    first_from_ = &from;
+  } else {
+    more().from.add(&from);
+  }
+  deserted_ = false;
+  if (counted) ++upstreams_;
+}
+
+void Upstreams::remove_upstream(OutletBase& from, bool counted, bool had_ended) {
+  if (!more_ || more_->from.remove(&from) == 0) {
+    first_from_ = nullptr;
+    if (more_ && more_->from.size() > 0) {
+      first_from_ = more_->from.first();
+      more_->from.remove_first();
+    }
+  }
+  if (first_from_ == nullptr) {
+    more().deserted_by = from.node().life()->id();
+    deserted_ = true;
+  }
+  if (!counted) return;
+  --upstreams_;
+  if (had_ended) --ended_;
+}
+
+bool Upstreams::deserted_by(std::uint64_t id) const {
+  const MutexLock lock(shape_mutex());
+  return deserted_ && more_->deserted_by == id;
+}
+
+std::vector<NodeBase*> Upstreams::dead_letters_of() const {
+  if (!more_) return {};
+  return {more_->dead_letters_of.begin(), more_->dead_letters_of.end()};
+}
+
+void Upstreams::add_dead_letter_of(NodeBase& node) { more().dead_letters_of.insert(&node); }
+
+void Upstreams::remove_dead_letter_of(NodeBase& node) { more_->dead_letters_of.erase(&node); }
+
+void Upstreams::all_ended(Delivery& delivery) {
+  if (!attempts_ || !attempts_->hold_back_end(delivery)) end_now(delivery);
+}
+
+void Upstreams::take_carefully(const AnyElement& element, Delivery& delivery) noexcept {
+  try {
+    std::any value = element.to_any(element.value, element.may_move);
+    if (attempts_ && attempts_->busy()) return attempts_->take(std::move(value), delivery);
+    auto error = attempt(element.push, value, delivery);
+    if (!error) return;
+    if (!attempts_) attempts_.reset(new Attempts(*this, element.push));
+    attempts_->failed(std::move(error), std::move(value), delivery);
+  } catch (...) {
+    node().handle_error(std::current_exception(), delivery);
+  }
+}
+
+std::exception_ptr Upstreams::attempt(decltype(AnyElement::push) push, const std::any& element, Delivery& delivery) {
+  attempting_ = true;
+  return node().caught([&] { push(*this, element, delivery); });
+}
+
+void Upstreams::end_if_all_had_ended() {
+  if (upstreams_ > 0) return;
+  run_on_behalf_of_nobody(node(), [this](Delivery& delivery) {
+    if (upstreams_ == 0) all_ended(delivery);  // otherwise a stream has been connected since
+  });
+}
+
+void Upstreams::while_deserted(void (*action)(Upstreams& inlet, Delivery& delivery)) {
+  run_on_behalf_of_nobody(node(), [this, action](Delivery& delivery) {
+    if (deserted()) action(*this, delivery);
+  });
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,308 @@
+#include "penstock/detail/graph/graph.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/graph/error_log.hpp"
+
+namespace penstock::detail {
+
+Mutex& shape_mutex() {
+  static auto* mutex = new Mutex;
+  return *mutex;
+}
+
+namespace {
+std::atomic<std::uint64_t> edges_changed{0};
+}  // namespace
+
+std::uint64_t shape_version() { return edges_changed.load(); }
+void note_new_shape() { ++edges_changed; }
+
+namespace {
+
+struct ById {
+  using is_transparent = void;
+  static std::uint64_t id(std::uint64_t id) { return id; }
+  static std::uint64_t id(const NodePtr& node) { return node->life()->id(); }
+  bool operator()(const auto& a, const auto& b) const { return id(a) < id(b); }
+};
+
+// The destructors of such nodes could wait for threads that exist only in the parent.
+bool any_stayed_in_parent(const std::vector<NodePtr>& nodes) {
+  return in_forked_child() && std::any_of(nodes.begin(), nodes.end(), [](const auto& node) {
+           return node->loop() != nullptr && node->loop()->stayed_in_parent();
+         });
+}
+
+}  // namespace
+
+// Nodes that join a watched graph are measured from their first element on.
+struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
+  bool are_watched() const { return !empty() && (*begin())->meter() != nullptr; }
+  void watch_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
+    std::size_t left = kMostNodes;
+    for (auto node = begin(); node != end() && left > 0; ++node, --left) watch(**node);
+  }
+};
+
+struct Graph::Errors {
+  std::exception_ptr first;
+  bool first_is_logged = false;
+  ErrorHandler handler;
+  std::vector<Waiter> waiters;
+  std::optional<ErrorLog> log;  // from the first unhandled error on
+  unsigned winding_down = 0;    // sources; see begin_wind_down()
+};
+
+Shared<Graph> Graph::create() { return Shared(new Graph); }
+
+Graph::Graph() : nodes_(new Nodes()) {}
+Graph::~Graph() = default;
+
+Graph& Graph::root() {
+  Graph* graph = this;
+  while (graph->forward_) graph = graph->forward_.get();
+  return *graph;
+}
+
+Graph::Errors& Graph::errors() {
+  auto& errors = root().errors_;
+  if (!errors) errors.reset(new Errors());
+  return *errors;
+}
+
+void Graph::add_node(const NodePtr& node) {
+  const MutexLock lock(shape_mutex());
+  Nodes& nodes = *root().nodes_;
+  if (nodes.are_watched() && nodes.size() < kMostNodes) watch(*node);
+  nodes.insert(node);
+}
+
+NodePtr Graph::remove_node(NodeBase& node) {
+  const MutexLock lock(shape_mutex());
+  Nodes& nodes = *root().nodes_;
+  const auto found = nodes.find(node.life()->id());
+  return found != nodes.end() ? std::move(nodes.extract(found).value()) : nullptr;
+}
+
+std::vector<NodePtr> Graph::nodes() {
+  const MutexLock lock(shape_mutex());
+  const Nodes& nodes = *root().nodes_;
+  return {nodes.begin(), nodes.end()};
+}
+
+std::vector<NodeBase*> Graph::borrowed_nodes() {
+  std::vector<NodeBase*> all;
+  for (const NodePtr& node : *root().nodes_) all.push_back(node.get());
+  return all;
+}
+
+// The smaller graph forwards to the larger one. So a long-lived graph stays the root while others join it and go away,
+// and keeps none of them.
+void Graph::join(Graph& other) {
+  Owned<Nodes> nodes;  // declared before the lock, so that both are freed after it is released
+  Owned<Errors> errors;
+  const MutexLock lock(shape_mutex());
+  if (&root() == &other.root()) return;
+  const bool grows = root().weight_ >= other.root().weight_;
+  Graph& to = grows ? root() : other.root();
+  Graph& from = grows ? other.root() : root();
+  nodes = std::move(from.nodes_);
+  errors = std::move(from.errors_);
+  from.forward_ = Shared(&to);
+  to.weight_ += from.weight_;
+  if (nodes->are_watched() != to.nodes_->are_watched()) (nodes->are_watched() ? to.nodes_ : nodes)->watch_first_ones();
+  to.nodes_->merge(*nodes);
+  if (from.holds_.any()) to.holds_.add();
+  if (from.in_flight_.any()) to.in_flight_.add();
+  if (!errors) return;
+  Errors& all = to.errors();
+  for (auto& waiter : errors->waiters) all.waiters.push_back(std::move(waiter));
+  if (!all.first) {
+    all.first = errors->first;
+    all.first_is_logged = errors->first_is_logged;
+  }
+  if (!all.log) all.log = errors->log;
+  all.winding_down += errors->winding_down;
+  if (!all.handler) all.handler = std::move(errors->handler);
+}
+
+void Graph::add_up(Count Graph::*count) {
+  for (Graph* graph = this; graph != nullptr && (graph->*count).add(); graph = graph->forward_.get()) {
+  }
+}
+
+bool Graph::take_up(Count Graph::*count) {
+  for (Graph* graph = this; (graph->*count).take(); graph = graph->forward_.get()) {
+    if (!graph->forward_) return true;
+  }
+  return false;
+}
+
+bool Graph::acquire(bool only_if_alive) {
+  if (holds_.add_to_some()) return true;
+  const MutexLock lock(shape_mutex());
+  if (only_if_alive && !root().holds_.any()) return false;
+  add_up(&Graph::holds_);
+  return true;
+}
+
+void Graph::release() {
+  if (holds_.take_from_several()) return;
+  std::vector<NodePtr> freed;  // freed without the lock, because nodes may hold graphs
+  std::exception_ptr unseen;
+  std::uint64_t unlogged = 0;
+  {
+    const MutexLock lock(shape_mutex());
+    if (!take_up(&Graph::holds_)) return;
+    Graph& whole = root();
+    if (whole.nodes_->are_watched()) report_end(whole);
+    freed.assign(whole.nodes_->begin(), whole.nodes_->end());
+    whole.nodes_->clear();
+    if (Errors* const errors = whole.errors_.get()) {
+      if (!errors->handler && !errors->first_is_logged) unseen = std::exchange(errors->first, nullptr);
+      if (errors->log) unlogged = errors->log->unlogged();
+    }
+  }
+  if (unlogged > 0) log(LogLevel::kError, "stream", "errors that were not logged: " + std::to_string(unlogged));
+  if (unseen) {
+    log(LogLevel::kError, "stream",
+        "destroyed with an unhandled error: " + Failure{unseen, ""}.text() +
+            ". Call drain() before the stream is destroyed, or set_error_handler()");
+  }
+  if (any_stayed_in_parent(freed)) return never_free(new auto(std::move(freed)));
+  free_nodes(std::move(freed));
+}
+
+void Graph::check_after_fork() {
+  if (!in_forked_child()) return;
+  for (const auto& node : nodes()) {
+    if (const Loop* loop = node->loop()) loop->check_after_fork();
+  }
+}
+
+void Graph::begin_flight() {
+  if (in_flight_.add_to_some()) return;
+  const MutexLock lock(shape_mutex());
+  add_up(&Graph::in_flight_);
+}
+
+void Graph::end_flight() {
+  if (in_flight_.take_from_several()) return;
+  std::vector<Waiter> waiters;
+  std::exception_ptr error;
+  {
+    const MutexLock lock(shape_mutex());
+    if (!take_up(&Graph::in_flight_)) return;
+    auto& errors = root().errors_;
+    if (!errors || errors->waiters.empty() || errors->winding_down > 0) return;
+    waiters.swap(errors->waiters);
+    error = std::exchange(errors->first, nullptr);
+    if (!errors->handler && !errors->log) errors.reset();
+  }
+  for (auto& waiter : waiters) waiter(error);
+}
+
+void Graph::report(std::exception_ptr error) {
+  // The rate limit uses the real clock, so the log of a test in virtual time would depend on the machine.
+  const bool logs = Loop::current() == nullptr || !Loop::current()->has_virtual_time();
+  ErrorHandler handler;
+  std::optional<std::string> remark;
+  {
+    const MutexLock lock(shape_mutex());
+    Errors& errors = this->errors();
+    handler = errors.handler;
+    if (!handler && logs) remark = (errors.log ? *errors.log : errors.log.emplace()).admit(ErrorLog::Clock::now());
+    if (!errors.first) {
+      errors.first = error;
+      errors.first_is_logged = remark.has_value();
+    }
+  }
+  if (remark) log(LogLevel::kError, "stream", "unhandled error: " + Failure{error, ""}.text() + *remark);
+  if (handler) handler(std::move(error));
+}
+
+void Graph::begin_wind_down() {
+  const MutexLock lock(shape_mutex());
+  ++errors().winding_down;
+}
+
+void Graph::end_wind_down() {
+  const Flight last{Shared(this)};  // its end releases the waiters
+  const MutexLock lock(shape_mutex());
+  --errors().winding_down;
+}
+
+Graph::Activity Graph::activity() {
+  const MutexLock lock(shape_mutex());
+  return {root().in_flight_.any(), !errors().waiters.empty()};
+}
+
+bool Graph::keeps_drain_waiting() {
+  const Graph& whole = root();
+  return whole.in_flight_.any() || (whole.errors_ && whole.errors_->winding_down > 0);
+}
+
+void Graph::set_error_handler(ErrorHandler handler) {
+  const MutexLock lock(shape_mutex());
+  errors().handler = std::move(handler);
+}
+
+std::exception_ptr Graph::take_error() {
+  const MutexLock lock(shape_mutex());
+  const auto& errors = root().errors_;
+  return errors ? std::exchange(errors->first, nullptr) : nullptr;
+}
+
+void Graph::when_drained(Waiter waiter, Loop* loop) {
+  try {
+    check_after_fork();
+  } catch (const LoopError&) {
+    return waiter(std::current_exception());
+  }
+  const auto is_busy = [this] {
+    const MutexLock lock(shape_mutex());
+    return keeps_drain_waiting();
+  };
+  if (loop != nullptr && is_busy()) waiter = loop->while_lasts(std::move(waiter));
+  std::exception_ptr error;
+  {
+    const MutexLock lock(shape_mutex());
+    Graph& whole = root();
+    if (keeps_drain_waiting()) {
+      errors().waiters.push_back(std::move(waiter));
+      return;
+    }
+    if (whole.errors_) error = std::exchange(whole.errors_->first, nullptr);
+  }
+  waiter(std::move(error));
+}
+
+GraphHold::GraphHold(Shared<Graph> graph) : graph_(std::move(graph)) {
+  if (graph_) graph_->acquire(false);
+}
+
+GraphHold GraphHold::if_alive(const Shared<Graph>& graph) {
+  GraphHold hold;
+  if (graph && graph->acquire(true)) hold.graph_ = graph;
+  return hold;
+}
+
+GraphHold::GraphHold(const GraphHold& other) : GraphHold(other.graph_) {}
+
+GraphHold::~GraphHold() {
+  if (graph_) graph_->release();
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,114 @@
+#include "penstock/detail/graph/graph_report.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Workers measure the functions behind a scatter().
+const NodeMeter& meter_of(NodeBase& node, bool is_scatter) PENSTOCK_REQUIRES(shape_mutex()) {
+  const NodeMeter& meter = node.need_meter();
+  auto* const outlet = is_scatter ? nullptr : dynamic_cast<OutletBase*>(&node);
+  if (outlet != nullptr) outlet->downstreams().watch();
+  return meter;
+}
+
+std::string name_of(const std::vector<NodeReport>& nodes) {
+  const auto named_source = std::find_if(nodes.begin(), nodes.end(), [](const NodeReport& node) {
+    return node.node.role == Role::kSource && node.node.name != "stream";
+  });
+  if (named_source != nodes.end()) return named_source->node.name;
+  const auto remote = std::find_if(nodes.begin(), nodes.end(), [](const auto& node) { return node.on_workers; });
+  if (remote != nodes.end()) return remote->node.name;
+  return nodes.empty() ? "" : nodes.front().node.name;
+}
+
+GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
+  GraphReport report;
+  std::vector<NodeBase*> nodes = graph.borrowed_nodes();
+  if (nodes.size() > kMostNodes) {
+    report.left_out = nodes.size() - kMostNodes;
+    nodes.resize(kMostNodes);
+  }
+  Description description = describe(nodes);
+  report.edges = std::move(description.edges);
+  report.nodes.reserve(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
+    nodes[i]->report(node);
+    if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
+  }
+  report.name = name_of(report.nodes);
+  return report;
+}
+
+}  // namespace
+
+void watch(NodeBase& node) {
+  if (node.meter() != nullptr) return;
+  NodeReport report{};
+  node.report(report);
+  if (!report.on_workers) meter_of(node, report.is_scatter);
+}
+
+void watch(Graph& graph) {
+  const MutexLock lock(shape_mutex());
+  const std::vector<NodeBase*> nodes = graph.borrowed_nodes();
+  for (std::size_t i = 0; i < std::min(nodes.size(), kMostNodes); ++i) watch(*nodes[i]);
+}
+
+void watch(Graph& graph, const std::shared_ptr<LastReports>& heir) {
+  watch(graph);
+  const MutexLock lock(shape_mutex());
+  for (NodeBase* node : graph.borrowed_nodes()) {
+    if (node->meter() == nullptr) continue;
+    auto& heirs = node->meter()->heirs;
+    std::erase_if(heirs, [&](const auto& each) { return each.expired() || each.lock() == heir; });
+    heirs.push_back(heir);
+    return;
+  }
+}
+
+void report_end(Graph& graph) {
+  std::set<std::shared_ptr<LastReports>> heirs;
+  bool has_errors = false;
+  for (NodeBase* node : graph.borrowed_nodes()) {
+    if (node->meter() == nullptr) continue;
+    has_errors = has_errors || node->meter()->has_failed();
+    for (const auto& weak : node->meter()->heirs) {
+      if (auto heir = weak.lock(); heir && heir->reports.size() < LastReports::kMost) heirs.insert(std::move(heir));
+    }
+  }
+  // In a forked child, a thread of the parent may have the lock of a meter forever.
+  if (!has_errors || heirs.empty() || cluster_stayed_in_parent()) return;
+  GraphReport report = report_with_lock(graph);
+  for (NodeReport& node : report.nodes) node.rest = nullptr;
+  for (const auto& heir : heirs) heir->reports.push_back(report);
+}
+
+GraphReport report(Graph& graph) {
+  GraphReport report;
+  {
+    // With the lock, nobody can destroy the nodes. So they are destroyed where the program wants it.
+    const MutexLock lock(shape_mutex());
+    report = report_with_lock(graph);
+  }
+  for (NodeReport& node : report.nodes) {
+    if (const auto rest = std::exchange(node.rest, nullptr)) rest(node);
+  }
+  return report;
+}
+
+std::uint64_t id_of(Graph& graph) {
+  const MutexLock lock(shape_mutex());
+  const std::vector<NodeBase*> nodes = graph.borrowed_nodes();
+  return nodes.empty() ? 0 : nodes.front()->life()->id();
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,197 @@
+#include "penstock/detail/graph/node.hpp"
+
+#include <algorithm>
+#include <optional>
+
+#include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock {
+
+std::string Failure::text() const {
+  try {
+    std::rethrow_exception(error);
+  } catch (const std::exception& exception) {
+    return exception.what();
+  } catch (...) {
+    return "unknown exception";
+  }
+}
+
+bool is_outage(const std::exception_ptr& error) {
+  if (!error) return false;
+  try {
+    std::rethrow_exception(error);
+  } catch (const Error& known) {
+    return known.is_outage();
+  } catch (...) {
+    return false;
+  }
+}
+
+namespace detail {
+
+NodeBase::NodeBase(NodeContext context, const char* kind) : life_(new NodeLife(this, std::move(context), kind)) {}
+NodeBase::~NodeBase() {
+  delete care_.load();
+  delete meter_.load();
+}
+
+NodeMeter& NodeBase::need_meter() {
+  if (meter() == nullptr) meter_ = new NodeMeter;
+  return *meter();
+}
+
+std::vector<Upstreams*> NodeBase::inlets() {
+  if (auto* inlet = dynamic_cast<Upstreams*>(this)) return {inlet};
+  return {};
+}
+
+Loop& NodeBase::need_loop(const LoopRef& option) {
+  life_->set_passes_later();
+  LoopDomain& domain = *context().domain;
+  if (option) {
+    domain.set(option.get());
+  } else if (domain.loop() == nullptr) {
+    domain.set(default_loop());
+  }
+  domain.loop()->check_after_fork();
+  return *domain.loop();
+}
+
+void OutletBase::close() {
+  if (node().life()->close()) on_close();
+}
+
+void push_in_next_round(Upstreams& inlet, void* value, bool last, const ElementCalls& calls, Delivery& delivery) {
+  NodeBase& node = inlet.node();
+  try {
+    auto enter = [&inlet, push = calls.push,
+                  element =
+                      std::unique_ptr<void, void (*)(void*)>(calls.keep(value, last), calls.free)](Delivery& later) {
+      if (inlet.destroyed()) return;
+      std::optional<NodeRun> run;
+      if (NodeMeter* const meter = inlet.node().meter()) run.emplace(*meter);
+      push(inlet, element.get(), true, later);
+    };
+    if (Loop* const loop = node.loop()) {
+      loop->post(node.while_alive(
+          [enter = std::move(enter), held = delivery.hold_for_next_round()]() mutable { enter(held); }));
+    } else {
+      delivery.add_round(std::move(enter));
+    }
+  } catch (...) {
+    node.handle_error(std::current_exception(), delivery);
+  }
+}
+
+void OutletBase::check_can_connect() const {
+  if (can_copy() || downstreams_.count() == 0) return;
+  throw Error(
+      "these elements cannot be copied, so their stream can have only one downstream node, and it has one already: "
+      "map() them to std::shared_ptr before the stream branches");
+}
+
+void NodeBase::set_dead_letter(Inlet<Failure>* inlet) {
+  {
+    const MutexLock lock(shape_mutex());
+    check_not_destroyed(*life_);
+    check_not_destroyed(*inlet->node().life());
+    replace_dead_letter(inlet);
+  }
+  wants_elements();
+  set_error_kind(ErrorPolicy::Kind::kDeadLetter);
+}
+
+NodeBase::Care& NodeBase::need_care() {
+  Care* care = care_.load();
+  if (care != nullptr) return *care;
+  auto made = std::make_unique<Care>();
+  return care_.compare_exchange_strong(care, made.get()) ? *made.release() : *care;
+}
+
+void NodeBase::replace_dead_letter(Inlet<Failure>* inlet) {
+  if (auto* before = dead_letter()) before->remove_dead_letter_of(*this);
+  note_new_shape();
+  if (inlet != nullptr) {
+    Care& care = need_care();
+    care.closes_cycle = leads_to(inlet->node(), *this);
+    inlet->add_dead_letter_of(*this);
+    care.dead_letter = inlet;
+  } else if (Care* care = care_.load()) {
+    care->dead_letter = nullptr;
+  }
+}
+
+Inlet<Failure>* NodeBase::dead_letter() const {
+  const Care* care = care_.load();
+  return care != nullptr ? care->dead_letter.load() : nullptr;
+}
+
+void NodeBase::set_retry(ErrorPolicy::Retry retry) {
+  const char* wrong = dynamic_cast<SourceControl*>(this) != nullptr
+                          ? "is a source, which has no element to retry: set retry() on the node that fails"
+                          : why_no_retry();
+  if (retry.times > 0 && wrong != nullptr) throw Error("on_error(): '" + name() + "' " + wrong);
+  if (retry.pause > Duration::zero()) need_loop({});
+  if (retry.times == 0 && !is_careful()) return;
+  Care& care = need_care();
+  care.retry_pause = retry.pause;
+  care.retry_times = retry.times;
+}
+
+ErrorPolicy::Retry NodeBase::retry() const {
+  const Care* care = care_.load();
+  if (care == nullptr) return {};
+  return {care->retry_times, care->retry_pause};
+}
+
+void NodeBase::handle_error(std::exception_ptr error, Delivery& delivery) {
+  if (const Care* care = care_.load(); care != nullptr && care->catcher != nullptr) {
+    *care->catcher = std::move(error);
+  } else {
+    give_up(std::move(error), {}, delivery);
+  }
+}
+
+void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& delivery) {
+  if (meter() != nullptr) meter()->failed(error);
+  if (is_outage(error)) {
+    delivery.token().mark_not_done();
+    return delivery.fail(std::move(error));
+  }
+  switch (life_->error_kind()) {
+    case ErrorPolicy::Kind::kRaise:
+      delivery.fail(std::move(error));
+      return;
+    case ErrorPolicy::Kind::kSkip:
+      return;
+    case ErrorPolicy::Kind::kDeadLetter:
+      return send_dead_letter(std::move(error), std::move(element), delivery);
+  }
+}
+
+void NodeBase::send_dead_letter(std::exception_ptr error, std::any element, Delivery& delivery) {
+  Inlet<Failure>* const inlet = dead_letter();
+  const bool destroyed = inlet == nullptr;
+  if (destroyed || leads_back(inlet->node())) return delivery.fail(std::move(error));
+  Failure failure{std::move(error), name(), std::move(element)};
+  if (care_.load()->closes_cycle) {
+    return push_in_next_round(*inlet, &failure, true, kElementCalls<Failure>, delivery);
+  }
+  inlet->push(std::move(failure), delivery);
+}
+
+bool NodeBase::leads_back(NodeBase& errors) {
+  auto& known = care_.load()->leads_back;
+  const std::uint64_t version = shape_version();
+  if (const std::uint64_t last = known; last == Care::kNotKnown || last / 2 != version) {
+    known = 2 * version + (fails_into_itself(*this, errors) ? 1 : 0);
+  }
+  return known % 2 != 0;
+}
+
+}  // namespace detail
+}  // namespace penstock

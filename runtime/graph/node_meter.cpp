@@ -1,0 +1,85 @@
+#include "penstock/detail/graph/node_meter.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "penstock/detail/tasks/registration.hpp"
+
+namespace penstock::detail {
+
+namespace {
+
+std::int64_t clock_ns(NodeMeter::Clock::time_point time) {
+  return std::chrono::nanoseconds(time.time_since_epoch()).count();
+}
+
+}  // namespace
+
+constinit thread_local NodeRun* NodeRun::current = nullptr;
+
+NodeRun::NodeRun(NodeMeter& meter)
+    : meter_(meter),
+      outer_(std::exchange(current, this)),
+      weight_(outer_ != nullptr ? outer_->weight_ : meter.next_weight()) {
+  NodeMeter::add(meter.taken_, 1);
+  if (weight_ == 0) return;
+  begin_ = NodeMeter::Clock::now();
+  if (outer_ != nullptr) {
+    outer_->meter_.running_.store(outer_->own_begin() - clock_ns(begin_), std::memory_order_relaxed);
+  }
+  meter_.running_.store(own_begin(), std::memory_order_relaxed);
+}
+
+std::int64_t NodeRun::own_begin() const { return clock_ns(begin_) + static_cast<std::int64_t>(behind_ns_); }
+
+NodeRun::~NodeRun() {
+  current = outer_;
+  if (weight_ == 0) return;
+  const auto ns = static_cast<std::uint64_t>(std::chrono::nanoseconds(NodeMeter::Clock::now() - begin_).count());
+  meter_.running_.store(0, std::memory_order_relaxed);
+  if (outer_ != nullptr) {
+    outer_->behind_ns_ += ns;
+    outer_->meter_.running_.store(outer_->own_begin(), std::memory_order_relaxed);
+  } else {
+    meter_.plan_next(ns);
+  }
+  meter_.ran(ns - std::min(behind_ns_, ns), weight_);
+}
+
+void NodeMeter::ran(std::uint64_t ns, std::uint32_t weight) {
+  if (ns < shortest_ns_.load(std::memory_order_relaxed)) shortest_ns_.store(ns, std::memory_order_relaxed);
+  if (ns > longest_ns_.load(std::memory_order_relaxed)) longest_ns_.store(ns, std::memory_order_relaxed);
+  add(busy_ns_, ns * weight);
+  add(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], weight);
+}
+
+void NodeMeter::failed(const std::exception_ptr& error) {
+  ExceptionText what;
+  try {
+    std::rethrow_exception(error);
+  } catch (...) {
+    what = describe_exception();
+  }
+  add(failed_, 1);
+  // In a forked child, a thread of the parent may have the lock forever.
+  if (!mutex_.try_lock()) return;
+  const MutexLock lock(mutex_, std::adopt_lock);
+  errors_.push_back({Clock::now(), std::move(what.type), std::move(what.text)});
+  if (errors_.size() > kMostErrors) errors_.pop_front();
+}
+
+NodeMeter::Figures NodeMeter::figures() const {
+  Figures figures{taken_, emitted_, failed_, busy_ns_};
+  for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
+  figures.longest_ns = longest_ns_;
+  figures.shortest_ns = std::min(shortest_ns_.load(), figures.longest_ns);
+  const std::int64_t running = running_;
+  const std::int64_t running_ns = running > 0 ? clock_ns(Clock::now()) - running : -running;
+  figures.running_ns = static_cast<std::uint64_t>(std::max<std::int64_t>(running_ns, 0));
+  const MutexLock lock(mutex_);
+  figures.errors = errors_;
+  return figures;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,80 @@
+// The downstream nodes of a node, in the order in which they were connected.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <vector>
+
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/inlet.hpp"
+
+namespace penstock::detail {
+
+class OutletBase;
+
+// Threads may connect and disconnect while elements pass. Both take about the same time however many downstreams there
+// are. An element goes to the downstreams that were connected when it arrived.
+class Downstreams {
+ public:
+  Downstreams();
+  ~Downstreams();
+  Downstreams(const Downstreams&) = delete;
+  Downstreams& operator=(const Downstreams&) = delete;
+
+  // `outlet` must be the owner of this object.
+  void connect(Upstreams* inlet, OutletBase& outlet);
+  // Returns false if `inlet` is not connected. If it is connected several times, removes the newest connection.
+  bool disconnect(Upstreams* inlet, OutletBase& outlet);
+
+  // Thread-safe.
+  std::size_t count() const;
+
+  // The only downstream. Null if there are others, if its edge closes a cycle, or if it is watched. This is the fast
+  // path.
+  Upstreams* only() const { return only_.load(std::memory_order_acquire); }
+
+  // Whether push_to_all() measures what the downstreams do. Thread-safe.
+  bool watched() const { return watched_.load(std::memory_order_acquire); }
+
+  // False if this stream has ended, or if no downstream needs elements any more. Thread-safe.
+  bool anybody_listens() const { return anybody_listens_; }
+
+  std::vector<Upstreams*> inlets() const PENSTOCK_REQUIRES(shape_mutex());
+  bool remove(Upstreams* inlet, OutletBase& outlet) PENSTOCK_REQUIRES(shape_mutex());
+  // Changes the number of edges to inlets that need no more elements.
+  void add_deaf(int change) PENSTOCK_REQUIRES(shape_mutex());
+  // Returns true if anybody_listens() has changed.
+  bool update_listening() PENSTOCK_REQUIRES(shape_mutex());
+
+  // From now on, all elements take the way through push_to_all(). The owner and those downstreams that are to be measured
+  // must have meters. It cannot be undone.
+  void watch() PENSTOCK_REQUIRES(shape_mutex());
+
+  // Calls visit(inlet, is_last, closes_cycle) for each downstream. If closes_cycle is true, the element must enter in
+  // the next round. Defined in downstreams.cpp.
+  template <class Visit>
+  void each(Visit visit);
+
+  // Ends the stream; only the first call has an effect. Also stops sources whose elements nobody needs any more.
+  void end(Delivery& delivery, OutletBase& outlet);
+  bool ended() const { return ended_; }
+
+ private:
+  struct Edge;
+  struct List;
+  struct Edges;
+  struct Several;
+  class Walk;
+
+  void add(Upstreams* inlet, bool counted, bool closes_cycle) PENSTOCK_REQUIRES(shape_mutex());
+  Several& need_several() PENSTOCK_REQUIRES(shape_mutex());
+
+  std::atomic<Upstreams*> only_{nullptr};
+  std::atomic<Several*> several_{nullptr};  // owned; null while there is at most one downstream and no cycle
+  std::atomic<bool> ended_{false};
+  std::atomic<bool> anybody_listens_{true};
+  std::atomic<bool> watched_{false};
+  bool only_counted_ PENSTOCK_GUARDED_BY(shape_mutex()) = false;  // used while several_ is null
+};
+
+}  // namespace penstock::detail

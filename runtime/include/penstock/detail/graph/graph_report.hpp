@@ -1,0 +1,71 @@
+// The figures of all nodes of a graph, for the dashboard.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/graph/description.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
+
+namespace penstock::detail {
+
+// The elements between a scatter() and its gather().
+struct InFlightReport {
+  std::size_t used = 0;          // elements in flight
+  std::size_t limit = 0;         // emit() waits beyond it
+  std::uint64_t finished = 0;    // elements that have left, in total
+  std::uint64_t blocked_ns = 0;  // how long an emit() has waited for a free slot, in total
+  std::uint64_t oldest_ns = 0;   // the age of the oldest element, to about a second
+};
+
+struct NodeReport {
+  Description::Node node;
+  NodeMeter::Figures figures = {};
+  bool on_workers = false;        // its function runs there, and workers measure it
+  InFlightReport in_flight = {};  // only for scatter()
+  std::size_t held = 0;           // finished elements that wait for an earlier one; only for gather()
+  std::size_t ready = 0;          // finished elements that can leave; only for gather()
+  // Adds figures that need other locks. Called without shape_mutex(), so it must not refer to the node.
+  std::function<void(NodeReport&)> rest = nullptr;
+  bool is_scatter = false;
+};
+
+struct GraphReport {
+  std::string name;  // of its source; if that has none, of its first function on workers, or of its first node
+  std::vector<NodeReport> nodes;  // in the order of creation
+  std::vector<Description::Edge> edges;
+  std::size_t left_out = 0;  // nodes beyond kMostNodes
+};
+
+// Larger graphs are too large to look at, and describing them each second would take too long.
+inline constexpr std::size_t kMostNodes = 1000;
+
+// Measures the nodes of the graph from now on. Thread-safe.
+void watch(Graph& graph);
+// The same for one node.
+void watch(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+// The last reports of graphs that had errors and were destroyed. They lack the figures of NodeReport::rest.
+struct LastReports {
+  static constexpr std::size_t kMost = 200;  // further ones are dropped
+  std::vector<GraphReport> reports PENSTOCK_GUARDED_BY(shape_mutex());
+};
+
+// Watches the graph, and adds its last report to `heir`, if that still exists then. Thread-safe.
+void watch(Graph& graph, const std::shared_ptr<LastReports>& heir);
+// Makes this report. The graph calls it before it gives up its nodes.
+void report_end(Graph& graph) PENSTOCK_REQUIRES(shape_mutex());
+
+// Watches all nodes, and returns their figures since they are watched. The result is empty if the graph was destroyed.
+// Does not keep the graph or its nodes alive. Thread-safe.
+GraphReport report(Graph& graph);
+
+// Returns the id of the first node, which identifies the graph; 0 if the graph was destroyed. Thread-safe.
+std::uint64_t id_of(Graph& graph);
+
+}  // namespace penstock::detail

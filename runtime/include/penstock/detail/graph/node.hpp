@@ -1,0 +1,343 @@
+// The base classes of nodes. Inlet receives elements, Outlet passes them on, and Operator does both. A new node derives
+// from Operator and implements receive(); see nodes/map.hpp.
+#pragma once
+
+#include <any>
+#include <atomic>
+#include <concepts>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/graph/cycles.hpp"
+#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/graph/downstreams.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/inlet.hpp"
+#include "penstock/detail/graph/node_life.hpp"
+#include "penstock/failure.hpp"
+#include "penstock/loop.hpp"
+
+namespace penstock::detail {
+
+class NodeMeter;
+struct NodeReport;
+
+class NodeBase {
+ public:
+  // `kind` must have static storage, like a string literal.
+  NodeBase(NodeContext context, const char* kind);
+  virtual ~NodeBase();
+  NodeBase(const NodeBase&) = delete;
+  NodeBase& operator=(const NodeBase&) = delete;
+
+  // Called once, after the node was added to its graph. Starts timers, for example.
+  virtual void start() {}
+
+  // Called on the node's thread after the node was destroyed, normally just before the destructor. A coroutine that
+  // still runs may have pinned the node; then the destructor runs later. Must release everything that waits in the
+  // node.
+  virtual void dismantle() {}
+
+  // Returns null if ErrorPolicy::retry() is possible. Otherwise returns the reason, which follows the node's name in
+  // the error.
+  virtual const char* why_no_retry() const { return nullptr; }
+
+  // Called when a dead-letter stream is connected, for nodes that normally do not see the elements.
+  virtual void wants_elements() {}
+  // Why elements, and therefore emits, are waiting in this node. Call it on the node's thread.
+  struct Holdup {
+    const char* why = nullptr;  // follows the node's name in a message; null: nothing waits
+    bool from_outside = false;  // something outside the graph, such as a coroutine or the cluster, may end the wait
+  };
+  virtual Holdup holdup() const { return {}; }
+  // Called when waiting emits would wait forever, because no element can arrive at the other inputs. Makes them fail.
+  // Returns false if none wait.
+  virtual bool refuse_vain_waits() { return false; }
+
+  // Adds the figures that only the node knows to a report for the dashboard. Called with shape_mutex(), on any thread.
+  virtual void report(NodeReport&) const {}
+  // Null unless somebody watches the node.
+  NodeMeter* meter() const { return meter_.load(std::memory_order_acquire); }
+  NodeMeter& need_meter() PENSTOCK_REQUIRES(shape_mutex());
+
+  // All inputs, in the order in which they were joined.
+  virtual std::vector<Upstreams*> inlets();
+
+  const NodeContext& context() const { return life_->context(); }
+  const Shared<Graph>& graph() const { return context().graph; }
+  [[gnu::always_inline]] Loop* loop() const { return context().domain->loop(); }
+  // Returns the loop of a node that needs one: `option`, the graph's loop, or the default loop.
+  Loop& need_loop(const LoopRef& option);
+
+  const char* kind() const { return life_->kind(); }
+  const Shared<NodeLife>& life() const { return life_; }
+
+  // False for nodes into which other threads push elements. They are destroyed only together with their graph.
+  bool can_be_destroyed() const { return life_->can_be_destroyed(); }
+
+  // The name and the policy may change while elements pass.
+  std::string name() const { return life_->name(); }
+  virtual void set_name(std::string name) { life_->set_name(std::move(name)); }
+  void set_dead_letter(Inlet<Failure>* inlet);
+  void set_error_kind(ErrorPolicy::Kind kind) { life_->set_error_kind(kind); }
+  // Throws Error if the node cannot retry. A pause needs a loop, so a graph without one gets the default loop.
+  void set_retry(ErrorPolicy::Retry retry);
+  ErrorPolicy::Retry retry() const;
+  // Null removes the dead-letter stream.
+  void replace_dead_letter(Inlet<Failure>* inlet) PENSTOCK_REQUIRES(shape_mutex());
+  Inlet<Failure>* dead_letter() const;
+  // Whether the policy needs the failed element, for a retry or a dead-letter stream. See runtime/graph/attempts.hpp.
+  bool is_careful() const { return care_.load(std::memory_order_relaxed) != nullptr; }
+
+  // Applies the node's error policy. Thread-safe.
+  void handle_error(std::exception_ptr error, Delivery& delivery);
+  // Applies the policy without another retry.
+  void give_up(std::exception_ptr error, std::any element, Delivery& delivery);
+
+  // Calls action() and returns the exception that it throws or passes to handle_error(), without applying the policy.
+  // Requires is_careful().
+  template <class Action>
+  std::exception_ptr caught(Action&& action) {
+    std::exception_ptr error;
+    std::exception_ptr** const catcher = &care_.load()->catcher;
+    std::exception_ptr* const before = std::exchange(*catcher, &error);
+    try {
+      action();
+    } catch (...) {
+      error = std::current_exception();
+    }
+    *catcher = before;
+    return error;
+  }
+
+  // Wraps a callback for the loop, so that it does nothing if the node has been destroyed.
+  template <class F>
+  auto while_alive(F function) {
+    return WhileAlive<F>(life_, std::move(function));
+  }
+
+ protected:
+  void cannot_be_destroyed() { life_->cannot_be_destroyed(); }
+
+ private:
+  // State for policies that need the failed element. Most nodes have none.
+  struct Care {
+    static constexpr std::uint64_t kNotKnown = ~std::uint64_t{0};
+    std::atomic<Inlet<Failure>*> dead_letter{nullptr};
+    std::atomic<bool> closes_cycle{false};  // whether the edge to the dead-letter stream closes a cycle
+    // The cached result of fails_into_itself(): twice the shape version, plus 1 if it is true.
+    std::atomic<std::uint64_t> leads_back{kNotKnown};
+    std::atomic<unsigned> retry_times{0};
+    std::atomic<std::chrono::nanoseconds> retry_pause{};
+    std::exception_ptr* catcher = nullptr;  // set by caught(); used on the node's thread only
+  };
+  Care& need_care();
+  void send_dead_letter(std::exception_ptr error, std::any element, Delivery& delivery);
+  bool leads_back(NodeBase& errors);
+
+  const Shared<NodeLife> life_;
+  std::atomic<Care*> care_{nullptr};        // owned; never replaced once created
+  std::atomic<NodeMeter*> meter_{nullptr};  // the same
+};
+
+// Removes the node from its graph, so that no element enters or leaves it. The node is freed when no callback can be
+// inside it; until then drain() waits. Thread-safe, except in a graph without a loop: call it on the emitting thread
+// there.
+void destroy(NodeBase& node);
+
+// The neighbours of a node, each once, in the order of connecting.
+std::vector<NodePtr> upstreams_of(NodeBase& node);
+std::vector<NodePtr> downstreams_of(NodeBase& node);
+
+// Operations on elements of type T, for code that does not depend on the element type.
+struct ElementCalls {
+  // Passes it to an inlet. `last` allows moving from it.
+  void (*push)(Upstreams& inlet, void* value, bool last, Delivery& delivery);
+  // Moves or copies it into memory of its own.
+  void* (*keep)(void* value, bool last);
+  void (*free)(void* kept);
+};
+template <class T>
+inline constexpr ElementCalls kElementCalls = {
+    .push =
+        [](Upstreams& inlet, void* value, bool last, Delivery& delivery) {
+          auto& to = static_cast<Inlet<T>&>(inlet);
+          T& element = *static_cast<T*>(value);
+          if constexpr (kPassing<T> == Passing::kReference) {
+            if (!last) return to.push(std::as_const(element), delivery);
+          }
+          to.push(std::move(element), delivery);
+        },
+    .keep = [](void* value, bool last) -> void* {
+      T& element = *static_cast<T*>(value);
+      if constexpr (kPassing<T> != Passing::kMove) {
+        if (!last) return new T(std::as_const(element));
+      }
+      return new T(std::move(element));
+    },
+    .free = [](void* kept) { delete static_cast<T*>(kept); },
+};
+
+// For an element that passes an edge which closes a cycle. It enters the inlet after the current round of deliveries.
+// This keeps the stack of a cyclic graph short.
+void push_in_next_round(Upstreams& inlet, void* value, bool last, const ElementCalls& calls, Delivery& delivery);
+
+// The part of Outlet that does not depend on the element type.
+class OutletBase {
+ public:
+  virtual NodeBase& node() = 0;
+  Downstreams& downstreams() { return downstreams_; }
+  const Downstreams& downstreams() const { return downstreams_; }
+
+  // Throws Error if the elements cannot be copied and there is a downstream already.
+  void check_can_connect() const;
+  // `inlet` must take elements of this type: see Outlet<T>::connect().
+  void add_downstream(Upstreams& inlet) {
+    check_can_connect();
+    downstreams_.connect(&inlet, *this);
+  }
+  bool disconnect(Upstreams* inlet) { return downstreams_.disconnect(inlet, *this); }
+
+  // Passes the end of the stream on.
+  void end_down(Delivery& delivery) { downstreams_.end(delivery, *this); }
+
+  // Ends a source: it emits no more elements. Call end_down() afterwards. The first call only.
+  void close();
+
+ protected:
+  ~OutletBase() = default;
+
+  // `value` is const unless it may be moved.
+  [[gnu::noinline]] void push_to_all(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
+
+  Downstreams downstreams_;
+
+ private:
+  virtual bool can_copy() const = 0;  // whether the elements can be copied
+  virtual void on_close() {}          // called on the thread where elements pass
+};
+
+// Call it after an edge of `outlet` was removed or its stream has ended. Stops sources whose elements nobody needs any
+// more.
+void tell_sources(OutletBase& outlet);
+
+// Passes elements to all downstreams, in the order in which they were connected.
+template <class T>
+class Outlet : public OutletBase {
+ public:
+  using Element = T;
+
+  void connect(Inlet<T>* inlet) { add_downstream(*inlet); }
+
+  // Inlined for the usual case of one downstream, so that a hop costs little more than a virtual call.
+  [[gnu::always_inline]] void push_down(T value, Delivery& delivery)
+    requires(kPassing<T> == Passing::kRegister)
+  {
+    if (Upstreams* only = downstreams_.only()) [[likely]]
+      return to(only)->push(value, delivery);
+    push_value_to_all(value, delivery);
+  }
+
+  [[gnu::always_inline]] void push_down(const T& value, Delivery& delivery)
+    requires(kPassing<T> == Passing::kReference)
+  {
+    if (Upstreams* only = downstreams_.only()) [[likely]]
+      return to(only)->push(value, delivery);
+    push_to_all(const_cast<T*>(std::addressof(value)), false, kElementCalls<T>, delivery);
+  }
+
+  // Moves the value into the last downstream.
+  [[gnu::always_inline]] void push_down(T&& value, Delivery& delivery)
+    requires(kPassing<T> != Passing::kRegister)
+  {
+    if (Upstreams* only = downstreams_.only()) [[likely]] {
+      return to(only)->push(std::move(value), delivery);
+    }
+    push_to_all(std::addressof(value), true, kElementCalls<T>, delivery);
+  }
+
+ protected:
+  ~Outlet() = default;
+
+ private:
+  bool can_copy() const final { return kPassing<T> != Passing::kMove; }
+  static Inlet<T>* to(Upstreams* inlet) { return static_cast<Inlet<T>*>(inlet); }
+
+  // Takes the value by value, because its address would keep it out of registers in push_down() too.
+  [[gnu::noinline]] void push_value_to_all(T value, Delivery& delivery) {
+    push_to_all(std::addressof(value), true, kElementCalls<T>, delivery);
+  }
+};
+
+// The output type of a sink.
+struct Nothing {};
+
+template <>
+class Outlet<Nothing> {
+ public:
+  void end_down(Delivery&) {}
+};
+
+// A node that takes In and emits Out. Derived implements
+//   template <class U> void receive(U&& value, Delivery& delivery);   // U is const In& or In
+// and emits results with push_down(). If receive() throws, the node's error policy applies. A receive() that is
+// noexcept is faster. Elements that are left at the end of the stream are emitted in flush().
+template <class Derived, class In, class Out>
+class Operator : public NodeBase, public Receiver<Derived, In>, public Outlet<Out> {
+ public:
+  using NodeBase::NodeBase;
+
+  NodeBase& node() final { return *this; }
+
+  // Called at the end of the stream, before the downstreams end.
+  [[gnu::always_inline]] void flush(Delivery&) {}
+
+  void end_now(Delivery& delivery) override {
+    auto& self = static_cast<Derived&>(*this);
+    constexpr bool kFlushes = requires { self.flush(delivery); };
+    static_assert(kFlushes, "flush() of a node must be public and take a penstock::Delivery&: see own_node.hpp");
+    if constexpr (kFlushes) self.flush(delivery);
+    this->end_down(delivery);
+  }
+};
+
+// Calls a user function. If it throws, the node's error policy applies. Otherwise calls use(result), or use() if there
+// is no result. Exceptions from use() pass through.
+template <class Function, class Use>
+void call_user(NodeBase& node, Delivery& delivery, Function&& function, Use&& use) {
+  using Result = std::invoke_result_t<Function&>;
+  if constexpr (std::is_void_v<Result>) {
+    try {
+      function();
+    } catch (...) {
+      node.handle_error(std::current_exception(), delivery);
+      return;
+    }
+    use();
+  } else if constexpr (std::is_trivially_default_constructible_v<Result> && std::is_trivially_copyable_v<Result>) {
+    Result result;
+    try {
+      result = function();
+    } catch (...) {
+      node.handle_error(std::current_exception(), delivery);
+      return;
+    }
+    use(std::move(result));
+  } else {
+    std::optional<Result> result;
+    try {
+      result.emplace(function());
+    } catch (...) {
+      node.handle_error(std::current_exception(), delivery);
+      return;
+    }
+    use(std::move(*result));
+  }
+}
+
+}  // namespace penstock::detail

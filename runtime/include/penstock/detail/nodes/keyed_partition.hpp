@@ -1,0 +1,124 @@
+// The node of s.partition(n, key). See nodes/partition.hpp.
+#pragma once
+
+#include <list>
+#include <vector>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/batch_tokens.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/nodes/options.hpp"
+
+namespace penstock::detail {
+
+template <class T, class K>
+struct BatchOfKey {
+  const K* key = nullptr;
+  std::vector<T> elements = {};
+  BatchTokens tokens = {};
+  Loop::Timer timer = {};
+  bool due = false;
+  Flight flight = {};  // set if there is a timeout; without one, drain() does not wait for batches
+};
+
+template <class T, class Key>
+class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::vector<T>> {
+  using K = KeyOf<Key, T>;
+
+ public:
+  KeyedPartitionNode(NodeContext context, std::size_t n, Key key, const PartitionOptions& options)
+      : Operator<KeyedPartitionNode, T, std::vector<T>>(std::move(context), "partition"),
+        n_(n),
+        key_(std::move(key)),
+        options_(options) {}
+
+  void start() override {
+    if (options_.timeout) this->need_loop(options_.loop);
+  }
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) {
+    call_key(*this, delivery, key_, std::as_const(value),
+             [&](const K& key) { add(key, std::forward<U>(value), delivery); });
+  }
+
+  // Takes all batches first, because elements that come back through a cycle start new ones.
+  void flush(Delivery& delivery) {
+    Batches rest = std::exchange(batches_, {});
+    by_key_.clear();
+    for (Batch& batch : rest) {
+      if (options_.timeout) this->loop()->cancel(batch.timer);
+    }
+    for (Batch& batch : rest) send(std::move(batch), delivery);
+  }
+
+ private:
+  using Batch = BatchOfKey<T, K>;
+  using Batches = std::list<Batch>;
+
+  template <class U>
+  void add(const K& key, U&& value, Delivery& delivery) {
+    const auto found = by_key_.find(key);
+    const auto batch = found != by_key_.end() ? found->second : begin(key);
+    try {
+      batch->elements.push_back(std::forward<U>(value));
+    } catch (...) {
+      if (batch->elements.empty()) take(batch);
+      throw;
+    }
+    batch->tokens.add(delivery.token());
+    if (batch->elements.size() == n_) return send(take(batch), delivery);
+    if (batch->elements.size() == 1 && options_.timeout) start_clock(batch);
+    if (options_.max_keys && by_key_.size() > *options_.max_keys) return send(take(batches_.begin()), delivery);
+    due_batches_.wait_while_busy(delivery);
+  }
+
+  typename Batches::iterator begin(const K& key) {
+    Batches begun(1);
+    const auto batch = begun.begin();
+    batch->key = &by_key_.emplace(key, batch).first->first;
+    batches_.splice(batches_.end(), begun);
+    return batch;
+  }
+
+  Batch take(typename Batches::iterator batch) {
+    if (options_.timeout) this->loop()->cancel(batch->timer);
+    Batch taken = std::move(*batch);
+    by_key_.erase(by_key_.find(*taken.key));
+    batches_.erase(batch);
+    return taken;
+  }
+
+  void send(Batch batch, Delivery& delivery) {
+    const WithToken all(delivery, batch.tokens.take());
+    this->push_down(std::move(batch.elements), delivery);
+  }
+
+  void start_clock(typename Batches::iterator batch) {
+    batch->flight = Flight(this->graph());
+    const TimePoint due = this->loop()->now() + *options_.timeout;
+    batch->timer = this->loop()->call_at(due, this->while_alive([this, batch] {
+      batch->due = true;
+      send_due();
+    }));
+  }
+
+  // Sends due batches one at a time. All have the same timeout, so they become due in the order in which they began.
+  void send_due() {
+    while (!due_batches_.busy() && !batches_.empty() && batches_.front().due) {
+      Batch batch = take(batches_.begin());
+      due_batches_.deliver(
+          *this, batch.tokens.take(), [&](Delivery& d) { this->push_down(std::move(batch.elements), d); },
+          method<&KeyedPartitionNode::send_due>(this));
+    }
+  }
+
+  const std::size_t n_;
+  const Key key_;
+  const PartitionOptions options_;
+  Batches batches_;  // in the order of their first elements
+  KeyMap<K, typename Batches::iterator> by_key_;
+  OneByOne due_batches_;
+};
+
+}  // namespace penstock::detail

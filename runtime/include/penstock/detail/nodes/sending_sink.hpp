@@ -1,0 +1,192 @@
+// The base class of sinks that send elements to an external system, such as a broker or a socket, and learn later
+// whether they arrived.
+#pragma once
+
+#include <any>
+#include <cstddef>
+#include <deque>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/nodes/sink.hpp"
+
+namespace penstock::detail {
+
+// At most `max_in_flight` elements are in flight. emit() returns when its element has been sent, so it blocks while the
+// limit is reached. The element's token, drain() and the end of the stream wait until the elements have arrived. If an
+// element does not arrive, the node's error policy applies. A retry sends it again, after the elements that were sent
+// in the meantime.
+//
+// Derived implements
+//   void send(const T& value, Sent sent);   // on the node's thread; `value` is valid until `sent` is called
+// and calls `sent` once, on any thread. Destroying `sent` without a call counts as a failure. If send() throws, that
+// exception is the error.
+template <class Derived, class T>
+class SendingSink : public Operator<Derived, T, Nothing> {
+ protected:
+  struct Item {
+    template <class U>
+    Item(Flight in_flight, U&& element, Token of_element)
+        : flight(std::move(in_flight)), value(keep<T>(std::forward<U>(element))), token(std::move(of_element)) {}
+    // An element that still has its token is destroyed with the sink, before it has arrived or failed.
+    ~Item() { token.mark_not_done(); }
+
+    Flight flight;  // destroyed last, so that all tokens are released when drain() returns
+    T value;
+    Token token;
+    unsigned failed = 0;
+  };
+
+ public:
+  // Reports the result of one element.
+  class Sent {
+   public:
+    Sent(SendingSink& sink, std::unique_ptr<Item> item)
+        : sink_(&sink), life_(sink.life()), loop_(sink.context().domain->shared_loop()), item_(std::move(item)) {}
+    Sent(Sent&&) noexcept = default;
+    Sent& operator=(Sent&&) = delete;
+    ~Sent() {
+      if (item_) (*this)(std::make_exception_ptr(Error("the element was not sent")));
+    }
+
+    // `error` is null if the element has arrived.
+    void operator()(std::exception_ptr error) {
+      WhileAlive over(life_, [sink = sink_, item = std::move(item_), error = std::move(error)]() mutable {
+        sink->over(std::move(item), std::move(error));
+      });
+      if (loop_->on_loop_thread()) {
+        over();
+      } else {
+        loop_->post(std::move(over));
+      }
+    }
+
+   private:
+    SendingSink* sink_;
+    Shared<NodeLife> life_;
+    std::shared_ptr<Loop> loop_;
+    std::unique_ptr<Item> item_;
+  };
+
+  SendingSink(NodeContext context, const char* kind, std::size_t max_in_flight)
+      : Operator<Derived, T, Nothing>(std::move(context), kind), max_in_flight_(max_in_flight) {}
+
+  void start() override { this->need_loop({}); }
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) {
+    auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.token());
+    if (in_flight_ < max_in_flight_ && waiting_.empty()) return send_item(std::move(item));
+    waiting_.push_back({std::move(item), delivery.hold()});
+  }
+
+  void end_now(Delivery& delivery) override {
+    if (in_flight_ > 0 || !waiting_.empty()) end_ = delivery.hold();
+  }
+
+  void dismantle() override {
+    waiting_.clear();
+    end_.reset();
+  }
+
+  NodeBase::Holdup holdup() const override {
+    if (waiting_.empty()) return {};
+    return {.why = "waits for confirmation of the elements that it has sent", .from_outside = true};
+  }
+
+ private:
+  struct Waiting {
+    std::unique_ptr<Item> item;
+    Delivery delivery;  // of the emit() that waits for a slot
+  };
+
+  // The element whose send() is running, and the result if that was reported before send() returned.
+  struct Sending {
+    const Item* element;
+    std::unique_ptr<Item> over = {};
+    std::exception_ptr error = {};
+  };
+
+  void send_item(std::unique_ptr<Item> item) {
+    ++in_flight_;
+    const T& value = item->value;  // stays valid, because only the pointer to the item moves
+    Sending sending{item.get()};
+    Sending* const around = std::exchange(sending_, &sending);
+    std::exception_ptr thrown;
+    auto& self = static_cast<Derived&>(*this);
+    constexpr bool kSends = requires { self.send(value, Sent(*this, std::move(item))); };
+    static_assert(kSends,
+                  "a SendingSink needs a public function void send(const T& value, Sent sent): see own_node.hpp");
+    try {
+      if constexpr (kSends) self.send(value, Sent(*this, std::move(item)));
+    } catch (...) {
+      thrown = std::current_exception();
+    }
+    sending_ = around;
+    if (!sending.over) return;
+    if (thrown && sending.error) sending.error = std::move(thrown);
+    over_later(std::move(sending.over), std::move(sending.error));
+  }
+
+  // A result that is reported inside send() is handled later. Otherwise many of them in a row would nest and use up the
+  // stack.
+  void over_later(std::unique_ptr<Item> item, std::exception_ptr error) {
+    this->loop()->post(this->while_alive([this, item = std::move(item), error = std::move(error)]() mutable {
+      over(std::move(item), std::move(error));
+    }));
+  }
+
+  void over(std::unique_ptr<Item> item, std::exception_ptr error) {
+    if (sending_ != nullptr && sending_->element == item.get()) {
+      sending_->over = std::move(item);
+      sending_->error = std::move(error);
+      return;
+    }
+    if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
+    --in_flight_;
+    if (error) {
+      failed(std::move(item), std::move(error));
+    } else {
+      item->token = {};
+    }
+    item.reset();
+    while (in_flight_ < max_in_flight_ && !waiting_.empty()) {
+      auto next = std::move(waiting_.front());
+      waiting_.pop_front();
+      send_item(std::move(next.item));
+    }
+    if (in_flight_ == 0 && waiting_.empty()) end_.reset();
+  }
+
+  void failed(std::unique_ptr<Item> item, std::exception_ptr error) {
+    const ErrorPolicy::Retry retry = this->retry();
+    if (++item->failed <= retry.times) {
+      const auto pause = pause_after(retry.pause, item->failed);
+      ++in_flight_;
+      this->loop()->call_at(this->loop()->now() + pause, this->while_alive([this, item = std::move(item)]() mutable {
+        --in_flight_;
+        send_item(std::move(item));
+      }));
+      return;
+    }
+    Delivery delivery(std::move(item->token));
+    std::any element;
+    if constexpr (kRetriable<T>) {
+      if (this->is_careful()) element = std::move(item->value);
+    }
+    this->give_up(std::move(error), std::move(element), delivery);
+    report_when_over(*this, std::move(delivery));
+  }
+
+  const std::size_t max_in_flight_;
+  std::size_t in_flight_ = 0;
+  Sending* sending_ = nullptr;
+  std::deque<Waiting> waiting_;  // one for each waiting emit()
+  std::optional<Delivery> end_;
+};
+
+}  // namespace penstock::detail

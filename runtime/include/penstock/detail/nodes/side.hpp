@@ -1,0 +1,111 @@
+// The elements of one input of a join that wait for elements of the other inputs.
+#pragma once
+
+#include <any>
+#include <cstddef>
+#include <deque>
+#include <utility>
+
+#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/join_wait.hpp"
+#include "penstock/token.hpp"
+
+namespace penstock::detail {
+
+template <class Part>
+inline constexpr bool kIsInput = true;
+template <class V>
+inline constexpr bool kIsInput<Literal<V>> = false;
+
+// Whether default values can replace the elements of an input that was disconnected.
+template <class Part>
+inline constexpr bool kCanStandIn = kIsInput<Part> && std::is_default_constructible_v<Part>;
+
+// A queue with `maxsize` slots. Elements beyond that hold the delivery of a waiting emit().
+template <class Part>
+class Side {
+ public:
+  Side() = default;
+  explicit Side(const Stream<Part>&) {}
+
+  bool ended = false;  // no more elements will come
+
+  bool empty() const { return items_.empty(); }
+  bool is_over() const { return ended && items_.empty(); }
+
+  // Throws Error if the emit() would have to wait but cannot.
+  template <class U>
+  void push(U&& value, Delivery& delivery, std::size_t maxsize, NodeBase& join, JoinWait& wait) {
+    const bool waits = items_.size() >= maxsize;
+    if (waits) wait.begin(join, maxsize);
+    items_.push_back({keep<Part>(std::forward<U>(value)), delivery.token(), {}});
+    if (waits) items_.back().delivery = delivery.hold();
+  }
+
+  // Adds a default value if the queue is empty.
+  void stand_in() {
+    if constexpr (kCanStandIn<Part>) {
+      if (items_.empty()) items_.push_back({Part(), {}, {}});
+    }
+  }
+
+  Part&& front() { return std::move(items_.front().value); }
+  Token take_token() { return items_.empty() ? Token() : std::move(items_.front().token); }
+
+  // Removes the first element, if any. Returns the delivery of the emit() whose element gets the free slot.
+  Delivery pop(std::size_t maxsize) {
+    if (items_.empty()) return {};
+    items_.pop_front();
+    return items_.size() < maxsize ? Delivery() : std::move(items_[maxsize - 1].delivery);
+  }
+
+  // The elements will never get partners. They are not at fault, so a source that commits must emit them again.
+  void drop() {
+    for (const Item& item : std::exchange(items_, {})) item.token.mark_not_done();
+  }
+
+  bool any_waits(std::size_t maxsize) const { return items_.size() > maxsize; }
+  // Removes the elements of waiting emits, which fail. Returns false if there are none.
+  bool refuse_waiting(std::size_t maxsize, NodeBase& join) {
+    if (!any_waits(maxsize)) return false;
+    refuse_emits(join, maxsize, items_.size() - maxsize, [this](std::any& element, Delivery& delivery) {
+      if constexpr (kRetriable<Part>) element = Carefully<Part>::to_any(std::addressof(items_.back().value), true);
+      delivery = std::move(items_.back().delivery);
+      items_.pop_back();
+    });
+    return true;
+  }
+
+ private:
+  struct Item {
+    Part value;
+    Token token;
+    Delivery delivery;
+  };
+
+  std::deque<Item> items_;
+};
+
+// An input that always has the same value.
+template <class V>
+class Side<Literal<V>> {
+ public:
+  template <class A>
+  explicit Side(const A& value) : value_(value) {}
+
+  bool empty() const { return false; }
+  bool is_over() const { return false; }
+  void stand_in() {}
+  V front() const { return value_; }
+  Token take_token() { return {}; }
+  Delivery pop(std::size_t) { return {}; }
+  void drop() {}
+  bool any_waits(std::size_t) const { return false; }
+  bool refuse_waiting(std::size_t, NodeBase&) { return false; }
+
+ private:
+  V value_;
+};
+
+}  // namespace penstock::detail

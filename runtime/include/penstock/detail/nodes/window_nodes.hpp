@@ -1,0 +1,204 @@
+// The node of window(), and its windows. See nodes/window.hpp.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/nodes/sliding_aggregate.hpp"
+
+namespace penstock::detail {
+
+template <class P, class T>
+using ProjectionOf = std::remove_cvref_t<std::invoke_result_t<const P&, const T&>>;
+
+// One window for all elements.
+template <class T, class A, class P>
+class OneWindow {
+  using V = ProjectionOf<P, T>;
+
+ public:
+  using Out = typename SlidingAggregate<A, V>::Result;
+
+  OneWindow(const WindowBounds& bounds, A aggregate, P projection)
+      : bounds_(bounds), aggregate_(std::move(aggregate)), projection_(std::move(projection)) {}
+
+  const WindowBounds& bounds() const { return bounds_; }
+
+  // `now` is ignored without an interval.
+  Out add(const T& value, TimePoint now, TokensOfStep& tokens) {
+    return window_.add(aggregate_, bounds_, detail::invoke(projection_, value), now, tokens);
+  }
+
+  // Both require an interval. The first returns when the oldest element with a token arrived, or an earlier time. The
+  // second removes the elements that arrived at or before `then`.
+  std::optional<TimePoint> oldest_with_tokens() const { return window_.oldest_with_tokens(); }
+  void drop_until(TimePoint then, TokensOfStep& tokens) { window_.drop_until(then, aggregate_, tokens); }
+
+  void clear() { window_.clear(); }
+
+ private:
+  const WindowBounds bounds_;
+  const A aggregate_;
+  const P projection_;
+  SlidingAggregate<A, V> window_;
+};
+
+template <class A, class V>
+struct WindowOfKey {
+  using ByTime = std::multimap<TimePoint, WindowOfKey*>;
+  SlidingAggregate<A, V> elements;
+  std::optional<typename ByTime::iterator> time = {};
+};
+
+// A window for each key.
+template <class T, class K, class A, class P>
+class WindowOfEachKey {
+  using Key = KeyOf<K, T>;
+  using V = ProjectionOf<P, T>;
+  using Result = typename SlidingAggregate<A, V>::Result;
+
+ public:
+  using Out = std::pair<Key, Result>;
+
+  WindowOfEachKey(const WindowBounds& bounds, K key, std::size_t max_keys, A aggregate, P projection)
+      : bounds_(bounds),
+        key_(std::move(key)),
+        max_keys_(max_keys),
+        aggregate_(std::move(aggregate)),
+        projection_(std::move(projection)) {}
+
+  const WindowBounds& bounds() const { return bounds_; }
+
+  Out add(const T& value, TimePoint now, TokensOfStep& tokens) {
+    Key key = detail::invoke(key_, value);
+    const V projected = detail::invoke(projection_, value);
+    if (bounds_.interval) drop_empty(now - *bounds_.interval, tokens);
+    Window& window = windows_.use(key, [] { return Window(); });
+    if (windows_.size() > max_keys_) drop_oldest(tokens);
+    Result result = window.elements.add(aggregate_, bounds_, projected, now, tokens);
+    if (bounds_.interval) note_time(window);
+    return {std::move(key), std::move(result)};
+  }
+
+  std::optional<TimePoint> oldest_with_tokens() const {
+    return by_time_.empty() ? std::nullopt : std::optional(by_time_.begin()->first);
+  }
+  void drop_until(TimePoint then, TokensOfStep& tokens) {
+    while (!by_time_.empty() && by_time_.begin()->first <= then) {
+      Window& window = *by_time_.begin()->second;
+      forget_time(window);
+      window.elements.drop_until(then, aggregate_, tokens);
+      note_time(window);
+    }
+    drop_empty(then, tokens);
+  }
+
+  void clear() {
+    TokensOfStep tokens;
+    while (windows_.size() > 0) drop_oldest(tokens);
+  }
+
+ private:
+  using Window = WindowOfKey<A, V>;
+
+  void note_time(Window& window) {
+    const auto oldest = window.time ? std::nullopt : window.elements.oldest_with_tokens();
+    if (oldest) window.time = by_time_.emplace(*oldest, &window);
+  }
+  void forget_time(Window& window) {
+    if (window.time) by_time_.erase(*window.time);
+    window.time.reset();
+  }
+
+  void drop_empty(TimePoint then, TokensOfStep& tokens) {
+    while (windows_.size() > 0 && windows_.oldest().elements.is_over(then)) drop_oldest(tokens);
+  }
+  void drop_oldest(TokensOfStep& tokens) {
+    forget_time(windows_.oldest());
+    tokens.leave(windows_.oldest().elements.clear());
+    windows_.drop_oldest();
+  }
+
+  const WindowBounds bounds_;
+  const K key_;
+  const std::size_t max_keys_;
+  const A aggregate_;
+  const P projection_;
+  RecentKeys<Key, Window> windows_;
+  // Windows that hold tokens, by the arrival of their oldest element or an earlier time. Used only with an interval.
+  typename Window::ByTime by_time_;
+};
+
+// Releases the tokens of elements that expire while no new element arrives.
+class WindowTimer {
+ public:
+  // Call it after each element. `windows` is an object of one of the two classes above, and a member of the node.
+  template <class Windows>
+  void arm(NodeBase& node, Windows& windows) {
+    const auto oldest = armed_ || !windows.bounds().interval ? std::nullopt : windows.oldest_with_tokens();
+    if (!oldest) return;
+    armed_ = true;
+    timer_ = node.loop()->call_at(*oldest + *windows.bounds().interval, node.while_alive([this, &node, &windows] {
+      armed_ = false;
+      TokensOfStep tokens;
+      try {
+        windows.drop_until(node.loop()->now() - *windows.bounds().interval, tokens);
+      } catch (...) {
+        return;  // the aggregate threw; the next element will get the same error
+      }
+      arm(node, windows);
+    }));
+  }
+
+  void cancel(NodeBase& node) {
+    if (std::exchange(armed_, false)) node.loop()->cancel(timer_);
+  }
+
+ private:
+  Loop::Timer timer_;
+  bool armed_ = false;
+};
+
+// Windows is one of the two classes above. It is constructed as Windows(bounds, arguments...).
+template <class T, class Windows, class Out = typename Windows::Out>
+class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
+ public:
+  template <class... Arguments>
+  WindowNode(NodeContext context, const LoopRef& loop, const WindowBounds& bounds, Arguments... arguments)
+      : Operator<WindowNode, T, Out>(std::move(context), "window"), windows_(bounds, std::move(arguments)...) {
+    if (bounds.interval) this->need_loop(loop);
+  }
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) noexcept {
+    TokensOfStep tokens{.left = {}, .result = delivery.token()};
+    call_user(
+        *this, delivery, [&]() -> Out { return windows_.add(std::as_const(value), now(), tokens); },
+        [&](Out&& out) {
+          if (!tokens.result) return this->push_down(std::move(out), delivery);
+          const WithToken all(delivery, std::move(tokens.result));
+          timer_.arm(*this, windows_);
+          this->push_down(std::move(out), delivery);
+        });
+  }
+
+  void flush(Delivery&) {
+    timer_.cancel(*this);
+    windows_.clear();
+  }
+
+ private:
+  TimePoint now() const { return windows_.bounds().interval ? this->loop()->now() : TimePoint(); }
+
+  Windows windows_;
+  WindowTimer timer_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,143 @@
+// The node of a source that runs a coroutine on the graph's loop.
+#pragma once
+
+#include <asio/cancellation_signal.hpp>
+#include <asio/this_coro.hpp>
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/stream_class.hpp"
+#include "penstock/emitter.hpp"
+
+namespace penstock::detail {
+
+// start() runs the coroutine run_body(). When it returns, the stream ends. stop() cancels it, and the next start() runs
+// it again. If it throws, the node's error policy applies and the source stops. A running source keeps its graph alive.
+// A drain() after a stop() waits until the coroutine has ended.
+class CoroutineNode : public NodeBase, public SourceControl {
+ public:
+  // drain() waits until a finite source has ended. For other sources it waits only for the elements already emitted.
+  struct Options {
+    LoopRef loop = {};
+    bool finite = false;
+    // Runs inside each start(), on the caller's thread, before the coroutine starts.
+    std::function<void()> on_start = {};
+    // Whether the coroutine calls wind_down(). Then close() waits until it has ended.
+    bool winds_down = false;
+    // For sources that accept elements before they emit them. stop() and close() call it on the loop instead of
+    // cancelling the coroutine, possibly before its first statement. The coroutine must then accept nothing more, emit
+    // what it has, and return. It is still cancelled if the source is destroyed or nothing downstream listens.
+    std::function<void()> on_stop = {};
+  };
+
+  CoroutineNode(NodeContext context, const char* kind, const Options& options);
+
+  Holdup holdup() const override { return {.why = nullptr, .from_outside = running_ && !delivering_}; }
+  void start_source() override;
+  void stop_source() override { stop(true); }
+  void stop_unheard() override { stop(false); }
+  bool ends_later(Delivery& delivery) override;
+  void dismantle() override;
+
+  // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
+  // unreleased() is 0, or until a drain() or close() has delivered all that it can. If neither of them waits, it ends when
+  // no element was released for `patience`. start() and destroy() end the wait too. drain() and close() return only
+  // after the coroutine has ended.
+  asio::awaitable<void> wind_down(std::function<std::size_t()> unreleased, Duration patience);
+
+  // ---- called by the Emitter ----
+  bool has_delivered() const { return !delivering_; }
+  const std::exception_ptr& failure() const { return failure_; }
+  void report(std::exception_ptr error);
+  using NodeBase::report;
+
+ protected:
+  // These belong to emit(), in this order.
+  void begin_emit();
+  bool has_settled(Delivery& delivery) {
+    ++in_a_row_;
+    if (delivery.immediate_success()) [[likely]]
+      return in_a_row_ % kInARow != 0;
+    report_failure(delivery);  // now, because a source that was cancelled does not get to settle()
+    return false;
+  }
+  asio::awaitable<void> settle(Delivery delivery);
+  void end_emit();
+  [[noreturn]] static void throw_aborted();
+
+  // Makes the coroutine end: calls on_stop, or cancels it.
+  void interrupt(Flight flight);
+
+ private:
+  static constexpr unsigned kInARow = 32;  // elements before other work of the loop gets its turn
+
+  virtual asio::awaitable<void> run_body() = 0;
+  virtual OutletBase& outlet() = 0;
+
+  void stop(bool cuts_emit_short);
+  void begin(Flight flight);
+  void cancel(Flight flight);
+  // Ends the stream at once, and makes the close() wait until the coroutine has ended too.
+  void end_before_coroutine(Delivery& delivery);
+  void report_failure(Delivery& delivery);
+  void ended(std::exception_ptr error, Flight flight);
+  void delivered();
+  asio::awaitable<void> over(Delivery delivery);
+
+  const bool finite_;
+  const bool winds_down_;
+  const std::function<void()> on_start_;
+  const std::function<void()> on_stop_;
+  std::atomic<bool> wanted_{false};
+  bool running_ = false;  // this and the members below are used only on the loop's thread
+  bool stopped_ = false;
+  bool finishing_ = false;  // on_stop was called, and the coroutine has not ended yet
+  bool hurries_ = false;    // emit() does not wait for the delivery
+  bool emitting_ = false;
+  bool delivering_ = false;
+  Flight stopping_;              // from stop() until the coroutine has ended
+  std::optional<Delivery> end_;  // of the close() that waits for the coroutine
+  std::weak_ptr<Wait> wait_;     // of the emit() that waits for its delivery
+  std::exception_ptr failure_;   // of the last emit()
+  Delivery closing_;             // of a close() that waits for wind_down()
+  bool end_delivered_ = false;
+  unsigned in_a_row_ = 0;
+  std::optional<asio::cancellation_signal> cancel_;  // cancels the current run
+};
+
+template <class T>
+class CoroutineSource : public CoroutineNode, public Outlet<T> {
+ public:
+  using Body = absl::AnyInvocable<asio::awaitable<void>(Emitter<T>)>;
+
+  CoroutineSource(NodeContext context, const char* kind, Body body, const Options& options)
+      : CoroutineNode(std::move(context), kind, options), body_(std::move(body)) {}
+  NodeBase& node() override { return *this; }
+
+  // Called by the Emitter.
+  asio::awaitable<void> emit(T value, Token token) {
+    begin_emit();
+    Delivery delivery(std::move(token));
+    guarded(*this, delivery, [&] { this->push_down(std::move(value), delivery); });
+    if (!has_settled(delivery)) co_await settle(std::move(delivery));
+    end_emit();
+    const auto state = co_await asio::this_coro::cancellation_state;
+    if (state.cancelled() != asio::cancellation_type::none) throw_aborted();
+  }
+
+ private:
+  asio::awaitable<void> run_body() override { return body_(Emitter<T>(*this)); }
+  OutletBase& outlet() override { return *this; }
+  void on_close() override { interrupt(Flight(graph())); }
+
+  Body body_;
+};
+
+}  // namespace penstock::detail

@@ -1,3 +1,0 @@
-#include "penstock/detail/sliding_aggregate.hpp"
-
-template class penstock::detail::Fifo<penstock::TimePoint>;

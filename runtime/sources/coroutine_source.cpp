@@ -1,0 +1,247 @@
+#include "penstock/detail/sources/coroutine_source.hpp"
+
+#include <asio/error.hpp>
+#include <memory>
+#include <system_error>
+#include <unordered_set>
+#include <vector>
+
+namespace penstock::detail {
+namespace {
+
+bool is_abort(const std::exception_ptr& error) {
+  try {
+    std::rethrow_exception(error);
+  } catch (const std::system_error& exception) {
+    return exception.code() == asio::error::operation_aborted;
+  } catch (...) {
+    return false;
+  }
+}
+
+// How often a source that winds down looks at its graph.
+constexpr auto kWindDownLook = std::chrono::milliseconds{10};
+
+class WindingDown {
+ public:
+  explicit WindingDown(Shared<Graph> graph) : graph_(std::move(graph)) { graph_->begin_wind_down(); }
+  ~WindingDown() { graph_->end_wind_down(); }
+  WindingDown(const WindingDown&) = delete;
+  WindingDown& operator=(const WindingDown&) = delete;
+
+ private:
+  const Shared<Graph> graph_;
+};
+
+bool leads_to_a_join(NodeBase& source) {
+  std::unordered_set<const NodeBase*> seen;
+  std::vector<NodePtr> left = downstreams_of(source);
+  while (!left.empty()) {
+    const NodePtr node = std::move(left.back());
+    left.pop_back();
+    if (!seen.insert(node.get()).second) continue;
+    if (node->inlets().size() > 1) return true;
+    for (auto& next : downstreams_of(*node)) left.push_back(std::move(next));
+  }
+  return false;
+}
+
+}  // namespace
+
+CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Options& options)
+    : NodeBase(std::move(context), kind),
+      finite_(options.finite),
+      winds_down_(options.winds_down),
+      on_start_(options.on_start),
+      on_stop_(options.on_stop) {
+  if (options.loop) need_loop(options.loop);
+}
+
+void CoroutineNode::start_source() {
+  if (on_start_) on_start_();
+  wanted_ = true;
+  if (!outlet().downstreams().anybody_listens()) return stop_source();
+  need_loop({}).post(
+      while_alive([this, hold = GraphHold(graph()), flight = finite_ ? Flight(graph()) : Flight()]() mutable {
+        begin(std::move(flight));
+      }));
+}
+
+void CoroutineNode::end_before_coroutine(Delivery& delivery) {
+  closing_ = delivery.hold();
+  Delivery end;
+  outlet().end_down(end);
+  std::move(end).finish([on = context().domain->shared_loop(), close = delivery.hold(),
+                         note = while_alive([this] { end_delivered_ = true; })](std::exception_ptr error) mutable {
+    if (error) close.fail(std::move(error));
+    on->post(std::move(note));
+  });
+}
+
+asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration patience) {
+  const WindingDown keeps_drain_waiting(graph());
+  if (!std::exchange(stopped_, true)) wanted_ = false;  // it has failed, and a start() from now on runs it again
+  TimePoint deadline{};
+  for (std::size_t before = 0; unreleased() > 0 && !wanted_ && !life()->destroyed();) {
+    stopping_ = {};  // otherwise the graph would always be busy
+    const auto [busy, drain_waits] = graph()->activity();
+    if (!busy && (drain_waits || end_delivered_)) break;
+    const bool awaited = drain_waits || (life()->closed() && !end_delivered_);
+    const std::size_t now = unreleased();
+    if (std::exchange(before, now) != now || awaited) {
+      deadline = loop()->now() + patience;
+    } else if (loop()->now() >= deadline) {
+      break;
+    }
+    co_await wait_for(context().domain->shared_loop(), kWindDownLook);
+  }
+  stopping_ = Flight(graph());
+}
+
+bool CoroutineNode::ends_later(Delivery& delivery) {
+  if (winds_down_ && running_) {
+    end_before_coroutine(delivery);
+    return true;
+  }
+  if (!finishing_) return false;
+  end_ = delivery.hold();
+  // A join may hold an element until its other source is closed, which the program does after this close().
+  hurries_ = leads_to_a_join(*this);
+  if (auto wait = hurries_ ? wait_.lock() : nullptr) loop()->post([wait = std::move(wait)] { wait->complete(); });
+  return true;
+}
+
+void CoroutineNode::dismantle() {
+  wanted_ = false;
+  cancel({});
+}
+
+void CoroutineNode::report(std::exception_ptr error) {
+  Delivery delivery;
+  handle_error(std::move(error), delivery);
+  report_when_over(*this, std::move(delivery));
+}
+
+void CoroutineNode::begin_emit() {
+  if (life()->closed() && !finishing_) throw_aborted();
+  emitting_ = true;
+  failure_ = nullptr;
+}
+
+void CoroutineNode::report_failure(Delivery& delivery) {
+  if (!delivery.immediate()) return;
+  failure_ = delivery.take_error();
+  if (failure_) graph()->report(failure_);
+}
+
+asio::awaitable<void> CoroutineNode::settle(Delivery delivery) {
+  if (!delivery.immediate() && hurries_) {
+    report_when_over(*this, std::move(delivery));
+  } else if (!delivery.immediate()) {
+    co_await over(std::move(delivery));
+  } else if (in_a_row_ % kInARow == 0) {
+    co_await yield_to(*loop());
+  }
+}
+
+void CoroutineNode::end_emit() {
+  emitting_ = false;
+  // If the source was stopped in the meantime, throw here. Otherwise the next emit() would throw before it sends its
+  // element, and the body could not tell which element was the last one sent.
+  if (!wanted_) interrupt(Flight(graph()));
+}
+
+void CoroutineNode::throw_aborted() { throw std::system_error(asio::error::operation_aborted); }
+
+void CoroutineNode::stop(bool cuts_emit_short) {
+  wanted_ = false;
+  if (loop() == nullptr) return;  // never started
+  loop()->post(while_alive([this, cuts_emit_short, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
+    if (!wanted_ && (cuts_emit_short || !emitting_)) interrupt(std::move(flight));  // otherwise emit() does
+  }));
+}
+
+// If the previous run left an element in flight, this does nothing, and delivered() starts the coroutine later.
+void CoroutineNode::begin(Flight flight) {
+  if (running_ || delivering_ || !wanted_ || life()->closed()) return;
+  auto self = life()->pin();
+  if (!self) return;
+  running_ = true;
+  stopped_ = false;
+  emitting_ = false;
+  cancel_.emplace();
+  spawn(
+      *loop(), run_body(),
+      [this, self = std::move(self), hold = GraphHold(graph()),
+       flight = std::move(flight)](std::exception_ptr error) mutable { ended(std::move(error), std::move(flight)); },
+      cancel_->slot());
+}
+
+void CoroutineNode::interrupt(Flight flight) {
+  if (!on_stop_ || life()->destroyed() || !outlet().downstreams().anybody_listens()) return cancel(std::move(flight));
+  if (!running_ || stopped_ || finishing_) return;
+  finishing_ = true;
+  stopping_ = std::move(flight);
+  on_stop_();
+}
+
+void CoroutineNode::cancel(Flight flight) {
+  if (!running_ || stopped_) return;
+  stopped_ = true;
+  stopping_ = std::move(flight);
+  cancel_->emit(asio::cancellation_type::terminal);
+}
+
+void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
+  const Flight stopping = std::move(stopping_);
+  const Delivery closing = std::move(closing_);
+  running_ = false;
+  if (std::exchange(finishing_, false) || stopped_ || life()->closed()) {
+    if (error && !is_abort(error)) report(std::move(error));
+    if (end_ && !life()->destroyed()) outlet().end_down(*end_);
+    end_.reset();
+    if (wanted_ && !life()->destroyed()) begin(std::move(flight));  // restarted in the meantime
+    return;
+  }
+  wanted_ = false;
+  if (error) return report(std::move(error));
+  outlet().close();
+  Delivery delivery;
+  outlet().end_down(delivery);
+  std::move(delivery).finish([graph = graph(), flight = std::move(flight)](std::exception_ptr failed) {
+    if (failed) graph->report(std::move(failed));
+  });
+}
+
+void CoroutineNode::delivered() {
+  delivering_ = false;
+  if (!wanted_) interrupt(Flight(graph()));  // while the element is in flight: drain() waits for the coroutine too
+  if (!running_ && wanted_) begin(finite_ ? Flight(graph()) : Flight());
+}
+
+// Waits until the delivery is complete.
+asio::awaitable<void> CoroutineNode::over(Delivery delivery) {
+  return suspend([this, delivery = std::move(delivery)](std::shared_ptr<Wait> wait) mutable {
+    wait->allow_cancellation([] {});
+    delivering_ = true;
+    wait_ = wait;
+    const auto failure = std::make_shared<std::exception_ptr>();
+    auto delivered = while_alive([this, failure, flight = Flight(graph())]() mutable {
+      failure_ = std::move(*failure);
+      this->delivered();
+    });
+    auto told = [wait = std::move(wait), on = context().domain->shared_loop(), graph = graph(), failure,
+                 delivered = std::move(delivered)](std::exception_ptr error) mutable {
+      *failure = error;
+      if (error) graph->report(std::move(error));
+      on->post([wait = std::move(wait), delivered = std::move(delivered)]() mutable {
+        delivered();
+        { const auto gone = std::move(delivered); }  // ends its flight
+        wait->complete();
+      });
+    };
+    std::move(delivery).finish(loop()->while_lasts(std::move(told)));
+  });
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,60 @@
+#include "runtime/sources/line_reader.hpp"
+
+#include <utility>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+LineReader::LineReader(const LineFormat& format)
+    : splitter_(format.subject, format.delimiter.value_or("\n"), format.max_line_bytes, !format.delimiter) {
+  if (!format.delimiter) decoder_.emplace();
+}
+
+void LineReader::skip_lines(FollowedFile& file, std::uint64_t size) {
+  file.go_to(0);
+  if (size > kLookBackBytes + TextDecoder::kStartBytes) {
+    if (decoder_) {
+      decoder_->decode(file.read(TextDecoder::kStartBytes));
+      decoder_->drop_pending();
+    }
+    const std::uint64_t start = size - kLookBackBytes;
+    file.go_to(start - start % TextDecoder::kMaxUnitBytes);
+    splitter_.skip_line();
+  }
+  while (file.position() < size) {
+    const auto bytes = file.read(size - file.position());
+    if (bytes.empty()) break;
+    append(bytes);
+    drop_lines();
+  }
+  only_skipped_ = true;
+}
+
+void LineReader::append(std::string_view bytes) {
+  only_skipped_ = false;
+  splitter_.append(decoder_ ? decoder_->decode(bytes) : bytes);
+}
+
+void LineReader::end() {
+  if (only_skipped_) return;
+  if (decoder_) splitter_.append(decoder_->finish());
+  ending_ = true;
+}
+
+std::optional<std::string> LineReader::next() {
+  if (auto line = splitter_.next()) return line;
+  return std::exchange(ending_, false) ? splitter_.rest() : std::nullopt;
+}
+
+void LineReader::drop_lines() {
+  for (bool more = true; more;) {
+    try {
+      more = splitter_.next().has_value();
+    } catch (const Error&) {
+      more = true;  // the length of a skipped line does not matter
+    }
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,50 @@
+// Turns the bytes of one file into lines.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/sources/line_splitter.hpp"
+#include "runtime/sources/followed_file.hpp"
+#include "runtime/sources/text_decoder.hpp"
+
+namespace penstock::detail {
+
+struct LineFormat {
+  std::string subject;                   // the start of error messages, such as "from_textfile('a.txt')"
+  std::optional<std::string> delimiter;  // without one, the file is text: it is decoded, and lines end with \n or \r\n
+  Size max_line_bytes;
+};
+
+// Call next() after each append() and after end(), until it returns nothing. Not thread-safe.
+class LineReader {
+ public:
+  // skip_lines() looks this far back for the start of an unfinished line. It skips a longer line too.
+  static constexpr std::size_t kLookBackBytes = std::size_t{1} << 20;
+
+  // Throws Error if the format is invalid.
+  explicit LineReader(const LineFormat& format);
+
+  // Moves the file to the position `size`. If that is in the middle of a line, the reader
+  // keeps the start of the line, and returns the whole line once the writer has continued it.
+  void skip_lines(FollowedFile& file, std::uint64_t size);
+
+  void append(std::string_view bytes);
+  // Makes next() return the unfinished last line too.
+  void end();
+  // Returns the next line, or nothing if more bytes are needed. Throws Error once for each line that is too long.
+  std::optional<std::string> next();
+
+ private:
+  void drop_lines();
+
+  std::optional<TextDecoder> decoder_;
+  LineSplitter splitter_;
+  bool ending_ = false;
+  bool only_skipped_ = false;  // whether all bytes came from skip_lines()
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,27 @@
+// Searches the folder of a log for the files that its rotation has made.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <vector>
+
+#include "runtime/sources/followed_file.hpp"
+
+namespace penstock::detail {
+
+// In all functions, `log` is the path of the log without symbolic links. The files that were rotated later than a
+// known one are those that were modified later, and whose names differ from its name only in the numbers that the
+// rotation has added: app.log.2 and app.log.1 for app.log.3, but not app.log.1.gz. They are sorted by age, oldest first.
+
+// Returns the files that were rotated later than `renamed`, or nullopt if `renamed` is not in the folder.
+std::optional<std::vector<std::filesystem::path>> rotated_after(const std::filesystem::path& log,
+                                                                const FollowedFile& renamed);
+
+// Returns the copy that was made of a file before it was truncated, and then the files that were rotated later. Returns
+// no files if there is no such copy.
+std::vector<std::filesystem::path> copies_of(const std::filesystem::path& log, const FollowedFile& truncated);
+
+// Whether any file whose name begins like that of the log was written after the last check of `truncated`.
+bool was_rotated(const std::filesystem::path& log, const FollowedFile& truncated);
+
+}  // namespace penstock::detail

@@ -1,0 +1,67 @@
+// Finds all files that a path leads to, one after the other.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "runtime/sources/change_watch.hpp"
+#include "runtime/sources/followed_file.hpp"
+
+namespace penstock::detail {
+
+// A file may have been renamed several times before update() is called. The changes of the folder tell its present
+// name. Where changes are missing, the names and times of the files in the folder tell it. Not thread-safe.
+class Rotations {
+ public:
+  // The files that are followed by name only. With more, the folder is searched instead.
+  static constexpr std::size_t kMaxArrivals = 1024;
+
+  struct Update {
+    std::vector<std::shared_ptr<FollowedFile>> files;  // oldest first
+    std::size_t missed = 0;                            // files that were gone before they could be opened
+    bool maybe_missed = false;                         // whether files may have come and gone unnoticed
+    std::string complaint;                             // why the file at the path cannot be opened
+  };
+
+  Rotations(std::filesystem::path path, Duration poll_interval);
+
+  // Opens up to `most` files that the path has led to since the last call. Does not throw.
+  Update update(std::size_t most);
+
+  // The path without symbolic links, after the first update().
+  const std::filesystem::path& target() const { return names_.back(); }
+  ChangeWatch& watch() { return watch_; }
+
+ private:
+  // A file that the path has led to, and that is not open yet.
+  struct Arrival {
+    std::filesystem::path path;  // empty if the file is gone, or in the middle of a rename
+    std::uint32_t rename = 0;
+  };
+
+  bool take_changes(const std::vector<Arrival>& plan);
+  void note_added(const std::filesystem::path& path, const FolderChange& change);
+  void note_removed(const std::filesystem::path& path, const FolderChange& change);
+  void follow_links();
+  bool is_followed(const std::filesystem::path& path) const;
+  std::vector<Arrival> search(bool late, Update& update) const;
+  void open(std::vector<Arrival>& plan, std::size_t most, Update& update) const;
+  void wait_for_renames() const;
+
+  const std::filesystem::path path_;
+  const Duration poll_interval_;
+  ChangeWatch watch_;
+  std::vector<std::filesystem::path> names_;  // the path and the target of each link, in folders without links
+  std::vector<Arrival> arrivals_;
+  std::shared_ptr<FollowedFile> newest_;  // stays open, so that no other file gets its id
+  std::filesystem::path newest_name_;     // target() when it was opened
+  bool overflowed_ = false;
+  std::chrono::steady_clock::time_point updated_ = std::chrono::steady_clock::now();
+};
+
+}  // namespace penstock::detail

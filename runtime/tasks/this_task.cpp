@@ -1,0 +1,33 @@
+#include "penstock/this_task.hpp"
+
+#include "penstock/detail/tasks/task_context.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
+
+namespace penstock::this_task {
+
+std::stop_token stop_token() {
+  const std::stop_source* const source = detail::task_context().stop;
+  return source != nullptr ? source->get_token() : std::stop_token();
+}
+
+const std::string& worker() { return detail::task_context().worker; }
+
+std::uint32_t attempt() { return detail::task_context().attempt; }
+
+}  // namespace penstock::this_task
+
+namespace penstock::detail {
+
+TaskWait::TaskWait() : host_(task_context().waits ? nullptr : task_context().host) {
+  if (host_ == nullptr) return;
+  host_->begin_wait();
+  task_context().waits = true;
+}
+
+TaskWait::~TaskWait() {
+  if (host_ == nullptr) return;
+  task_context().waits = false;
+  host_->end_wait();
+}
+
+}  // namespace penstock::detail
