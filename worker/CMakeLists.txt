@@ -1,38 +1,38 @@
 add_subdirectory(core)
 
 penstock_library(penstock_worker
-  black_box.cpp
-  child_process.cpp
-  control_groups.cpp
   driver.cpp
   driver_status.cpp
-  environment.cpp
   executor.cpp
-  input_assembler.cpp
-  launched.cpp
-  launcher.cpp
-  library_threads.cpp
-  line_tail.cpp
   link.cpp
-  local_address.cpp
   log.cpp
-  orphans.cpp
-  pinned_file.cpp
   process.cpp
   process_end.cpp
-  process_stat.cpp
-  program_file.cpp
-  program_host.cpp
-  scheduler_address.cpp
   stop_requests.cpp
-  stop_signals.cpp
-  supervisor.cpp
-  surroundings.cpp
   task_threads.cpp
-  value_server.cpp
-  value_store.cpp
   wire.cpp
-  worker.cpp)
+  worker.cpp
+  supervisor/child_process.cpp
+  supervisor/launched.cpp
+  supervisor/launcher.cpp
+  supervisor/line_tail.cpp
+  supervisor/orphans.cpp
+  supervisor/pinned_file.cpp
+  supervisor/program_file.cpp
+  supervisor/program_host.cpp
+  supervisor/scheduler_address.cpp
+  supervisor/supervisor.cpp
+  supervisor/surroundings.cpp
+  system/black_box.cpp
+  system/control_groups.cpp
+  system/environment.cpp
+  system/library_threads.cpp
+  system/local_address.cpp
+  system/process_stat.cpp
+  system/stop_signals.cpp
+  values/input_assembler.cpp
+  values/value_server.cpp
+  values/value_store.cpp)
 target_include_directories(penstock_worker
   PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_worker

@@ -31,7 +31,7 @@
 #include "worker/core/core.hpp"
 #include "worker/plan.hpp"
 #include "worker/stop_requests.hpp"
-#include "worker/value_store.hpp"
+#include "worker/values/value_store.hpp"
 
 namespace penstock::worker {
 

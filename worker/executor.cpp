@@ -11,9 +11,9 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
-#include "worker/input_assembler.hpp"
-#include "worker/library_threads.hpp"
+#include "worker/system/library_threads.hpp"
 #include "worker/task_threads.hpp"
+#include "worker/values/input_assembler.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -13,8 +13,8 @@
 #include <memory>
 #include <string>
 
-#include "worker/black_box.hpp"
 #include "worker/driver.hpp"
+#include "worker/system/black_box.hpp"
 
 namespace penstock::proto_channel {
 class InProcessChannel;

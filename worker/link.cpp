@@ -9,8 +9,8 @@
 
 #include "proto/channel.hpp"
 #include "proto/limits.hpp"
-#include "worker/local_address.hpp"
 #include "worker/log.hpp"
+#include "worker/system/local_address.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -13,10 +13,10 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/link/link.hpp"
-#include "worker/black_box.hpp"
 #include "worker/driver.hpp"
-#include "worker/process_stat.hpp"
-#include "worker/value_server.hpp"
+#include "worker/system/black_box.hpp"
+#include "worker/system/process_stat.hpp"
+#include "worker/values/value_server.hpp"
 #include "worker/wire.hpp"
 
 namespace penstock::proto_channel {

@@ -16,16 +16,16 @@
 #include <spdlog/common.h>
 
 #include "proto/log.hpp"
-#include "worker/launcher.hpp"
 #include "worker/log.hpp"
 #include "worker/options.hpp"
-#include "worker/orphans.hpp"
-#include "worker/pinned_file.hpp"
 #include "worker/process.hpp"
-#include "worker/process_stat.hpp"
-#include "worker/program_host.hpp"
-#include "worker/stop_signals.hpp"
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/launcher.hpp"
+#include "worker/supervisor/orphans.hpp"
+#include "worker/supervisor/pinned_file.hpp"
+#include "worker/supervisor/program_host.hpp"
+#include "worker/supervisor/supervisor.hpp"
+#include "worker/system/process_stat.hpp"
+#include "worker/system/stop_signals.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock::worker {

@@ -19,11 +19,11 @@
 #include <penstock/worker.hpp>
 
 #include "proto/descriptors.hpp"
-#include "worker/environment.hpp"
-#include "worker/launched.hpp"
 #include "worker/log.hpp"
 #include "worker/process_end.hpp"
-#include "worker/stop_signals.hpp"
+#include "worker/supervisor/launched.hpp"
+#include "worker/system/environment.hpp"
+#include "worker/system/stop_signals.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock::worker {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <memory>
 
-#include "worker/black_box.hpp"
+#include "worker/system/black_box.hpp"
 
 namespace penstock::worker {
 

@@ -13,13 +13,13 @@
 #include "penstock/error.hpp"
 #include "proto/random.hpp"
 #include "proto/token.hpp"
-#include "worker/control_groups.hpp"
 #include "worker/driver.hpp"
 #include "worker/executor.hpp"
-#include "worker/input_assembler.hpp"
 #include "worker/link.hpp"
-#include "worker/process_stat.hpp"
-#include "worker/value_store.hpp"
+#include "worker/system/control_groups.hpp"
+#include "worker/system/process_stat.hpp"
+#include "worker/values/input_assembler.hpp"
+#include "worker/values/value_store.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock {

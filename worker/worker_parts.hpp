@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "worker/binder.hpp"
-#include "worker/black_box.hpp"
+#include "worker/system/black_box.hpp"
 
 namespace penstock::proto_channel {
 class InProcessChannel;

@@ -3,8 +3,8 @@
 #include <atomic>
 
 #include "client/local/init.hpp"
-#include "worker/orphans.hpp"
 #include "worker/process.hpp"
+#include "worker/supervisor/orphans.hpp"
 
 namespace penstock {
 namespace {

@@ -12,11 +12,11 @@
 #include "proto/random.hpp"
 #include "proto/resources.hpp"
 #include "scheduler/server.hpp"
-#include "worker/control_groups.hpp"
-#include "worker/launcher.hpp"
-#include "worker/library_threads.hpp"
-#include "worker/process_stat.hpp"
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/launcher.hpp"
+#include "worker/supervisor/supervisor.hpp"
+#include "worker/system/control_groups.hpp"
+#include "worker/system/library_threads.hpp"
+#include "worker/system/process_stat.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock {

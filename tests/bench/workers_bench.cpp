@@ -14,7 +14,7 @@
 #include <thread>
 
 #include "proto/descriptors.hpp"
-#include "worker/process_stat.hpp"
+#include "worker/system/process_stat.hpp"
 
 namespace {
 

@@ -21,11 +21,11 @@
 #include "worker/driver_status.cpp"
 #include "worker/executor.cpp"
 #include "worker/link.cpp"
-#include "worker/program_host.cpp"
 #include "worker/stop_requests.cpp"
-#include "worker/supervisor.cpp"
+#include "worker/supervisor/program_host.cpp"
+#include "worker/supervisor/supervisor.cpp"
 #include "worker/task_threads.cpp"
-#include "worker/value_store.cpp"
+#include "worker/values/value_store.cpp"
 #include "worker/worker.cpp"
 
 // The analysis checks only the templates that are instantiated.

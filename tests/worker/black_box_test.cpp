@@ -1,4 +1,4 @@
-#include "worker/black_box.hpp"
+#include "worker/system/black_box.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>

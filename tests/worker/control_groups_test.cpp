@@ -1,4 +1,4 @@
-#include "worker/control_groups.hpp"
+#include "worker/system/control_groups.hpp"
 
 #include <gtest/gtest.h>
 #include <sched.h>

@@ -16,7 +16,7 @@
 #include "cluster.pb.h"
 #include "proto/limits.hpp"
 #include "tests/worker/inbound.hpp"
-#include "worker/input_assembler.hpp"
+#include "worker/values/input_assembler.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -8,7 +8,7 @@
 #include "tests/support/garbage_server.hpp"
 #include "tests/worker/fake_scheduler.hpp"
 #include "worker/link.hpp"
-#include "worker/program_host.hpp"
+#include "worker/supervisor/program_host.hpp"
 
 namespace penstock::worker {
 namespace {

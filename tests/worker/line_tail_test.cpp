@@ -1,4 +1,4 @@
-#include "worker/line_tail.hpp"
+#include "worker/supervisor/line_tail.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

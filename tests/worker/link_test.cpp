@@ -10,7 +10,7 @@
 
 #include "tests/worker/fake_scheduler.hpp"
 #include "worker/executor.hpp"
-#include "worker/input_assembler.hpp"
+#include "worker/values/input_assembler.hpp"
 
 namespace penstock::worker {
 namespace {

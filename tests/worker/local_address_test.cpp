@@ -1,4 +1,4 @@
-#include "worker/local_address.hpp"
+#include "worker/system/local_address.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

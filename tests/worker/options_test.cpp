@@ -10,7 +10,7 @@
 #include "proto/address.hpp"
 #include "proto/resources.hpp"
 #include "tests/runtime/temp_folder.hpp"
-#include "worker/environment.hpp"
+#include "worker/system/environment.hpp"
 
 namespace penstock::worker {
 namespace {

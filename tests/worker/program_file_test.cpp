@@ -1,4 +1,4 @@
-#include "worker/program_file.hpp"
+#include "worker/supervisor/program_file.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "worker/program_host.hpp"
+#include "worker/supervisor/program_host.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

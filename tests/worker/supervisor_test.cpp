@@ -1,4 +1,4 @@
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/supervisor.hpp"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "tests/worker/fake_scheduler.hpp"
-#include "worker/child_process.hpp"
 #include "worker/process.hpp"
+#include "worker/supervisor/child_process.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -1,4 +1,4 @@
-#include "worker/value_server.hpp"
+#include "worker/values/value_server.hpp"
 
 #include <gtest/gtest.h>
 

@@ -9,9 +9,9 @@
 
 #include <penstock/worker.hpp>
 
-#include "worker/black_box.hpp"
-#include "worker/environment.hpp"
 #include "worker/process.hpp"
+#include "worker/system/black_box.hpp"
+#include "worker/system/environment.hpp"
 
 namespace {
 

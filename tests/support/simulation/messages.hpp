@@ -11,7 +11,7 @@
 #include "scheduler/core/event.hpp"
 #include "worker/core/action.hpp"
 #include "worker/core/event.hpp"
-#include "worker/value_store.hpp"
+#include "worker/values/value_store.hpp"
 
 namespace penstock::simulation {
 

@@ -13,7 +13,7 @@
 #include "tests/support/simulation/dialler.hpp"
 #include "tests/support/simulation/function.hpp"
 #include "worker/core/core.hpp"
-#include "worker/value_store.hpp"
+#include "worker/values/value_store.hpp"
 
 namespace penstock::simulation {
 

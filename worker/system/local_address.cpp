@@ -1,4 +1,4 @@
-#include "worker/local_address.hpp"
+#include "worker/system/local_address.hpp"
 
 #include <netdb.h>
 #include <sys/socket.h>

@@ -1,4 +1,4 @@
-#include "worker/scheduler_address.hpp"
+#include "worker/supervisor/scheduler_address.hpp"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -14,7 +14,7 @@
 #include "absl/strings/str_split.h"
 
 #include "proto/channel.hpp"
-#include "worker/local_address.hpp"
+#include "worker/system/local_address.hpp"
 
 namespace penstock::worker {
 namespace {

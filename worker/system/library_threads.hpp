@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "worker/environment.hpp"
-#include "worker/surroundings.hpp"
+#include "worker/supervisor/surroundings.hpp"
+#include "worker/system/environment.hpp"
 
 namespace penstock::worker {
 

@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
-#include "worker/environment.hpp"
-#include "worker/pinned_file.hpp"
-#include "worker/surroundings.hpp"
+#include "worker/supervisor/pinned_file.hpp"
+#include "worker/supervisor/surroundings.hpp"
+#include "worker/system/environment.hpp"
 
 namespace penstock::worker {
 

@@ -1,4 +1,4 @@
-#include "worker/input_assembler.hpp"
+#include "worker/values/input_assembler.hpp"
 
 #include <cstdint>
 #include <set>

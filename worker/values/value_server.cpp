@@ -1,4 +1,4 @@
-#include "worker/value_server.hpp"
+#include "worker/values/value_server.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
 #include <grpcpp/grpcpp.h>

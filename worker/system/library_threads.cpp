@@ -1,4 +1,4 @@
-#include "worker/library_threads.hpp"
+#include "worker/system/library_threads.hpp"
 
 #include <dlfcn.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "worker/control_groups.hpp"
+#include "worker/system/control_groups.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -1,4 +1,4 @@
-#include "worker/orphans.hpp"
+#include "worker/supervisor/orphans.hpp"
 
 #include <signal.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-#include "worker/black_box.hpp"
+#include "worker/system/black_box.hpp"
 
 #include <sys/mman.h>
 #include <sys/stat.h>

@@ -12,7 +12,7 @@
 #include "proto/shared_bytes.hpp"
 #include "proto/value_reader.hpp"
 #include "worker/plan.hpp"
-#include "worker/value_store.hpp"
+#include "worker/values/value_store.hpp"
 
 namespace penstock::worker {
 

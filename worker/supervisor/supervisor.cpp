@@ -1,4 +1,4 @@
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/supervisor.hpp"
 
 #include <poll.h>
 #include <signal.h>
@@ -19,15 +19,15 @@
 #include "cluster.grpc.pb.h"
 #include "proto/channel.hpp"
 #include "proto/token.hpp"
-#include "worker/black_box.hpp"
-#include "worker/child_process.hpp"
-#include "worker/environment.hpp"
-#include "worker/library_threads.hpp"
-#include "worker/line_tail.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
 #include "worker/process_end.hpp"
-#include "worker/process_stat.hpp"
+#include "worker/supervisor/child_process.hpp"
+#include "worker/supervisor/line_tail.hpp"
+#include "worker/system/black_box.hpp"
+#include "worker/system/environment.hpp"
+#include "worker/system/library_threads.hpp"
+#include "worker/system/process_stat.hpp"
 #include "worker/worker_parts.hpp"
 
 namespace penstock::worker {

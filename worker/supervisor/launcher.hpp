@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/supervisor.hpp"
 
 namespace penstock::worker {
 

@@ -1,4 +1,4 @@
-#include "worker/launcher.hpp"
+#include "worker/supervisor/launcher.hpp"
 
 #include <poll.h>
 
@@ -16,9 +16,9 @@
 #include "proto/random.hpp"
 #include "proto/token.hpp"
 #include "worker/core/fleet.hpp"
-#include "worker/launched.hpp"
 #include "worker/log.hpp"
-#include "worker/scheduler_address.hpp"
+#include "worker/supervisor/launched.hpp"
+#include "worker/supervisor/scheduler_address.hpp"
 
 namespace penstock::worker {
 namespace {

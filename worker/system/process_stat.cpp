@@ -1,4 +1,4 @@
-#include "worker/process_stat.hpp"
+#include "worker/system/process_stat.hpp"
 
 #include <sys/resource.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include <fstream>
 #include <string>
 
-#include "worker/control_groups.hpp"
+#include "worker/system/control_groups.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 
-#include "worker/line_tail.hpp"
-#include "worker/surroundings.hpp"
+#include "worker/supervisor/line_tail.hpp"
+#include "worker/supervisor/surroundings.hpp"
 
 namespace penstock::worker {
 

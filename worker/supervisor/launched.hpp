@@ -9,8 +9,8 @@
 
 #include <string>
 
-#include "worker/child_process.hpp"
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/child_process.hpp"
+#include "worker/supervisor/supervisor.hpp"
 
 namespace penstock::worker {
 

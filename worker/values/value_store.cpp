@@ -1,4 +1,4 @@
-#include "worker/value_store.hpp"
+#include "worker/values/value_store.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "worker/child_process.hpp"
+#include "worker/supervisor/child_process.hpp"
 
 #include <fcntl.h>
 #include <signal.h>

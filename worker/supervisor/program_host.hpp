@@ -19,7 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "penstock/detail/mutex.hpp"
-#include "worker/supervisor.hpp"
+#include "worker/supervisor/supervisor.hpp"
 
 namespace grpc {
 class ClientContext;

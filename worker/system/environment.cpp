@@ -1,4 +1,4 @@
-#include "worker/environment.hpp"
+#include "worker/system/environment.hpp"
 
 #include <charconv>
 #include <cstdlib>

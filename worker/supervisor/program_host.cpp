@@ -1,4 +1,4 @@
-#include "worker/program_host.hpp"
+#include "worker/supervisor/program_host.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -16,7 +16,7 @@
 #include "proto/sha256.hpp"
 #include "proto/token.hpp"
 #include "worker/log.hpp"
-#include "worker/program_file.hpp"
+#include "worker/supervisor/program_file.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -1,4 +1,4 @@
-#include "worker/launched.hpp"
+#include "worker/supervisor/launched.hpp"
 
 #include <poll.h>
 #include <unistd.h>
@@ -14,11 +14,11 @@
 
 #include "proto/log.hpp"
 #include "proto/token.hpp"
-#include "worker/library_threads.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
-#include "worker/scheduler_address.hpp"
-#include "worker/stop_signals.hpp"
+#include "worker/supervisor/scheduler_address.hpp"
+#include "worker/system/library_threads.hpp"
+#include "worker/system/stop_signals.hpp"
 
 namespace penstock::worker {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 
-#include "worker/value_store.hpp"
+#include "worker/values/value_store.hpp"
 
 namespace penstock::worker {
 

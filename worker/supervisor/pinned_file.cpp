@@ -1,4 +1,4 @@
-#include "worker/pinned_file.hpp"
+#include "worker/supervisor/pinned_file.hpp"
 
 #include <fcntl.h>
 #include <limits.h>

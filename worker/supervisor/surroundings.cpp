@@ -1,4 +1,4 @@
-#include "worker/surroundings.hpp"
+#include "worker/supervisor/surroundings.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>

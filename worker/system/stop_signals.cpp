@@ -1,4 +1,4 @@
-#include "worker/stop_signals.hpp"
+#include "worker/system/stop_signals.hpp"
 
 #include <poll.h>
 #include <sys/eventfd.h>

@@ -1,4 +1,4 @@
-#include "worker/program_file.hpp"
+#include "worker/supervisor/program_file.hpp"
 
 #include <fcntl.h>
 #include <sys/mman.h>
