@@ -9,21 +9,21 @@ penstock_public_library(penstock_client
   driver.cpp
   driver_tasks.cpp
   fetcher.cpp
-  in_order.cpp
-  ordered_queue.cpp
   own_program.cpp
   plans.cpp
   published.cpp
-  remote_accumulate.cpp
-  remote_join.cpp
-  remote_nodes.cpp
-  remote_stream.cpp
-  scatter_gate.cpp
-  stream_reports.cpp
   task_error.cpp
   task_options.cpp
   wait_log.cpp
-  wire.cpp)
+  wire.cpp
+  streams/in_order.cpp
+  streams/ordered_queue.cpp
+  streams/remote_accumulate.cpp
+  streams/remote_join.cpp
+  streams/remote_nodes.cpp
+  streams/remote_stream.cpp
+  streams/scatter_gate.cpp
+  streams/stream_reports.cpp)
 target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client

@@ -23,7 +23,7 @@
 #include "client/own_program.hpp"
 #include "client/plans.hpp"
 #include "client/published.hpp"
-#include "client/stream_reports.hpp"
+#include "client/streams/stream_reports.hpp"
 #include "client/wait_log.hpp"
 #include "client/wire.hpp"
 #include "penstock/detail/mutex.hpp"

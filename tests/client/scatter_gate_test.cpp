@@ -1,4 +1,4 @@
-#include "client/scatter_gate.hpp"
+#include "client/streams/scatter_gate.hpp"
 
 #include <gtest/gtest.h>
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/core/in_flight.hpp"
-#include "client/ordered_queue.hpp"
+#include "client/streams/ordered_queue.hpp"
 #include "tests/support/simulation/client_process.hpp"
 
 namespace penstock::simulation {

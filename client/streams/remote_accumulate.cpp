@@ -3,8 +3,8 @@
 #include <string_view>
 #include <utility>
 
-#include "client/remote_nodes.hpp"
-#include "client/remote_outcome.hpp"
+#include "client/streams/remote_nodes.hpp"
+#include "client/streams/remote_outcome.hpp"
 
 namespace penstock::detail {
 namespace {

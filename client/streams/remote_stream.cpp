@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "client/remote_nodes.hpp"
+#include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"

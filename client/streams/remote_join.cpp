@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/scatter_gate.hpp"
+#include "client/streams/scatter_gate.hpp"
 
 namespace penstock::detail {
 

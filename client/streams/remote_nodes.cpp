@@ -1,9 +1,9 @@
-#include "client/remote_nodes.hpp"
+#include "client/streams/remote_nodes.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/remote_outcome.hpp"
+#include "client/streams/remote_outcome.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 
 namespace penstock::detail {

@@ -1,4 +1,4 @@
-#include "client/ordered_queue.hpp"
+#include "client/streams/ordered_queue.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "client/stream_reports.hpp"
+#include "client/streams/stream_reports.hpp"
 
 #include <algorithm>
 #include <chrono>

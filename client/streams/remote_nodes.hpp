@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/ordered_queue.hpp"
-#include "client/scatter_gate.hpp"
+#include "client/streams/ordered_queue.hpp"
+#include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/mutex.hpp"

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "client/log.hpp"
-#include "client/ordered_queue.hpp"
-#include "client/remote_nodes.hpp"
-#include "client/remote_outcome.hpp"
-#include "client/scatter_gate.hpp"
+#include "client/streams/ordered_queue.hpp"
+#include "client/streams/remote_nodes.hpp"
+#include "client/streams/remote_outcome.hpp"
+#include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
 
