@@ -18,9 +18,9 @@
 #include "proto/address.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/callback_thread.hpp"
+#include "proto/link/token.hpp"
 #include "proto/random.hpp"
-#include "proto/shared_bytes.hpp"
-#include "proto/token.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace penstock {
 namespace detail {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 
 namespace penstock::client {
 

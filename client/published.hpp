@@ -14,7 +14,7 @@
 #include "cluster.pb.h"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace penstock::client {
 

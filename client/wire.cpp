@@ -9,7 +9,7 @@
 #include "proto/failure_message.hpp"
 #include "proto/resources.hpp"
 #include "proto/text.hpp"
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 
 namespace penstock::client::wire {
 namespace {

@@ -36,7 +36,7 @@ if(abseil_is_installed)
   endif()
 endif()
 
-penstock_library(penstock_transport frame.cpp listener.cpp sha256.cpp shared_bytes.cpp value_reader.cpp)
+penstock_library(penstock_transport frame.cpp link/listener.cpp sha256.cpp values/shared_bytes.cpp values/value_reader.cpp)
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
   PRIVATE absl::strings fmt::fmt OpenSSL::Crypto)

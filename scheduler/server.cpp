@@ -3,10 +3,10 @@
 #include <spdlog/spdlog.h>
 
 #include "absl/status/status.h"
-#include "proto/channel.hpp"
-#include "proto/guarded_service.hpp"
-#include "proto/in_process_channel.hpp"
-#include "proto/listener.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/guarded_service.hpp"
+#include "proto/link/in_process_channel.hpp"
+#include "proto/link/listener.hpp"
 #include "proto/random.hpp"
 #include "scheduler/dashboard/server.hpp"
 #include "scheduler/driver.hpp"

@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "proto/channel.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/channel.hpp"
 
 namespace penstock::scheduler {
 namespace {

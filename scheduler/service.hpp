@@ -1,7 +1,7 @@
 // The gRPC service of the scheduler. Creates a Peer for each session, and passes other calls to the driver.
 #pragma once
 
-#include "proto/guarded_service.hpp"
+#include "proto/link/guarded_service.hpp"
 #include "scheduler/driver.hpp"
 
 namespace penstock::scheduler {

@@ -7,8 +7,8 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include "proto/channel.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/channel.hpp"
 #include "worker/log.hpp"
 #include "worker/system/local_address.hpp"
 

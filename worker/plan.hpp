@@ -16,7 +16,7 @@
 #include <penstock/detail/tasks/stage_meter.hpp>
 
 #include "proto/limits.hpp"
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 #include "worker/core/types.hpp"
 
 namespace penstock::worker {

@@ -20,7 +20,7 @@
 #include "proto/features.hpp"
 #include "proto/limits.hpp"
 #include "proto/resources.hpp"
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 
 namespace penstock::worker {
 namespace {

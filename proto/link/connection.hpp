@@ -14,7 +14,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "proto/frame.hpp"
 #include "proto/link/callback_thread.hpp"
-#include "proto/token.hpp"
+#include "proto/link/token.hpp"
 
 namespace penstock::proto_link {
 

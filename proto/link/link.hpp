@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
-#include "proto/channel.hpp"
-#include "proto/in_process_channel.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/callback_thread.hpp"
+#include "proto/link/channel.hpp"
 #include "proto/link/connection.hpp"
 #include "proto/link/dialler.hpp"
+#include "proto/link/in_process_channel.hpp"
 
 namespace penstock::proto_link {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace penstock::arrays {
 namespace {

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace {
 

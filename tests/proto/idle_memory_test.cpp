@@ -4,7 +4,7 @@
 #include <string>
 #include <thread>
 
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace penstock::proto_values {
 namespace {

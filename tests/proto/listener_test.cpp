@@ -1,4 +1,4 @@
-#include "proto/listener.hpp"
+#include "proto/link/listener.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -19,8 +19,8 @@
 #include <string>
 #include <thread>
 
-#include "proto/segment.hpp"
-#include "proto/shared_bytes.hpp"
+#include "proto/values/segment.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -6,8 +6,8 @@
 #include <set>
 #include <string>
 
+#include "proto/link/token.hpp"
 #include "proto/random.hpp"
-#include "proto/token.hpp"
 
 namespace penstock {
 namespace {

@@ -10,9 +10,9 @@
 #include <thread>
 
 #include "cluster.grpc.pb.h"
-#include "proto/channel.hpp"
 #include "proto/features.hpp"
-#include "proto/token.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
 
 namespace penstock::scheduler {
 namespace {

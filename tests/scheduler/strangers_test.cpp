@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "proto/channel.hpp"
 #include "proto/descriptors.hpp"
-#include "proto/listener.hpp"
-#include "proto/token.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/listener.hpp"
+#include "proto/link/token.hpp"
 #include "scheduler/server.hpp"
 #include "tests/support/silent_peer.hpp"
 

@@ -19,8 +19,8 @@
 
 #include "cluster.grpc.pb.h"
 
-#include "proto/in_process_channel.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/in_process_channel.hpp"
 
 namespace penstock::worker {
 

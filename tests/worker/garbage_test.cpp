@@ -4,7 +4,7 @@
 #include <chrono>
 #include <memory>
 
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 #include "tests/support/garbage_server.hpp"
 #include "tests/worker/fake_scheduler.hpp"
 #include "worker/link.hpp"

@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "cluster.grpc.pb.h"
-#include "proto/channel.hpp"
 #include "proto/descriptors.hpp"
 #include "proto/limits.hpp"
-#include "proto/listener.hpp"
-#include "proto/token.hpp"
-#include "proto/value_reader.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/listener.hpp"
+#include "proto/link/token.hpp"
+#include "proto/values/value_reader.hpp"
 #include "tests/support/silent_peer.hpp"
 
 namespace penstock::worker {

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "proto/limits.hpp"
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock::worker {

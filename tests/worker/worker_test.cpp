@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 #include "tests/worker/fake_scheduler.hpp"
 #include "worker/worker_parts.hpp"
 

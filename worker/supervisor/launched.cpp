@@ -12,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 
+#include "proto/link/token.hpp"
 #include "proto/log.hpp"
-#include "proto/token.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
 #include "worker/supervisor/scheduler_address.hpp"

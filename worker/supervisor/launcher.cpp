@@ -11,10 +11,10 @@
 #include <penstock/log.hpp>
 
 #include "cluster.grpc.pb.h"
-#include "proto/channel.hpp"
 #include "proto/descriptors.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
 #include "proto/random.hpp"
-#include "proto/token.hpp"
 #include "worker/core/fleet.hpp"
 #include "worker/log.hpp"
 #include "worker/supervisor/launched.hpp"

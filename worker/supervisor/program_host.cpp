@@ -11,10 +11,10 @@
 #include <penstock/detail/tasks/module.hpp>
 
 #include "cluster.grpc.pb.h"
-#include "proto/channel.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
 #include "proto/sha256.hpp"
-#include "proto/token.hpp"
 #include "worker/log.hpp"
 #include "worker/supervisor/program_file.hpp"
 

@@ -13,7 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 
-#include "proto/channel.hpp"
+#include "proto/link/channel.hpp"
 #include "worker/system/local_address.hpp"
 
 namespace penstock::worker {

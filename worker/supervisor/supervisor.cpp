@@ -17,8 +17,8 @@
 #include <penstock/log.hpp>
 
 #include "cluster.grpc.pb.h"
-#include "proto/channel.hpp"
-#include "proto/token.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
 #include "worker/process_end.hpp"

@@ -9,8 +9,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
 
-#include "proto/shared_bytes.hpp"
-#include "proto/value_reader.hpp"
+#include "proto/values/shared_bytes.hpp"
+#include "proto/values/value_reader.hpp"
 #include "worker/plan.hpp"
 #include "worker/values/value_store.hpp"
 

@@ -12,10 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "cluster.pb.h"
-#include "proto/channel.hpp"
-#include "proto/guarded_service.hpp"
 #include "proto/limits.hpp"
-#include "proto/listener.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/guarded_service.hpp"
+#include "proto/link/listener.hpp"
 #include "worker/log.hpp"
 
 namespace penstock::worker {

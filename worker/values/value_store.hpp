@@ -20,7 +20,7 @@
 #include "absl/status/statusor.h"
 
 #include "penstock/detail/mutex.hpp"
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 #include "worker/core/types.hpp"
 
 namespace penstock::worker {

@@ -1,4 +1,4 @@
-#include "proto/listener.hpp"
+#include "proto/link/listener.hpp"
 
 #include <fcntl.h>
 #include <fmt/core.h>

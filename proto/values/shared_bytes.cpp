@@ -1,4 +1,4 @@
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -24,7 +24,7 @@
 #include "absl/strings/str_cat.h"
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
-#include "proto/segment.hpp"
+#include "proto/values/segment.hpp"
 
 #ifndef F_SEAL_FUTURE_WRITE
 #define F_SEAL_FUTURE_WRITE 0x0010

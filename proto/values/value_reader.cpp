@@ -1,4 +1,4 @@
-#include "proto/value_reader.hpp"
+#include "proto/values/value_reader.hpp"
 
 #include <grpcpp/generic/generic_stub.h>
 
@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/channel.hpp"
-#include "proto/token.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
 
 namespace penstock::proto_values {
 namespace {

@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "cluster.grpc.pb.h"
 #include "penstock/detail/mutex.hpp"
-#include "proto/shared_bytes.hpp"
+#include "proto/values/shared_bytes.hpp"
 
 namespace penstock::proto_values {
 

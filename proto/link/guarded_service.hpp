@@ -13,7 +13,7 @@
 #include <string>
 #include <utility>
 
-#include "proto/token.hpp"
+#include "proto/link/token.hpp"
 
 namespace penstock::proto_service {
 

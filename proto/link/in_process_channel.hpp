@@ -4,7 +4,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include "penstock/detail/mutex.hpp"
-#include "proto/channel.hpp"
+#include "proto/link/channel.hpp"
 
 namespace penstock::proto_channel {
 
