@@ -148,4 +148,6 @@ void virtual_time(benchmark::State& state, Build build) {
   benchmark::DoNotOptimize(seen);
 }
 
+inline constexpr auto kHundred = [](long x) { return x % 100; };
+
 }  // namespace penstock::bench

@@ -10,8 +10,6 @@ namespace {
 
 using Long = Stream<long>;
 
-constexpr auto kHundred = [](long x) { return x % 100; };
-
 BENCHMARK_CAPTURE(emit, accumulate, [](const Long& s) { return s.accumulate(kAdd, 0L); });
 BENCHMARK_CAPTURE(emit, accumulate in place, [](const Long& s) {
   return s.accumulate([](std::vector<long>& counts, long x) { ++counts[static_cast<std::size_t>(x % 100)]; },

@@ -6,8 +6,6 @@ namespace {
 
 using Long = Stream<long>;
 
-constexpr auto kHundred = [](long x) { return x % 100; };
-
 BENCHMARK_CAPTURE(virtual_time, from_iterable, [](const Long& s) { return s; });
 BENCHMARK_CAPTURE(virtual_time, timed_window(1 ms), [](const Long& s) { return s.timed_window(1ms); });
 BENCHMARK_CAPTURE(virtual_time, timed_window_unique(1 ms), [](const Long& s) { return s.timed_window_unique(1ms); });
