@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Usage: tests/bench/nodes.sh [--quick] [FILE]
 #
-# Measures every node, idle streams, and the compile time of a program with twenty nodes. Writes the results
-# into FILE (default: docs/benchmarks.md).
+# Measures every node, idle streams, and the compile time of a program with twenty nodes. Rewrites the section "What each
+# node costs" of FILE (default: docs/benchmarks.md), and prints the targets that were missed.
 #
 #   --quick  run two short repetitions instead of five
 #

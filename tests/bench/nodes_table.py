@@ -1,15 +1,16 @@
 #!/usr/bin/python3
-"""Runs nodes_bench and writes what each node costs as a Markdown table.
+"""Runs nodes_bench and writes what each node costs into its section of a Markdown page.
 
     nodes_table.py --build FOLDER [--quick] FILE
 
-FOLDER is the release build. Figures are medians of the repetitions, which are taken in random order.
+FOLDER is the release build. The other sections of FILE stay as they are. If FILE lacks the section, it is appended.
+Figures are medians of the repetitions, which are taken in random order.
 """
 
 import argparse
-import datetime
 import json
 import os
+import pathlib
 import re
 import resource
 import shlex
@@ -19,15 +20,18 @@ import sys
 
 import measure
 
-HEAD = """# What each node costs
+TITLE = "## What each node costs"
+HEAD = TITLE + """
+
+- Command: `tests/bench/nodes.sh`, which rewrites this section
+- Machine: {cpu}, {cores} cores
+- Compiler: {compiler}, release build
 
 The tables show the time and the heap allocations for one element of type `long`. Some rows have a target, which is the
-most that the project accepts.
+most that the project accepts. The figures are medians of {repetitions} repetitions, in random order.
 
 Each figure is for a whole pipeline: a source, the node, and a sink that counts. To get the cost of the node alone,
-subtract the row `sink`, or `from_iterable` in the tables with loops. `tests/bench/nodes.sh` measures all of this and
-overwrites this page.
-"""
+subtract the row `sink`, or `from_iterable` in the tables with loops."""
 
 # The first part of a benchmark's name, and the title of its table. The page has the same order.
 GROUPS = [
@@ -101,7 +105,7 @@ def meets(figures, target):
 
 
 def row(name, figures, target):
-    text = target[0] + (": met" if meets(figures, target) else ": **not met**") if target else ""
+    text = target[0] if target else ""
     return "| %s | %s | %s | %s |" % (name, nanoseconds(figures[0]), allocations(figures[1]), text)
 
 
@@ -125,61 +129,73 @@ def check_complete(figures):
                          + ". Correct GROUPS and TARGETS in nodes_table.py")
 
 
-def conditions(repetitions, load):
-    machine, packages = measure.machine(), measure.package_versions("libasio-dev", "g++")
-    return [
-        "- {}, {} cores, {}; load average {:.1f} before and {:.1f} after; {}".format(
-            machine["cpu"], machine["cores"], machine["system"], load, os.getloadavg()[0],
-            datetime.date.today().isoformat()),
-        "- Penstock {}, release build; {}".format(
-            measure.commit(), ", ".join(" ".join(item) for item in packages.items())),
-        "- Medians of {} repetitions, in random order".format(repetitions),
-    ]
-
-
-def idle(build, quick):
-    """Returns the section about the CPU time and memory of idle streams."""
-    arguments = ["10000", "1"] if quick else ["100000", "5"]
-    output = measure.output_of([os.path.join(build, "tests/bench/idle_bench"), *arguments], timeout_s=600)
-    lines = ["", "## {:,} idle streams on one loop thread".format(int(arguments[0])), "",
-             "Each stream is a separate graph with a source, a node and a sink, and has processed one element. In one row, "
-             "100", "nodes with their sinks share a source.", "",
-             "| | percent of a core for all | bytes per stream | target |", "|---|---:|---:|---|"]
-    for line in output.splitlines():
-        one = json.loads(line)
-        met = one["cpu_percent_of_a_core"] < 1 and one["bytes_each"] < 1024
-        target = "" if one["idle"] == "source and sink" else "1 %, 1024 bytes: " + ("met" if met else "**not met**")
-        lines.append("| {} | {:.3f} | {:,.0f} | {} |".format(
-            one["idle"], one["cpu_percent_of_a_core"], one["bytes_each"], target))
-    return lines
-
-
-def compile_time(build, quick):
-    """Returns the section about the time to compile a program with twenty nodes."""
+def compile_command(build):
+    """Returns the arguments and the folder of the command that compiles the program with twenty nodes."""
     with open(os.path.join(build, "compile_commands.json")) as file:
         command = next(one for one in json.load(file) if one["file"].endswith("tests/bench/twenty_nodes.cpp"))
     arguments = shlex.split(command["command"])
     if arguments[0].endswith("ccache"):
         arguments = arguments[1:]
     arguments[arguments.index("-o") + 1] = "/dev/null"
+    return arguments, command["directory"]
+
+
+def compiler(build):
+    """Returns the name and the version of the build's compiler, such as "g++ 12.2.0"."""
+    version = measure.output_of([compile_command(build)[0][0], "--version"])
+    return ("clang " if "clang" in version else "g++ ") + re.search(r"\d+\.\d+\.\d+", version)[0]
+
+
+def idle(build, quick, missed):
+    """Returns the lines about the CPU time and memory of idle streams. Adds missed targets to `missed`."""
+    arguments = ["10000", "1"] if quick else ["100000", "5"]
+    output = measure.output_of([os.path.join(build, "tests/bench/idle_bench"), *arguments], timeout_s=600)
+    lines = ["", "### {:,} idle streams on one loop thread".format(int(arguments[0])), "",
+             "Each stream is a separate graph with a source, a node and a sink, and has processed one element. In one row, "
+             "100", "nodes with their sinks share a source. `idle_bench {} {}` measures this table alone.".format(
+                 *arguments), "",
+             "| | percent of a core for all | bytes per stream | target |", "|---|---:|---:|---|"]
+    for line in output.splitlines():
+        one = json.loads(line)
+        target = "" if one["idle"] == "source and sink" else "1 %, 1024 bytes"
+        if target and not (one["cpu_percent_of_a_core"] < 1 and one["bytes_each"] < 1024):
+            missed.append("idle " + one["idle"])
+        lines.append("| {} | {:.3f} | {:,.0f} | {} |".format(
+            one["idle"], one["cpu_percent_of_a_core"], one["bytes_each"], target))
+    return lines
+
+
+def compile_time(build, quick, missed):
+    """Returns the lines about the time to compile a program with twenty nodes. Adds a missed target to `missed`."""
+    arguments, folder = compile_command(build)
     seconds = []
     for _ in range(1 if quick else 5):
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        subprocess.run(arguments, cwd=command["directory"], check=True)
+        subprocess.run(arguments, cwd=folder, check=True)
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
         seconds.append(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
     took = statistics.median(seconds)
-    return ["", "## Compile time", "",
-            "A program with twenty different nodes (tests/bench/twenty_nodes.cpp) compiles in {:.1f} s of processor time,".format(
-                took),
-            "with optimisation and without a precompiled header. The target of 8 s is {}.".format("met" if took <= 8 else "**not met**")]
+    if took > 8:
+        missed.append("compile time")
+    return ["", "### Compile time with optimisation", "",
+            "A program with twenty different nodes (`tests/bench/twenty_nodes.cpp`) compiles in {:.1f} s of processor "
+            "time,".format(took),
+            "with optimisation and without a precompiled header. The target is 8 s."]
 
 
-def page(figures, repetitions, load, rest):
-    lines = [HEAD, *conditions(repetitions, load)]
+def section(figures, repetitions, compiler_name, rest):
+    lines = [HEAD.format(**measure.machine(), compiler=compiler_name, repetitions=repetitions)]
     for group, title in GROUPS:
-        lines += ["", "## " + title, "", *table(group, figures)]
+        lines += ["", "### " + title, "", *table(group, figures)]
     return "\n".join(lines + rest) + "\n"
+
+
+def with_section(page, text):
+    """Returns the page with `text` instead of the section TITLE, or at its end if it has no such section."""
+    found = re.search(r"^%s\n.*?(?=\n## |\Z)" % re.escape(TITLE), page, re.M | re.S)
+    if found:
+        return page[:found.start()] + text + page[found.end():]
+    return page + "\n" + text if page else text
 
 
 def main():
@@ -188,14 +204,16 @@ def main():
     parser.add_argument("--quick", action="store_true", help="2 short repetitions instead of 5")
     parser.add_argument("file", help="where to write")
     options = parser.parse_args()
-    load = os.getloadavg()[0]
     benchmarks, repetitions = run(os.path.join(options.build, "tests/bench/nodes_bench"), options.quick)
     figures = medians(benchmarks)
     check_complete(figures)
-    rest = idle(options.build, options.quick) + compile_time(options.build, options.quick)
-    with open(options.file, "w") as file:
-        file.write(page(figures, repetitions, load, rest))
     missed = [name for name, target in TARGETS.items() if not meets(figures[name], target)]
+    if not meets(slope(figures), SLOPE_TARGET):
+        missed.append("one more map")
+    rest = idle(options.build, options.quick, missed) + compile_time(options.build, options.quick, missed)
+    text = section(figures, repetitions, compiler(options.build), rest)
+    page = pathlib.Path(options.file)
+    page.write_text(with_section(page.read_text() if page.exists() else "", text))
     if missed:
         print("missed targets: " + "; ".join(missed), file=sys.stderr)
 
