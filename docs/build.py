@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Builds the documentation: a static site from the headers and from docs/guide. See docs/README.md.
+"""Builds the documentation: a static site from the headers and from docs/guide. See CONTRIBUTING.md.
 
     docs/build.py OUT
 """
@@ -45,7 +45,8 @@ CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "
 DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
                "broadcast": "Broadcast", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
-PROJECT = {"README.md": "README", "docs/upgrading.md": "Upgrading",
+PROJECT = {"README.md": "README", "docs/installing.md": "Installing", "docs/upgrading.md": "Upgrading",
+           "docs/benchmarks.md": "Benchmarks",
            "docs/differences.md": "Differences from streamz",
            "docs/compile-errors.md": "Compiler errors",
            "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing", "CHANGELOG.md": "Changelog",
@@ -54,7 +55,7 @@ ALIASES = {"union_with": "merge"}
 MORE_TESTS = {"distributed_stream": ["distributed_nodes", "gather_order"], "future": ["futures", "large_values"],
               "task_options": ["futures", "cluster_control"], "this_task": ["cluster_control"],
               "client": ["client", "cluster_control", "large_values"]}
-# The sections of a header comment, in this order: see docs/README.md.
+# The sections of a header comment, in this order: see CONTRIBUTING.md.
 SECTIONS = ("Parameters", "Returns", "Errors", "Thread safety", "Example")
 SECTION = re.compile(rf"({'|'.join(SECTIONS)}):(?: |$)")
 
