@@ -1,4 +1,4 @@
-"""Draws the marble lines of comments, such as `in   -1--2--3--|`. docs/README.md describes them.
+"""Draws the marble lines of comments, such as `in   -1--2--3--|`. CONTRIBUTING.md describes them.
 
 The label is a word: in, out, a, push, partition 0. `|` may also stand between two elements.
 """
