@@ -6,7 +6,7 @@
 namespace penstock::scheduler {
 
 struct Asset {
-  std::string_view name;  // the file name without a folder: "status.css"
+  std::string_view name;  // the file name without a folder: "base.css"
   std::string_view etag;  // in quotes; changes with the contents
   std::string_view body;
 };

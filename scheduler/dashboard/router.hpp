@@ -1,7 +1,7 @@
 // Answers the dashboard's HTTP requests from a snapshot. Does not use the network.
 //
 //   GET /                 the pages; their files are under /assets/
-//   GET /status           leads to the page of workers, which had this address before
+//   GET /status           redirects to the page of workers
 //   GET /api/v2/...       streams_json.hpp
 //   GET /api/v1/status    json.hpp; ?since=<milliseconds> leaves older pieces of timelines out, and
 //                         &output_of=<id of a worker> adds the last lines of its output
