@@ -36,21 +36,13 @@ using Supervisors = std::vector<std::unique_ptr<Supervisor>>;
 // Returns the options that workers of any program have.
 SupervisorOptions worker_options(const ProgramOptions& program) {
   SupervisorOptions options;
-  options.scheduler = program.scheduler;
-  options.name = program.name.empty() ? default_worker_name() : program.name;
-  options.threads = program.threads;
-  options.workers_here = program.workers;
-  options.memory_limit = program.memory_limit;
-  options.resources = program.resources;
-  options.max_value_bytes = program.max_value_bytes;
-  if (!options.max_value_bytes && program.through.empty()) {
-    options.max_value_bytes = default_value_bytes(program.memory_limit, program.max_workers);
-  }
-  options.load = program.load;
+  options.settings = program.settings;
   options.token = program.token;
-  options.grace = program.grace;
-  options.reconnect_timeout = program.reconnect_timeout;
-  options.leave_when_idle = program.leave_when_idle;
+  options.workers_here = program.workers;
+  if (options.settings.name.empty()) options.settings.name = default_worker_name();
+  if (!options.settings.max_value_bytes && program.through.empty()) {
+    options.settings.max_value_bytes = default_value_bytes(program.settings.memory_limit, program.max_workers);
+  }
   return options;
 }
 
@@ -65,7 +57,7 @@ SupervisorOptions app_options(const ProgramOptions& program) {
 
 SupervisorOptions supervisor_options(const ProgramOptions& program, unsigned index, std::function<void()> on_end) {
   SupervisorOptions options = app_options(program);
-  if (program.workers > 1) options.name += "-" + std::to_string(index + 1);
+  if (program.workers > 1) options.settings.name += "-" + std::to_string(index + 1);
   options.on_end = std::move(on_end);
   return options;
 }
@@ -76,7 +68,7 @@ std::unique_ptr<ProgramHost> make_host(const ProgramOptions& program, std::funct
   log().warn(
       "--accept-uploads: anyone who can submit tasks to the scheduler at {} can run any program on this machine, with "
       "the rights of user id {}",
-      program.scheduler, getuid());
+      program.settings.scheduler, getuid());
   ProgramHostOptions options;
   options.worker = worker_options(program);
   options.workers = program.workers;
@@ -105,7 +97,7 @@ int run(const ProgramOptions& program) {
     [[maybe_unused]] const ssize_t written = write(end_fd, &one, sizeof one);
   };
   Supervisors supervisors;
-  const bool has_tasks = !program.app.empty() || !program.load.empty();
+  const bool has_tasks = !program.app.empty() || !program.settings.load.empty();
   for (unsigned index = 0; has_tasks && index < program.workers; ++index) {
     supervisors.push_back(std::make_unique<Supervisor>(supervisor_options(program, index, on_end)));
   }
@@ -130,8 +122,8 @@ int run(const ProgramOptions& program) {
 
 // The same for workers that an engine places, or whose number follows the load.
 int launch(const ProgramOptions& program) {
-  Launcher launcher(
-      {app_options(program), program.through, program.workers, program.max_workers, program.reconnect_timeout});
+  Launcher launcher({app_options(program), program.through, program.workers, program.max_workers,
+                     program.settings.reconnect_timeout});
   bool stopping = false;
   while (true) {
     if (const auto end = launcher.wait_for(std::chrono::milliseconds(100))) {

@@ -43,7 +43,7 @@ std::string read_workers(const std::string& text, ProgramOptions& options) {
 void declare(CommandLine& line, ProgramOptions& options) {
   line.add_config_file();
   line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER", "Address of the scheduler, host:port"},
-                options.scheduler);
+                options.settings.scheduler);
   line.add_text({"--app", "PROGRAM", "PENSTOCK_APP",
                  "Program whose tasks the workers run. Its main() must begin with penstock::init()"},
                 options.app);
@@ -51,26 +51,26 @@ void declare(CommandLine& line, ProgramOptions& options) {
                      options.app_args);
   line.add_list({"--load", "LIBRARY", "PENSTOCK_LOAD",
                  "Shared library with tasks. Can be repeated; separate paths by : in the environment"},
-                options.load, ':');
+                options.settings.load, ':');
   line.add_number(
       {"--threads", "N", "PENSTOCK_WORKER_THREADS", "Threads of each worker. 0 means one for each CPU that it may use"},
-      options.threads, 0, kMaxThreads);
+      options.settings.threads, 0, kMaxThreads);
   line.add_text({"--name", "NAME", "PENSTOCK_WORKER_NAME",
                  "Name of the worker in logs and the dashboard. It must be unique\n"
                  "Default: host name, process id and random letters"},
-                options.name);
+                options.settings.name);
   line.add_size({"--memory-limit", "SIZE", "PENSTOCK_WORKER_MEMORY_LIMIT",
                  "Memory limit of each worker, such as 4GiB. A worker that exceeds it by 20 % is restarted.\n"
                  "0 means unlimited"},
-                options.memory_limit);
+                options.settings.memory_limit);
   line.add_text({"--resources", "RESOURCES", "PENSTOCK_WORKER_RESOURCES",
                  "Resources of each worker that tasks can request, such as \"gpu=1, licence=2\".\n"
                  "The worker also has its memory limit as \"memory\", unless you set that here"},
-                options.resources);
+                options.settings.resources);
   line.add_size({"--max-value-bytes", "SIZE", "PENSTOCK_WORKER_MAX_VALUE_BYTES",
                  "Maximum size of all results that are stored on each worker, such as 4GiB\n"
                  "Default: half of its memory limit, or of its share of the machine's memory"},
-                options.max_value_bytes);
+                options.settings.max_value_bytes);
   line.add_secret({"--token", "SECRET", "PENSTOCK_TOKEN",
                    "Secret of the scheduler. Better set the environment variable:\n"
                    "other users of this machine can read command lines"},
@@ -78,10 +78,10 @@ void declare(CommandLine& line, ProgramOptions& options) {
   line.add_duration(
       {"--grace", "SECONDS", "PENSTOCK_GRACE",
        "Time for running tasks to finish after SIGTERM or SIGINT. After that they run again on other workers"},
-      options.grace);
+      options.settings.grace);
   line.add_duration({"--reconnect-timeout", "SECONDS", "PENSTOCK_RECONNECT_TIMEOUT",
                      "Exit if the scheduler has been unreachable for this long. 0 means unlimited"},
-                    options.reconnect_timeout);
+                    options.settings.reconnect_timeout);
   line.add_custom({"--workers", "N", "PENSTOCK_WORKERS",
                    "Number of worker processes. With a range such as 2..32, the number follows the load"},
                   "1", [&options](const std::string& text) { return read_workers(text, options); });
@@ -92,7 +92,7 @@ void declare(CommandLine& line, ProgramOptions& options) {
   line.add_duration({"--leave-when-idle", "SECONDS", "PENSTOCK_LEAVE_WHEN_IDLE",
                      "A worker exits after this time without tasks and stored values, such as 60s. 0 means never.\n"
                      "With a range for --workers, the minimum stays, and 0 means 60s for the others"},
-                    options.leave_when_idle);
+                    options.settings.leave_when_idle);
   line.add_flag({"--accept-uploads", "", "PENSTOCK_ACCEPT_UPLOADS",
                  "Run programs that clients upload. Anyone who can submit tasks can then run any program here"},
                 options.accept_uploads);
@@ -118,13 +118,13 @@ absl::Status check_program(const std::string& path) {
 }
 
 absl::Status check(ProgramOptions& options) {
-  auto address = proto_address::complete(options.scheduler);
+  auto address = proto_address::complete(options.settings.scheduler);
   if (!address.ok()) return address.status();
-  options.scheduler = *address;
-  if (const auto resources = proto_resources::parse(options.resources); !resources.ok()) {
+  options.settings.scheduler = *address;
+  if (const auto resources = proto_resources::parse(options.settings.resources); !resources.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("--resources: ", resources.status().message()));
   }
-  if (options.app.empty() && options.load.empty() && !options.accept_uploads) {
+  if (options.app.empty() && options.settings.load.empty() && !options.accept_uploads) {
     return absl::InvalidArgumentError(
         "nothing to run. Name a program with --app ./myapp or a library with --load libtasks.so, or accept "
         "the programs of clients with --accept-uploads");
@@ -135,16 +135,16 @@ absl::Status check(ProgramOptions& options) {
     return absl::InvalidArgumentError(
         absl::StrCat("\"", argument, "\" is an argument for a program, but there is no --app"));
   }
-  if (options.accept_uploads && (options.needs_launcher() || options.leave_when_idle.count() > 0)) {
+  if (options.accept_uploads && (options.needs_launcher() || options.settings.leave_when_idle.count() > 0)) {
     return absl::InvalidArgumentError(
         "--accept-uploads works only with a fixed number of workers on this machine. Remove --through, "
         "--leave-when-idle and the range of --workers, or use --app");
   }
-  if (options.workers < options.max_workers && options.leave_when_idle.count() == 0)
-    options.leave_when_idle = kIdleInRange;
+  if (options.workers < options.max_workers && options.settings.leave_when_idle.count() == 0)
+    options.settings.leave_when_idle = kIdleInRange;
   // A file with an absolute path may exist only where the engine places the workers, for example in an image.
   const auto is_here = [&](const std::string& path) { return options.through.empty() || !path.starts_with('/'); };
-  for (const std::string& library : options.load) {
+  for (const std::string& library : options.settings.load) {
     if (is_here(library) && absl::StrContains(library, '/') && access(library.c_str(), R_OK) != 0) {
       return absl::NotFoundError(absl::StrCat("there is no library ", library));
     }

@@ -43,7 +43,7 @@ void die_with(pid_t supervisor) {
 
 WorkerParts parts_of(const Environment& environment) {
   WorkerParts parts;
-  parts.launcher = environment.launcher;
+  parts.launcher = environment.settings.launcher;
   if (environment.black_box_fd < 0) return parts;
   auto box = BlackBox::open(environment.black_box_fd);
   if (!box.ok()) {
@@ -115,29 +115,30 @@ void run_worker_process() {
   stop_signal_fd();
   absl::StatusOr<Environment> environment = take_environment();
   if (!environment.ok()) refuse(std::string(environment.status().message()));
+  const WorkerSettings& settings = environment->settings;
   die_with(environment->supervisor);
   proto_descriptors::allow_many();
-  if (const absl::Status loaded = load_libraries(environment->load); !loaded.ok()) {
+  if (const absl::Status loaded = load_libraries(settings.load); !loaded.ok()) {
     refuse(std::string(loaded.message()));
   }
   const WorkerParts parts = parts_of(*environment);
   guard_process(environment->supervisor, parts.black_box);
   // Never destroyed, because the signal thread may use it until the process ends.
-  auto* worker = new Worker(WorkerOptions{.scheduler = environment->scheduler,
-                                          .name = environment->name,
-                                          .threads = environment->threads,
-                                          .memory_limit = environment->memory_limit,
-                                          .resources = environment->resources,
-                                          .resource_group = environment->resource_group,
-                                          .max_value_bytes = environment->max_value_bytes,
+  auto* worker = new Worker(WorkerOptions{.scheduler = settings.scheduler,
+                                          .name = settings.name,
+                                          .threads = settings.threads,
+                                          .memory_limit = settings.memory_limit,
+                                          .resources = settings.resources,
+                                          .resource_group = settings.resource_group,
+                                          .max_value_bytes = settings.max_value_bytes,
                                           .supervised = environment->supervisor != 0,
-                                          .reconnect_timeout = environment->reconnect_timeout,
-                                          .leave_when_idle = environment->leave_when_idle},
+                                          .reconnect_timeout = settings.reconnect_timeout,
+                                          .leave_when_idle = settings.leave_when_idle},
                             parts);
-  std::thread(obey_signals, std::ref(*worker), environment->grace, environment->supervisor != 0, parts.black_box.get())
+  std::thread(obey_signals, std::ref(*worker), settings.grace, environment->supervisor != 0, parts.black_box.get())
       .detach();
   worker->start();
-  const int code = conclude(*worker, worker->wait(), environment->scheduler);
+  const int code = conclude(*worker, worker->wait(), settings.scheduler);
   announce_exit(code);
   worker->stop(kLastMoment);
   exit_in_order(code);

@@ -74,9 +74,9 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
                                           const std::string& token) {
   worker::SupervisorOptions with;
   with.program = worker::kThisProgram;
-  with.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
-  with.threads = *options.threads;
-  with.resources = options.resources;
+  with.settings.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
+  with.settings.threads = *options.threads;
+  with.settings.resources = options.resources;
   with.token = token;
   with.workers_here = count_of(options.workers);
   return with;
@@ -84,8 +84,8 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
 
 void add_process_worker(LocalCluster& cluster, const LocalOptions& options, const std::string& token, unsigned number) {
   worker::SupervisorOptions with = process_options(cluster, options, token);
-  with.name = worker_name(number);
-  with.max_value_bytes = worker::default_value_bytes(0, options.workers);
+  with.settings.name = worker_name(number);
+  with.settings.max_value_bytes = worker::default_value_bytes(0, options.workers);
   auto supervisor = std::make_shared<worker::Supervisor>(std::move(with));
   supervisor->start();
   cluster.supervisors.push_back(std::move(supervisor));
@@ -141,8 +141,8 @@ class RetireAtExit {
 
 void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std::string& token) {
   worker::LauncherOptions with{process_options(cluster, options, token), options.through};
-  with.worker.name = "worker";
-  with.worker.reconnect_timeout = kOrphanTimeout;
+  with.worker.settings.name = "worker";
+  with.worker.settings.reconnect_timeout = kOrphanTimeout;
   with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
   cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
 }

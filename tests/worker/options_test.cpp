@@ -26,16 +26,16 @@ TEST(WorkerOptions, TakesAProgramWithItsArguments) {
   ASSERT_TRUE(parsed.options) << parsed.text;
   EXPECT_EQ(parsed.options->app, "/bin/true");
   EXPECT_EQ(parsed.options->app_args, (std::vector<std::string>{"--fast", "input.csv"}));
-  EXPECT_EQ(parsed.options->threads, 3u);
-  EXPECT_EQ(parsed.options->memory_limit, 4ull << 30);
-  EXPECT_EQ(parsed.options->max_value_bytes, 500'000'000u);
+  EXPECT_EQ(parsed.options->settings.threads, 3u);
+  EXPECT_EQ(parsed.options->settings.memory_limit, 4ull << 30);
+  EXPECT_EQ(parsed.options->settings.max_value_bytes, 500'000'000u);
   EXPECT_EQ(parsed.options->workers, 2u);
-  EXPECT_EQ(parsed.options->scheduler, "127.0.0.1:8786");
+  EXPECT_EQ(parsed.options->settings.scheduler, "127.0.0.1:8786");
 }
 
 TEST(WorkerOptions, DistinguishesAValueLimitOfZeroFromNone) {
-  EXPECT_EQ(parse({"--app", "/bin/true"}).options->max_value_bytes, std::nullopt);
-  EXPECT_EQ(parse({"--app", "/bin/true", "--max-value-bytes", "0"}).options->max_value_bytes, 0u);
+  EXPECT_EQ(parse({"--app", "/bin/true"}).options->settings.max_value_bytes, std::nullopt);
+  EXPECT_EQ(parse({"--app", "/bin/true", "--max-value-bytes", "0"}).options->settings.max_value_bytes, 0u);
 }
 
 TEST(WorkerOptions, TakesARangeOfWorkersAndAProgramThatOnlyTheEngineHas) {
@@ -43,7 +43,7 @@ TEST(WorkerOptions, TakesARangeOfWorkersAndAProgramThatOnlyTheEngineHas) {
   ASSERT_TRUE(parsed.options) << parsed.text;
   EXPECT_EQ(parsed.options->workers, 0u);
   EXPECT_EQ(parsed.options->max_workers, 32u);
-  EXPECT_EQ(parsed.options->leave_when_idle.count(), 60'000);
+  EXPECT_EQ(parsed.options->settings.leave_when_idle.count(), 60'000);
 }
 
 TEST(WorkerOptions, RefusesInvalidNumbersOfWorkers) {
@@ -55,7 +55,8 @@ TEST(WorkerOptions, RefusesInvalidNumbersOfWorkers) {
 
 TEST(WorkerOptions, TakesTimesWithUnits) {
   for (const char* text : {"90", "90s", "1.5min", "90000ms"}) {
-    EXPECT_EQ(parse({"--app", "/bin/true", "--leave-when-idle", text}).options->leave_when_idle.count(), 90'000)
+    EXPECT_EQ(parse({"--app", "/bin/true", "--leave-when-idle", text}).options->settings.leave_when_idle.count(),
+              90'000)
         << text;
   }
   for (const char* text : {"s", "-1s", "25h", "1e999", "inf", "3 days"}) {
@@ -78,7 +79,7 @@ TEST(WorkerOptions, RefusesNegativeNumbersOfBytes) {
 }
 
 TEST(WorkerOptions, TakesResources) {
-  EXPECT_EQ(parse({"--app", "/bin/true", "--resources", "gpu=2, memory=4GiB"}).options->resources,
+  EXPECT_EQ(parse({"--app", "/bin/true", "--resources", "gpu=2, memory=4GiB"}).options->settings.resources,
             "gpu=2, memory=4GiB");
   const auto wrong = parse({"--app", "/bin/true", "--resources", "gpu"});
   EXPECT_FALSE(wrong.options);
@@ -100,7 +101,7 @@ TEST(Resources, AreReadAsPeopleWriteThem) {
 TEST(WorkerOptions, CompletesTheAddressWithTheDefaultPort) {
   const auto parsed = parse({"--app", "/bin/true", "--scheduler", "mill"});
   ASSERT_TRUE(parsed.options) << parsed.text;
-  EXPECT_EQ(parsed.options->scheduler, "mill:8786");
+  EXPECT_EQ(parsed.options->settings.scheduler, "mill:8786");
 }
 
 TEST(WorkerOptions, ReadsTheEnvironment) {
@@ -108,7 +109,7 @@ TEST(WorkerOptions, ReadsTheEnvironment) {
   const auto parsed = parse({"--app", "/bin/true"});
   unsetenv("PENSTOCK_SCHEDULER");
   ASSERT_TRUE(parsed.options) << parsed.text;
-  EXPECT_EQ(parsed.options->scheduler, "river:1");
+  EXPECT_EQ(parsed.options->settings.scheduler, "river:1");
 }
 
 TEST(WorkerOptions, ReadsAFile) {
@@ -117,7 +118,7 @@ TEST(WorkerOptions, ReadsAFile) {
   const std::string path = folder / "worker.toml";
   const auto parsed = parse({"--config", path.c_str()});
   ASSERT_TRUE(parsed.options) << parsed.text;
-  EXPECT_EQ(parsed.options->threads, 5u);
+  EXPECT_EQ(parsed.options->settings.threads, 5u);
 }
 
 TEST(WorkerOptions, SaysWhatIsMissing) {
@@ -143,9 +144,9 @@ TEST(WorkerOptions, AcceptsNoProgramsByDefault) {
 TEST(WorkerOptions, TakesTimesInSeconds) {
   const auto parsed = parse({"--accept-uploads", "--grace", "0.5", "--reconnect-timeout", "600"});
   ASSERT_TRUE(parsed.options) << parsed.text;
-  EXPECT_EQ(parsed.options->grace, std::chrono::milliseconds(500));
-  EXPECT_EQ(parsed.options->reconnect_timeout, std::chrono::minutes(10));
-  EXPECT_EQ(parse({"--accept-uploads"}).options->grace, std::chrono::seconds(8));
+  EXPECT_EQ(parsed.options->settings.grace, std::chrono::milliseconds(500));
+  EXPECT_EQ(parsed.options->settings.reconnect_timeout, std::chrono::minutes(10));
+  EXPECT_EQ(parse({"--accept-uploads"}).options->settings.grace, std::chrono::seconds(8));
   EXPECT_NE(parse({"--accept-uploads", "--grace", "-1"}).exit_code, 0);
 }
 
@@ -191,16 +192,16 @@ TEST(WorkerAddress, RefusesOtherAddresses) {
 }
 
 TEST(WorkerEnvironment, ArrivesAsItWasSent) {
-  const Environment sent{.scheduler = "a:1",
-                         .name = "w",
-                         .threads = 2,
-                         .memory_limit = 3,
-                         .resources = "gpu=1",
-                         .resource_group = "box-2",
-                         .max_value_bytes = 7,
-                         .load = {"x.so", "/y.so"},
-                         .grace = std::chrono::milliseconds(4),
-                         .reconnect_timeout = std::chrono::milliseconds(8),
+  const Environment sent{.settings = {.scheduler = "a:1",
+                                      .name = "w",
+                                      .threads = 2,
+                                      .memory_limit = 3,
+                                      .resources = "gpu=1",
+                                      .resource_group = "box-2",
+                                      .max_value_bytes = 7,
+                                      .load = {"x.so", "/y.so"},
+                                      .grace = std::chrono::milliseconds(4),
+                                      .reconnect_timeout = std::chrono::milliseconds(8)},
                          .black_box_fd = 5,
                          .supervisor = 6};
   const Variables variables = to_variables(sent);
@@ -212,9 +213,9 @@ TEST(WorkerEnvironment, ArrivesAsItWasSent) {
   });
   ASSERT_TRUE(read.ok());
   EXPECT_EQ(to_variables(*read), variables);
-  EXPECT_EQ(read->max_value_bytes, 7u);
-  EXPECT_EQ(read->resources, "gpu=1");
-  EXPECT_EQ(read->resource_group, "box-2");
+  EXPECT_EQ(read->settings.max_value_bytes, 7u);
+  EXPECT_EQ(read->settings.resources, "gpu=1");
+  EXPECT_EQ(read->settings.resource_group, "box-2");
 }
 
 TEST(WorkerEnvironment, OmitsALimitThatWasNotSet) {
@@ -226,7 +227,7 @@ TEST(WorkerEnvironment, OmitsALimitThatWasNotSet) {
     return std::nullopt;
   });
   ASSERT_TRUE(read.ok());
-  EXPECT_EQ(read->max_value_bytes, std::nullopt);
+  EXPECT_EQ(read->settings.max_value_bytes, std::nullopt);
 }
 
 TEST(WorkerEnvironment, NamesTheVariableThatIsWrong) {

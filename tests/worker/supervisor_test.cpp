@@ -47,9 +47,7 @@ class WorkerSupervisor : public ::testing::Test {
   SupervisorOptions options(std::vector<std::string> arguments) {
     return {.program = WORKER_HELPER,
             .args = std::move(arguments),
-            .scheduler = scheduler_.address(),
-            .name = "w1",
-            .threads = 2,
+            .settings = {.scheduler = scheduler_.address(), .name = "w1", .threads = 2},
             .first_pause = milliseconds(5),
             .longest_pause = milliseconds(20)};
   }
@@ -108,7 +106,7 @@ TEST_F(WorkerSupervisor, StopsItsWorkerInTime) {
 
 TEST_F(WorkerSupervisor, KillsAChildThatDoesNotStop) {
   SupervisorOptions deaf = options({"deaf"});
-  deaf.grace = milliseconds(300);
+  deaf.settings.grace = milliseconds(300);
   start(std::move(deaf));
   ASSERT_TRUE(scheduler_.accept());
   const pid_t pid = supervisor_->child();
@@ -124,7 +122,7 @@ TEST_F(WorkerSupervisor, ReportsThatItKilledAWorkerWithoutAGracePeriod) {
   std::optional<v1::WorkerExit> exit;
   for (int attempt = 0; attempt < 20 && !exit; ++attempt) {
     SupervisorOptions hasty = options({"deaf"});
-    hasty.grace = milliseconds(0);
+    hasty.settings.grace = milliseconds(0);
     start(std::move(hasty));
     ASSERT_TRUE(scheduler_.accept());
     supervisor_->stop();
@@ -169,7 +167,7 @@ TEST_F(WorkerSupervisor, StartsTheSameProgramAgainWhenItsFileWasReplaced) {
 
 TEST_F(WorkerSupervisor, KillsItsChildAtOnceWhenItIsAskedTo) {
   SupervisorOptions deaf = options({"deaf"});
-  deaf.grace = std::chrono::hours(1);
+  deaf.settings.grace = std::chrono::hours(1);
   start(std::move(deaf));
   ASSERT_TRUE(scheduler_.accept());
   supervisor_->request_stop();
@@ -252,7 +250,7 @@ TEST_F(WorkerSupervisor, SaysThatAProgramCannotBeStarted) {
 
 TEST_F(WorkerSupervisor, ReplacesAWorkerThatIsFarOverItsMemoryLimit) {
   SupervisorOptions greedy = options({"grow"});
-  greedy.memory_limit = 20 << 20;
+  greedy.settings.memory_limit = 20 << 20;
   start(std::move(greedy));
   const auto exit = scheduler_.exits.take();
   ASSERT_TRUE(exit);
@@ -262,7 +260,7 @@ TEST_F(WorkerSupervisor, ReplacesAWorkerThatIsFarOverItsMemoryLimit) {
 
 TEST_F(WorkerSupervisor, ContinuesWithoutAScheduler) {
   SupervisorOptions lonely = options({"crash"});
-  lonely.scheduler = "127.0.0.1:1";
+  lonely.settings.scheduler = "127.0.0.1:1";
   lonely.report_timeout = milliseconds(50);
   start(std::move(lonely));
   EXPECT_TRUE(eventually([&] { return supervisor_->starts() > 2; }));
@@ -270,8 +268,8 @@ TEST_F(WorkerSupervisor, ContinuesWithoutAScheduler) {
 
 TEST_F(WorkerSupervisor, EndsWhenItsWorkerHasNoSchedulerForTooLong) {
   SupervisorOptions lonely = options({"serve"});
-  lonely.scheduler = "127.0.0.1:1";
-  lonely.reconnect_timeout = milliseconds(200);
+  lonely.settings.scheduler = "127.0.0.1:1";
+  lonely.settings.reconnect_timeout = milliseconds(200);
   start(std::move(lonely));
   const SupervisorEnd how = end();
   EXPECT_EQ(how.reason, SupervisorEnd::Reason::kGaveUp);

@@ -76,30 +76,21 @@ std::vector<std::string> own_arguments() {
 
 absl::StatusOr<SupervisorOptions> launched_options() {
   std::string token = token_from_input();  // first: if standard input is closed, another file would get its number
-  const auto settings = read_environment([](const char* name) -> std::optional<std::string> {
+  auto environment = read_environment([](const char* name) -> std::optional<std::string> {
     const char* value = std::getenv(name);
     if (value == nullptr) return std::nullopt;
     return percent_decoded(value);
   });
-  if (!settings.ok()) return settings.status();
-  const auto scheduler = choose_address(settings->scheduler);
+  if (!environment.ok()) return environment.status();
+  const auto scheduler = choose_address(environment->settings.scheduler);
   if (!scheduler.ok()) return scheduler.status();
+  environment->settings.scheduler = *scheduler;
   // On another machine, or with CPUs that the engine has reserved, the worker cannot know of others.
-  const unsigned workers_here = settings->launcher_cpus == name_of_cpus() ? settings->launcher_workers : 1;
+  const unsigned workers_here = environment->launcher_cpus == name_of_cpus() ? environment->launcher_workers : 1;
   return SupervisorOptions{.program = kThisProgram,
                            .args = own_arguments(),
-                           .scheduler = *scheduler,
-                           .name = settings->name,
-                           .threads = settings->threads,
-                           .memory_limit = settings->memory_limit,
-                           .max_value_bytes = settings->max_value_bytes,
-                           .resources = settings->resources,
-                           .load = settings->load,
+                           .settings = environment->settings,
                            .token = std::move(token),
-                           .grace = settings->grace,
-                           .reconnect_timeout = settings->reconnect_timeout,
-                           .leave_when_idle = settings->leave_when_idle,
-                           .launcher = settings->launcher,
                            .workers_here = workers_here};
 }
 
@@ -111,10 +102,8 @@ Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker,
               .input = std::string(kTokenLine) + percent_encoded(worker.token) + "\n",
               .without_terminal = true,
               .surroundings = &surroundings};
-  Environment environment = environment_of(worker);
-  environment.launcher_workers = worker.workers_here;
-  environment.launcher_cpus = name_of_cpus();
-  Variables settings = to_variables(environment);
+  Variables settings = to_variables(
+      {.settings = worker.settings, .launcher_workers = worker.workers_here, .launcher_cpus = name_of_cpus()});
   const std::string_view level = surroundings.value_of(proto_log::kEnvironment);
   if (!level.empty()) settings.emplace_back(proto_log::kEnvironment, level);
   for (const auto& [name, value] : settings) {

@@ -35,13 +35,13 @@ SupervisorOptions portable(SupervisorOptions worker) {
     return (here / (path.starts_with("./") ? path.substr(2) : path)).string();
   };
   worker.program = absolute(PinnedFile(worker.program).name());
-  for (std::string& library : worker.load) {
+  for (std::string& library : worker.settings.load) {
     if (library.find('/') != std::string::npos) library = absolute(library);
   }
   worker.token = proto_token::given_or_from_environment(std::move(worker.token));
-  worker.launcher = proto_random::letters(12);
+  worker.settings.launcher = proto_random::letters(12);
   // Without a scheduler, nothing else could stop the worker.
-  if (worker.reconnect_timeout.count() == 0) worker.reconnect_timeout = std::chrono::seconds(60);
+  if (worker.settings.reconnect_timeout.count() == 0) worker.settings.reconnect_timeout = std::chrono::seconds(60);
   return worker;
 }
 
@@ -72,7 +72,8 @@ class Launcher::Thread {
       : options_(std::move(options)),
         surroundings_(surroundings),
         worker_(portable(options_.worker)),
-        fleet_({worker_.name, options_.min_workers, options_.max_workers, worker_.grace, worker_.reconnect_timeout}) {}
+        fleet_({worker_.settings.name, options_.min_workers, options_.max_workers, worker_.settings.grace,
+                worker_.settings.reconnect_timeout}) {}
 
   SupervisorEnd run(const Launcher& owner) {
     proto_descriptors::allow_many();
@@ -100,13 +101,13 @@ class Launcher::Thread {
     const fleet::Report state = fleet_.report(Clock::now());
     v1::LauncherReport message;
     message.set_protocol(proto_limits::kProtocolVersion);
-    message.set_name(worker_.launcher);
+    message.set_name(worker_.settings.launcher);
     message.mutable_workers()->Assign(state.workers.begin(), state.workers.end());
     message.set_scales(state.scales);
     message.set_room(state.room);
     message.set_at_once(state.at_once);
 
-    if (!stub_) stub_ = v1::Cluster::NewStub(proto_channel::connect(worker_.scheduler));
+    if (!stub_) stub_ = v1::Cluster::NewStub(proto_channel::connect(worker_.settings.scheduler));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kOrdersTimeout);
     proto_token::show(context, worker_.token);
@@ -141,19 +142,21 @@ class Launcher::Thread {
     stub_.reset();  // gRPC would delay a reconnect on the old channel
     const std::chrono::duration<double> timeout = options_.reconnect_timeout;
     if (proto_channel::is_final(status.error_code())) {
-      stop_because(
-          fmt::format("the scheduler at {} refused the workers: {}", worker_.scheduler, status.error_message()));
+      stop_because(fmt::format("the scheduler at {} refused the workers: {}", worker_.settings.scheduler,
+                               status.error_message()));
     } else if (!alone_since_) {
       alone_since_ = Clock::now();
-      log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers", worker_.scheduler,
-                 status.error_message());
+      log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers",
+                 worker_.settings.scheduler, status.error_message());
     } else if (timeout.count() > 0 && Clock::now() - *alone_since_ >= timeout) {
-      stop_because(fmt::format("could not reach the scheduler at {} for {} s", worker_.scheduler, timeout.count()));
+      stop_because(
+          fmt::format("could not reach the scheduler at {} for {} s", worker_.settings.scheduler, timeout.count()));
     }
   }
 
   void find_addresses() {
-    const auto found = options_.through.empty() ? worker_.scheduler : addresses_for_other_machines(worker_.scheduler);
+    const auto found = options_.through.empty() ? worker_.settings.scheduler
+                                                : addresses_for_other_machines(worker_.settings.scheduler);
     if (!found.ok()) return stop_because(std::string(found.status().message()));
     addresses_ = *found;
   }
@@ -214,13 +217,13 @@ class Launcher::Thread {
 
   void perform(const fleet::Start& action) {
     SupervisorOptions worker = worker_;
-    worker.name = action.worker;
-    worker.scheduler = addresses_;
+    worker.settings.name = action.worker;
+    worker.settings.scheduler = addresses_;
     worker.workers_here = options_.max_workers;
-    if (!action.is_extra && options_.min_workers < options_.max_workers) worker.leave_when_idle = {};
+    if (!action.is_extra && options_.min_workers < options_.max_workers) worker.settings.leave_when_idle = {};
     if (options_.through.empty()) {
       worker.program = program_.path_for_others();
-      for (std::size_t i = 0; i < libraries_.size(); ++i) worker.load[i] = libraries_[i].path_for_others();
+      for (std::size_t i = 0; i < libraries_.size(); ++i) worker.settings.load[i] = libraries_[i].path_for_others();
     }
     auto process = ChildProcess::spawn(launch_command(options_.through, worker, surroundings_));
     if (!process.ok()) return handle(fleet::Ended{action.worker, std::string(process.status().message())});
@@ -253,7 +256,7 @@ class Launcher::Thread {
   const Surroundings& surroundings_;
   const SupervisorOptions worker_;
   const PinnedFile program_{worker_.program};  // for workers on this machine
-  const std::vector<PinnedFile> libraries_{worker_.load.begin(), worker_.load.end()};
+  const std::vector<PinnedFile> libraries_{worker_.settings.load.begin(), worker_.settings.load.end()};
   fleet::Fleet fleet_;
   std::map<std::string, Command> commands_;  // by worker
   std::unique_ptr<v1::Cluster::Stub> stub_;

@@ -109,24 +109,25 @@ void ProgramHost::report() {
     reporting_ = &context;
     lock.unlock();
     // Uses a new channel after a failure, because gRPC would delay a reconnect on the old one.
-    if (!stub) stub = v1::Cluster::NewStub(proto_channel::connect(options_.worker.scheduler));
+    if (!stub) stub = v1::Cluster::NewStub(proto_channel::connect(options_.worker.settings.scheduler));
     const grpc::Status status = stub->HostPrograms(&context, report, &orders);
     lock.lock();
     reporting_ = nullptr;
     if (stopping_) break;
     if (status.ok()) {
-      if (std::exchange(complained, false)) log().info("{} reports to the scheduler again", options_.worker.name);
+      if (std::exchange(complained, false))
+        log().info("{} reports to the scheduler again", options_.worker.settings.name);
       next_pause = kFirstPause;
       answered = std::chrono::steady_clock::now();
       obey(orders);
       continue;
     }
     stub.reset();
-    const Milliseconds limit = options_.worker.reconnect_timeout;
+    const Milliseconds limit = options_.worker.settings.reconnect_timeout;
     if (limit.count() > 0 && std::chrono::steady_clock::now() - answered >= limit) {
       refusal_ = fmt::format("the scheduler did not answer for {} s", std::chrono::duration<double>(limit).count());
-      log().error("{} gives up: the scheduler at {} has not answered for {} s", options_.worker.name,
-                  options_.worker.scheduler, std::chrono::duration<double>(limit).count());
+      log().error("{} gives up: the scheduler at {} has not answered for {} s", options_.worker.settings.name,
+                  options_.worker.settings.scheduler, std::chrono::duration<double>(limit).count());
       stopping_ = true;
       changed_.notify_all();
       break;
@@ -134,15 +135,15 @@ void ProgramHost::report() {
     // gRPC also returns UNIMPLEMENTED for an answer that it cannot read.
     if (proto_channel::is_final(status.error_code()) && status.error_code() != grpc::StatusCode::UNIMPLEMENTED) {
       refusal_ = status.error_message();
-      log().error("the scheduler at {} refused to send programs to this worker: {}", options_.worker.scheduler,
+      log().error("the scheduler at {} refused to send programs to this worker: {}", options_.worker.settings.scheduler,
                   refusal_);
       stopping_ = true;
       changed_.notify_all();
       break;
     }
     if (!std::exchange(complained, true)) {
-      log().warn("{} cannot report to the scheduler at {}: {}. Trying again until it answers", options_.worker.name,
-                 options_.worker.scheduler, status.error_message());
+      log().warn("{} cannot report to the scheduler at {}: {}. Trying again until it answers",
+                 options_.worker.settings.name, options_.worker.settings.scheduler, status.error_message());
     }
     pause(lock, next_pause);
     next_pause = std::min(next_pause * 2, options_.longest_pause);
@@ -151,7 +152,7 @@ void ProgramHost::report() {
 
 void ProgramHost::fill(v1::HostReport& report) {
   report.set_protocol(proto_limits::kProtocolVersion);
-  report.set_name(options_.worker.name);
+  report.set_name(options_.worker.settings.name);
   report.set_instance(instance_);
   report.set_max_programs(options_.max_programs);
   for (const auto& [sha256, program] : programs_) {
@@ -248,7 +249,7 @@ absl::Status ProgramHost::bring(Program& program) {
 }
 
 absl::Status ProgramHost::read(Program& program) {
-  const auto stub = v1::Cluster::NewStub(proto_channel::connect(options_.worker.scheduler));
+  const auto stub = v1::Cluster::NewStub(proto_channel::connect(options_.worker.settings.scheduler));
   grpc::ClientContext context;
   // The deadline is necessary because a scheduler on a failed machine does not answer.
   context.set_deadline(std::chrono::system_clock::now() + kReadTimeout +
@@ -299,11 +300,11 @@ void ProgramHost::start(Program& program) {
     worker.program = program.file->path();
     worker.title = program.offer.name();
     // The first worker of each program shares its resources with the first worker of --app, and so on.
-    worker.resource_group = worker.name;
-    worker.name += "/" + digits.substr(0, 8);
+    worker.settings.resource_group = worker.settings.name;
+    worker.settings.name += "/" + digits.substr(0, 8);
     if (options_.workers > 1) {
-      worker.name += "-" + std::to_string(number);
-      worker.resource_group += "-" + std::to_string(number);
+      worker.settings.name += "-" + std::to_string(number);
+      worker.settings.resource_group += "-" + std::to_string(number);
     }
     worker.init_timeout = options_.init_timeout;
     worker.on_end = [this] {

@@ -53,21 +53,6 @@ constexpr double kMemoryTolerance = 1.2;
 
 }  // namespace
 
-Environment environment_of(const SupervisorOptions& options) {
-  return {.scheduler = options.scheduler,
-          .name = options.name,
-          .threads = options.threads,
-          .memory_limit = options.memory_limit,
-          .resources = options.resources,
-          .resource_group = options.resource_group,
-          .max_value_bytes = options.max_value_bytes,
-          .load = options.load,
-          .grace = options.grace,
-          .reconnect_timeout = options.reconnect_timeout,
-          .leave_when_idle = options.leave_when_idle,
-          .launcher = options.launcher};
-}
-
 // The current child and its state.
 struct Supervisor::Life {
   Life(ChildProcess spawned, BlackBox& recorder, const std::string& name)
@@ -123,11 +108,11 @@ class Supervisor::Reporter {
 Supervisor::Supervisor(SupervisorOptions options)
     : options_(std::move(options)),
       program_(options_.program),
-      libraries_(options_.load.begin(), options_.load.end()),
+      libraries_(options_.settings.load.begin(), options_.settings.load.end()),
       stop_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       next_pause_(options_.first_pause) {
   PENSTOCK_CHECK(stop_fd_ >= 0);
-  if (options_.name.empty()) options_.name = default_worker_name();
+  if (options_.settings.name.empty()) options_.settings.name = default_worker_name();
   options_.token = proto_token::given_or_from_environment(std::move(options_.token));
 }
 
@@ -171,7 +156,7 @@ std::optional<SupervisorEnd> Supervisor::wait_for(std::chrono::milliseconds time
 }
 
 void Supervisor::run() {
-  reporter_ = std::make_unique<Reporter>(options_.scheduler, options_.token);
+  reporter_ = std::make_unique<Reporter>(options_.settings.scheduler, options_.token);
   std::optional<SupervisorEnd> end;
   while (!end) {
     if (stopping()) {
@@ -196,16 +181,16 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   if (!black_box.ok()) {
     return SupervisorEnd{Reason::kCannotStart, std::string(black_box.status().message())};
   }
-  Environment environment = environment_of(options_);
-  environment.load.clear();
-  for (const PinnedFile& library : libraries_) environment.load.push_back(library.path_for_others());
-  if (environment.resource_group.empty()) environment.resource_group = options_.name;
-  environment.grace = std::max(options_.grace - kChildMargin, options_.grace / 2);
+  Environment environment{.settings = options_.settings};
+  environment.settings.load.clear();
+  for (const PinnedFile& library : libraries_) environment.settings.load.push_back(library.path_for_others());
+  if (environment.settings.resource_group.empty()) environment.settings.resource_group = options_.settings.name;
+  environment.settings.grace = std::max(options_.settings.grace - kChildMargin, options_.settings.grace / 2);
   environment.black_box_fd = (*black_box)->fd();
   environment.supervisor = getpid();
   Variables variables = to_variables(environment);
   if (!options_.token.empty()) variables.emplace_back(proto_token::kEnvironment, options_.token);
-  const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.threads);
+  const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.settings.threads);
   for (auto& limit : library_thread_variables(surroundings_, cpus)) variables.push_back(std::move(limit));
   auto child = ChildProcess::spawn({.program = program_.path(),
                                     .title = program_name(),
@@ -216,14 +201,14 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   if (!child.ok()) {
     return SupervisorEnd{Reason::kCannotStart, std::string(child.status().message())};
   }
-  Life life(*std::move(child), **black_box, options_.name);
+  Life life(*std::move(child), **black_box, options_.settings.name);
   child_ = life.process.pid();
   ++starts_;
-  log().info("started {} as process {}", options_.name, life.process.pid());
+  log().info("started {} as process {}", options_.settings.name, life.process.pid());
   watch(life);
   child_ = 0;
   if (life.black_box.announced_exit() && life.death->signal != 0 && !life.killed) {
-    log().warn("{} died before its destructors had finished: {}", options_.name, life.death->in_words());
+    log().warn("{} died before its destructors had finished: {}", options_.settings.name, life.death->in_words());
   }
   if (is_news(life)) bury(life);
   std::optional<SupervisorEnd> end = judge(life);
@@ -244,8 +229,8 @@ void Supervisor::watch(Life& life) {
     life.death = life.process.try_wait();
     if (life.process.read_output(life.log_tail)) life.black_box.note_output(life.log_tail.last_lines());
     if (!life.death && life.is_out_of_reach && Clock::now() > *life.killed + kKillOrderTimeout) {
-      log().error("{} does not exit, and this process may not kill it: kill process {} yourself", options_.name,
-                  life.process.pid());
+      log().error("{} does not exit, and this process may not kill it: kill process {} yourself",
+                  options_.settings.name, life.process.pid());
       life.death = Death{};
     }
     if (life.death) break;
@@ -265,7 +250,7 @@ void Supervisor::obey(Life& life) {
   const auto extra = life.black_box.announces_exit() ? kTimeToBeginExit : std::chrono::milliseconds(0);
   if (without_grace_) life.black_box.order(BlackBox::Order::kHurry);
   if (!life.kill_at) {
-    life.kill_at = now + options_.grace + extra;
+    life.kill_at = now + options_.settings.grace + extra;
     if (!life.process.send(SIGTERM)) life.black_box.order(BlackBox::Order::kStop);
   }
   if (without_grace_ && !life.has_exit_time) life.kill_at = std::min(*life.kill_at, now + extra);
@@ -273,7 +258,7 @@ void Supervisor::obey(Life& life) {
     life.kill_at = now + kExitTimeout + kTick;  // the child enforces the time limit itself, unless it is frozen
   }
   if (life.killed || (!at_once_ && now < *life.kill_at)) return;
-  if (!at_once_) log().warn("{} did not stop in time and is killed", options_.name);
+  if (!at_once_) log().warn("{} did not stop in time and is killed", options_.settings.name);
   kill_child(life);
 }
 
@@ -288,14 +273,14 @@ void Supervisor::check_memory(Life& life) {
   const Clock::time_point now = Clock::now();
   if (now < life.next_memory_check) return;
   life.next_memory_check = now + kTick;
-  if (options_.memory_limit == 0 || life.killed) return;
+  if (options_.settings.memory_limit == 0 || life.killed) return;
   const std::uint64_t used = resident_bytes(life.process.pid()) + life.black_box.shared();
-  if (static_cast<double>(used) <= static_cast<double>(options_.memory_limit) * kMemoryTolerance) {
+  if (static_cast<double>(used) <= static_cast<double>(options_.settings.memory_limit) * kMemoryTolerance) {
     return;
   }
   const std::string text =
-      fmt::format("{} uses {} MiB, far over its limit of {} MiB (--memory-limit), and is restarted", options_.name,
-                  used >> 20, options_.memory_limit >> 20);
+      fmt::format("{} uses {} MiB, far over its limit of {} MiB (--memory-limit), and is restarted",
+                  options_.settings.name, used >> 20, options_.settings.memory_limit >> 20);
   log().warn("{}", text);
   life.log_tail.feed(text + "\n");
   life.exceeded_memory = true;
@@ -322,14 +307,14 @@ void Supervisor::bury(const Life& life) {
   const std::vector<TaskId> running = life.black_box.running();
   const bool was_stuck = life.own_exit_code() == kExitStuck;
   if (!stopping() && !was_stuck) {
-    log().warn("worker {} died: {}{}", options_.name, death.in_words(),
+    log().warn("worker {} died: {}{}", options_.settings.name, death.in_words(),
                running.empty() ? "" : fmt::format(", running tasks: {}", running.size()));
   }
   v1::WorkerExit exit;
   exit.set_asked_to_leave(stopping() || was_stuck);
   if (was_stuck) exit.set_reason("a task did not stop after its timeout");
   if (life.exceeded_memory) exit.set_reason("it exceeded its memory limit");
-  exit.set_worker(options_.name);
+  exit.set_worker(options_.settings.name);
   exit.set_exit_code(death.exit_code);
   exit.set_signal(death.signal);
   for (const TaskId task : running) exit.add_running(static_cast<std::uint64_t>(task));
@@ -357,16 +342,16 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
   const std::optional<int> code = life.own_exit_code();
   if (code == kExitRetired) return SupervisorEnd{Reason::kStopped, ""};
   if (code == kExitAbandoned) {
-    return SupervisorEnd{
-        Reason::kGaveUp,
-        fmt::format("{} could not reach the scheduler at {} for {} s and is not restarted", options_.name,
-                    options_.scheduler, std::chrono::duration<double>(options_.reconnect_timeout).count())};
+    return SupervisorEnd{Reason::kGaveUp,
+                         fmt::format("{} could not reach the scheduler at {} for {} s and is not restarted",
+                                     options_.settings.name, options_.settings.scheduler,
+                                     std::chrono::duration<double>(options_.settings.reconnect_timeout).count())};
   }
   if (code == kExitRefused) {
     const std::string last_lines = options_.init_timeout.count() > 0 ? "\n" + life.log_tail.last_lines() : "";
     return SupervisorEnd{Reason::kRefused,
                          fmt::format("{} cannot run tasks, for the reason logged above, and is not restarted{}",
-                                     options_.name, last_lines)};
+                                     options_.settings.name, last_lines)};
   }
   const bool quick =
       !life.black_box.opened() && death.signal == 0 && code != kExitStuck && life.lived < options_.quick_exit;

@@ -27,23 +27,11 @@ struct SupervisorOptions {
   std::string program;            // its main() must call penstock::init(); kThisProgram: the program of this process
   std::string title{};            // a name that replaces its path in messages and in argv[0]
   std::vector<std::string> args;  // the program's arguments
-  std::string scheduler = "127.0.0.1:8786";
-  std::string name;                // of the worker; empty: a unique name
-  unsigned threads = 0;            // 0: one for each CPU that the child may use
-  std::uint64_t memory_limit = 0;  // resident bytes; 0: unlimited. A child that exceeds it by 20 % is restarted
-  // For all stored results; empty: half of the memory limit, or without one, half of the machine's memory.
-  std::optional<std::uint64_t> max_value_bytes{};
-  std::string resources;          // that its tasks can take: "gpu=1, licence=2"
-  std::string resource_group{};   // workers with the same group share their resources; empty: the worker's name
-  std::vector<std::string> load;  // shared libraries with tasks
-  std::string token;              // the scheduler's token; empty: from the environment
+  WorkerSettings settings{};
+  std::string token;  // the scheduler's token; empty: from the environment
 
-  std::chrono::milliseconds grace{1700};           // for running tasks after SIGTERM
-  std::chrono::milliseconds reconnect_timeout{0};  // as in WorkerOptions
-  std::chrono::milliseconds leave_when_idle{0};    // as in WorkerOptions
-  std::string launcher{};                          // as in WorkerParts
-  unsigned workers_here = 1;                       // how many workers share the CPUs, including this one
-  std::chrono::milliseconds first_pause{100};      // before a restart; doubles while children fail to connect
+  unsigned workers_here = 1;                     // how many workers share the CPUs, including this one
+  std::chrono::milliseconds first_pause{100};    // before a restart; doubles while children fail to connect
   std::chrono::milliseconds longest_pause{500};  // longer ones would keep a cluster down whose workers are often killed
   std::chrono::milliseconds long_life{1000};     // a child that lived this long resets the pause
   std::chrono::milliseconds quick_exit{2000};    // for a child that exits without calling penstock::init()
@@ -66,9 +54,6 @@ struct SupervisorEnd {
   std::string text;  // for people
 };
 
-// Returns the settings of the worker process.
-Environment environment_of(const SupervisorOptions& options);
-
 class Supervisor {
  public:
   explicit Supervisor(SupervisorOptions options);
@@ -90,7 +75,7 @@ class Supervisor {
   SupervisorEnd wait();
   std::optional<SupervisorEnd> wait_for(std::chrono::milliseconds timeout);
 
-  const std::string& name() const { return options_.name; }
+  const std::string& name() const { return options_.settings.name; }
   pid_t child() const { return child_; }  // the process id; 0 if there is none at the moment
   std::uint64_t starts() const { return starts_; }
 

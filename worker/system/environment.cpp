@@ -57,18 +57,18 @@ absl::Status read_number(const Lookup& lookup, const char* name, std::chrono::mi
 
 Variables to_variables(const Environment& environment) {
   return {{kRoleVariable, kWorkerRole},
-          {kScheduler, environment.scheduler},
-          {kName, environment.name},
-          {kThreads, absl::StrCat(environment.threads)},
-          {kMemoryLimit, absl::StrCat(environment.memory_limit)},
-          {kResources, environment.resources},
-          {kResourceGroup, environment.resource_group},
-          {kMaxValueBytes, in_digits(environment.max_value_bytes)},
-          {kLoad, absl::StrJoin(environment.load, ":")},
-          {kGrace, absl::StrCat(environment.grace.count())},
-          {kReconnectTimeout, absl::StrCat(environment.reconnect_timeout.count())},
-          {kLeaveWhenIdle, absl::StrCat(environment.leave_when_idle.count())},
-          {kLauncher, environment.launcher},
+          {kScheduler, environment.settings.scheduler},
+          {kName, environment.settings.name},
+          {kThreads, absl::StrCat(environment.settings.threads)},
+          {kMemoryLimit, absl::StrCat(environment.settings.memory_limit)},
+          {kResources, environment.settings.resources},
+          {kResourceGroup, environment.settings.resource_group},
+          {kMaxValueBytes, in_digits(environment.settings.max_value_bytes)},
+          {kLoad, absl::StrJoin(environment.settings.load, ":")},
+          {kGrace, absl::StrCat(environment.settings.grace.count())},
+          {kReconnectTimeout, absl::StrCat(environment.settings.reconnect_timeout.count())},
+          {kLeaveWhenIdle, absl::StrCat(environment.settings.leave_when_idle.count())},
+          {kLauncher, environment.settings.launcher},
           {kLauncherWorkers, absl::StrCat(environment.launcher_workers)},
           {kLauncherCpus, environment.launcher_cpus},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
@@ -78,25 +78,25 @@ Variables to_variables(const Environment& environment) {
 absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   Environment out;
   absl::Status status;
-  status.Update(read_number(lookup, kThreads, out.threads));
-  status.Update(read_number(lookup, kMemoryLimit, out.memory_limit));
-  status.Update(read_number(lookup, kMaxValueBytes, out.max_value_bytes));
-  status.Update(read_number(lookup, kGrace, out.grace));
-  status.Update(read_number(lookup, kReconnectTimeout, out.reconnect_timeout));
-  status.Update(read_number(lookup, kLeaveWhenIdle, out.leave_when_idle));
+  status.Update(read_number(lookup, kThreads, out.settings.threads));
+  status.Update(read_number(lookup, kMemoryLimit, out.settings.memory_limit));
+  status.Update(read_number(lookup, kMaxValueBytes, out.settings.max_value_bytes));
+  status.Update(read_number(lookup, kGrace, out.settings.grace));
+  status.Update(read_number(lookup, kReconnectTimeout, out.settings.reconnect_timeout));
+  status.Update(read_number(lookup, kLeaveWhenIdle, out.settings.leave_when_idle));
   status.Update(read_number(lookup, kLauncherWorkers, out.launcher_workers));
   status.Update(read_number(lookup, kBlackBox, out.black_box_fd));
   status.Update(read_number(lookup, kSupervisor, out.supervisor));
   if (!status.ok()) return status;
   if (const auto scheduler = lookup(kScheduler); scheduler && !scheduler->empty()) {
-    out.scheduler = *scheduler;
+    out.settings.scheduler = *scheduler;
   }
-  out.name = lookup(kName).value_or("");
-  out.resources = lookup(kResources).value_or("");
-  out.resource_group = lookup(kResourceGroup).value_or("");
-  out.launcher = lookup(kLauncher).value_or("");
+  out.settings.name = lookup(kName).value_or("");
+  out.settings.resources = lookup(kResources).value_or("");
+  out.settings.resource_group = lookup(kResourceGroup).value_or("");
+  out.settings.launcher = lookup(kLauncher).value_or("");
   out.launcher_cpus = lookup(kLauncherCpus).value_or("");
-  out.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
+  out.settings.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
   return out;
 }
 
