@@ -36,8 +36,7 @@ penstock_library(penstock_dashboard
   router.cpp
   server.cpp
   streams_json.cpp
-  traffic.cpp
-  utf8.cpp)
+  traffic.cpp)
 target_include_directories(penstock_dashboard SYSTEM PRIVATE
   $<TARGET_PROPERTY:restinio::restinio,INTERFACE_INCLUDE_DIRECTORIES>)
 target_link_libraries(penstock_dashboard

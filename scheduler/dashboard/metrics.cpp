@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/utf8.hpp"
 #include "scheduler/core/diagnosis.hpp"
-#include "scheduler/dashboard/utf8.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -82,7 +82,7 @@ std::vector<std::string> worker_labels(const std::vector<WorkerSnapshot>& worker
   std::vector<std::string> labels;
   std::map<std::string, int> uses;
   for (const WorkerSnapshot& worker : workers) {
-    labels.push_back(valid_utf8(worker.name));
+    labels.push_back(detail::valid_utf8(worker.name));
     ++uses[labels.back()];
   }
   for (std::size_t i = 0; i < workers.size(); ++i) {
@@ -122,7 +122,7 @@ void add_stages(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   if (snapshot.stages.empty()) return;
   std::map<std::string, StageSnapshot> by_label;  // names may become equal when invalid UTF-8 is replaced
   for (const StageSnapshot& stage : snapshot.stages) {
-    StageSnapshot& all = by_label[valid_utf8(stage.name)];
+    StageSnapshot& all = by_label[detail::valid_utf8(stage.name)];
     all.calls += stage.calls;
     all.failed += stage.failed;
     all.time += stage.time;
@@ -198,7 +198,7 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
 class UniqueNames {
  public:
   std::string operator()(const std::string& name) {
-    const std::string label = valid_utf8(name);
+    const std::string label = detail::valid_utf8(name);
     std::string unique = label;
     int& last = numbers_.emplace(label, 1).first->second;
     while (!used_.insert(unique).second) unique = label + "#" + std::to_string(++last);  // such a name can exist, too
@@ -243,7 +243,7 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   MetricFamily run = family("penstock_node_run_seconds", MetricType::Histogram, "Run time of a node for one element.");
   std::map<std::string, UniqueNames> streams;
   for (const StreamSnapshot& stream : snapshot.streams) {
-    const std::string client = valid_utf8(stream.client_name);
+    const std::string client = detail::valid_utf8(stream.client_name);
     const std::vector<ClientMetric::Label> labels = {{"client", client}, {"stream", streams[client](stream.name)}};
     const auto add = [&](MetricFamily& to, double value) {
       to.metric.push_back(metric(to.type, value));
@@ -255,7 +255,7 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
     add(in_flight, static_cast<double>(stream.in_flight.used));
     add(oldest, std::chrono::duration<double>(stream.oldest).count());
     add(held_up, stream.verdict.is_held_up() ? 1 : 0);
-    held_up.metric.back().label.push_back({"verdict", valid_utf8(stream.verdict.words)});
+    held_up.metric.back().label.push_back({"verdict", detail::valid_utf8(stream.verdict.words)});
     UniqueNames nodes;
     for (const StreamNode& node : stream.nodes) {
       const ClientMetric::Label label{"node", nodes(node.name)};

@@ -12,12 +12,14 @@
 #include <regex>
 #include <set>
 
+#include "penstock/detail/utf8.hpp"
 #include "scheduler/dashboard/metrics.hpp"
-#include "scheduler/dashboard/utf8.hpp"
 #include "tests/scheduler/dashboard_snapshot.hpp"
 
 namespace penstock::scheduler {
 namespace {
+
+using detail::valid_utf8;
 
 // Parses the text format strictly. Every violation of its rules is a test failure.
 class Exposition {

@@ -73,10 +73,11 @@ def check_include_graph():
                     breach(path, f"{room} must not include {header}")
 
 
-def check_scheduler_sees_only_checks_and_locks():
+def check_scheduler_sees_only_checks_locks_and_utf8():
+    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/utf8.hpp")
     for path in sources("scheduler"):
         for header in includes(path):
-            if room_of(header) == "runtime" and header not in ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp"):
+            if room_of(header) == "runtime" and header not in allowed:
                 breach(path, f"the scheduler must not include {header}")
 
 
