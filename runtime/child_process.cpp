@@ -1,6 +1,7 @@
 #include "runtime/child_process.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/syscall.h>
@@ -11,8 +12,6 @@
 #include <cstring>
 #include <system_error>
 
-#include "penstock/error.hpp"
-
 namespace penstock::detail {
 namespace {
 
@@ -20,8 +19,12 @@ class SpawnActions {
  public:
   SpawnActions(const ChildCommand& command, int output) {
     ::posix_spawn_file_actions_init(&actions_);
-    ::posix_spawn_file_actions_addopen(&actions_, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    ::posix_spawn_file_actions_adddup2(&actions_, output, STDOUT_FILENO);
+    if (command.input >= 0) {
+      ::posix_spawn_file_actions_adddup2(&actions_, command.input, STDIN_FILENO);
+    } else {
+      ::posix_spawn_file_actions_addopen(&actions_, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    }
+    ::posix_spawn_file_actions_adddup2(&actions_, output, command.output);
     ::posix_spawn_file_actions_addclosefrom_np(&actions_, STDERR_FILENO + 1);
     if (command.working_directory) {
       ::posix_spawn_file_actions_addchdir_np(&actions_, command.working_directory->c_str());
@@ -80,24 +83,7 @@ std::vector<char*> pointers(std::vector<std::string>& strings) {
   return result;
 }
 
-[[noreturn]] void cannot_start(const ChildCommand& command, int reason) {
-  std::string text = "from_process(): cannot start " + command.text() + ": " + std::generic_category().message(reason);
-  std::error_code ignored;
-  if (command.working_directory && !std::filesystem::is_directory(*command.working_directory, ignored)) {
-    text += " (is working_directory '" + command.working_directory->string() + "' a folder?)";
-  }
-  throw Error(text);
-}
-
-// If SIGCHLD is ignored, the kernel reaps children itself and their exit status is lost.
-void check_can_wait(const ChildCommand& command) {
-  struct sigaction action {};
-  ::sigaction(SIGCHLD, nullptr, &action);
-  if (action.sa_handler != SIG_IGN && (action.sa_flags & SA_NOCLDWAIT) == 0) return;
-  throw Error(
-      "from_process(): cannot start " + command.text() +
-      ": this program ignores SIGCHLD, so the exit status of the command would be lost; set SIGCHLD to SIG_DFL");
-}
+[[noreturn]] void fail_to_start(int reason) { throw std::system_error(reason, std::generic_category()); }
 
 std::string status_text(int status) {
   if (WIFSIGNALED(status)) {
@@ -119,27 +105,22 @@ std::string ChildCommand::text() const {
 
 // Delegates to the default constructor, so that the destructor cleans up if this one throws.
 ChildProcess::ChildProcess(const ChildCommand& command) : ChildProcess() {
-  check_can_wait(command);
   int pipe[2];
-  if (::pipe2(pipe, O_CLOEXEC) != 0) cannot_start(command, errno);
+  if (::pipe2(pipe, O_CLOEXEC) != 0) fail_to_start(errno);
   output_ = pipe[0];
   auto arguments = command.arguments;
   auto environment = environment_of(command);
   const SpawnActions actions(command, pipe[1]);
   const SpawnAttributes attributes;
-  int reason = ::posix_spawnp(&pid_, arguments.front().c_str(), actions.get(), attributes.get(),
-                              pointers(arguments).data(), pointers(environment).data());
+  const int reason = ::posix_spawnp(&pid_, arguments.front().c_str(), actions.get(), attributes.get(),
+                                    pointers(arguments).data(), pointers(environment).data());
   ::close(pipe[1]);
   if (reason != 0) {
     pid_ = -1;
-  } else {
-    ::fcntl(output_, F_SETFL, O_NONBLOCK);
-    // glibc 2.36 declares pidfd_open() only for C.
-    exit_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
-    if (exit_ < 0) reason = errno;
-    guard_.emplace(pid_, command.kill_after);
+    fail_to_start(reason);
   }
-  if (reason != 0) cannot_start(command, reason);
+  ::fcntl(output_, F_SETFL, O_NONBLOCK);
+  if (command.kill_after) guard_.emplace(pid_, *command.kill_after);
 }
 
 ChildProcess::~ChildProcess() {
@@ -148,7 +129,21 @@ ChildProcess::~ChildProcess() {
     reap();
   }
   if (output_ >= 0) ::close(output_);
-  if (exit_ >= 0) ::close(exit_);
+}
+
+int ChildProcess::take_exit() const {
+  const auto exit = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));  // glibc 2.36 declares it only for C
+  if (exit < 0) fail_to_start(errno);
+  return exit;
+}
+
+bool ChildProcess::exits_by(std::chrono::steady_clock::time_point deadline) const {
+  for (;; ::poll(nullptr, 0, 2)) {
+    siginfo_t exited{};
+    if (::waitid(P_PID, static_cast<id_t>(pid_), &exited, WEXITED | WNOHANG | WNOWAIT) != 0 || exited.si_pid != 0)
+      return true;
+    if (std::chrono::steady_clock::now() >= deadline) return false;
+  }
 }
 
 void ChildProcess::signal_group(int signal) const { ::kill(-pid_, signal); }
@@ -159,7 +154,7 @@ std::string ChildProcess::reap() {
   int status = 0;
   for (;;) {
     if (::waitpid(pid, &status, 0) == pid) return status_text(status);
-    if (errno != EINTR) return "exited, but something else in this program has already taken its exit status";
+    if (errno != EINTR) return kStatusLost;
   }
 }
 

@@ -1,8 +1,10 @@
-// A child process whose standard output can be read. It leads its own process group, which ends with this program.
+// A child process whose output can be read. It leads its own process group.
 #pragma once
 
 #include <sys/types.h>
+#include <unistd.h>
 
+#include <chrono>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -16,9 +18,12 @@ namespace penstock::detail {
 
 struct ChildCommand {
   std::vector<std::string> arguments;  // the first is the program
-  std::optional<std::filesystem::path> working_directory;
-  std::vector<std::pair<std::string, std::string>> environment;  // added to the environment of this process
-  Duration kill_after;  // the time between SIGTERM and SIGKILL if this program ends first
+  std::optional<std::filesystem::path> working_directory{};
+  std::vector<std::pair<std::string, std::string>> environment{};  // added to the environment of this process
+  // With it, the group ends when this program ends. It is the time between SIGTERM and SIGKILL.
+  std::optional<Duration> kill_after{};
+  int input = -1;              // becomes its standard input; -1: /dev/null
+  int output = STDOUT_FILENO;  // its descriptor that take_output() reads
 
   // For messages, such as "'journalctl --follow'".
   std::string text() const;
@@ -27,7 +32,10 @@ struct ChildCommand {
 // Not thread-safe.
 class ChildProcess {
  public:
-  // Throws Error with the command and the reason.
+  static constexpr const char* kStatusLost =
+      "exited, but something else in this program has already taken its exit status";
+
+  // Throws std::system_error.
   explicit ChildProcess(const ChildCommand& command);
   // Kills the process group and reaps the child, unless reap() was called.
   ~ChildProcess();
@@ -35,9 +43,12 @@ class ChildProcess {
   ChildProcess& operator=(const ChildProcess&) = delete;
 
   // The caller owns the returned descriptor. Call each function once. The output is non-blocking. The exit descriptor
-  // becomes readable when the child exits.
+  // becomes readable when the child exits. take_exit() may throw std::system_error.
   int take_output() { return std::exchange(output_, -1); }
-  int take_exit() { return std::exchange(exit_, -1); }
+  int take_exit() const;
+
+  // Returns false if the child still runs at the deadline.
+  bool exits_by(std::chrono::steady_clock::time_point deadline) const;
 
   // Signals the whole process group. Call it only before reap(), because afterwards the group's number may be reused.
   void signal_group(int signal) const;
@@ -50,7 +61,6 @@ class ChildProcess {
 
   pid_t pid_ = -1;  // -1 after reap()
   int output_ = -1;
-  int exit_ = -1;
   std::optional<GroupGuard> guard_;
 };
 

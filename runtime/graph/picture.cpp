@@ -1,9 +1,5 @@
 // Draws graphs with graphviz.
-#include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -17,6 +13,7 @@
 #include "penstock/detail/graph/description.hpp"
 #include "penstock/error.hpp"
 #include "penstock/stream.hpp"
+#include "runtime/child_process.hpp"
 
 namespace penstock {
 namespace {
@@ -33,70 +30,14 @@ struct CloseFile {
   void operator()(std::FILE* file) const { std::fclose(file); }
 };
 
-class Descriptor {
- public:
-  explicit Descriptor(int number) : number_(number) {}
-  ~Descriptor() { close(); }
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-  int get() const { return number_; }
-  void close() {
-    if (number_ >= 0) ::close(number_);
-    number_ = -1;
+detail::ChildProcess start_graphviz(const detail::ChildCommand& command) {
+  try {
+    return detail::ChildProcess(command);
+  } catch (const std::system_error& error) {
+    if (error.code().value() != ENOENT) fail_with("cannot run '" + command.arguments[0] + "'", error.code().value());
+    fail("this needs the program '" + command.arguments[0] + "': install graphviz, or write a .dot or .gv file");
   }
-
- private:
-  int number_;
-};
-
-// A process that leads its own process group. The destructor kills the group unless the process has ended.
-class Process {
- public:
-  // `input` becomes standard input, `complaints` standard error.
-  Process(std::vector<std::string> arguments, int input, int complaints) {
-    std::vector<char*> argv;
-    for (auto& argument : arguments) argv.push_back(argument.data());
-    argv.push_back(nullptr);
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawnattr_init(&attributes);
-    posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, complaints, STDERR_FILENO);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
-    const int error = posix_spawnp(&id_, argv[0], &actions, &attributes, argv.data(), environ);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    if (error == ENOENT) {
-      fail(std::string("this needs the program '") + argv[0] + "': install graphviz, or write a .dot or .gv file");
-    }
-    if (error != 0) fail_with(std::string("cannot run '") + argv[0] + "'", error);
-  }
-  ~Process() {
-    if (over_) return;
-    ::kill(-id_, SIGKILL);
-    ::waitpid(id_, nullptr, 0);
-  }
-  Process(const Process&) = delete;
-  Process& operator=(const Process&) = delete;
-
-  // Returns false if the process still runs at the deadline.
-  bool wait_until(Clock::time_point deadline) {
-    for (;;) {
-      const pid_t ended = ::waitpid(id_, &status_, WNOHANG);
-      over_ = ended == id_ || (ended < 0 && errno == ECHILD);
-      if (over_) return true;
-      if (Clock::now() >= deadline) return false;
-      ::poll(nullptr, 0, 2);
-    }
-  }
-  bool succeeded() const { return WIFEXITED(status_) && WEXITSTATUS(status_) == 0; }
-
- private:
-  pid_t id_ = -1;
-  bool over_ = false;
-  int status_ = 0;
-};
+}
 
 // Reads until all writers have closed the pipe, or until the deadline. Keeps only the first part.
 std::string read_until(int pipe, Clock::time_point deadline) {
@@ -135,24 +76,24 @@ void draw(const std::string& dot, std::string_view format, const std::string& fi
       ::lseek(::fileno(input.get()), 0, SEEK_SET) != 0) {
     fail_with("cannot write a temporary file", errno);
   }
-  int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) fail_with("cannot create a pipe", errno);
-  const Descriptor read_end(ends[0]);
-  Descriptor write_end(ends[1]);
-
   // Written under another name, so that `file` never has partial contents.
   const std::string unfinished = file + ".unfinished";
-  Process process({kProgram, "-T" + std::string(format), "-o", unfinished}, ::fileno(input.get()), write_end.get());
-  write_end.close();
-  std::string complaint = read_until(read_end.get(), deadline);
+  ChildProcess process = start_graphviz({.arguments = {kProgram, "-T" + std::string(format), "-o", unfinished},
+                                         .input = ::fileno(input.get()),
+                                         .output = STDERR_FILENO});
+  const int complaints = process.take_output();
+  std::string complaint = read_until(complaints, deadline);
+  ::close(complaints);
   std::error_code ignored;
-  if (!process.wait_until(deadline)) {
+  if (!process.exits_by(deadline)) {
     std::filesystem::remove(unfinished, ignored);
     fail(std::string("'") + kProgram + "' did not finish in time");
   }
+  const std::string status = process.reap();
+  const bool succeeded = status.empty() || status == ChildProcess::kStatusLost;
   std::error_code error;
-  if (process.succeeded()) std::filesystem::rename(unfinished, file, error);
-  if (process.succeeded() && !error) return;
+  if (succeeded) std::filesystem::rename(unfinished, file, error);
+  if (succeeded && !error) return;
   std::filesystem::remove(unfinished, ignored);
   complaint.resize(std::min(complaint.size(), kComplaint));
   fail(error ? "cannot write " + file + ": " + error.message()

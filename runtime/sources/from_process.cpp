@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <exception>
 #include <memory>
+#include <system_error>
 
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/child_process.hpp"
@@ -29,16 +30,36 @@ struct Command {
   FromProcessOptions options;
 };
 
+[[noreturn]] void cannot_start(const detail::ChildCommand& command, std::string why) {
+  std::error_code ignored;
+  if (command.working_directory && !std::filesystem::is_directory(*command.working_directory, ignored)) {
+    why += " (is working_directory '" + command.working_directory->string() + "' a folder?)";
+  }
+  throw Error("from_process(): cannot start " + command.text() + ": " + why);
+}
+
+// If SIGCHLD is ignored, the kernel reaps children itself and their exit status is lost.
+const detail::ChildCommand& waitable(const detail::ChildCommand& command) {
+  struct sigaction action {};
+  ::sigaction(SIGCHLD, nullptr, &action);
+  if (action.sa_handler != SIG_IGN && (action.sa_flags & SA_NOCLDWAIT) == 0) return command;
+  cannot_start(command,
+               "this program ignores SIGCHLD, so the exit status of the command would be lost; set SIGCHLD to SIG_DFL");
+}
+
 // One run of the child process.
 class Run {
  public:
-  Run(Out out, const Command& command)
+  Run(Out out, const Command& command) try
       : out_(out),
         options_(command.options),
-        child_(command.child),
+        child_(waitable(command.child)),
         output_(out.executor(), child_.take_output()),
         exit_(out.executor(), child_.take_exit()),
-        splitter_("from_process(" + command.child.text() + ")", options_.delimiter, options_.max_line_bytes) {}
+        splitter_("from_process(" + command.child.text() + ")", options_.delimiter, options_.max_line_bytes) {
+  } catch (const std::system_error& error) {
+    cannot_start(command.child, error.code().message());
+  }
 
   // Emits all lines until the child exits. Returns a description of a bad exit status, or "".
   asio::awaitable<std::string> emit_all() {
