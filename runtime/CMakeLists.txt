@@ -19,6 +19,7 @@ penstock_public_library(penstock_runtime
   codec/payload.cpp
   graph/async_call.cpp
   graph/attempts.cpp
+  graph/backlog.cpp
   graph/cycles.cpp
   graph/decoupled.cpp
   graph/delivery.cpp

@@ -46,21 +46,21 @@ void InOrder::receive(RemoteElement element, Delivery&) {
   queue_->push(std::move(ticket), settle_later(port_, std::move(element), want_), key);
 }
 
-void InOrder::end_now(Delivery& delivery) { queue_->push_end(delivery.hold()); }
+void InOrder::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
 
 void InOrder::pump() {
   for (int turn = 0; turn < kTurn; ++turn) {
     auto item = queue_->pop();
     if (!item) return;
     if (!item->cell) {
-      emit_end(item->delivery);
+      pass_down(item->mark, item->delivery);
       continue;
     }
     observe(item->ticket, item->cell->outcome());
     if (is_dropped(item->cell->outcome())) continue;
     const auto cell = std::move(item->cell);
     const bool delivered = deliver(
-        *this, token_of(item->ticket),
+        *this, stamp_of(item->ticket),
         [&](Delivery& d) {
           const OutcomeDelivery scope(d);
           emit_settled(item->ticket, cell, d);
@@ -109,7 +109,5 @@ void Gather::wants_elements() {
     }
   }
 }
-
-// ---- window -------------------------------------------------------------------------------------
 
 }  // namespace penstock::detail

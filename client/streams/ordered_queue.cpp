@@ -30,31 +30,28 @@ void OrderedQueue::push(TicketPtr ticket, CellPtr cell, std::uint64_t key) {
 void OrderedQueue::completed(std::uint64_t key) {
   {
     const MutexLock lock(mutex_);
-    // The end of the stream follows all elements.
-    const bool ended = !items_.empty() && items_.back().cell == nullptr;
     auto first = pending_.lower_bound({key, 0});
     while (first != pending_.end() && first->first.first == key && first->second.cell->settled()) {
-      items_.insert(ended ? std::prev(items_.end()) : items_.end(), std::move(first->second));
+      auto marks = items_.end();  // they follow all elements
+      while (marks != items_.begin() && std::prev(marks)->cell == nullptr) --marks;
+      items_.insert(marks, std::move(first->second));
       first = pending_.erase(first);
     }
   }
   look();
 }
 
-void OrderedQueue::push_mark(std::string value) {
-  {
-    const MutexLock lock(mutex_);
-    if (abandoned_) return;
-    items_.push_back({nullptr, std::make_shared<Cell>(Outcome{std::move(value), nullptr, {}}), {}, true});
-  }
-  look();
+void OrderedQueue::push_state(std::string value) {
+  append({nullptr, std::make_shared<Cell>(Outcome{std::move(value), nullptr, {}}), {}, {}, true});
 }
 
-void OrderedQueue::push_end(Delivery delivery) {
+void OrderedQueue::push_mark(Mark mark, Delivery delivery) { append({nullptr, nullptr, std::move(delivery), mark}); }
+
+void OrderedQueue::append(Item item) {
   {
     const MutexLock lock(mutex_);
     if (abandoned_) return;
-    items_.push_back({nullptr, nullptr, std::move(delivery)});
+    items_.push_back(std::move(item));
   }
   look();
 }

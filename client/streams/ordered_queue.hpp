@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
@@ -25,9 +26,10 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
  public:
   struct Item {
     TicketPtr ticket;
-    CellPtr cell;       // null for the end of the stream
-    Delivery delivery;  // of the end
-    bool mark = false;  // added by push_mark(), not an element
+    CellPtr cell;       // null for a mark
+    Delivery delivery;  // of the mark
+    Mark mark = {};
+    bool is_state = false;  // added by push_state(), not an element
   };
 
   explicit OrderedQueue(std::function<void()> ready, Order order = Order::kArrival)
@@ -35,9 +37,10 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
 
   // `key` is used with Order::kKey only.
   void push(TicketPtr ticket, CellPtr cell, std::uint64_t key = 0);
-  void push_end(Delivery delivery);
+  // In the orders kKey and kCompletion, later elements may overtake a mark.
+  void push_mark(Mark mark, Delivery delivery);
   // Adds a value that is not an element and is returned in order.
-  void push_mark(std::string value);
+  void push_state(std::string value);
   std::optional<Item> pop();
 
   // Elements that have not been popped.
@@ -53,6 +56,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   std::vector<CellPtr> abandon();
 
  private:
+  void append(Item item);
   void completed(std::uint64_t key);
   void look();
   bool first_is_settled() const PENSTOCK_REQUIRES(mutex_);

@@ -79,14 +79,14 @@ void RemoteAccumulateNode::receive(RemoteElement element, Delivery&) {
   queue_->push(std::move(ticket), settle_later(port_, std::move(element), Want::kAnywhere));
 }
 
-void RemoteAccumulateNode::reset(std::string state) { queue_->push_mark(std::move(state)); }
+void RemoteAccumulateNode::reset(std::string state) { queue_->push_state(std::move(state)); }
 
 void RemoteAccumulateNode::set_name(std::string name) {
   port_->loop()->post(while_alive([this, name] { plan_ = renamed(port_, *plan_, name); }));
   NodeBase::set_name(std::move(name));
 }
 
-void RemoteAccumulateNode::end_now(Delivery& delivery) { queue_->push_end(delivery.hold()); }
+void RemoteAccumulateNode::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
 
 void RemoteAccumulateNode::pump() {
   while (!busy_ && collect()) run_batch();
@@ -99,7 +99,7 @@ bool RemoteAccumulateNode::collect() {
   while (batch_.size() < kBatchElements && bytes < kBatchBytes) {
     auto item = queue_->pop();
     if (!item) break;
-    if (item->mark) {
+    if (item->is_state) {
       (batch_.empty() ? state_ : next_state_) = std::string(item->cell->outcome().bytes());
       if (batch_.empty()) continue;
       break;
@@ -185,9 +185,9 @@ void RemoteAccumulateNode::finish_batch(std::exception_ptr error, AccumulateOutp
 }
 
 void RemoteAccumulateNode::pass_on(OrderedQueue::Item& item, RemoteElement element) {
-  if (!item.cell) return end_down(item.delivery);
+  if (!item.cell) return pass_down(item.mark, item.delivery);
   deliver(
-      *this, token_of(item.ticket), [&](Delivery& d) { push_down(std::move(element), d); }, [] {});
+      *this, stamp_of(item.ticket), [&](Delivery& d) { push_down(std::move(element), d); }, [] {});
 }
 
 // ---- keyed accumulate ---------------------------------------------------------------------------

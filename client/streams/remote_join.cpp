@@ -31,7 +31,7 @@ RemoteAssemble::RemoteAssemble(NodeContext context, std::shared_ptr<ScatterGate>
 RemoteAssemble::~RemoteAssemble() = default;
 
 void RemoteAssemble::push_value(CellPtr value, Delivery& delivery) {
-  push_down({room_->admit(delivery.token()), {}, std::move(value), nullptr}, delivery);
+  push_down({room_->admit(delivery.stamp()), {}, std::move(value), nullptr}, delivery);
   room_->wait(delivery);
 }
 

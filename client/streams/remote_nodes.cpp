@@ -128,8 +128,8 @@ void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
       }));
 }
 
-void RemoteHopNode::end_now(Delivery& delivery) {
-  port_->loop()->post(while_alive([this, held = delivery.hold()]() mutable { end_down(held); }));
+void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
+  port_->loop()->post(while_alive([this, mark, held = delivery.hold()]() mutable { pass_down(mark, held); }));
 }
 
 // ---- settled ------------------------------------------------------------------------------------
@@ -147,7 +147,7 @@ void RemoteFlattenNode::emit_settled(const TicketPtr& ticket, const CellPtr& cel
     return push_down(RemoteElement{ticket, {}, failed_cell(std::move(error)), nullptr}, delivery);
   }
   for (auto& item : output.items) {
-    push_down(RemoteElement{room_->admit(delivery.token(), origin_of(ticket)), std::move(item), nullptr, nullptr},
+    push_down(RemoteElement{room_->admit(delivery.stamp(), origin_of(ticket)), std::move(item), nullptr, nullptr},
               delivery);
   }
   room_->wait(delivery);

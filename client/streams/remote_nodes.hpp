@@ -63,7 +63,7 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
 
   void receive(RemoteElement element, Delivery& delivery);
 
-  void end_now(Delivery& delivery) override;
+  void mark_now(Mark mark, Delivery& delivery) override;
 
  private:
   const PortPtr port_;
@@ -80,7 +80,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
 
   void receive(RemoteElement element, Delivery& delivery);
 
-  void end_now(Delivery& delivery) override;
+  void mark_now(Mark mark, Delivery& delivery) override;
 
   void report(NodeReport& report) const override;
 
@@ -141,7 +141,6 @@ class RemoteSettledNode : public BeforeLocal, public RemoteOutlet {
 
  private:
   void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override;
-  void emit_end(Delivery& delivery) override { end_down(delivery); }
 };
 
 // Makes one element for each value in the output of flatten_stage().
@@ -153,7 +152,6 @@ class RemoteFlattenNode : public InOrder, public RemoteOutlet {
 
  private:
   void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override;
-  void emit_end(Delivery& delivery) override { end_down(delivery); }
 
   const std::shared_ptr<Room> room_;
 };
@@ -176,7 +174,6 @@ class RemoteKeyNode : public BeforeLocal, public Outlet<KeyedElement> {
 
  private:
   void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override;
-  void emit_end(Delivery& delivery) override { end_down(delivery); }
 };
 
 // Makes one value of the elements of a window.
@@ -191,7 +188,6 @@ class RemoteAssembleVector : public RemoteAssemble, public Receiver<RemoteAssemb
     for (const Part& part : parts) all.add(element_of(part));
     push_value(all.take(), delivery);
   }
-  void end_now(Delivery& delivery) override { end_down(delivery); }
 
  private:
   static const RemoteElement& element_of(const RemoteElement& element) { return element; }

@@ -44,7 +44,7 @@ Scatter::Scatter(NodeContext context, const Client& client, const ScatterOptions
       gate_(ScatterGate::create(
           limits_of(options), client.port(), graph(),
           [this](RemoteElement&& element, Delivery& delivery) { push_down(std::move(element), delivery); },
-          [this](Delivery& delivery) { end_down(delivery); },
+          [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
           [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); })) {
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
@@ -69,7 +69,7 @@ void Scatter::enter(Payload value, const std::string& key, std::any element, Del
   gate_->enter(std::move(value), std::move(origin), delivery);
 }
 
-void Scatter::end(Delivery& delivery) { gate_->end(delivery); }
+void Scatter::enter(Mark mark, Delivery& delivery) { gate_->enter(mark, delivery); }
 
 // ---- the stream ---------------------------------------------------------------------------------
 

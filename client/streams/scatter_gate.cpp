@@ -1,5 +1,6 @@
 #include "client/streams/scatter_gate.hpp"
 
+#include <optional>
 #include <utility>
 
 #include "client/core/in_flight.hpp"
@@ -17,30 +18,30 @@ constexpr std::size_t kMostOfOneWorker = 2048;
 
 class Ticket {
  public:
-  Ticket(std::shared_ptr<Gate> gate, std::size_t bytes, Origin origin, Token token)
-      : gate_(std::move(gate)), bytes_(bytes), origin_(std::move(origin)), token_(std::move(token)) {}
+  Ticket(std::shared_ptr<Gate> gate, std::size_t bytes, Origin origin, Stamp stamp)
+      : gate_(std::move(gate)), bytes_(bytes), origin_(std::move(origin)), stamp_(std::move(stamp)) {}
   ~Ticket();
   void observe(Duration run, std::size_t result_bytes);
-  const Token& token() const { return token_; }
+  const Stamp& stamp() const { return stamp_; }
   const Origin& origin() const { return origin_; }
 
  private:
   std::shared_ptr<Gate> gate_;
   std::size_t bytes_;
   const Origin origin_;
-  Token token_;
+  Stamp stamp_;
 };
 
 namespace {
 
 class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate> {
  public:
-  Gate(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, End end, InCycle in_cycle)
+  Gate(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass, InCycle in_cycle)
       : port_(std::move(port)),
         loop_(port_->loop()),
         graph_(std::move(graph)),
         push_(std::move(push)),
-        end_(std::move(end)),
+        pass_(std::move(pass)),
         in_cycle_(std::move(in_cycle)),
         in_flight_({limits.elements, limits.bytes}) {}
 
@@ -52,7 +53,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         if (waiting_.empty()) blocked_.since = Clock::now();
         const bool waits = may_wait(delivery);
         waiting_.push_back(
-            {std::move(bytes), std::move(origin), waits ? delivery.hold() : Delivery(delivery.token()), false});
+            {std::move(bytes), std::move(origin), waits ? delivery.hold() : Delivery(delivery.stamp()), {}});
         return;
       }
       passing_ = true;
@@ -62,24 +63,24 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     pass_waiting();
   }
 
-  void end(Delivery& delivery) override {
+  void enter(Mark mark, Delivery& delivery) override {
     {
       const MutexLock lock(mutex_);
       if (passing_ || !waiting_.empty()) {
         if (waiting_.empty()) blocked_.since = Clock::now();
-        waiting_.push_back({{}, {}, delivery.hold(), true});
+        waiting_.push_back({{}, {}, delivery.hold(), mark});
         return;
       }
     }
-    end_(delivery);
+    pass_(mark, delivery);
   }
 
-  TicketPtr admit(Token token, Origin origin) override {
+  TicketPtr admit(Stamp stamp, Origin origin) override {
     {
       const MutexLock lock(mutex_);
       take(0);
     }
-    return std::make_shared<Ticket>(shared_from_this(), 0, std::move(origin), std::move(token));
+    return std::make_shared<Ticket>(shared_from_this(), 0, std::move(origin), std::move(stamp));
   }
 
   void set_max_in_flight(std::size_t elements) override {
@@ -106,14 +107,14 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     const Clock::time_point now = Clock::now();
     const MutexLock lock(mutex_);
     const std::uint64_t finished = entered_ - in_flight_.elements();
-    while (!marks_.empty() && marks_.front().entered <= finished) marks_.pop_front();
+    while (!counts_.empty() && counts_.front().entered <= finished) counts_.pop_front();
     const auto ns = [now](Clock::time_point since) {
       return static_cast<std::uint64_t>(std::chrono::nanoseconds(now - since).count());
     };
     InFlightReport report{in_flight_.elements(), in_flight_.capacity(), finished, blocked_.ns};
     if (!waiting_.empty()) report.blocked_ns += ns(blocked_.since);
-    if (!marks_.empty()) report.oldest_ns = ns(marks_.front().at);
-    if (marks_.empty() || marks_.back().entered < entered_) marks_.push_back({now, entered_});
+    if (!counts_.empty()) report.oldest_ns = ns(counts_.front().at);
+    if (counts_.empty() || counts_.back().entered < entered_) counts_.push_back({now, entered_});
     return report;
   }
 
@@ -145,7 +146,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     Payload bytes;
     Origin origin;
     Delivery delivery;
-    bool end;
+    std::optional<Mark> mark;  // instead of an element
   };
 
   // Whether this emit may wait for a slot. If an outcome brings its own scatter more elements, it
@@ -160,7 +161,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   // elements and not once for each.
   bool may_pass() const PENSTOCK_REQUIRES(mutex_) {
     if (full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4) return false;
-    return waiting_.front().end || in_flight_.has_room(waiting_.front().bytes.size());
+    return waiting_.front().mark || in_flight_.has_room(waiting_.front().bytes.size());
   }
 
   void take(std::size_t bytes) PENSTOCK_REQUIRES(mutex_) {
@@ -171,7 +172,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   }
 
   void let_in(Payload bytes, Origin origin, Delivery& delivery) {
-    auto ticket = std::make_shared<Ticket>(shared_from_this(), bytes.size(), std::move(origin), delivery.token());
+    auto ticket = std::make_shared<Ticket>(shared_from_this(), bytes.size(), std::move(origin), delivery.stamp());
     push_({std::move(ticket), std::move(bytes), nullptr, nullptr}, delivery);
   }
 
@@ -198,10 +199,10 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         if (waiting_.empty()) {
           blocked_.ns += static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - blocked_.since).count());
         }
-        if (!next.end) take(next.bytes.size());
+        if (!next.mark) take(next.bytes.size());
       }
-      if (next.end) {
-        end_(next.delivery);
+      if (next.mark) {
+        pass_(*next.mark, next.delivery);
       } else {
         let_in(std::move(next.bytes), std::move(next.origin), next.delivery);
       }
@@ -212,7 +213,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   const std::shared_ptr<Loop> loop_;
   const Shared<Graph> graph_;
   const Push push_;
-  const End end_;
+  const Pass pass_;
   const InCycle in_cycle_;
 
   mutable Mutex mutex_;
@@ -225,13 +226,13 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   // For report():
   using Clock = std::chrono::steady_clock;
-  struct Mark {
+  struct Count {
     Clock::time_point at;
     std::uint64_t entered;  // by then
   };
   std::uint64_t entered_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // elements
   // Of earlier calls, if elements that had entered by then are still in flight.
-  std::deque<Mark> marks_ PENSTOCK_GUARDED_BY(mutex_);
+  std::deque<Count> counts_ PENSTOCK_GUARDED_BY(mutex_);
   struct Blocked {
     Clock::time_point since;  // while an emit() waits
     std::uint64_t ns = 0;     // of earlier waits
@@ -245,14 +246,14 @@ constinit thread_local const Delivery* OutcomeDelivery::current = nullptr;
 
 // Releases the token first. When drain() returns because this slot is free, no token may be left.
 Ticket::~Ticket() {
-  token_ = {};
+  stamp_ = {};
   gate_->leave(bytes_);
 }
 void Ticket::observe(Duration run, std::size_t result_bytes) { gate_->observe(run, result_bytes); }
 
-const Token& token_of(const TicketPtr& ticket) {
-  static const Token none;
-  return ticket ? ticket->token() : none;
+const Stamp& stamp_of(const TicketPtr& ticket) {
+  static const Stamp none;
+  return ticket ? ticket->stamp() : none;
 }
 
 const Origin& origin_of(const TicketPtr& ticket) {
@@ -263,21 +264,21 @@ const Origin& origin_of(const TicketPtr& ticket) {
 void observe(const TicketPtr& ticket, const Outcome& outcome) {
   if (!ticket) return;
   ticket->observe(outcome.run, outcome.bytes().size());
-  if (outcome.error && is_outage(outcome.error)) ticket->token().mark_not_done();
+  if (outcome.error && is_outage(outcome.error)) ticket->stamp().token.mark_not_done();
 }
 
 std::shared_ptr<ScatterGate> ScatterGate::create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push,
-                                                 End end, InCycle in_cycle) {
-  return std::make_shared<Gate>(limits, std::move(port), std::move(graph), std::move(push), std::move(end),
+                                                 Pass pass, InCycle in_cycle) {
+  return std::make_shared<Gate>(limits, std::move(port), std::move(graph), std::move(push), std::move(pass),
                                 std::move(in_cycle));
 }
 
-TicketPtr Room::admit(Token token, Origin origin) {
+TicketPtr Room::admit(Stamp stamp, Origin origin) {
   {
     const MutexLock lock(mutex_);
     ++made_;
   }
-  TicketPtr ticket = gate_->admit(std::move(token), std::move(origin));
+  TicketPtr ticket = gate_->admit(std::move(stamp), std::move(origin));
   Ticket* const the_same = ticket.get();
   return {the_same, [ticket = std::move(ticket), room = shared_from_this()](Ticket*) mutable {
             ticket.reset();

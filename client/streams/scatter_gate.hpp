@@ -13,6 +13,7 @@
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 
@@ -43,19 +44,19 @@ struct GateLimits {
 class ScatterGate {
  public:
   using Push = std::function<void(RemoteElement&&, Delivery&)>;
-  using End = std::function<void(Delivery&)>;
+  using Pass = std::function<void(Mark, Delivery&)>;
   using InCycle = std::function<bool()>;
 
-  // `push` and `end` refer to the node, which belongs to `graph`. in_cycle() returns whether elements can come back to
+  // `push` and `pass` refer to the node, which belongs to `graph`. in_cycle() returns whether elements can come back to
   // the node.
-  static std::shared_ptr<ScatterGate> create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, End end,
+  static std::shared_ptr<ScatterGate> create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass,
                                              InCycle in_cycle);
   virtual ~ScatterGate() = default;
 
   virtual void enter(Payload bytes, Origin origin, Delivery& delivery) = 0;
-  virtual void end(Delivery& delivery) = 0;
+  virtual void enter(Mark mark, Delivery& delivery) = 0;
   // Takes a slot for a result of elements that have entered before, even if the limit is reached.
-  virtual TicketPtr admit(Token token, Origin origin = {}) = 0;
+  virtual TicketPtr admit(Stamp stamp, Origin origin = {}) = 0;
   // Sets a fixed limit instead of the adaptive one.
   virtual void set_max_in_flight(std::size_t elements) = 0;
   // Lowers the limit to what one worker can queue, for tasks that only one worker may run.
@@ -76,7 +77,7 @@ class Room : public std::enable_shared_from_this<Room> {
   }
 
   // See ScatterGate::admit().
-  TicketPtr admit(Token token, Origin origin = {});
+  TicketPtr admit(Stamp stamp, Origin origin = {});
   // Makes the delivery of the current element wait if too many results are in flight.
   void wait(Delivery& delivery);
 

@@ -11,7 +11,7 @@ void Attempts::failed(std::exception_ptr error, std::any element, Delivery& deli
   for (unsigned failed = 1;; ++failed) {
     if (failed > node.retry().times) return node.give_up(std::move(error), std::move(element), delivery);
     if (node.retry().pause > Duration::zero()) {
-      waiting_.push_back({std::move(element), delivery.hold(), failed});
+      take(std::move(element), delivery, failed);
       return wait();
     }
     error = attempt(element, delivery);
@@ -19,14 +19,9 @@ void Attempts::failed(std::exception_ptr error, std::any element, Delivery& deli
   }
 }
 
-void Attempts::take(std::any element, Delivery& delivery) {
-  waiting_.push_back({std::move(element), delivery.hold(), 0});
-}
-
-bool Attempts::hold_back_end(Delivery& delivery) {
-  if (waiting_.empty()) return false;
-  waiting_.push_back({std::nullopt, delivery.hold(), 0});
-  return true;
+void Attempts::take(std::any element, Delivery& delivery, unsigned failed) {
+  waiting_.push_back({std::move(element), delivery.hold(), failed});
+  backlog_.entered();
 }
 
 std::exception_ptr Attempts::attempt(const std::any& element, Delivery& delivery) {
@@ -41,19 +36,15 @@ void Attempts::wait() {
 
 void Attempts::go_on() {
   NodeBase& node = inlet_.node();
-  while (!waiting_.empty()) {
+  do {
     Item& item = waiting_.front();
-    if (item.element) {
-      if (auto error = attempt(*item.element, item.delivery)) {
-        if (++item.failed <= node.retry().times) return wait();
-        node.give_up(std::move(error), std::move(*item.element), item.delivery);
-      }
-    } else {
-      inlet_.end_now(item.delivery);
+    if (auto error = attempt(item.element, item.delivery)) {
+      if (++item.failed <= node.retry().times) return wait();
+      node.give_up(std::move(error), std::move(item.element), item.delivery);
     }
     const Item done = std::move(item);  // destroyed last, because that may complete an emit(), which may emit again
     waiting_.pop_front();
-  }
+  } while (backlog_.left([this](Mark mark, Delivery& delivery) { inlet_.mark_now(mark, delivery); }));
 }
 
 }  // namespace penstock::detail

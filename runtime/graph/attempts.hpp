@@ -5,9 +5,8 @@
 #include <any>
 #include <deque>
 #include <exception>
-#include <optional>
 
-#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/graph/backlog.hpp"
 
 namespace penstock::detail {
 
@@ -24,19 +23,18 @@ class Attempts {
   Attempts(Upstreams& inlet, Receive receive) : inlet_(inlet), receive_(receive) {}
 
   // Whether any element waits.
-  bool busy() const { return !waiting_.empty(); }
+  bool busy() const { return !backlog_.empty(); }
 
   // Call it after the first attempt of an element failed. Must not be busy().
   void failed(std::exception_ptr error, std::any element, Delivery& delivery);
   // Queues an element after those that wait.
-  void take(std::any element, Delivery& delivery);
-  // Returns true if elements wait. Then the end of the stream is queued after them, and arrives through
-  // Upstreams::end_now().
-  bool hold_back_end(Delivery& delivery);
+  void take(std::any element, Delivery& delivery, unsigned failed = 0);
+  // The same for a mark, which then arrives through Upstreams::mark_now(). Must be busy().
+  void keep(Mark mark, Delivery& delivery) { backlog_.keep(mark, delivery); }
 
  private:
   struct Item {
-    std::optional<std::any> element;  // empty: the end of the stream
+    std::any element;
     Delivery delivery;
     unsigned failed;
   };
@@ -48,6 +46,7 @@ class Attempts {
   Upstreams& inlet_;
   const Receive receive_;
   std::deque<Item> waiting_;  // the first waits for its pause, the others for the first
+  Backlog backlog_{Backlog::End::kInTurn};
 };
 
 }  // namespace penstock::detail

@@ -56,9 +56,9 @@ void InHand::push(NodeBase& node, Delivery& delivery, absl::FunctionRef<void(Del
 OneByOne::OneByOne() = default;
 OneByOne::~OneByOne() = default;
 
-bool OneByOne::deliver(NodeBase& node, Token token, absl::FunctionRef<void(Delivery&)> push, Method then) {
+bool OneByOne::deliver(NodeBase& node, Stamp stamp, absl::FunctionRef<void(Delivery&)> push, Method then) {
   busy_ = true;
-  const bool delivered = detail::deliver(node, in_hand_, std::move(token), push, [this, then] {
+  const bool delivered = detail::deliver(node, in_hand_, std::move(stamp), push, [this, then] {
     over();
     then();
   });

@@ -7,7 +7,7 @@ namespace penstock::detail {
 struct Delivery::Rounds {
   struct Round {
     Push push;
-    Token token;
+    Stamp stamp;
   };
   std::deque<Round> waiting;
 };
@@ -16,7 +16,7 @@ Delivery Delivery::hold() {
   if (state_ == nullptr) state_ = new State;
   state_->held.store(true, std::memory_order_relaxed);
   state_->holders.fetch_add(1, std::memory_order_relaxed);
-  Delivery held(token_);
+  Delivery held(stamp());
   held.state_ = state_;
   return held;
 }
@@ -39,7 +39,7 @@ void Delivery::release() {
 void Delivery::add_round(Push push) {
   if (state_ == nullptr) state_ = new State;
   if (!state_->rounds) state_->rounds.reset(new Rounds);
-  state_->rounds->waiting.push_back({std::move(push), token_});
+  state_->rounds->waiting.push_back({std::move(push), stamp()});
 }
 
 void Delivery::run_all_rounds() {
@@ -47,7 +47,7 @@ void Delivery::run_all_rounds() {
   while (!rounds.empty()) {
     auto round = std::move(rounds.front());
     rounds.pop_front();
-    const WithToken own(*this, std::move(round.token));
+    const WithStamp own(*this, std::move(round.stamp));
     round.push(*this);
   }
   state_->rounds.reset();

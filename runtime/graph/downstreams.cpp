@@ -198,10 +198,12 @@ bool Downstreams::update_listening() {
   return anybody_listens_.exchange(anybody) != anybody;
 }
 
-void Downstreams::end(Delivery& delivery, OutletBase& outlet) {
-  if (ended_.exchange(true)) return;
-  each([&](Upstreams& inlet, bool, bool) { inlet.end(delivery); });
-  tell_sources(outlet);
+void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
+  if (mark.is_end() ? ended_.exchange(true) : ended_.load()) return;
+  each([&](Upstreams& inlet, bool, bool closes_cycle) {
+    if (mark.is_end() || !closes_cycle) inlet.pass(mark, delivery);
+  });
+  if (mark.is_end()) tell_sources(outlet);
 }
 
 void Downstreams::Several::add(Upstreams* inlet, bool counted) {
@@ -338,9 +340,21 @@ void Upstreams::add_dead_letter_of(NodeBase& node) { more().dead_letters_of.inse
 
 void Upstreams::remove_dead_letter_of(NodeBase& node) { more_->dead_letters_of.erase(&node); }
 
-void Upstreams::all_ended(Delivery& delivery) {
-  if (!attempts_ || !attempts_->hold_back_end(delivery)) end_now(delivery);
+void Upstreams::pass(Mark mark, Delivery& delivery) {
+  if (!mark.is_end() || ++ended_ == upstreams_) pass_after_retries(mark, delivery);
 }
+
+void Upstreams::pass_after_retries(Mark mark, Delivery& delivery) {
+  if (attempts_ && attempts_->busy()) return attempts_->keep(mark, delivery);
+  mark_now(mark, delivery);
+}
+
+void Upstreams::mark_now(Mark mark, Delivery& delivery) {
+  if (mark.is_end()) return end_now(delivery);
+  node().pass_down(mark, delivery);
+}
+
+void Upstreams::end_now(Delivery& delivery) { node().pass_down(kEndMark, delivery); }
 
 void Upstreams::take_carefully(const AnyElement& element, Delivery& delivery) noexcept {
   try {
@@ -363,7 +377,7 @@ std::exception_ptr Upstreams::attempt(decltype(AnyElement::push) push, const std
 void Upstreams::end_if_all_had_ended() {
   if (upstreams_ > 0) return;
   run_on_behalf_of_nobody(node(), [this](Delivery& delivery) {
-    if (upstreams_ == 0) all_ended(delivery);  // otherwise a stream has been connected since
+    if (upstreams_ == 0) pass_after_retries(kEndMark, delivery);  // otherwise a stream has been connected since
   });
 }
 

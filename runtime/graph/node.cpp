@@ -148,6 +148,10 @@ ErrorPolicy::Retry NodeBase::retry() const {
   return {care->retry_times, care->retry_pause};
 }
 
+void NodeBase::pass_down(Mark mark, Delivery& delivery) {
+  if (auto* const outlet = dynamic_cast<OutletBase*>(this)) outlet->downstreams().pass(mark, delivery, *outlet);
+}
+
 void NodeBase::handle_error(std::exception_ptr error, Delivery& delivery) {
   if (const Care* care = care_.load(); care != nullptr && care->catcher != nullptr) {
     *care->catcher = std::move(error);

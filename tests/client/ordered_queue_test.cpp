@@ -49,7 +49,7 @@ TEST_F(OrderedQueueTest, AnnouncesOnceUntilItWasFoundEmpty) {
 
 TEST_F(OrderedQueueTest, ReturnsTheEndAfterTheElements) {
   auto a = push();
-  queue->push_end({});
+  queue->push_mark(kEndMark, {});
   EXPECT_EQ(pop(), "nothing");
   settle(a, "a");
   EXPECT_EQ(pop(), "a");
@@ -72,7 +72,7 @@ TEST_F(OrderedQueueTest, ByKeyWaitsForThoseOfTheSameKeyOnly) {
     cells.push_back(std::make_shared<Cell>());
     queue->push(nullptr, cells.back(), key);
   }
-  queue->push_end({});
+  queue->push_mark(kEndMark, {});
   EXPECT_EQ(queue->size(), 4u);
   settle(cells[2], "1b");
   EXPECT_EQ(pop(), "nothing");

@@ -3,7 +3,7 @@ penstock_test(nodes_test LABEL unit
   SOURCES
     accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
     delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp keyed_accumulate_test.cpp latest_test.cpp
-    map_test.cpp map_async_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
+    map_test.cpp map_async_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
     sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
     throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp

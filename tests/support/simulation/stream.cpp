@@ -54,7 +54,7 @@ void Stream::start() {
 void Stream::abandon() {
   if (next_ == spec_.elements) return;
   spec_.elements = next_;
-  queue_->push_end({});
+  queue_->push_mark(detail::kEndMark, {});
   for (Emitted& element : emitted_) cancel(element);
 }
 
@@ -98,7 +98,7 @@ void Stream::emit_one(std::string input) {
   if (environment_.random.chance(spec_.cancel_percent)) {
     after(environment_.random.between(Duration{0}, 4 * function_.mean_run), [this] { cancel_one(); });
   }
-  if (next_ == spec_.elements) queue_->push_end({});
+  if (next_ == spec_.elements) queue_->push_mark(detail::kEndMark, {});
 }
 
 Stream::LinkPtr Stream::first_link(std::string input) {

@@ -197,7 +197,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
     enter(encoded_payload(value), key, std::move(element), delivery);
   }
 
-  void end_now(Delivery& delivery) override { end(delivery); }
+  void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
 
  private:
   [[no_unique_address]] const Key key_;
@@ -219,7 +219,6 @@ class GatherNode : public Gather, public Outlet<T> {
     }
     this->push_down(std::move(*value), delivery);
   }
-  void emit_end(Delivery& delivery) override { this->end_down(delivery); }
 };
 
 }  // namespace detail

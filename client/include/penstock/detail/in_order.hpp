@@ -26,11 +26,10 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement> {
   void report(NodeReport& report) const override;
 
  protected:
-  void end_now(Delivery& delivery) override;
+  void mark_now(Mark mark, Delivery& delivery) override;
 
   // The cell has settled.
   virtual void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) = 0;
-  virtual void emit_end(Delivery& delivery) = 0;
 
   std::size_t in_flight() const;
 

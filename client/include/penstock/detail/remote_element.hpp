@@ -10,8 +10,8 @@
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/codec/payload.hpp"
 #include "penstock/detail/graph/passing.hpp"
+#include "penstock/detail/graph/stamp.hpp"
 #include "penstock/detail/task_port.hpp"
-#include "penstock/token.hpp"
 
 namespace penstock::detail {
 
@@ -41,8 +41,8 @@ inline bool is_dropped(const Outcome& outcome) {
   return !outcome.error && outcome.kept.empty() && outcome.bytes().empty();
 }
 
-// The token of the element that entered scatter().
-const Token& token_of(const TicketPtr& ticket);
+// The stamp of the element that entered scatter().
+const Stamp& stamp_of(const TicketPtr& ticket);
 
 // The data of a ticket about the element that entered scatter().
 struct Origin {

@@ -57,7 +57,6 @@ class RemoteAssembleTuple : public RemoteAssemble, public Receiver<RemoteAssembl
     detail::apply([&](const auto&... part) { (all.add(part), ...); }, parts);
     push_value(all.take(), delivery);
   }
-  void end_now(Delivery& delivery) override { end_down(delivery); }
 };
 
 template <class Tuple>

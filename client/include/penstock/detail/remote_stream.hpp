@@ -37,7 +37,7 @@ class Scatter : public NodeBase, public RemoteOutlet {
   // Passes an element to the gate, which limits how many are in flight. `key` is the encoded key, or empty. `element` is
   // the element itself if a dead-letter stream needs it.
   void enter(Payload value, const std::string& key, std::any element, Delivery& delivery);
-  void end(Delivery& delivery);
+  void enter(Mark mark, Delivery& delivery);
 
  private:
   std::shared_ptr<ScatterGate> gate_;

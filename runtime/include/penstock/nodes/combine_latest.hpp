@@ -55,7 +55,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
 
   template <std::size_t kIndex, class U>
   void receive(U&& value, Delivery& delivery) {
-    const Token before = std::get<kIndex>(latest_).set(std::forward<U>(value), delivery);
+    const Stamp before = std::get<kIndex>(latest_).set(std::forward<U>(value), delivery);
     if (causes_[kIndex]) emit(delivery, Indices{});
   }
 
@@ -81,9 +81,9 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   template <std::size_t... kIndex>
   void emit(Delivery& delivery, std::index_sequence<kIndex...>) {
     if (!(std::get<kIndex>(latest_).has_one(this->template port<kIndex>().deserted()) && ...)) return;
-    Token tokens;
-    ((tokens = Token::join(std::move(tokens), std::get<kIndex>(latest_).token)), ...);
-    const WithToken all(delivery, std::move(tokens));
+    Stamp stamps;
+    ((stamps = Stamp::join(std::move(stamps), std::get<kIndex>(latest_).stamp)), ...);
+    const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::tuple<T...>(*std::get<kIndex>(latest_).value...), delivery);
   }
 

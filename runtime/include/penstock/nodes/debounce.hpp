@@ -42,19 +42,13 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
   void receive(U&& value, Delivery& delivery) {
     T kept = keep<T>(std::forward<U>(value));
     due_ = this->loop()->now() + interval_;
-    if (!busy_) {
-      busy_ = true;
-      flight_ = Flight(this->graph());
-      arm();
-    }
-    newest_.set(std::move(kept), delivery.token());
+    if (!newest_ && backlog_.entered(this->graph())) arm();
+    newest_.set(std::move(kept), delivery.stamp());
   }
 
-  void end_now(Delivery& delivery) override {
-    if (!busy_) return this->end_down(delivery);
-    end_ = delivery.hold();
-    ended_ = true;
-    if (!armed_) return;
+  void mark_now(Mark mark, Delivery& delivery) override {
+    backlog_.pass(*this, mark, delivery);
+    if (!armed_ || backlog_.waiting_end() == nullptr) return;
     this->loop()->cancel(timer_);
     pump();
   }
@@ -68,29 +62,23 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
 
   void pump() {
     armed_ = false;
-    while (newest_) {
-      if (!ended_ && this->loop()->now() < due_) return arm();
-      const bool delivered = deliver(
-          *this, newest_.take_token(), [&](Delivery& d) { this->push_down(newest_.take(), d); },
-          method<&DebounceNode::pump>(this));
-      if (!delivered) return;
-    }
-    busy_ = false;
-    flight_ = {};
-    if (!ended_) return;
-    this->end_down(end_);
-    end_ = {};
+    const auto push = [this](Delivery& delivery) { this->push_down(newest_.take(), delivery); };
+    do {
+      if (backlog_.waiting_end() == nullptr && this->loop()->now() < due_) return arm();
+      if (newest_ && !deliver(*this, newest_.take_stamp(), push, method<&DebounceNode::delivered>(this))) return;
+    } while (backlog_.left(*this));
+  }
+
+  void delivered() {
+    if (backlog_.left(*this)) pump();
   }
 
   const Duration interval_;
   Newest<T> newest_;
   TimePoint due_{};  // when the newest element may leave
-  bool busy_ = false;
   bool armed_ = false;
   Loop::Timer timer_;
-  Flight flight_;
-  bool ended_ = false;
-  Delivery end_;
+  Backlog backlog_;  // an element that replaces another one takes its position
 };
 
 }  // namespace detail

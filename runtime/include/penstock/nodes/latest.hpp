@@ -34,46 +34,32 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
     this->need_loop(loop);
   }
 
+  // Delivers from a separate callback, so that emit() does not wait for the delivery.
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    newest_.set(keep<T>(std::forward<U>(value)), delivery.token());
-    wake();
+    T kept = keep<T>(std::forward<U>(value));
+    if (!newest_ && backlog_.entered(this->graph())) {
+      this->loop()->post(this->while_alive(method<&LatestNode::pump>(this)));
+    }
+    newest_.set(std::move(kept), delivery.stamp());
   }
 
-  void end_now(Delivery& delivery) override {
-    if (!busy_) return this->end_down(delivery);
-    end_ = delivery.hold();
-    ended_ = true;
-  }
+  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
 
  private:
-  // Delivers from a separate callback, so that emit() does not wait for the delivery.
-  void wake() {
-    if (busy_) return;
-    busy_ = true;
-    flight_ = Flight(this->graph());
-    this->loop()->post(this->while_alive(method<&LatestNode::pump>(this)));
+  void pump() {
+    const auto push = [this](Delivery& delivery) { this->push_down(newest_.take(), delivery); };
+    do {
+      if (newest_ && !deliver(*this, newest_.take_stamp(), push, method<&LatestNode::delivered>(this))) return;
+    } while (backlog_.left(*this));
   }
 
-  void pump() {
-    while (newest_) {
-      const bool delivered = deliver(
-          *this, newest_.take_token(), [&](Delivery& d) { this->push_down(newest_.take(), d); },
-          method<&LatestNode::pump>(this));
-      if (!delivered) return;
-    }
-    busy_ = false;
-    flight_ = {};
-    if (!ended_) return;
-    this->end_down(end_);
-    end_ = {};
+  void delivered() {
+    if (backlog_.left(*this)) pump();
   }
 
   Newest<T> newest_;
-  bool busy_ = false;
-  Flight flight_;
-  bool ended_ = false;
-  Delivery end_;
+  Backlog backlog_;  // an element that replaces another one takes its position
 };
 
 }  // namespace detail

@@ -23,6 +23,7 @@
 
 #include <deque>
 
+#include "penstock/detail/graph/backlog.hpp"
 #include "penstock/detail/nodes/awaited_call.hpp"
 #include "penstock/detail/sources/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
@@ -59,22 +60,17 @@ class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    queue_.push_back({keep<T>(std::forward<U>(value)), delivery.hold(), false});
-    if (queue_.size() == 1) run_front();
+    queue_.push_back({keep<T>(std::forward<U>(value)), delivery.hold()});
+    if (backlog_.entered()) run_front();
   }
 
-  void end_now(Delivery& delivery) override {
-    if (queue_.empty()) {
-      this->end_down(delivery);
-    } else {
-      queue_.push_back({std::nullopt, delivery.hold(), true});
-    }
-  }
+  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
 
   // The running function still uses its argument.
   void dismantle() override {
     while (queue_.size() > 1) queue_.pop_back();
     if (!queue_.empty()) queue_.front().delivery = {};
+    backlog_.abandon();
   }
 
   NodeBase::Holdup holdup() const override {
@@ -84,16 +80,11 @@ class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
 
  private:
   struct Item {
-    std::optional<T> value;
+    T value;
     Delivery delivery;
-    bool end;
   };
 
   void run_front() {
-    while (!queue_.empty() && queue_.front().end) {
-      this->end_down(queue_.front().delivery);
-      queue_.pop_front();
-    }
     auto self = this->life()->pin();
     if (queue_.empty() || !self) return;
     // Keeps the graph and the node, which owns the function and its argument, while the coroutine runs.
@@ -108,19 +99,20 @@ class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
     if (error) this->graph()->report(std::move(error));
     const Delivery done = std::move(queue_.front().delivery);  // released last: its emit() may emit again
     queue_.pop_front();
-    run_front();
+    if (backlog_.left(*this)) run_front();
   }
 
   static asio::awaitable<void> run_function(AwaitingNode* self) {
     Item& item = self->queue_.front();
-    auto error = co_await self->call_.run(*self, *item.value, [&]([[maybe_unused]] auto&&... result) {
+    auto error = co_await self->call_.run(*self, item.value, [&]([[maybe_unused]] auto&&... result) {
       if constexpr (!std::is_same_v<Out, Nothing>) self->push_down(std::move(result)..., item.delivery);
     });
-    if (error) self->give_up(std::move(error), self->call_.element(*self, *item.value), item.delivery);
+    if (error) self->give_up(std::move(error), self->call_.element(*self, item.value), item.delivery);
   }
 
   const AwaitedCall<T, R> call_;
   std::deque<Item> queue_;
+  Backlog backlog_{Backlog::End::kInTurn};
 };
 
 }  // namespace detail

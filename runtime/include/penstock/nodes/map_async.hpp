@@ -50,27 +50,22 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    items_.push_back({keep<T>(std::forward<U>(value)), delivery.token(), {}, {}, {}, false});
+    items_.push_back({keep<T>(std::forward<U>(value)), delivery.stamp(), {}, {}, {}, false});
     if (!in_hand_.includes(delivery)) items_.back().delivery = delivery.hold();
-    if (items_.size() == 1) flight_ = Flight(this->graph());
+    backlog_.entered(this->graph());
     start_functions();
   }
 
-  void end_now(Delivery& delivery) override {
-    if (items_.empty()) return this->end_down(delivery);
-    end_ = delivery.hold();
-    ended_ = true;
-  }
+  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
 
   // The running functions still use their arguments.
   void dismantle() override {
     while (items_.size() > started_) items_.pop_back();
     for (Item& item : items_) {
       item.delivery = {};
-      item.token = {};
+      item.stamp = {};
     }
-    end_ = {};
-    flight_ = {};
+    backlog_.abandon();
   }
 
   NodeBase::Holdup holdup() const override {
@@ -83,7 +78,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
  private:
   struct Item {
     T value;
-    Token token;
+    Stamp stamp;
     Delivery delivery;  // of the emit() that waits until the function starts
     std::optional<R> result;
     std::exception_ptr error;
@@ -118,7 +113,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     sending_ = true;
     while (!items_.empty() && items_.front().done) {
       const bool delivered = deliver(
-          *this, in_hand_, std::move(items_.front().token),
+          *this, in_hand_, std::move(items_.front().stamp),
           [this](Delivery& delivery) { send(items_.front(), delivery); },
           [this] {
             leave();
@@ -129,11 +124,6 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
       leave();
     }
     sending_ = false;
-    if (!items_.empty()) return;
-    flight_ = {};
-    if (!ended_) return;
-    this->end_down(end_);
-    end_ = {};
   }
 
   void send(Item& item, Delivery& delivery) {
@@ -149,6 +139,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
     items_.pop_front();
     --started_;
     start_functions();
+    backlog_.left(*this);
   }
 
   const std::size_t parallelism_;
@@ -157,9 +148,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
   std::size_t started_ = 0;  // how many of them, from the front, have a running or finished function
   InHand in_hand_;
   bool sending_ = false;
-  Flight flight_;
-  bool ended_ = false;
-  Delivery end_;
+  Backlog backlog_;
 };
 
 }  // namespace detail

@@ -46,14 +46,11 @@ class RateLimitNode : public Operator<RateLimitNode<T>, T, T> {
       return;
     }
     waiting_.push_back({keep<T>(std::forward<U>(value)), delivery.hold()});
+    backlog_.entered();
     arm();
   }
 
-  void end_now(Delivery& delivery) override {
-    if (waiting_.empty()) return this->end_down(delivery);
-    end_ = delivery.hold();
-    ended_ = true;
-  }
+  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
 
   NodeBase::Holdup holdup() const override {
     if (waiting_.empty()) return {};
@@ -79,18 +76,14 @@ class RateLimitNode : public Operator<RateLimitNode<T>, T, T> {
     Delivery delivery = std::move(front.front().delivery);
     next_ = this->loop()->now() + interval_;
     guarded(*this, delivery, [&] { this->push_down(T(std::move(front.front().value)), delivery); });
-    if (!waiting_.empty()) return arm();
-    if (!ended_) return;
-    this->end_down(end_);
-    end_ = {};
+    if (backlog_.left(*this)) arm();
   }
 
   const Duration interval_;
   TimePoint next_ = TimePoint::min();
   std::list<Item> waiting_;  // one for each emit() that waits; an empty list uses no memory
   bool armed_ = false;
-  bool ended_ = false;
-  Delivery end_;
+  Backlog backlog_;
 };
 
 }  // namespace detail

@@ -39,7 +39,6 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/batch.hpp"
-#include "penstock/detail/owned.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -69,21 +68,19 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   void receive(U&& value, Delivery& delivery) {
     const bool was_empty = window_.size() == 0;
     if (!window_.add(*this, std::forward<U>(value), delivery)) return;
+    if (was_empty) backlog_.entered(this->graph());
     if (window_.size() == limit_) return send_now(delivery);
-    if (was_empty) flight_ = Flight(this->graph());
     windows_.wait_while_busy(delivery);
-    if (finished_ || !ended_) arm();
+    if (!ended_ || backlog_.waiting_end() == nullptr) arm();
   }
 
-  void end_now(Delivery& delivery) override {
-    if (armed_) this->loop()->cancel(timer_);
-    armed_ = false;
-    ended_ = true;
-    if (windows_.busy()) {
-      end_.reset(new Delivery(delivery.hold()));
-    } else {
-      finish(delivery);
+  void mark_now(Mark mark, Delivery& delivery) override {
+    if (mark.is_end()) {
+      if (std::exchange(armed_, false)) this->loop()->cancel(timer_);
+      ended_ = true;
     }
+    backlog_.pass(*this, mark, delivery);
+    if (!windows_.busy()) send_before_end();
   }
 
  private:
@@ -118,8 +115,8 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   void emit_window() {
+    if (window_.size() == 0) backlog_.entered();
     Batch<T> window = window_.take();
-    const auto flight = std::move(flight_);
     const bool delivered = windows_.deliver(
         *this, std::move(window.token), [&](Delivery& d) { this->push_down(std::move(window.elements), d); },
         method<&TimedWindowNode::delivered_now>(this));
@@ -127,24 +124,28 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   void delivered_now() {
-    if (!ended_) return;
-    if (!finished_) return finish(*end_);
-    arm_if_needed();
+    send_before_end();
+    left();
+  }
+
+  // The end of the stream does not wait for the timer.
+  void send_before_end() {
+    Delivery* const end = ended_ ? backlog_.waiting_end() : nullptr;
+    if (end != nullptr && window_.size() > 0) send_now(*end);
   }
 
   void send_now(Delivery& delivery) {
-    const auto flight = std::move(flight_);
-    Batch<T> window = window_.take();
-    const WithToken all(delivery, std::move(window.token));
-    this->push_down(std::move(window.elements), delivery);
+    {
+      Batch<T> window = window_.take();
+      const WithToken all(delivery, std::move(window.token));
+      this->push_down(std::move(window.elements), delivery);
+    }
+    left();
   }
 
-  void finish(Delivery& delivery) {
-    finished_ = true;
-    const auto flight = std::move(flight_);
-    if (window_.size() > 0) send_now(delivery);
-    this->end_down(delivery);
-    end_.reset();
+  void left() {
+    backlog_.left(*this);
+    if (ended_) arm_if_needed();
   }
 
   const Duration interval_;
@@ -152,14 +153,12 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   TimePoint next_{};         // the end of the current window or, between windows, of the last one
   Loop::Timer timer_;
   Elements window_;
-  Flight flight_;                           // while the window is not empty
-  Owned<Delivery> end_;                     // while the end of the stream waits for a window
+  Backlog backlog_{Backlog::End::kInTurn};  // counts windows
   [[no_unique_address]] OneByOne windows_;  // the members below use its padding
   const bool emit_empty_;
   const bool aligned_;  // windows end at multiples of the interval on the wall clock
   bool armed_ = false;
   bool ended_ = false;
-  bool finished_ = false;  // the end has been passed downstream
 };
 
 }  // namespace detail

@@ -115,13 +115,13 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     std::array<Delivery, sizeof...(Parts)> entered;  // released last: their emit() calls may emit again
     wait_.note_tuple();
     ((kSide == kIndex ? void() : std::get<kSide>(sides_).stand_in()), ...);
-    Token tokens = delivery.token();
-    ((tokens = Token::join(std::move(tokens), std::get<kSide>(sides_).take_token())), ...);
+    Stamp stamps = delivery.stamp();
+    ((stamps = Stamp::join(std::move(stamps), std::get<kSide>(sides_).take_stamp())), ...);
     Out out = [&]() -> Out {
       const Leave leave{*this, entered};  // takes one element from each side, even if a move throws
       return Out{take<kSide, kIndex>(std::forward<U>(value))...};
     }();
-    const WithToken all(delivery, std::move(tokens));
+    const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::move(out), delivery);
     end_if_over(delivery);
   }

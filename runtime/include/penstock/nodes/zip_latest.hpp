@@ -52,11 +52,11 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     if (over_) return;
     if constexpr (kIndex == 0) {
       if (all_have_one() && lossless_.empty()) {
-        return emit(std::forward<U>(value), delivery.token(), delivery);
+        return emit(std::forward<U>(value), delivery.stamp(), delivery);
       }
       lossless_.push(std::forward<U>(value), delivery, options_.maxsize, *this, wait_);
     } else {
-      const Token before = std::get<kIndex - 1>(latest_).set(std::forward<U>(value), delivery);
+      const Stamp before = std::get<kIndex - 1>(latest_).set(std::forward<U>(value), delivery);
       if (all_have_one()) emit_waiting(delivery);
     }
   }
@@ -108,14 +108,14 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     } emitting{emitting_ = true};
     while (!lossless_.empty()) {
       Delivery entered;  // released last: its emit() may emit again
-      const Token token = lossless_.take_token();
+      const Stamp stamp = lossless_.take_stamp();
       auto leave = [&] { entered = lossless_.pop(options_.maxsize); };
-      guarded(*this, delivery, [&] { emit_front(token, delivery, leave); });
+      guarded(*this, delivery, [&] { emit_front(stamp, delivery, leave); });
     }
   }
 
   template <class Leave>
-  void emit_front(const Token& token, Delivery& delivery, Leave leave) {
+  void emit_front(const Stamp& stamp, Delivery& delivery, Leave leave) {
     wait_.note_tuple();
     std::optional<T> value;
     try {
@@ -125,16 +125,16 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
       throw;
     }
     leave();
-    emit(std::move(*value), token, delivery);
+    emit(std::move(*value), stamp, delivery);
   }
 
   template <class U>
-  void emit(U&& value, const Token& token, Delivery& delivery) {
+  void emit(U&& value, const Stamp& stamp, Delivery& delivery) {
     detail::apply(
         [&](const auto&... latest) {
-          Token tokens = token;
-          ((tokens = Token::join(std::move(tokens), latest.token)), ...);
-          const WithToken all(delivery, std::move(tokens));
+          Stamp stamps = stamp;
+          ((stamps = Stamp::join(std::move(stamps), latest.stamp)), ...);
+          const WithStamp all(delivery, std::move(stamps));
           this->push_down(std::tuple<T, Others...>(std::forward<U>(value), *latest.value...), delivery);
         },
         latest_);

@@ -7,27 +7,11 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/backlog.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/owned.hpp"
 
 namespace penstock::detail {
-
-// Moves the value out of the first item of a queue with the given capacity. Items beyond the capacity hold the delivery
-// of a waiting emit(). Removing an item gives its slot to the first of them. The item is removed even if moving its
-// value throws.
-template <class Queue>
-auto take_front(Queue& queue, std::size_t capacity) {
-  struct Leave {
-    Queue& queue;
-    std::size_t capacity;
-    ~Leave() {
-      queue.pop_front();
-      if (queue.size() < capacity) return;
-      const Delivery entered = std::move(queue[capacity - 1].delivery);
-    }
-  } leave{queue, capacity};
-  return std::move(queue.front().value);
-}
 
 // Calls action() and applies the node's error policy if it throws.
 void guarded(NodeBase& node, Delivery& delivery, absl::FunctionRef<void()> action);
@@ -44,12 +28,12 @@ bool report_if_over(NodeBase& node, Delivery& delivery);
 // is in flight.
 void finish_later(NodeBase& node, Delivery delivery, absl::AnyInvocable<void()> then);
 
-// Calls push(delivery) for an element with this token. Errors go to the graph. Returns true if the delivery completed
+// Calls push(delivery) for an element with this stamp. Errors go to the graph. Returns true if the delivery completed
 // immediately. Otherwise calls then() later on the node's loop, unless the node was destroyed. Until then the element
 // is in flight.
 template <class Push, class Then>
-bool deliver(NodeBase& node, Token token, Push push, Then then) {
-  Delivery delivery(std::move(token));
+bool deliver(NodeBase& node, Stamp stamp, Push push, Then then) {
+  Delivery delivery(std::move(stamp));
   guarded(node, delivery, [&] { push(delivery); });
   if (report_if_over(node, delivery)) return true;
   finish_later(node, std::move(delivery), std::move(then));
@@ -72,8 +56,8 @@ class InHand {
 
 // The same, and `in_hand` identifies the delivery until it is complete.
 template <class Push, class Then>
-bool deliver(NodeBase& node, InHand& in_hand, Token token, Push push, Then then) {
-  Delivery delivery(std::move(token));
+bool deliver(NodeBase& node, InHand& in_hand, Stamp stamp, Push push, Then then) {
+  Delivery delivery(std::move(stamp));
   in_hand.push(node, delivery, [&](Delivery& same) { push(same); });
   if (report_if_over(node, delivery)) return true;
   finish_later(node, std::move(delivery), [&in_hand, then = std::move(then)]() mutable {
@@ -98,7 +82,7 @@ class OneByOne {
   }
 
   // Must not be busy(). Works like deliver(). then() runs after the waiting emits were released.
-  bool deliver(NodeBase& node, Token token, absl::FunctionRef<void(Delivery&)> push, Method then);
+  bool deliver(NodeBase& node, Stamp stamp, absl::FunctionRef<void(Delivery&)> push, Method then);
 
  private:
   void wait(Delivery& delivery);

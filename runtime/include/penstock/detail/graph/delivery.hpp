@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "penstock/detail/graph/stamp.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/owned.hpp"
-#include "penstock/token.hpp"
 
 namespace penstock::detail {
 
@@ -22,8 +22,8 @@ class Delivery {
   using Done = absl::AnyInvocable<void(std::exception_ptr)>;
 
   Delivery() = default;
-  // The delivery of an element that has this token.
-  explicit Delivery(Token token) : token_(std::move(token)) {}
+  // The delivery of an element that has this stamp or token.
+  explicit Delivery(Stamp stamp) : token_(std::move(stamp.token)) {}
   Delivery(Delivery&& other) noexcept : state_(std::exchange(other.state_, nullptr)), token_(std::move(other.token_)) {}
   Delivery& operator=(Delivery&& other) noexcept {
     if (this != &other) {
@@ -43,6 +43,7 @@ class Delivery {
 
   // The token of the element; usually empty.
   const Token& token() const { return token_; }
+  Stamp stamp() const { return token_; }
 
   // Stores the error for the emit() to throw. Only the first error counts.
   void fail(std::exception_ptr error);
@@ -129,6 +130,12 @@ class WithToken {
  private:
   Delivery& delivery_;
   Token before_;
+};
+
+// The same for the whole stamp, of an element that a node has stored.
+class WithStamp : WithToken {
+ public:
+  WithStamp(Delivery& delivery, Stamp stamp) : WithToken(delivery, std::move(stamp.token)) {}
 };
 
 }  // namespace penstock::detail

@@ -55,8 +55,9 @@ class Downstreams {
   template <class Visit>
   void each(Visit visit);
 
-  // Ends the stream; only the first call has an effect. Also stops sources whose elements nobody needs any more.
-  void end(Delivery& delivery, OutletBase& outlet);
+  // Passes the mark to all downstreams, unless the stream has ended. Only the end passes an edge that closes a cycle. It
+  // also stops sources whose elements nobody needs any more.
+  void pass(Mark mark, Delivery& delivery, OutletBase& outlet);
   bool ended() const { return ended_; }
 
  private:

@@ -12,6 +12,7 @@
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/graph/passing.hpp"
 #include "penstock/detail/owned.hpp"
 
@@ -37,10 +38,8 @@ class Upstreams {
   Upstreams(const Upstreams&) = delete;
   Upstreams& operator=(const Upstreams&) = delete;
 
-  // Call it when an upstream ends. The last end flushes the node and ends its own stream.
-  void end(Delivery& delivery) {
-    if (++ended_ == upstreams_) all_ended(delivery);
-  }
+  // Takes a mark from an upstream. The end reaches the node when all upstreams have ended.
+  void pass(Mark mark, Delivery& delivery);
   // For a new node. Ends the stream, on the node's thread, if all upstreams had ended before they were connected.
   void end_if_all_had_ended();
   // The number of upstreams that had not ended when they were connected. Thread-safe.
@@ -58,8 +57,10 @@ class Upstreams {
   // The node that owns this inlet.
   virtual NodeBase& node() = 0;
 
-  // Called at the end of the stream, after all retries.
-  virtual void end_now(Delivery&) = 0;
+  // Called when a mark reaches the node, after all retries. A node that stores elements overrides it: see Backlog. By
+  // default, the end goes to end_now(), and both pass their mark on.
+  virtual void mark_now(Mark mark, Delivery& delivery);
+  virtual void end_now(Delivery& delivery);
 
   // If the upstream ended before, `counted` is false. Removing an upstream never ends the inlet, because another
   // one may replace it.
@@ -101,7 +102,7 @@ class Upstreams {
 
  private:
   struct More;
-  void all_ended(Delivery& delivery);
+  void pass_after_retries(Mark mark, Delivery& delivery);
   More& more() PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<int> upstreams_{0};  // atomic, because any thread may call connect()

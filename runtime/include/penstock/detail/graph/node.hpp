@@ -94,6 +94,9 @@ class NodeBase {
   // Whether the policy needs the failed element, for a retry or a dead-letter stream. See runtime/graph/attempts.hpp.
   bool is_careful() const { return care_.load(std::memory_order_relaxed) != nullptr; }
 
+  // Passes a mark to the downstream nodes, if there are any.
+  void pass_down(Mark mark, Delivery& delivery);
+
   // Applies the node's error policy. Thread-safe.
   void handle_error(std::exception_ptr error, Delivery& delivery);
   // Applies the policy without another retry.
@@ -204,7 +207,7 @@ class OutletBase {
   bool disconnect(Upstreams* inlet) { return downstreams_.disconnect(inlet, *this); }
 
   // Passes the end of the stream on.
-  void end_down(Delivery& delivery) { downstreams_.end(delivery, *this); }
+  void end_down(Delivery& delivery) { downstreams_.pass(kEndMark, delivery, *this); }
 
   // Ends a source: it emits no more elements. Call end_down() afterwards. The first call only.
   void close();

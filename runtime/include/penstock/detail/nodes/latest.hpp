@@ -6,14 +6,13 @@
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/nodes/local_call.hpp"
-#include "penstock/token.hpp"
 
 namespace penstock::detail {
 
 template <class T>
 struct Latest {
   std::optional<T> value;
-  Token token;
+  Stamp stamp;
   bool ended = false;  // no more elements will come
 
   // Whether there is a value. An input that was disconnected before its first element gets a default value if possible.
@@ -24,11 +23,11 @@ struct Latest {
     return value.has_value();
   }
 
-  // Returns the token of the previous value. Destroy it last, because its callback may emit.
+  // Returns the stamp of the previous value. Destroy it last, because its token's callback may emit.
   template <class U>
-  Token set(U&& next, Delivery& delivery) {
+  Stamp set(U&& next, Delivery& delivery) {
     value = keep<T>(std::forward<U>(next));
-    return std::exchange(token, delivery.token());
+    return std::exchange(stamp, delivery.stamp());
   }
 };
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "penstock/token.hpp"
+#include "penstock/detail/graph/stamp.hpp"
 
 namespace penstock::detail {
 
@@ -14,12 +14,12 @@ class Newest {
   explicit operator bool() const { return value_.has_value(); }
 
   // Replaces the element. The old token is released last, because its callback may emit again.
-  void set(T value, Token token) {
-    const Token dropped = std::exchange(token_, std::move(token));
+  void set(T value, Stamp stamp) {
+    const Stamp dropped = std::exchange(stamp_, std::move(stamp));
     value_.emplace(std::move(value));
   }
 
-  Token take_token() { return std::exchange(token_, {}); }
+  Stamp take_stamp() { return std::exchange(stamp_, {}); }
 
   // Leaves this object empty, even if moving the value throws.
   T take() {
@@ -32,7 +32,7 @@ class Newest {
 
  private:
   std::optional<T> value_;
-  Token token_;
+  Stamp stamp_;
 };
 
 }  // namespace penstock::detail

@@ -7,7 +7,6 @@
 #include <deque>
 #include <exception>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -30,14 +29,14 @@ class SendingSink : public Operator<Derived, T, Nothing> {
  protected:
   struct Item {
     template <class U>
-    Item(Flight in_flight, U&& element, Token of_element)
-        : flight(std::move(in_flight)), value(keep<T>(std::forward<U>(element))), token(std::move(of_element)) {}
+    Item(Flight in_flight, U&& element, Stamp of_element)
+        : flight(std::move(in_flight)), value(keep<T>(std::forward<U>(element))), stamp(std::move(of_element)) {}
     // An element that still has its token is destroyed with the sink, before it has arrived or failed.
-    ~Item() { token.mark_not_done(); }
+    ~Item() { stamp.token.mark_not_done(); }
 
     Flight flight;  // destroyed last, so that all tokens are released when drain() returns
     T value;
-    Token token;
+    Stamp stamp;
     unsigned failed = 0;
   };
 
@@ -79,18 +78,17 @@ class SendingSink : public Operator<Derived, T, Nothing> {
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.token());
+    auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.stamp());
+    backlog_.entered();
     if (in_flight_ < max_in_flight_ && waiting_.empty()) return send_item(std::move(item));
     waiting_.push_back({std::move(item), delivery.hold()});
   }
 
-  void end_now(Delivery& delivery) override {
-    if (in_flight_ > 0 || !waiting_.empty()) end_ = delivery.hold();
-  }
+  void end_now(Delivery& delivery) override { backlog_.pass(*this, kEndMark, delivery); }
 
   void dismantle() override {
     waiting_.clear();
-    end_.reset();
+    backlog_.abandon();
   }
 
   NodeBase::Holdup holdup() const override {
@@ -147,36 +145,32 @@ class SendingSink : public Operator<Derived, T, Nothing> {
       return;
     }
     if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
+    if (error && ++item->failed <= this->retry().times) return send_again(std::move(item));
     --in_flight_;
-    if (error) {
-      failed(std::move(item), std::move(error));
-    } else {
-      item->token = {};
-    }
+    if (error) give_up_on(*item, std::move(error));
+    item->stamp = {};
     item.reset();
+    backlog_.left(*this);
     while (in_flight_ < max_in_flight_ && !waiting_.empty()) {
       auto next = std::move(waiting_.front());
       waiting_.pop_front();
       send_item(std::move(next.item));
     }
-    if (in_flight_ == 0 && waiting_.empty()) end_.reset();
   }
 
-  void failed(std::unique_ptr<Item> item, std::exception_ptr error) {
-    const ErrorPolicy::Retry retry = this->retry();
-    if (++item->failed <= retry.times) {
-      const auto pause = pause_after(retry.pause, item->failed);
-      ++in_flight_;
-      this->loop()->call_at(this->loop()->now() + pause, this->while_alive([this, item = std::move(item)]() mutable {
-        --in_flight_;
-        send_item(std::move(item));
-      }));
-      return;
-    }
-    Delivery delivery(std::move(item->token));
+  void send_again(std::unique_ptr<Item> item) {
+    const auto pause = pause_after(this->retry().pause, item->failed);
+    this->loop()->call_at(this->loop()->now() + pause, this->while_alive([this, item = std::move(item)]() mutable {
+      --in_flight_;
+      send_item(std::move(item));
+    }));
+  }
+
+  void give_up_on(Item& item, std::exception_ptr error) {
+    Delivery delivery(std::move(item.stamp));
     std::any element;
     if constexpr (kRetriable<T>) {
-      if (this->is_careful()) element = std::move(item->value);
+      if (this->is_careful()) element = std::move(item.value);
     }
     this->give_up(std::move(error), std::move(element), delivery);
     report_when_over(*this, std::move(delivery));
@@ -186,7 +180,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   std::size_t in_flight_ = 0;
   Sending* sending_ = nullptr;
   std::deque<Waiting> waiting_;  // one for each waiting emit()
-  std::optional<Delivery> end_;
+  Backlog backlog_;              // elements leave in any order, so it serves only the end, which waits for all
 };
 
 }  // namespace penstock::detail

@@ -9,7 +9,6 @@
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/join_wait.hpp"
-#include "penstock/token.hpp"
 
 namespace penstock::detail {
 
@@ -39,7 +38,7 @@ class Side {
   void push(U&& value, Delivery& delivery, std::size_t maxsize, NodeBase& join, JoinWait& wait) {
     const bool waits = items_.size() >= maxsize;
     if (waits) wait.begin(join, maxsize);
-    items_.push_back({keep<Part>(std::forward<U>(value)), delivery.token(), {}});
+    items_.push_back({keep<Part>(std::forward<U>(value)), delivery.stamp(), {}});
     if (waits) items_.back().delivery = delivery.hold();
   }
 
@@ -51,7 +50,7 @@ class Side {
   }
 
   Part&& front() { return std::move(items_.front().value); }
-  Token take_token() { return items_.empty() ? Token() : std::move(items_.front().token); }
+  Stamp take_stamp() { return items_.empty() ? Stamp() : std::move(items_.front().stamp); }
 
   // Removes the first element, if any. Returns the delivery of the emit() whose element gets the free slot.
   Delivery pop(std::size_t maxsize) {
@@ -62,7 +61,7 @@ class Side {
 
   // The elements will never get partners. They are not at fault, so a source that commits must emit them again.
   void drop() {
-    for (const Item& item : std::exchange(items_, {})) item.token.mark_not_done();
+    for (const Item& item : std::exchange(items_, {})) item.stamp.token.mark_not_done();
   }
 
   bool any_waits(std::size_t maxsize) const { return items_.size() > maxsize; }
@@ -80,7 +79,7 @@ class Side {
  private:
   struct Item {
     Part value;
-    Token token;
+    Stamp stamp;
     Delivery delivery;
   };
 
@@ -98,7 +97,7 @@ class Side<Literal<V>> {
   bool is_over() const { return false; }
   void stand_in() {}
   V front() const { return value_; }
-  Token take_token() { return {}; }
+  Stamp take_stamp() { return {}; }
   Delivery pop(std::size_t) { return {}; }
   void drop() {}
   bool any_waits(std::size_t) const { return false; }

@@ -1,0 +1,61 @@
+#include "penstock/detail/graph/backlog.hpp"
+
+#include <deque>
+#include <utility>
+
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock::detail {
+
+struct Backlog::Marks {
+  struct Waiting {
+    Mark mark;
+    Delivery delivery;
+    std::uint64_t turn;  // the value of `left` at which the elements before it have left
+  };
+  std::deque<Waiting> waiting;
+  std::uint64_t left = 0;
+};
+
+Backlog::Backlog(End end) : end_(end) {}
+Backlog::~Backlog() = default;
+
+bool Backlog::left(Pass pass) {
+  const bool more = --size_ > 0;
+  if (!more) flight_ = {};
+  if (marks_) ++marks_->left;
+  while (marks_) {
+    Marks::Waiting& first = marks_->waiting.front();
+    if (first.turn > marks_->left || (more && first.mark.is_end() && end_ == End::kLast)) break;
+    Marks::Waiting next = std::move(first);
+    marks_->waiting.pop_front();
+    if (marks_->waiting.empty()) marks_.reset();
+    pass(next.mark, next.delivery);
+  }
+  return more;
+}
+
+bool Backlog::left_slowly(NodeBase& node) {
+  return left([&node](Mark mark, Delivery& delivery) { node.pass_down(mark, delivery); });
+}
+
+void Backlog::pass(NodeBase& node, Mark mark, Delivery& delivery) {
+  if (empty()) return node.pass_down(mark, delivery);
+  keep(mark, delivery);
+}
+
+void Backlog::keep(Mark mark, Delivery& delivery) {
+  if (!marks_) marks_.reset(new Marks);
+  marks_->waiting.push_back({mark, delivery.hold(), marks_->left + size_});
+}
+
+Delivery* Backlog::waiting_end() {
+  return marks_ && marks_->waiting.back().mark.is_end() ? &marks_->waiting.back().delivery : nullptr;
+}
+
+void Backlog::abandon() {
+  marks_.reset();
+  flight_ = {};
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,66 @@
+// Makes marks, such as the end of the stream, wait for the elements that a node has stored.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/mark.hpp"
+#include "penstock/detail/owned.hpp"
+
+namespace penstock::detail {
+
+class NodeBase;
+
+// It only counts the elements, so each node keeps its own container. Use it on the node's thread.
+class Backlog {
+ public:
+  // In a cycle, elements can enter after the end. It waits for them too (kLast), or only for the earlier ones (kInTurn).
+  enum class End : std::uint8_t { kLast, kInTurn };
+  using Pass = absl::FunctionRef<void(Mark, Delivery&)>;
+
+  explicit Backlog(End end = End::kLast);
+  ~Backlog();
+
+  bool empty() const { return size_ == 0; }
+
+  // The node has stored an element, whose emit() waits. Returns true if it is the only one.
+  bool entered() { return size_++ == 0; }
+  // The same for an element whose emit() returns. drain() waits until the backlog is empty.
+  bool entered(const Shared<Graph>& graph) {
+    if (empty()) flight_ = Flight(graph);
+    return entered();
+  }
+
+  // The oldest element was delivered or dropped. Passes the marks that waited for it to the nodes downstream of `node`,
+  // or to `pass`. Returns false if it was the last element, even if those nodes have caused new ones.
+  bool left(NodeBase& node) {
+    if (size_ == 1 || marks_) return left_slowly(node);
+    --size_;
+    return true;
+  }
+  bool left(Pass pass);
+
+  // Passes the mark to the nodes downstream of `node`, now or when the elements before it have left.
+  void pass(NodeBase& node, Mark mark, Delivery& delivery);
+  // Must not be empty(). The mark waits until left() passes it on.
+  void keep(Mark mark, Delivery& delivery);
+
+  // The delivery of the end while it waits, or null.
+  Delivery* waiting_end();
+
+  // Releases the marks and drain(), for a node that was destroyed.
+  void abandon();
+
+ private:
+  struct Marks;
+  bool left_slowly(NodeBase& node);
+
+  Flight flight_;
+  Owned<Marks> marks_;  // null unless a mark waits
+  std::uint32_t size_ = 0;
+  const End end_;
+};
+
+}  // namespace penstock::detail

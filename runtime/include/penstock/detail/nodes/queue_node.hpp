@@ -1,0 +1,91 @@
+// The node of buffer() and delay(): a queue that emit() waits for only while it is full.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/local_call.hpp"
+
+namespace penstock::detail {
+
+// With kDelays, each element stays for `interval`. Without it, the node does not read the clock.
+template <class T, bool kDelays>
+class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
+ public:
+  QueueNode(NodeContext context, std::size_t size, const LoopRef& loop, Duration interval = {})
+      : Operator<QueueNode, T, T>(std::move(context), kDelays ? "delay" : "buffer"), size_(size), interval_(interval) {
+    this->need_loop(loop);
+  }
+
+  // Delivers from a separate callback, so that the emit() that filled the queue does not wait for the delivery.
+  template <class U>
+  void receive(U&& value, Delivery& delivery) {
+    Due due{};
+    if constexpr (kDelays) due = this->loop()->now() + interval_;
+    queue_.push_back({due, keep<T>(std::forward<U>(value)), delivery.stamp(), {}});
+    if (queue_.size() > size_ && !in_hand_.includes(delivery)) queue_.back().delivery = delivery.hold();
+    if (backlog_.entered(this->graph())) wake();
+  }
+
+  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
+
+  NodeBase::Holdup holdup() const override { return {.why = queue_.size() > size_ ? "is full" : nullptr}; }
+
+ private:
+  using Due = std::conditional_t<kDelays, TimePoint, Nothing>;
+  struct Item {
+    [[no_unique_address]] Due due;
+    T value;
+    Stamp stamp;
+    Delivery delivery;  // of the emit() that waits for a slot
+  };
+
+  void wake() {
+    auto callback = this->while_alive(method<&QueueNode::pump>(this));
+    if constexpr (kDelays) {
+      this->loop()->call_at(queue_.front().due, std::move(callback));
+    } else {
+      this->loop()->post(std::move(callback));
+    }
+  }
+
+  void pump() {
+    [[maybe_unused]] TimePoint now = TimePoint::min();
+    do {
+      if constexpr (kDelays) {
+        if (queue_.front().due > now) now = this->loop()->now();  // read once for all elements that are due
+        if (queue_.front().due > now) return wake();
+      }
+      const auto push = [this](Delivery& delivery) { this->push_down(take_front(), delivery); };
+      if (!deliver(*this, in_hand_, std::move(queue_.front().stamp), push, method<&QueueNode::delivered>(this))) return;
+    } while (backlog_.left(*this));
+  }
+
+  void delivered() {
+    if (backlog_.left(*this)) pump();
+  }
+
+  // Gives the slot to the first emit() that waits. The item is removed even if moving its value throws.
+  T take_front() {
+    struct Leave {
+      std::deque<Item>& queue;
+      std::size_t size;
+      ~Leave() {
+        queue.pop_front();
+        if (queue.size() >= size) const Delivery entered = std::move(queue[size - 1].delivery);
+      }
+    } const leave{queue_, size_};
+    return std::move(queue_.front().value);
+  }
+
+  const std::size_t size_;
+  const Duration interval_;
+  std::deque<Item> queue_;  // may exceed size_ by the number of emit() calls that wait
+  InHand in_hand_;
+  Backlog backlog_;
+};
+
+}  // namespace penstock::detail
