@@ -34,7 +34,7 @@ struct ScatterGateTest : testing::Test {
           entered.emplace_back(element.bytes.view());
           tickets.push_back(std::move(element.ticket));
         },
-        [this](Delivery&) { entered.push_back("end"); }, [this] { return in_cycle; });
+        [this](Mark, Delivery&) { entered.push_back("end"); }, [this] { return in_cycle; });
   }
   // Returns whether emit() returns at once.
   bool enter(std::string bytes) {
@@ -107,7 +107,7 @@ TEST_F(ScatterGateTest, PassesTheEndAfterWaitingElements) {
   enter("a");
   enter("b");
   Delivery delivery;
-  gate->end(delivery);
+  gate->enter(kEndMark, delivery);
   EXPECT_EQ(entered.back(), "a");
   leave();
   EXPECT_EQ(entered, (std::vector<std::string>{"a", "b", "end"}));
