@@ -30,7 +30,7 @@ using namespace penstock::worker;
 // Runs a worker, so that the test sees when it is ready, but ignores SIGTERM.
 [[noreturn]] void ignore_signals() {
   signal(SIGTERM, SIG_IGN);
-  penstock::Worker worker({.scheduler = take_environment()->scheduler, .threads = 1});
+  penstock::Worker worker({.scheduler = take_environment()->settings.scheduler, .threads = 1});
   worker.start();
   while (true) pause();
 }
