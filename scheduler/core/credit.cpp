@@ -3,20 +3,52 @@
 #include <algorithm>
 
 namespace penstock::scheduler {
+namespace {
 
-Duration charge_of(const CoreOptions& options, const Plan& plan) {
+// `prefetch` covers a shorter round trip well. A longer one more likely comes from a stall than from the network.
+constexpr int kNearShare = 4;
+constexpr Duration kLongestRoundTrip = std::chrono::milliseconds(500);
+
+constexpr Duration kBrief = std::chrono::microseconds(20);
+
+// Speeds that differ by less than this factor count as equal, because run times are noisy.
+constexpr double kNoticeable = 1.5;
+constexpr double kMostDifferent = 100;
+
+Duration budget_of(const CoreOptions& options, const Worker& worker) {
+  const Duration trip = worker.round_trip;
+  return options.prefetch + (trip > options.prefetch / kNearShare && trip <= kLongestRoundTrip ? trip : Duration{0});
+}
+
+}  // namespace
+
+Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& worker) {
   // A charge never exceeds the budget of one thread, so a long task does not reduce the budgets of the other threads.
   // With half a budget, exactly one more task fits.
-  if (!plan.measured || plan.mean_run >= options.prefetch) return options.prefetch;
-  return std::min(plan.mean_run, (options.prefetch + Duration{1}) / 2);
+  const Duration budget = budget_of(options, worker);
+  if (!plan.measured || plan.mean_run >= options.prefetch) return budget;
+  const bool differs = worker.slowness > kNoticeable || worker.slowness < 1 / kNoticeable;
+  const Duration run = differs ? std::chrono::duration_cast<Duration>(plan.mean_run * worker.slowness) : plan.mean_run;
+  return run >= options.prefetch ? budget : std::min(run, (budget + Duration{1}) / 2);
+}
+
+void measure(Worker& worker, const Plan& plan, Duration run, Duration since_dispatch) {
+  // The shortest one, because all others include time in the worker's queue.
+  worker.round_trip = std::min(worker.round_trip, since_dispatch - run);
+  worker.ran_briefly = run < kBrief;
+  if (!plan.measured || plan.mean_run <= Duration{0}) return;
+  const double ratio = std::chrono::duration<double>(run) / plan.mean_run;
+  // Moves by at most a quarter, so that a few long tasks do not make a worker slow.
+  const double step = std::clamp(ratio / worker.slowness, 0.0, 3.0) - 1;
+  worker.slowness = std::clamp(worker.slowness * (1 + step / 8), 1 / kMostDifferent, kMostDifferent);
 }
 
 Credit credit_of(const CoreOptions& options, const Worker& worker) {
   const std::size_t assigned = worker.assigned.size() - worker.waiting;
   if (assigned < worker.threads) return Credit::kIdle;
   if (worker.stalled) return Credit::kNone;
-  const bool room =
-      worker.outstanding < worker.threads * options.prefetch && assigned < worker.threads * (1 + options.max_prefetch);
+  const bool room = worker.outstanding < worker.threads * budget_of(options, worker) &&
+                    assigned < worker.threads * (1 + options.max_prefetch);
   return room ? Credit::kSpare : Credit::kNone;
 }
 

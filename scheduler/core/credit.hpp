@@ -1,6 +1,7 @@
 // Decides how many tasks a worker is sent in advance: about `prefetch` of work for each thread. So threads never wait
 // for the next short task, and no task queues behind a long one. `prefetch` should exceed the few milliseconds for
-// which an operating system suspends a busy thread.
+// which an operating system suspends a busy thread. A distant worker gets the time of a round trip in addition. Run times
+// are scaled by the worker's own speed, so that a slow worker does not queue more than the others.
 //
 //   mean run time of the plan        tasks for each thread, at most
 //   unknown, or at least prefetch    1
@@ -15,7 +16,10 @@
 namespace penstock::scheduler {
 
 // Returns how much work a task of this plan adds to Worker::outstanding.
-Duration charge_of(const CoreOptions& options, const Plan& plan);
+Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& worker);
+
+// Call it for a task that has run, before the plan measures it. `since_dispatch` ends with the arrival of its outcome.
+void measure(Worker& worker, const Plan& plan, Duration run, Duration since_dispatch);
 
 Credit credit_of(const CoreOptions& options, const Worker& worker);
 

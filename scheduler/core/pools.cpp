@@ -115,7 +115,8 @@ bool Pools::withdraw(Worker& worker) {
 void set_credit(Worker& worker, Credit credit) {
   if (WorkerList* from = list_of(worker, worker.credit)) from->erase(worker);
   if (WorkerList* to = list_of(worker, credit)) {
-    to == &worker.pool->temporary ? to->push_front(worker) : to->push_back(worker);
+    to == &worker.pool->temporary || (worker.ran_briefly && to == &worker.pool->idle) ? to->push_front(worker)
+                                                                                      : to->push_back(worker);
   }
   worker.credit = credit;
 }

@@ -52,9 +52,13 @@ struct Worker {
   Hook<Worker> hook;     // in the pool's list for its credit
   Credit credit = Credit::kNone;
 
-  TaskList assigned;                // in the order of dispatch
-  std::size_t waiting = 0;          // assigned tasks that wait for other tasks
-  Duration outstanding{};           // the sum of the charges of all other assigned tasks
+  TaskList assigned;                      // in the order of dispatch
+  std::size_t waiting = 0;                // assigned tasks that wait for other tasks
+  Duration outstanding{};                 // the sum of the charges of all other assigned tasks
+  Duration round_trip = Duration::max();  // the shortest so far
+  double slowness = 1;                    // its run times, divided by those of all workers
+  // Its last task was so short that cold caches would matter. So it gets the next one, before other idle workers.
+  bool ran_briefly = false;
   std::vector<bool> has_plan;       // indexed by Plan::slot
   std::vector<Timeline> timelines;  // one for each thread
 
