@@ -120,7 +120,11 @@ ChildProcess::ChildProcess(const ChildCommand& command) : ChildProcess() {
     fail_to_start(reason);
   }
   ::fcntl(output_, F_SETFL, O_NONBLOCK);
-  if (command.kill_after) guard_.emplace(pid_, *command.kill_after);
+  if (!command.kill_after) return;
+  // At once, because another part of the program may reap the child.
+  exit_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));  // glibc 2.36 declares it only for C
+  if (exit_ < 0) fail_to_start(errno);
+  guard_.emplace(pid_, *command.kill_after);
 }
 
 ChildProcess::~ChildProcess() {
@@ -129,12 +133,7 @@ ChildProcess::~ChildProcess() {
     reap();
   }
   if (output_ >= 0) ::close(output_);
-}
-
-int ChildProcess::take_exit() const {
-  const auto exit = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));  // glibc 2.36 declares it only for C
-  if (exit < 0) fail_to_start(errno);
-  return exit;
+  if (exit_ >= 0) ::close(exit_);
 }
 
 bool ChildProcess::exits_by(std::chrono::steady_clock::time_point deadline) const {

@@ -43,9 +43,9 @@ class ChildProcess {
   ChildProcess& operator=(const ChildProcess&) = delete;
 
   // The caller owns the returned descriptor. Call each function once. The output is non-blocking. The exit descriptor
-  // becomes readable when the child exits. take_exit() may throw std::system_error.
+  // becomes readable when the child exits. It exists only with `kill_after`.
   int take_output() { return std::exchange(output_, -1); }
-  int take_exit() const;
+  int take_exit() { return std::exchange(exit_, -1); }
 
   // Returns false if the child still runs at the deadline.
   bool exits_by(std::chrono::steady_clock::time_point deadline) const;
@@ -61,6 +61,7 @@ class ChildProcess {
 
   pid_t pid_ = -1;  // -1 after reap()
   int output_ = -1;
+  int exit_ = -1;
   std::optional<GroupGuard> guard_;
 };
 

@@ -209,6 +209,17 @@ TEST_F(TimedWindow, DrainWaitsForTheWindowAndTheSink) {
   EXPECT_THAT(windows, ElementsAre(ElementsAre(1)));
 }
 
+TEST_F(TimedWindow, DrainWaitsForAnElementThatCameWhileAnEmptyWindowWasDelivered) {
+  source.timed_window(10s).sink([this](const Window& window) -> asio::awaitable<void> {
+    co_await pass_time(loop, 5s);
+    note()(window);
+  });
+  loop.advance(12s);
+  source.emit(1);
+  source.drain();
+  EXPECT_THAT(windows, ElementsAre(IsEmpty(), ElementsAre(1)));
+}
+
 TEST_F(TimedWindow, ReportsErrorsOfAWindowAndContinues) {
   source.timed_window(1s, {.emit_empty = false}).sink([this](const Window& window) {
     if (window.front() == 1) throw std::runtime_error("one");

@@ -46,8 +46,8 @@ TEST(Garbage, DoesNotEndAWorkerWhenTheSchedulerReportsIt) {
 TEST(Garbage, DoesNotEndAHostOfPrograms) {
   GarbageServer scheduler;
   ProgramHostOptions options;
-  options.worker.scheduler = scheduler.address();
-  options.worker.name = "h1";
+  options.worker.settings.scheduler = scheduler.address();
+  options.worker.settings.name = "h1";
   options.longest_pause = milliseconds(20);
   ProgramHost host(std::move(options));
   host.start();

@@ -38,9 +38,9 @@ v1::ProgramOffer offer_of(const std::string& bytes, const std::string& name = "a
 class ProgramHostTest : public ::testing::Test {
  protected:
   void start(unsigned workers = 1, ProgramHostOptions options = {}) {
-    options.worker.scheduler = scheduler_.address();
-    options.worker.name = "h1";
-    options.worker.threads = 1;
+    options.worker.settings.scheduler = scheduler_.address();
+    options.worker.settings.name = "h1";
+    options.worker.settings.threads = 1;
     options.workers = workers;
     options.on_end = [this] { ended_.put(true); };
     host_ = std::make_unique<ProgramHost>(std::move(options));
@@ -91,7 +91,7 @@ TEST_F(ProgramHostTest, RunsAProgramWhileItIsInTheOrders) {
 TEST_F(ProgramHostTest, KillsAnUnneededProgramBeforeTheGracePeriodOfItsWorkersEnds) {
   ProgramHostOptions patient;
   patient.worker.args = {"deaf"};  // ignores SIGTERM
-  patient.worker.grace = std::chrono::hours(1);
+  patient.worker.settings.grace = std::chrono::hours(1);
   start(1, std::move(patient));
   order(contents(WORKER_HELPER));
   const auto session = scheduler_.accept();

@@ -115,8 +115,8 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   void emit_window() {
-    if (window_.size() == 0) backlog_.entered();
-    Batch<T> window = window_.take();
+    if (window_.size() == 0) backlog_.entered(this->graph());
+    Batch<T> window = take();
     const bool delivered = windows_.deliver(
         *this, std::move(window.token), [&](Delivery& d) { this->push_down(std::move(window.elements), d); },
         method<&TimedWindowNode::delivered_now>(this));
@@ -136,11 +136,21 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
 
   void send_now(Delivery& delivery) {
     {
-      Batch<T> window = window_.take();
+      Batch<T> window = take();
       const WithToken all(delivery, std::move(window.token));
       this->push_down(std::move(window.elements), delivery);
     }
     left();
+  }
+
+  // Moving an element may throw.
+  Batch<T> take() {
+    try {
+      return window_.take();
+    } catch (...) {
+      if (window_.size() == 0) left();
+      throw;
+    }
   }
 
   void left() {

@@ -57,7 +57,7 @@ class Upstreams {
   // The node that owns this inlet.
   virtual NodeBase& node() = 0;
 
-  // Called when a mark reaches the node, after all retries. A node that stores elements overrides it: see Backlog. By
+  // Called when a mark reaches the node, after all retries. A node that queues elements overrides it: see Backlog. By
   // default, the end goes to end_now(), and both pass their mark on.
   virtual void mark_now(Mark mark, Delivery& delivery);
   virtual void end_now(Delivery& delivery);

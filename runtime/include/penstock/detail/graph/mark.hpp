@@ -5,7 +5,7 @@
 
 namespace penstock::detail {
 
-// Downstreams and Upstreams pass marks from node to node. A node that stores elements keeps marks in a Backlog, or in
+// Downstreams and Upstreams pass marks from node to node. A node that queues elements keeps marks in a Backlog, or in
 // its own queue if several threads use that. All of them pass on every kind, so a new kind needs code only where it has
 // rules of its own.
 struct Mark {
