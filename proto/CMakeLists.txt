@@ -36,10 +36,11 @@ if(abseil_is_installed)
   endif()
 endif()
 
-penstock_library(penstock_transport frame.cpp link/listener.cpp sha256.cpp values/shared_bytes.cpp values/value_reader.cpp)
+penstock_library(penstock_transport frame.cpp link/guarded_server.cpp link/listener.cpp link/poller.cpp
+  sha256.cpp values/shared_bytes.cpp values/value_reader.cpp)
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
-  PRIVATE absl::strings fmt::fmt OpenSSL::Crypto)
+  PRIVATE absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto)
 # OpenSSL is updated often. Then only this file is compiled again.
 set_source_files_properties(sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -1,4 +1,4 @@
-// Connects the core with gRPC, the clock and a timer. gRPC's threads bring batches in, and one lock protects the core.
+// Connects the core with gRPC, the clock and a timer. The poller's threads bring batches in, and one lock protects the core.
 // The resulting actions are in the peers' outgoing batches before the call returns.
 #pragma once
 

@@ -4,7 +4,6 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <atomic>
 #include <deque>
 #include <memory>
 #include <string>
@@ -13,12 +12,13 @@
 #include "penstock/detail/mutex.hpp"
 #include "proto/frame.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/server_call.hpp"
 
 namespace penstock::scheduler {
 
 // In and Out are the batch messages of the two directions. The Handler has these functions:
 //
-//   void received(Peer&, Frame<In>&&);  // on a gRPC thread, one call at a time
+//   void received(Peer&, Frame<In>&&);  // on a thread of the poller, one call at a time
 //   void unreadable(id);                // the peer sent something else, and the connection is closed
 //   void stopped_reading(id, bytes);    // too many bytes waited for the peer, and the connection is closed
 //   std::size_t max_waiting_bytes() const;
@@ -27,18 +27,16 @@ namespace penstock::scheduler {
 // Thread-safe: append(), flush() and close() do nothing after the connection has ended. flush() and close() may call
 // the handler, so the caller must not hold a lock that the handler takes.
 template <class In, class Out, class Handler>
-class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
-                   public std::enable_shared_from_this<Peer<In, Out, Handler>> {
+class Peer final : public proto_service::Call, public std::enable_shared_from_this<Peer<In, Out, Handler>> {
  public:
   // The peer exists until gRPC has finished with it and nothing else refers to it.
-  static Peer* start(Handler& handler, grpc::CallbackServerContext& context) {
-    auto peer = std::make_shared<Peer>(handler, context);
+  static void start(Handler& handler, proto_service::AcceptedPtr call) {
+    auto peer = std::make_shared<Peer>(handler, std::move(call));
     peer->self_ = peer;
-    peer->StartRead(&peer->read_);
-    return peer.get();
+    peer->read(peer->read_);
   }
 
-  Peer(Handler& handler, grpc::CallbackServerContext& context) : handler_(handler), context_(context) {}
+  Peer(Handler& handler, proto_service::AcceptedPtr call) : Call(std::move(call)), handler_(handler) {}
 
   // Calls build(frame) on the next outgoing batch. flush() sends it.
   template <class Build>
@@ -60,8 +58,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
     }
     if (!take_next_batch()) return;
     written_ = proto_frame::encode(out_.frame);
-    encoded_.store(true, std::memory_order_release);
-    this->StartWrite(&written_);
+    write(written_);
   }
 
   // Sends an empty batch, unless a batch is being sent.
@@ -87,9 +84,9 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
       if (finish_later) status_ = status;
     }
     if (finish_later) {
-      context_.TryCancel();  // otherwise the write might never end
+      cancel();  // otherwise the write might never end
     } else {
-      this->Finish(std::move(status));
+      finish(std::move(status));
     }
   }
 
@@ -101,7 +98,7 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
     std::size_t bytes = 0;
   };
 
-  void OnReadDone(bool ok) override {
+  void on_read(bool ok) override {
     if (!ok) {
       close(grpc::Status::OK);
       return;
@@ -114,25 +111,24 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
       return;
     }
     handler_.received(*this, std::move(in_));
-    this->StartRead(&read_);
+    read_soon(read_);
   }
 
-  void OnWriteDone(bool ok) override {
-    static_cast<void>(encoded_.load(std::memory_order_acquire));
-    bool finish = false;
+  void on_written(bool ok) override {
+    bool is_closed = false;
     {
       const detail::MutexLock lock(mutex_);
       writing_ = false;
-      finish = closed_;
+      is_closed = closed_;
     }
-    if (finish) {
-      this->Finish(std::move(status_));
+    if (is_closed) {
+      finish(std::move(status_));
     } else if (ok) {
       flush();
     }
   }
 
-  void OnDone() override {
+  void on_done() override {
     handler_.gone(*this);
     self_.reset();
   }
@@ -163,7 +159,6 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   }
 
   Handler& handler_;
-  grpc::CallbackServerContext& context_;
   grpc::ByteBuffer read_;  // used by the pending read
   proto_frame::Frame<In> in_;
   detail::Mutex mutex_;
@@ -171,8 +166,6 @@ class Peer final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBu
   std::size_t bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // in batches_
   Batch out_;                                          // used by the pending write
   grpc::ByteBuffer written_;
-  // Orders flush() before OnWriteDone(). gRPC does that too, but ThreadSanitizer cannot see it.
-  std::atomic<bool> encoded_{false};
   Batch spare_ PENSTOCK_GUARDED_BY(mutex_);  // empty, with the memory of an earlier batch
   bool writing_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;

@@ -9,12 +9,12 @@
 namespace penstock::scheduler {
 namespace {
 
-using proto_service::Call;
+using proto_service::AcceptedPtr;
 using proto_service::RequestCall;
 
 class ExitCall final : public RequestCall<v1::WorkerExit> {
  public:
-  explicit ExitCall(Driver& driver) : driver_(driver) {}
+  ExitCall(AcceptedPtr accepted, Driver& driver) : RequestCall(std::move(accepted)), driver_(driver) {}
 
  private:
   void requested(v1::WorkerExit&& exit) override {
@@ -27,12 +27,12 @@ class ExitCall final : public RequestCall<v1::WorkerExit> {
 
 class HostCall final : public RequestCall<v1::HostReport> {
  public:
-  explicit HostCall(Driver& driver) : driver_(driver) {}
+  HostCall(AcceptedPtr accepted, Driver& driver) : RequestCall(std::move(accepted)), driver_(driver) {}
 
  private:
   void requested(v1::HostReport&& report) override {
     driver_.reported(std::move(report), [this](const grpc::Status& status, const v1::HostOrders& orders) {
-      status.ok() ? answer(orders) : Finish(status);
+      status.ok() ? answer(orders) : finish(status);
     });
   }
 
@@ -41,13 +41,13 @@ class HostCall final : public RequestCall<v1::HostReport> {
 
 class LauncherCall final : public RequestCall<v1::LauncherReport> {
  public:
-  explicit LauncherCall(Driver& driver) : driver_(driver) {}
+  LauncherCall(AcceptedPtr accepted, Driver& driver) : RequestCall(std::move(accepted)), driver_(driver) {}
 
  private:
   void requested(v1::LauncherReport&& report) override {
     v1::LauncherOrders orders;
     const grpc::Status status = driver_.reported(report, orders);
-    status.ok() ? answer(orders) : Finish(status);
+    status.ok() ? answer(orders) : finish(status);
   }
 
   Driver& driver_;
@@ -56,20 +56,20 @@ class LauncherCall final : public RequestCall<v1::LauncherReport> {
 // Sends a program to a host. gRPC finishes each write when the host has room for more.
 class ProgramCall final : public RequestCall<v1::ProgramName> {
  public:
-  explicit ProgramCall(const Driver& driver) : driver_(driver) {}
+  ProgramCall(AcceptedPtr accepted, const Driver& driver) : RequestCall(std::move(accepted)), driver_(driver) {}
 
  private:
   void requested(v1::ProgramName&& name) override {
     std::optional<absl::Cord> bytes = driver_.program(name.sha256());
-    if (!bytes) return Finish({grpc::StatusCode::NOT_FOUND, "the scheduler does not have this program"});
+    if (!bytes) return finish({grpc::StatusCode::NOT_FOUND, "the scheduler does not have this program"});
     bytes_ = *std::move(bytes);
-    write();
+    write_piece();
   }
 
-  void OnWriteDone(bool ok) override { ok ? write() : Finish(grpc::Status::CANCELLED); }
+  void on_written(bool ok) override { ok ? write_piece() : finish(grpc::Status::CANCELLED); }
 
-  void write() {
-    if (offset_ == bytes_.size()) return Finish(grpc::Status::OK);
+  void write_piece() {
+    if (offset_ == bytes_.size()) return finish(grpc::Status::OK);
     v1::ProgramPiece piece;
     piece.set_offset(offset_);
     piece.set_bytes(std::string(bytes_.Subcord(offset_, proto_limits::kProgramPieceBytes)));
@@ -77,7 +77,7 @@ class ProgramCall final : public RequestCall<v1::ProgramName> {
     bool owned = false;
     piece_.Clear();  // gRPC aborts if the buffer is still in use
     grpc::SerializationTraits<v1::ProgramPiece>::Serialize(piece, &piece_, &owned);
-    StartWrite(&piece_);
+    write(piece_);
   }
 
   const Driver& driver_;
@@ -86,16 +86,20 @@ class ProgramCall final : public RequestCall<v1::ProgramName> {
   grpc::ByteBuffer piece_;  // used by the pending write
 };
 
+template <class Kind>
+auto starter(Driver& driver) {
+  return [&driver](AcceptedPtr call) { (new Kind(std::move(call), driver))->start(); };
+}
+
 }  // namespace
 
-proto_service::GuardedService::Methods methods_of(Driver& driver) {
-  using Context = grpc::CallbackServerContext;
-  return {{proto_channel::kClientSession, [&](Context& context) { return ClientPeer::start(driver, context); }},
-          {proto_channel::kWorkerSession, [&](Context& context) { return WorkerPeer::start(driver, context); }},
-          {"/penstock.v1.Cluster/ReportExit", [&](Context&) { return new ExitCall(driver); }},
-          {"/penstock.v1.Cluster/HostPrograms", [&](Context&) { return new HostCall(driver); }},
-          {"/penstock.v1.Cluster/LaunchWorkers", [&](Context&) { return new LauncherCall(driver); }},
-          {"/penstock.v1.Cluster/ReadProgram", [&](Context&) { return new ProgramCall(driver); }}};
+proto_service::Methods methods_of(Driver& driver) {
+  return {{proto_channel::kClientSession, [&](AcceptedPtr call) { ClientPeer::start(driver, std::move(call)); }},
+          {proto_channel::kWorkerSession, [&](AcceptedPtr call) { WorkerPeer::start(driver, std::move(call)); }},
+          {"/penstock.v1.Cluster/ReportExit", starter<ExitCall>(driver)},
+          {"/penstock.v1.Cluster/HostPrograms", starter<HostCall>(driver)},
+          {"/penstock.v1.Cluster/LaunchWorkers", starter<LauncherCall>(driver)},
+          {"/penstock.v1.Cluster/ReadProgram", starter<ProgramCall>(driver)}};
 }
 
 }  // namespace penstock::scheduler

@@ -263,7 +263,7 @@ const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run) {
   if (slot.assigned && !stopped_) {
     if (may_hold(run)) {
       round.hold();
-      if (!std::exchange(held_, true)) outbox_->remind();
+      if (!std::exchange(held_, true)) outbox_->remind(longest_hold(run));
     }
     return &slot.job;
   }
@@ -456,8 +456,14 @@ void Driver::disown(Slot& slot, std::vector<std::stop_source>& to_stop) {
   to_stop.push_back(slot.job.stop);
 }
 
+// Queued tasks wait for much longer than this anyway.
+Duration Driver::longest_hold(Duration run) const {
+  const Duration backlog = run * static_cast<Duration::rep>(core_.queued() / run_slots_);
+  return std::clamp<Duration>(backlog / 2, proto_limits::kLongestHold, proto_limits::kLongestHoldWithBacklog);
+}
+
 bool Driver::may_hold(Duration run) const {
-  return outbox_ && !writing_ && run < proto_limits::kLongestHold && outbound_bytes_ < kMostHeldBytes &&
+  return outbox_ && !writing_ && run < longest_hold(run) && outbound_bytes_ < kMostHeldBytes &&
          outbound_.done.size() < core_.queued() && outbound_.waits.empty() && outbound_.returned.empty() &&
          !outbound_.status && !outbound_.leaving;
 }

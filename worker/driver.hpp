@@ -6,7 +6,7 @@
 // is at most one write at a time.
 //
 // While more tasks are queued than outcomes are collected, outcomes of short tasks wait for more of them, for at most
-// proto_limits::kLongestHold. A thread without another task sends at once.
+// proto_limits::kLongestHold, or longer with a long queue. A thread without another task sends at once.
 //
 // The outgoing batch is limited by the scheduler, which sends no further task for an outcome that it has not read.
 //
@@ -113,9 +113,9 @@ class Outbox {
   virtual void pump() = 0;
   // Calls Driver::check_time() soon, because a deadline has moved forward. The caller holds the driver's lock.
   virtual void look_at_the_time() = 0;
-  // Calls Driver::flush() after proto_limits::kLongestHold, because outcomes wait for more of them. The caller holds
+  // Calls Driver::flush() after this time, because outcomes wait for more of them. The caller holds
   // the driver's lock.
-  virtual void remind() = 0;
+  virtual void remind(Duration after) = 0;
 };
 
 enum class Take {
@@ -213,6 +213,7 @@ class Driver {
   void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
   static void disown(Slot& slot, std::vector<std::stop_source>& to_stop);
   void watch_time(Slot& slot) PENSTOCK_REQUIRES(mutex_);
+  Duration longest_hold(Duration run) const PENSTOCK_REQUIRES(mutex_);
   bool may_hold(Duration run) const PENSTOCK_REQUIRES(mutex_);
   void measured(const Job& job) PENSTOCK_REQUIRES(mutex_);
   void add_figures(Outbound& out) PENSTOCK_REQUIRES(mutex_);

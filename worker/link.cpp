@@ -59,9 +59,10 @@ class Link::Session final : public Outbox {
 
   void look_at_the_time() override { link_.link_.wake(Clock::now()); }
 
-  void remind() override {
-    if (flush_at_.load() != TimePoint::max()) return;
-    const TimePoint at = Clock::now() + proto_limits::kLongestHold;
+  void remind(Duration after) override {
+    hold_ = after;
+    const TimePoint at = Clock::now() + after;
+    if (flush_at_.load() <= at) return;
     flush_at_ = at;
     link_.link_.wake(at);
   }
@@ -75,7 +76,7 @@ class Link::Session final : public Outbox {
     if (flush_at_.load() <= now) {
       flush_at_ = TimePoint::max();  // first, so that remind() is not ignored
       // While outcomes wait again and again, the threads need not wake the link for each of them.
-      if (driver_->flush()) flush_at_ = now + proto_limits::kLongestHold;
+      if (driver_->flush()) flush_at_ = now + hold_.load();
     }
     return std::min(flush_at_.load(), hang_up_at_.load());
   }
@@ -91,6 +92,7 @@ class Link::Session final : public Outbox {
   Identity identity_;
   const std::shared_ptr<Connection> connection_;
   std::atomic<TimePoint> flush_at_{TimePoint::max()};
+  std::atomic<Duration> hold_{};  // of the last remind()
   std::atomic<TimePoint> hang_up_at_{TimePoint::max()};
 
   detail::Mutex mutex_;

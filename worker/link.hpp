@@ -72,6 +72,7 @@ class Link final : private SchedulerLink::Owner {
   void received(SchedulerLink::Inbox& inbox) override;
   void written() override;
   void hello(SchedulerLink::Outgoing& message) override;
+  std::shared_ptr<proto_link::Poller> poller() override { return value_server_ ? value_server_->poller() : nullptr; }
   void beat() override;
   void down() override;
   void lost(const proto_link::Lost& lost) override;

@@ -24,6 +24,8 @@ void each_argument(Set set) {
   set(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 8 << 20);
   set(GRPC_ARG_HTTP2_WRITE_BUFFER_SIZE, 1 << 20);
   set(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  set(GRPC_ARG_ENABLE_RETRIES, 0);  // Penstock has its own, and those of gRPC cost time for each message
+  set(GRPC_ARG_ENABLE_CHANNELZ, 0);
   set(GRPC_ARG_TCP_READ_CHUNK_SIZE, 64 << 10);
   set(GRPC_ARG_TCP_MAX_READ_CHUNK_SIZE, 4 << 20);
   // Penstock never compresses, and a small compressed message could expand to a huge one. So compressed messages are

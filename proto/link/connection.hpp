@@ -14,16 +14,17 @@
 #include "penstock/detail/mutex.hpp"
 #include "proto/frame.hpp"
 #include "proto/link/callback_thread.hpp"
+#include "proto/link/poller.hpp"
 #include "proto/link/token.hpp"
 
 namespace penstock::proto_link {
 
 template <class Up, class Down>
-class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+class Connection final {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Called on gRPC's threads, without a lock.
+  // Called on the threads of the poller, without a lock.
   class Owner {
    public:
     virtual ~Owner() = default;
@@ -36,8 +37,9 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
 
   // With the last reference to a channel, gRPC waits for its threads, so the connection must not be destroyed on one of
   // them. This pointer takes care of that.
-  static std::shared_ptr<Connection> create(std::shared_ptr<grpc::Channel> channel, Owner& owner) {
-    std::shared_ptr<Connection> connection(new Connection(std::move(channel), owner),
+  static std::shared_ptr<Connection> create(std::shared_ptr<grpc::Channel> channel, std::shared_ptr<Poller> poller,
+                                            Owner& owner) {
+    std::shared_ptr<Connection> connection(new Connection(std::move(channel), std::move(poller), owner),
                                            [](Connection* last) { CallbackThread::dispose(last); });
     connection->self_ = connection;
     return connection;
@@ -48,25 +50,25 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
     heard_ = Clock::now().time_since_epoch().count();
     proto_token::show(context_, token);
     written_ = proto_frame::encode(hello);
-    stub_.PrepareBidiStreamingCall(&context_, method, {}, this);
-    AddHold();  // writes start outside of gRPC's callbacks, too
-    StartWrite(&written_);
-    StartRead(&read_);
-    StartCall();
+    stream_ = stub_.PrepareCall(&context_, method, poller_->queue());
+    stream_->StartCall(starting_.start());
   }
 
   // Sends the message and clears it. Wait for written() before the next call. Sends nothing if the connection has ended.
   void send(proto_frame::Frame<Up>& frame) {
     written_ = proto_frame::encode(frame);
     frame.clear();  // inputs are not kept until the next message
-    is_past_hello_.store(true, std::memory_order_release);
-    const detail::MutexLock lock(mutex_);  // keeps the hold until the write has started
-    if (!closed_) StartWrite(&written_);
+    const detail::MutexLock lock(mutex_);
+    if (closed_) return;
+    ++open_;
+    stream_->Write(written_, writing_.start());
   }
-  // No more messages will be sent. The scheduler then closes the connection.
+  // No more messages will be sent. The scheduler then closes the connection. Like send(), it must wait for written().
   void finish() {
     const detail::MutexLock lock(mutex_);
-    if (!closed_) StartWritesDone();
+    if (closed_) return;
+    ++open_;
+    stream_->WritesDone(leaving_.start());
   }
   // The connection ends soon.
   void cancel() { context_.TryCancel(); }
@@ -78,43 +80,48 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   proto_frame::Frame<Up> outgoing;
 
  private:
-  Connection(std::shared_ptr<grpc::Channel> channel, Owner& owner) : owner_(owner), stub_(std::move(channel)) {}
+  using Operation = OperationOf<Connection>;
 
-  void OnReadDone(bool ok) override {
-    const CallbackThread scope;
+  Connection(std::shared_ptr<grpc::Channel> channel, std::shared_ptr<Poller> poller, Owner& owner)
+      : owner_(owner), poller_(std::move(poller)), stub_(std::move(channel)) {}
+
+  void started(bool ok) {
+    if (!ok) return close();
+    ++open_;
+    stream_->Write(written_, greeting_.start());
+    read();
+  }
+
+  void read(bool /*ok*/ = true) { stream_->Read(&read_, reading_.start()); }
+
+  void was_read(bool ok) {
     if (ok && !proto_frame::decode(read_, inbox_)) {
       context_.TryCancel();
       ok = false;
     }
     read_.Clear();
-    if (!ok) {
-      {
-        const detail::MutexLock lock(mutex_);
-        closed_ = true;
-      }
-      RemoveHold();
-      return;
-    }
+    if (!ok) return close();
     heard_.store(Clock::now().time_since_epoch().count(), std::memory_order_relaxed);
     if (is_up_) {
       owner_.received(inbox_);
-      StartRead(&read_);
+      Poller::defer(next_read_);
     } else if (!inbox_.batch.has_welcome()) {
-      StartRead(&read_);
+      read();
     } else if (open_conditions_.fetch_sub(1) == 1) {
       begin();
     }
   }
 
-  void OnWriteDone(bool ok) override {
-    const CallbackThread scope;
-    const bool is_hello = !is_past_hello_.load(std::memory_order_acquire);
+  void greeted(bool ok) {
     written_.Clear();
-    if (is_hello) {
-      if (open_conditions_.fetch_sub(1) == 1) begin();  // after a failure, too: its read fails and ends the connection
-    } else if (ok) {
-      owner_.written();
-    }
+    if (open_conditions_.fetch_sub(1) == 1) begin();  // after a failure, too: its read fails and ends the connection
+    one_is_done(ok);
+  }
+
+  void was_written(bool ok) {
+    written_.Clear();
+    if (ok) owner_.written();
+    one_is_done(ok);
   }
 
   // The first message is written, and the welcome has arrived.
@@ -122,17 +129,36 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
     is_up_ = true;
     owner_.up(self_.lock(), inbox_.batch.welcome());
     owner_.received(inbox_);
-    StartRead(&read_);
+    read();
   }
 
-  void OnDone(const grpc::Status& status) override {
-    const CallbackThread scope;
-    owner_.ended(status);  // the last use of `this`
+  // Nothing more can be read.
+  void close() {
+    {
+      const detail::MutexLock lock(mutex_);
+      closed_ = true;
+    }
+    stream_->Finish(&status_, finishing_.start());
+  }
+
+  void one_is_done(bool /*ok*/) {
+    if (--open_ == 0) owner_.ended(grpc::Status(status_));  // the last use of `this`
   }
 
   Owner& owner_;
+  const std::shared_ptr<Poller> poller_;
   grpc::GenericStub stub_;
   grpc::ClientContext context_;
+  std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
+  Operation starting_{*this, &Connection::started};
+  Operation greeting_{*this, &Connection::greeted};
+  Operation reading_{*this, &Connection::was_read};
+  Operation next_read_{*this, &Connection::read};
+  Operation writing_{*this, &Connection::was_written};
+  Operation leaving_{*this, &Connection::one_is_done};
+  Operation finishing_{*this, &Connection::one_is_done};
+  std::atomic<int> open_{1};  // writes, and the status from the start
+  grpc::Status status_;
   grpc::ByteBuffer read_;     // of the pending read
   grpc::ByteBuffer written_;  // of the pending write
   proto_frame::Frame<Down> inbox_;
@@ -140,8 +166,6 @@ class Connection final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::
   std::atomic<Clock::rep> heard_{0};
   std::atomic<int> open_conditions_{2};
   bool is_up_ = false;  // for the reading thread
-  // Atomic, because it also orders send() before OnWriteDone(). gRPC does that too, but ThreadSanitizer cannot see it.
-  std::atomic<bool> is_past_hello_{false};
   detail::Mutex mutex_;
   bool closed_ PENSTOCK_GUARDED_BY(mutex_) = false;  // start no more writes
 };

@@ -5,6 +5,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/link/channel.hpp"
+#include "proto/link/poller.hpp"
 
 namespace penstock::proto_channel {
 
@@ -12,7 +13,12 @@ namespace penstock::proto_channel {
 // that case. Thread-safe.
 class InProcessChannel {
  public:
-  explicit InProcessChannel(grpc::Server& server) : server_(&server) {}
+  // `poller` is that of the server, if it has one.
+  explicit InProcessChannel(grpc::Server& server, const std::shared_ptr<proto_link::Poller>& poller = nullptr)
+      : poller_(poller), server_(&server) {}
+
+  // Returns null if there is none, or none any more.
+  std::shared_ptr<proto_link::Poller> poller() const { return poller_.lock(); }
 
   // Passes a new gRPC channel to start(), which starts a call on it. After close(), it only returns false.
   // start() runs under a lock, so it must not call close().
@@ -31,6 +37,7 @@ class InProcessChannel {
   }
 
  private:
+  const std::weak_ptr<proto_link::Poller> poller_;
   detail::Mutex mutex_;
   grpc::Server* server_ PENSTOCK_GUARDED_BY(mutex_);
 };

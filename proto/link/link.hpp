@@ -60,7 +60,7 @@ class Link final : private Connection<Up, Down>::Owner {
    public:
     virtual ~Owner() = default;
 
-    // ---- on gRPC's threads ----
+    // ---- on the threads of the poller ----
 
     // A session begins. The owner can send one message over this connection, and the next one after written().
     virtual void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) = 0;
@@ -72,10 +72,12 @@ class Link final : private Connection<Up, Down>::Owner {
     // The first call. If it returns a text, there will be no connection, for this reason.
     virtual std::string begin() { return ""; }
     virtual void hello(Outgoing& message) = 0;  // fills in the first message of a connection
-    virtual void beat() = 0;                    // a heartbeat is due: send something, unless a message is being written
-    virtual void down() = 0;                    // the session has ended
-    virtual void lost(const Lost& lost) = 0;    // there will be another connection
-    virtual void over(const Over& over) = 0;    // the last call: the link does not reconnect
+    // Called after hello(). Returns threads that this process has anyway, or null.
+    virtual std::shared_ptr<Poller> poller() = 0;
+    virtual void beat() = 0;                  // a heartbeat is due: send something, unless a message is being written
+    virtual void down() = 0;                  // the session has ended
+    virtual void lost(const Lost& lost) = 0;  // there will be another connection
+    virtual void over(const Over& over) = 0;  // the last call: the link does not reconnect
     // Does what is due, and returns when it must be called again. See wake().
     virtual TimePoint tick(TimePoint now) = 0;
   };
@@ -151,8 +153,13 @@ class Link final : private Connection<Up, Down>::Owner {
   void carry_out(const Dial&) {
     Outgoing hello;
     owner_.hello(hello);
+    std::shared_ptr<Poller> poller = owner_.poller();
+    if (!poller) {
+      poller = std::make_shared<Poller>();
+      poller->start();
+    }
     const auto start = [&](std::shared_ptr<grpc::Channel> channel) {
-      connection_ = Connection::create(std::move(channel), *this);
+      connection_ = Connection::create(std::move(channel), poller, *this);
       connection_->start(options_.method, options_.token, hello);
     };
     if (!options_.channel) return start(proto_channel::connect(options_.address));
@@ -177,7 +184,7 @@ class Link final : private Connection<Up, Down>::Owner {
     changed_.notify_one();
   }
 
-  // ---- on gRPC's threads
+  // ---- on the threads of the poller
 
   void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) override {
     if (welcome.protocol() < proto_limits::kProtocolVersion) {

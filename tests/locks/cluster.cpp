@@ -13,6 +13,7 @@
 #include "client/streams/remote_nodes.cpp"
 #include "client/streams/scatter_gate.cpp"
 #include "client/streams/stream_reports.cpp"
+#include "proto/link/guarded_server.cpp"
 #include "proto/values/shared_bytes.cpp"
 #include "proto/values/value_reader.cpp"
 #include "scheduler/driver.cpp"

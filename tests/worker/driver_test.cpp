@@ -22,7 +22,11 @@ class CountingOutbox : public Outbox {
  public:
   void pump() override { ++pumps; }
   void look_at_the_time() override { ++looks; }
-  void remind() override { ++reminders; }
+  void remind(Duration after) override {
+    ++reminders;
+    reminded_after = after;
+  }
+  Duration reminded_after{};
   std::atomic<int> pumps{0};
   std::atomic<int> reminders{0};
   std::atomic<int> looks{0};
@@ -188,8 +192,16 @@ TEST_F(WorkerDriver, SendsCollectedOutcomesWithAFlush) {
 TEST_F(WorkerDriver, SendsOutcomesOfLongTasksAtOnce) {
   arrive(tasks(1, 10));
   driver_->first(0);
-  driver_->next(0, "a", proto_limits::kLongestHold);
+  driver_->next(0, "a", proto_limits::kLongestHoldWithBacklog);
   EXPECT_EQ(outbox_->pumps, 1);
+}
+
+TEST_F(WorkerDriver, CollectsOutcomesForLongerWhileItsQueueIsLong) {
+  arrive(tasks(1, 20));
+  driver_->first(0);
+  driver_->next(0, "a", proto_limits::kLongestHold);
+  EXPECT_EQ(outbox_->pumps, 0);
+  EXPECT_EQ(outbox_->reminded_after, proto_limits::kLongestHoldWithBacklog);
 }
 
 TEST_F(WorkerDriver, SplitsOutcomesThatAreTooLargeForOneMessage) {

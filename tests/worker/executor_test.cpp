@@ -36,7 +36,7 @@ class CollectingOutbox : public Outbox {
     }
   }
   void look_at_the_time() override {}
-  void remind() override {}  // not needed, because the last thread without a task sends everything
+  void remind(Duration) override {}  // not needed, because the last thread without a task sends everything
   std::vector<SendDone> wait_for(std::size_t count) {
     std::unique_lock lock(mutex_);
     more_.wait_for(lock, kPatience, [&] { return done_.size() >= count; });

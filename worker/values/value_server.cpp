@@ -13,8 +13,7 @@
 #include "absl/strings/strip.h"
 #include "cluster.pb.h"
 #include "proto/limits.hpp"
-#include "proto/link/channel.hpp"
-#include "proto/link/guarded_service.hpp"
+#include "proto/link/guarded_server.hpp"
 #include "proto/link/listener.hpp"
 #include "worker/log.hpp"
 
@@ -44,26 +43,27 @@ grpc::ByteBuffer piece_of(const Bytes& bytes) {
 // Sends one value. gRPC finishes each write when the reader has room for more, so there is one piece at a time.
 class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
  public:
-  explicit ReadCall(const ValueStore& values) : values_(values) {}
+  ReadCall(proto_service::AcceptedPtr accepted, const ValueStore& values)
+      : RequestCall(std::move(accepted)), values_(values) {}
 
  private:
   void requested(v1::ReadValue&& wanted) override {
     const ValueStore::Value value = values_.find({TaskId{wanted.task()}, wanted.attempt()});
     if (!value || (!wanted.name().empty() && value->name() != wanted.name())) {
-      return Finish({grpc::StatusCode::NOT_FOUND, "this worker no longer has the value"});
+      return finish({grpc::StatusCode::NOT_FOUND, "this worker no longer has the value"});
     }
     left_ = value->bytes();
-    write();
+    write_piece();
   }
 
-  void OnWriteDone(bool ok) override { ok ? write() : Finish(grpc::Status::CANCELLED); }
+  void on_written(bool ok) override { ok ? write_piece() : finish(grpc::Status::CANCELLED); }
 
-  void write() {
-    if (left_.view.empty()) return Finish(grpc::Status::OK);
+  void write_piece() {
+    if (left_.view.empty()) return finish(grpc::Status::OK);
     const std::size_t size = std::min(left_.view.size(), proto_limits::kValuePieceBytes);
     piece_ = piece_of({left_.view.substr(0, size), left_.owner});
     left_.view.remove_prefix(size);
-    StartWrite(&piece_);
+    write(piece_);
   }
 
   const ValueStore& values_;
@@ -73,30 +73,11 @@ class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
 
 }  // namespace
 
-struct ValueServer::Parts {
-  Parts(std::shared_ptr<const ValueStore> of_values, std::string token,
-        std::unique_ptr<proto_service::Listener> of_readers)
-      : values(std::move(of_values)),
-        listener(std::move(of_readers)),
-        service(std::move(token),
-                {{"/penstock.v1.Values/Read", [this](grpc::CallbackServerContext&) { return new ReadCall(*values); }}},
-                [this](const std::string& peer) { listener->trust(peer); }) {}
-  ~Parts() {
-    listener->stop();
-    if (!server) return;
-    server->Shutdown(std::chrono::system_clock::now());
-    server->Wait();
-  }
-
-  const std::shared_ptr<const ValueStore> values;
-  const std::unique_ptr<proto_service::Listener> listener;
-  proto_service::GuardedService service;
-  std::unique_ptr<grpc::Server> server;
-};
-
-ValueServer::ValueServer(std::unique_ptr<Parts> parts, std::string address)
-    : parts_(std::move(parts)), address_(std::move(address)) {}
+ValueServer::ValueServer(std::unique_ptr<proto_service::GuardedServer> server, std::string address)
+    : server_(std::move(server)), address_(std::move(address)) {}
 ValueServer::~ValueServer() = default;
+
+std::shared_ptr<proto_link::Poller> ValueServer::poller() const { return server_->poller(); }
 
 absl::StatusOr<std::unique_ptr<ValueServer>> ValueServer::start(std::shared_ptr<ValueStore> values,
                                                                 const std::string& host, const std::string& token) {
@@ -105,18 +86,12 @@ absl::StatusOr<std::unique_ptr<ValueServer>> ValueServer::start(std::shared_ptr<
   auto listener = proto_service::Listener::open(address, 0, log(), "value port");
   if (!listener.ok()) return listener.status();
   const std::uint16_t port = (*listener)->port();
-  auto parts = std::make_unique<Parts>(values, token, *std::move(listener));
-  grpc::ServerBuilder builder;
-  builder.RegisterCallbackGenericService(&parts->service);
-  proto_channel::each_server_argument([&](const char* name, int value) { builder.AddChannelArgument(name, value); });
-  builder.SetMaxReceiveMessageSize(proto_limits::kMaxMessageBytes);  // otherwise gRPC uses its default
-  auto acceptor = builder.experimental().AddExternalConnectionAcceptor(
-      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, grpc::InsecureServerCredentials());
-  parts->server = builder.BuildAndStart();
-  if (!parts->server) return absl::InternalError("gRPC could not start a server. Its own messages above say why");
-  parts->listener->start(std::move(acceptor));
+  const auto read = [values](proto_service::AcceptedPtr call) { (new ReadCall(std::move(call), *values))->start(); };
+  auto server =
+      proto_service::GuardedServer::start(*std::move(listener), {token, {{"/penstock.v1.Values/Read", read}}});
+  if (!server.ok()) return server.status();
   values->open();
-  return std::unique_ptr<ValueServer>(new ValueServer(std::move(parts), absl::StrCat(host, ":", port)));
+  return std::unique_ptr<ValueServer>(new ValueServer(*std::move(server), absl::StrCat(host, ":", port)));
 }
 
 }  // namespace penstock::worker

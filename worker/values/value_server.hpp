@@ -8,6 +8,13 @@
 
 #include "worker/values/value_store.hpp"
 
+namespace penstock::proto_link {
+class Poller;
+}
+namespace penstock::proto_service {
+class GuardedServer;
+}
+
 namespace penstock::worker {
 
 // Sends each value in pieces, as fast as the reader accepts them, without copying it. The value stays in memory until
@@ -25,12 +32,12 @@ class ValueServer {
 
   // Returns host:port.
   const std::string& address() const { return address_; }
+  std::shared_ptr<proto_link::Poller> poller() const;
 
  private:
-  struct Parts;
-  ValueServer(std::unique_ptr<Parts> parts, std::string address);
+  ValueServer(std::unique_ptr<proto_service::GuardedServer> server, std::string address);
 
-  std::unique_ptr<Parts> parts_;
+  std::unique_ptr<proto_service::GuardedServer> server_;
   const std::string address_;
 };
 

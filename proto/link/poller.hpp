@@ -1,0 +1,72 @@
+// The threads that read and write the messages of gRPC calls, and handle them.
+//
+// gRPC's own callback threads hand each event from one to the other, which doubles the context switches of a round trip.
+// Here the thread that has read a message also handles it.
+#pragma once
+
+#include <grpcpp/completion_queue.h>
+
+#include <atomic>
+#include <memory>
+#include <thread>
+#include <vector>
+
+namespace penstock::proto_link {
+
+// The tag of an operation of gRPC. It may be used again when done() has been called.
+class Operation {
+ public:
+  // Returns the tag for gRPC.
+  void* start() {
+    started_.store(true, std::memory_order_release);
+    return this;
+  }
+
+ protected:
+  ~Operation() = default;
+
+ private:
+  friend class PollingThread;
+  virtual void done(bool ok) = 0;
+
+  std::atomic<bool> started_{
+      false};  // orders start() before done(). gRPC does that too, but ThreadSanitizer cannot see it
+};
+
+// Calls a member function when it is done.
+template <class Owner>
+class OperationOf final : public Operation {
+ public:
+  OperationOf(Owner& owner, void (Owner::*then)(bool)) : owner_(owner), then_(then) {}
+
+ private:
+  void done(bool ok) override { (owner_.*then_)(ok); }
+
+  Owner& owner_;
+  void (Owner::*const then_)(bool);
+};
+
+// A completion queue and its threads. Operations must not block them. Everything that uses the queue shares this object.
+class Poller {
+ public:
+  explicit Poller(std::unique_ptr<grpc::CompletionQueue> queue = std::make_unique<grpc::CompletionQueue>());
+  // All operations must be done.
+  ~Poller();
+  Poller(const Poller&) = delete;
+  Poller& operator=(const Poller&) = delete;
+
+  // Calls done(true) after the few operations that are done already. Call it only on a thread of a poller.
+  //
+  // This is for starting the next read, which makes gRPC 1.51 send a window update. Forwarding the message is more urgent.
+  static void defer(Operation& operation);
+
+  // Call it once.
+  void start(unsigned threads = 1);
+  grpc::CompletionQueue* queue() const { return queue_.get(); }
+
+ private:
+  const std::shared_ptr<grpc::CompletionQueue> queue_;
+  std::vector<std::thread> threads_;
+};
+
+}  // namespace penstock::proto_link

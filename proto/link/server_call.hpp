@@ -1,0 +1,119 @@
+// The server's side of one gRPC call, which reads and writes messages as bytes.
+#pragma once
+
+#include <grpcpp/generic/async_generic_service.h>
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/impl/codegen/proto_utils.h>
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+#include "proto/link/poller.hpp"
+
+namespace penstock::proto_service {
+
+// A call that has arrived. Nothing has been read yet.
+struct Accepted {
+  std::shared_ptr<void> counted;  // the server waits for it when it stops
+  grpc::GenericServerContext context;
+  grpc::GenericServerAsyncReaderWriter stream{&context};
+};
+using AcceptedPtr = std::unique_ptr<Accepted>;
+
+// There may be one read and one write at a time. Every call must be finished once, and not during a write. The virtual
+// functions are called on the threads of the server's Poller.
+class Call {
+ public:
+  Call(const Call&) = delete;
+  Call& operator=(const Call&) = delete;
+  virtual ~Call() = default;
+
+ protected:
+  explicit Call(AcceptedPtr accepted) : accepted_(std::move(accepted)) {}
+
+  void read(grpc::ByteBuffer& to) {
+    ++open_;
+    accepted_->stream.Read(&to, reading_.start());
+  }
+  // The same, when the poller has handled what is more urgent. Call it only in on_read().
+  void read_soon(grpc::ByteBuffer& to) {
+    ++open_;
+    next_ = &to;
+    proto_link::Poller::defer(next_read_);
+  }
+  void write(const grpc::ByteBuffer& message) {
+    ++open_;
+    accepted_->stream.Write(message, writing_.start());
+  }
+  void finish(const grpc::Status& status) { accepted_->stream.Finish(status, finishing_.start()); }
+  void finish_with(const grpc::ByteBuffer& last) {
+    accepted_->stream.WriteAndFinish(last, {}, grpc::Status::OK, finishing_.start());
+  }
+  // Makes the pending read and write fail.
+  void cancel() { accepted_->context.TryCancel(); }
+
+  virtual void on_read(bool /*ok*/) {}
+  virtual void on_written(bool /*ok*/) {}
+  // The last call, after finish() and all operations are done.
+  virtual void on_done() { delete this; }
+
+ private:
+  using Operation = proto_link::OperationOf<Call>;
+
+  void read_next(bool /*ok*/) { accepted_->stream.Read(next_, reading_.start()); }
+  void was_read(bool ok) {
+    on_read(ok);
+    one_is_done(ok);
+  }
+  void was_written(bool ok) {
+    on_written(ok);
+    one_is_done(ok);
+  }
+  void one_is_done(bool /*ok*/) {
+    if (--open_ == 0) on_done();
+  }
+
+  const AcceptedPtr accepted_;
+  std::atomic<int> open_{1};  // operations, and finish() from the start
+  Operation reading_{*this, &Call::was_read};
+  Operation next_read_{*this, &Call::read_next};
+  grpc::ByteBuffer* next_ = nullptr;
+  Operation writing_{*this, &Call::was_written};
+  Operation finishing_{*this, &Call::one_is_done};
+};
+
+// A call with one request, which is read first. It deletes itself.
+template <class Request>
+class RequestCall : public Call {
+ public:
+  void start() { read(read_); }
+
+ protected:
+  using Call::Call;
+
+  // Must end the call with answer() or finish(). It can write messages before finish().
+  virtual void requested(Request&& request) = 0;
+
+  template <class Response>
+  void answer(const Response& response) {
+    bool owned = false;
+    const grpc::Status status = grpc::SerializationTraits<Response>::Serialize(response, &written_, &owned);
+    status.ok() ? finish_with(written_) : finish(status);
+  }
+
+ private:
+  void on_read(bool ok) final {
+    Request request;
+    if (!ok) return finish({grpc::StatusCode::CANCELLED, "the request did not arrive"});
+    if (!grpc::SerializationTraits<Request>::Deserialize(&read_, &request).ok()) {
+      return finish({grpc::StatusCode::INVALID_ARGUMENT, "the request is not a message of Penstock's protocol"});
+    }
+    requested(std::move(request));
+  }
+
+  grpc::ByteBuffer read_;
+  grpc::ByteBuffer written_;
+};
+
+}  // namespace penstock::proto_service
