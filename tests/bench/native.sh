@@ -9,6 +9,7 @@
 #                   a  tasks of 0 to 1000 us      b  latency          c  large elements
 #                   d  uneven tasks and workers   e  delayed links    f  idle use and start-up
 #                   l  local streams              s  shapes of distributed streams
+#                   m  the client's memory for a full in-flight limit
 #
 # Environment:
 #   ROUNDS   each figure is the median of this many runs (default: 3)
@@ -19,14 +20,14 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
-usage() { sed -n '2,18s/^# \{0,1\}//p' "$here/native.sh"; }
+usage() { sed -n '2,19s/^# \{0,1\}//p' "$here/native.sh"; }
 refuse() { echo "tests/bench/native.sh: $*" >&2; exit 2; }
 prefix='' sections=''
 while [ $# -gt 0 ]; do
   case $1 in
     --prefix) prefix=$(realpath -m "${2:?--prefix needs a folder}"); shift ;;
     -h | --help) usage; exit 0 ;;
-    *[!abcdefls]*) refuse "unknown option or section in '$1'; see --help" ;;
+    *[!abcdeflms]*) refuse "unknown option or section in '$1'; see --help" ;;
     *) sections+=$1 ;;
   esac
   shift
@@ -58,4 +59,4 @@ quietly cmake -S tests/bench/native -B "$programs" -DCMAKE_BUILD_TYPE=Release -D
 quietly cmake --build "$programs"
 
 say "measuring"
-python3 tests/bench/native/table.py "$prefix" "$programs" "${sections:-abcdefls}"
+python3 tests/bench/native/table.py "$prefix" "$programs" "${sections:-abcdeflms}"

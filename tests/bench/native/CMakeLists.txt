@@ -6,7 +6,7 @@ find_package(Threads REQUIRED)
 link_libraries(Threads::Threads)
 
 find_package(penstock REQUIRED)
-foreach(name with_penstock shapes)
+foreach(name with_penstock shapes memory)
   add_executable(${name} ${name}.cpp)
   target_link_libraries(${name} PRIVATE penstock::penstock)
 endforeach()

@@ -103,8 +103,7 @@ void keyed_accumulate(Run& run) {
 void key_order(Run& run) {
   std::array<Word, kKeys> counts{};
   Numbers source;
-  const auto key = [](Word number) { return key_of(number); };
-  source.scatter_by(key).map(plus_one).gather({.order = Order::kKey}).sink([&](Word result) {
+  source.scatter_by(key_of).map(plus_one).gather({.order = Order::kKey}).sink([&](Word result) {
     const Word number = result - 1;
     expect(number / kKeys, counts[key_of(number)]++);
     ++run.checked;

@@ -215,6 +215,10 @@ def print_table():
         heading("(s) shapes, no work: elements/s", SHAPE_COLUMNS)
         for name, label in SHAPES.items():
             metric_row(label, name, "rate", columns=SHAPE_COLUMNS)
+    if "m" in SECTIONS:
+        heading("(m) client's bytes/element", ["pen-cluster"])
+        for name in ("small-inputs", "small-results", "1KiB-inputs", "1KiB-results"):
+            metric_row(f"{name} wait", name, "bytes", columns=["pen-cluster"])
 
 
 def rounded(value):
@@ -275,6 +279,8 @@ for turn in range(ROUNDS):
     if "s" in SECTIONS:
         for system in SHAPE_COLUMNS:
             run(system, dict.fromkeys(SHAPES, "us=0,seconds=0.25"), program="shapes")
+    if "m" in SECTIONS:
+        run("pen-cluster", {}, program="memory")
 print_table()
 print_markdown()
 for failure in failures:
