@@ -12,6 +12,8 @@ penstock_public_library(penstock_client
   own_program.cpp
   plans.cpp
   published.cpp
+  run_cells.cpp
+  run_task.cpp
   task_error.cpp
   task_options.cpp
   wait_log.cpp
@@ -23,7 +25,8 @@ penstock_public_library(penstock_client
   streams/remote_nodes.cpp
   streams/remote_stream.cpp
   streams/scatter_gate.cpp
-  streams/stream_reports.cpp)
+  streams/stream_reports.cpp
+  streams/ticket.cpp)
 target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client

@@ -162,8 +162,10 @@ void Driver::settle(Settle&& end) {
   } else if (const auto* const stored = std::get_if<StoredResult>(&end.outcome)) {
     outcome.kept.push_back({0, std::make_shared<StoredValue>(weak_from_this(), dropped_, *stored)});
   } else {
-    outcome.error = wire::error_of(std::move(*std::get<FailurePtr>(end.outcome)));
-    if (end.can_rerun) {
+    Failure& failure = *std::get<FailurePtr>(end.outcome);
+    if (end.is_run && failure.kind != FailureKind::kCancelled) outcome.failed = std::make_shared<FailedRun>(failure);
+    outcome.error = wire::error_of(std::move(failure));
+    if (end.can_rerun && !end.is_run) {
       const auto failed = std::make_shared<Failed>(std::move(end.plan), std::move(end.input));
       for (const Input::Part& part : failed->input.parts) {
         failed->holds.push_back(std::make_unique<StoredValue>(weak_from_this(), dropped_, StoredResult{part.value, 0}));
@@ -312,15 +314,16 @@ void Driver::over(const proto_link::Over& over) {
 }
 
 TimePoint Driver::tick(TimePoint now) {
+  const bool reminded = reminders_.call_due(now);
   TimePoint due;
   {
     const detail::MutexLock lock(mutex_);
     due = state_.core.next_deadline().value_or(TimePoint::max());
   }
-  if (due > now && !dropped_->any()) return due;
+  if (due > now && !dropped_->any() && !reminded) return std::min(due, reminders_.next());
   handle(Tick{});
   // While tasks are submitted, there will soon be more to send. So this thread need not be woken for it.
-  return now + proto_limits::kLongestHold;
+  return std::min(now + proto_limits::kLongestHold, reminders_.next());
 }
 
 // ---- the cluster --------------------------------------------------------------------------------

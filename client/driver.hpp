@@ -23,6 +23,8 @@
 #include "client/own_program.hpp"
 #include "client/plans.hpp"
 #include "client/published.hpp"
+#include "client/reminders.hpp"
+#include "client/run_task.hpp"
 #include "client/streams/stream_reports.hpp"
 #include "client/wait_log.hpp"
 #include "client/wire.hpp"
@@ -35,7 +37,10 @@ namespace penstock::client {
 using ClientLink = proto_link::Link<v1::ClientBatch, v1::ClientInbox>;
 
 // Thread-safe.
-class Driver final : public detail::TaskPort, public ClientLink::Owner, public std::enable_shared_from_this<Driver> {
+class Driver final : public detail::TaskPort,
+                     public RunPort,
+                     public ClientLink::Owner,
+                     public std::enable_shared_from_this<Driver> {
  public:
   // Called once: OK when the scheduler has accepted the client, or why there is no connection.
   using Ready = std::function<void(absl::Status)>;
@@ -55,6 +60,8 @@ class Driver final : public detail::TaskPort, public ClientLink::Owner, public s
   detail::PlanPtr call_plan(const detail::Stage& named, const TaskOptions& options) override;
   detail::CellPtr submit(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want,
                          detail::WorkerNamePtr near = nullptr) override;
+  detail::CellPtr submit_run(const detail::PlanPtr& plan, const detail::Run& inputs, detail::Want want) override;
+  void remind(TimePoint at, Reminders::Reminder reminder) override;
   detail::CellPtr bring(detail::Encoded value) override;
   std::shared_ptr<void> expect_task(std::size_t bytes) override;
   detail::CellPtr submit_again(const detail::FailedTask& task) override;
@@ -101,12 +108,24 @@ class Driver final : public detail::TaskPort, public ClientLink::Owner, public s
 
   explicit Driver(DriverOptions options, Ready ready);
 
+  // ---- for runs
+  std::size_t longest_run(const PlanPtr& plan, detail::Want want) override;
+  Submitted submit_whole(const PlanPtr& plan, detail::Payload batch, TaskId position) override;
+  detail::CellPtr submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) override;
+  void measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) override;
+  void cancel_part(const detail::CellPtr& cell) override { cancel(cell); }
+  FailurePtr failure_of(std::string_view serialised) override { return wire::failure_of(serialised); }
+  std::weak_ptr<RunPort> weak_port() override { return weak_from_this(); }
+
   // ---- for the link
   void up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) override;
   void received(ClientLink::Inbox& inbox) override;
   void written() override { handle(Written{}); }
   std::string begin() override;
   void hello(ClientLink::Outgoing& message) override;
+  std::shared_ptr<proto_link::Poller> poller() override {
+    return options_.channel ? options_.channel->poller() : nullptr;
+  }
   void beat() override;
   void down() override;
   void lost(const proto_link::Lost& lost) override;
@@ -123,7 +142,7 @@ class Driver final : public detail::TaskPort, public ClientLink::Owner, public s
 
   Input input_of(detail::Encoded& input) const;
   void share(Input& input, std::shared_ptr<const proto_values::SharedBytes> bytes) const;
-  detail::CellPtr submit(PlanId plan, Input input, detail::Want want, WorkerPtr near);
+  detail::CellPtr submit(PlanId plan, Input input, detail::Want want, WorkerPtr near, InRun before = {});
   detail::CellPtr submit_when_here(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want);
 
   struct State {
@@ -151,6 +170,7 @@ class Driver final : public detail::TaskPort, public ClientLink::Owner, public s
   Cluster cluster_;
   Expected expected_;
   ChangeSignal changes_;
+  Reminders reminders_;
   CallPlans call_plans_;
   std::atomic<std::uint32_t> last_plan_{0};
   Published published_{*this};

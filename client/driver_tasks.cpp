@@ -75,10 +75,10 @@ detail::CellPtr Driver::submit(const detail::PlanPtr& plan, detail::Encoded inpu
   return submit(id_of(plan), input_of(input), want, std::move(near));
 }
 
-detail::CellPtr Driver::submit(PlanId plan, Input input, detail::Want want, WorkerPtr near) {
+detail::CellPtr Driver::submit(PlanId plan, Input input, detail::Want want, WorkerPtr near, InRun before) {
   detail::check_cluster();
   auto cell = std::make_shared<detail::Cell>();
-  TaskSubmitted event{plan, std::move(input), cell, want == detail::Want::kHere, std::move(near)};
+  TaskSubmitted event{plan, std::move(input), cell, want == detail::Want::kHere, std::move(near), std::move(before)};
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) {
     cell->id = static_cast<std::uint64_t>(core.next_task());
     core.submit(std::move(event), now, out);
@@ -114,6 +114,40 @@ void Driver::cancel(const detail::CellPtr& cell) {
   if (cell->settled()) return;
   // A task that waits for its arguments is not in the core yet.
   cell->settle({"", make_task_error({TaskErrorKind::kCancelled, "", "the task was cancelled", "", "", 0}), {}});
+}
+
+// ---- runs ---------------------------------------------------------------------------------------
+
+detail::CellPtr Driver::submit_run(const detail::PlanPtr& plan, const detail::Run& inputs, detail::Want want) {
+  detail::check_cluster();
+  return client::submit_run(*this, plan, inputs.values, want);
+}
+
+void Driver::remind(TimePoint at, Reminders::Reminder reminder) {
+  reminders_.add(at, std::move(reminder));
+  link_.wake(at);
+}
+
+std::size_t Driver::longest_run(const PlanPtr& plan, detail::Want want) {
+  const detail::MutexLock lock(mutex_);
+  return state_.core.longest_run(id_of(plan), want == detail::Want::kHere && cluster_.shares);
+}
+
+RunPort::Submitted Driver::submit_whole(const PlanPtr& plan, detail::Payload batch, TaskId position) {
+  detail::Encoded encoded(std::move(batch));
+  Input input = input_of(encoded);
+  input.is_run = true;
+  absl::Cord bytes = input.bytes;
+  return {submit(id_of(plan), std::move(input), detail::Want::kHere, nullptr, {position}), std::move(bytes)};
+}
+
+detail::CellPtr Driver::submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) {
+  detail::Encoded encoded(std::move(input));
+  return submit(id_of(plan), input_of(encoded), want, nullptr, std::move(before));
+}
+
+void Driver::measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) {
+  handle(RunMeasured{id_of(plan), run, elements, bytes});
 }
 
 // ---- inputs -------------------------------------------------------------------------------------

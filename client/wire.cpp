@@ -6,6 +6,7 @@
 
 #include "client/handles.hpp"
 #include "penstock/task_error.hpp"
+#include "proto/batch.hpp"
 #include "proto/failure_message.hpp"
 #include "proto/resources.hpp"
 #include "proto/text.hpp"
@@ -23,11 +24,6 @@ std::string shortened(const std::string& text, std::size_t limit) {
 }
 
 const std::string& name_of(const detail::Stage& stage) { return stage.name.empty() ? stage.function : stage.name; }
-
-// A plan has a number for each of its forms.
-std::uint32_t number_of(PlanId plan, PlanForm form) {
-  return 4 * static_cast<std::uint32_t>(plan) + static_cast<std::uint32_t>(form);
-}
 
 // The lowest bit of an id says whether it is a batch.
 std::uint64_t id_of(SendId send, bool is_batch) { return 2 * static_cast<std::uint64_t>(send) + (is_batch ? 1 : 0); }
@@ -61,20 +57,14 @@ Result result_of(v1::Outcome& from, absl::Cord&& value) {
 Event outcome_of(v1::Outcome& from, absl::Cord&& value) {
   const Duration run{static_cast<std::int64_t>(from.run_ns())};
   const SendId send = send_of(from.id());
-  v1::TaskBatchResult batch;
-  if (from.id() % 2 == 0 || from.has_failure() || !batch.ParseFromString(std::string(value))) {
-    return OutcomeArrived{send, result_of(from, std::move(value)), run};
-  }
+  if (from.id() % 2 == 0 || from.has_failure()) return OutcomeArrived{send, result_of(from, std::move(value)), run};
   BatchArrived arrived{send, {}, run};
-  arrived.results.reserve(static_cast<std::size_t>(batch.items_size()));
-  for (v1::TaskBatchResult::Item& item : *batch.mutable_items()) {
-    if (item.has_failure()) {
-      arrived.results.emplace_back(
-          std::make_unique<Failure>(proto_failure::failure_of(std::move(*item.mutable_failure()))));
-    } else {
-      arrived.results.emplace_back(std::move(*item.mutable_value()));
-    }
+  const absl::string_view bytes = value.Flatten();
+  proto_batch::Reader items({bytes.data(), bytes.size()});
+  for (proto_batch::Item item; items.next(item);) {
+    arrived.results.push_back(item.failed ? Result(failure_of(item.bytes)) : Result(std::string(item.bytes)));
   }
+  if (!items.done()) return OutcomeArrived{send, result_of(from, std::move(value)), run};
   return arrived;
 }
 
@@ -150,10 +140,15 @@ void add(ClientBatch& to, SendTask&& action) {
 }
 
 void add(ClientBatch& to, SendBatch&& action) {
-  v1::TaskBatch batch;
-  batch.mutable_inputs()->Reserve(static_cast<int>(action.inputs.size()));
-  for (const absl::Cord& input : action.inputs) absl::CopyCordToString(input, batch.add_inputs());
-  add_submit(to, std::move(action.dispatch), PlanForm::kBatched, absl::Cord(batch.SerializeAsString()));
+  std::size_t size = 0;
+  for (const absl::Cord& input : action.inputs) size += proto_batch::field_size(input.size());
+  std::string batch(size, '\0');
+  char* end = batch.data();
+  for (absl::Cord& input : action.inputs) {
+    const absl::string_view bytes = input.Flatten();
+    end = proto_batch::write_input(end, {bytes.data(), bytes.size()});
+  }
+  add_submit(to, std::move(action.dispatch), PlanForm::kBatched, absl::Cord(std::move(batch)));
 }
 
 void add(ClientBatch& to, SendPlan&& action) {
@@ -161,8 +156,10 @@ void add(ClientBatch& to, SendPlan&& action) {
   const TaskOptions& options = action.definition->options();
   v1::PlanDefinition& definition = *to.batch.add_plans();
   v1::Plan plan;
-  plan.set_batched(action.form == PlanForm::kBatched);
-  plan.set_keeps_nothing(action.form == PlanForm::kKeepsNothing);
+  plan.set_runs(action.form == PlanForm::kRun || action.form == PlanForm::kStoredRun);
+  plan.set_batched(action.form == PlanForm::kBatched || plan.runs());
+  plan.set_keeps_nothing(action.form == PlanForm::kKeepsNothing || action.form == PlanForm::kRun);
+  if (plan.runs() && options.batch == 0) plan.set_longest_run_ns(Duration(proto_limits::kLongestRun).count());
   plan.set_priority(options.priority);
   if (options.timeout > Duration::zero()) {
     plan.set_timeout_ns(static_cast<std::uint64_t>(options.timeout.count()));
@@ -222,6 +219,12 @@ void add(ClientBatch& to, SendForgetQuestion&& action) {
 void add(ClientBatch& to, SendWithdraw&& action) { to.batch.add_withdraw(std::move(action.name)); }
 
 void add(ClientBatch& to, SendReply&& action) { *to.batch.add_given() = std::move(action.reply->given); }
+
+FailurePtr failure_of(std::string_view serialised) {
+  v1::Failure message;
+  if (!message.ParseFromString(std::string(serialised))) proto_frame::set_unreadable(message);
+  return std::make_unique<Failure>(proto_failure::failure_of(std::move(message)));
+}
 
 std::exception_ptr error_of(Failure&& failure) {
   const bool raised = failure.kind == FailureKind::kRaised;

@@ -51,5 +51,8 @@ void add(ClientBatch& to, SendReply&& action);
 
 std::exception_ptr error_of(Failure&& failure);
 
+// Reads the failure of an item of a TaskBatchResult.
+FailurePtr failure_of(std::string_view serialised);
+
 }  // namespace wire
 }  // namespace penstock::client

@@ -50,6 +50,12 @@ inline constexpr std::size_t kMaxWaitingBytes = std::size_t{4} << 30;
 // Examples are a task while every thread is busy, and the outcome of a short task while more tasks are queued.
 inline constexpr std::chrono::milliseconds kLongestHold{2};
 
+// How long outcomes may wait on a worker that has at least twice as much work in its queue.
+inline constexpr std::chrono::milliseconds kLongestHoldWithBacklog{8};
+
+// A run of elements that takes longer than this is interrupted, so that other workers can share the rest.
+inline constexpr std::chrono::milliseconds kLongestRun{20};
+
 // The exception type in a failure that means: the worker does not have the broadcast value that `text` names.
 inline constexpr const char* kSharedValue = "broadcast";
 // The exception type in a refusal that means: the arguments or the result of this task are too large. Other refusals

@@ -1,6 +1,7 @@
 add_subdirectory(core)
 
 penstock_library(penstock_worker
+  batches.cpp
   driver.cpp
   driver_status.cpp
   executor.cpp

@@ -31,6 +31,7 @@ struct TaskInput {
 
   proto_values::Bytes bytes;                       // without an owner if they exist only during the call
   std::optional<proto_values::Location> location;  // if the client shares them
+  std::string* spare = nullptr;                    // in a batch: memory that the function may take for its result
 };
 
 // Runs a plan. A result of type Kept is not in the worker's store yet. Thread-safe. Can throw.

@@ -1,7 +1,6 @@
 #include "worker/wire.hpp"
 
 #include <algorithm>
-#include <climits>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -21,11 +20,10 @@
 #include "proto/limits.hpp"
 #include "proto/resources.hpp"
 #include "proto/values/value_reader.hpp"
+#include "worker/batches.hpp"
 
 namespace penstock::worker {
 namespace {
-
-constexpr std::size_t kShownFailures = 8;  // of one batch, on the dashboard
 
 PlanFunction always(Failure failure) {
   return [failure = std::move(failure)](const TaskInput&) -> Result { return failure; };
@@ -40,8 +38,12 @@ Failure unrunnable(const absl::Status& status, std::span<const detail::Stage> st
 
 Result run(const detail::BoundPlan& plan, const TaskInput& input) {
   detail::Payload output;
+  detail::StageMeter* const meter = detail::task_context().meter;
+  if (input.spare != nullptr) input.spare->clear();
   std::optional<detail::TaskFailure> failure =
-      plan.run(Decoder(input.bytes.view, input.bytes.owner), output, detail::task_context().meter);
+      input.spare != nullptr ? plan.run(input.bytes.view, *input.spare, meter)
+                             : plan.run(Decoder(input.bytes.view, input.bytes.owner), output, meter);
+  if (!failure && input.spare != nullptr) return std::move(*input.spare);
   if (!failure && !output.memory()) return output.take();
   if (!failure) {
     return Kept{std::make_shared<StoredValue>(std::static_pointer_cast<proto_values::SharedBytes>(output.memory()))};
@@ -112,46 +114,6 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
   encode_failure(std::get<Failure>(from.result), identity.name, from.attempt, *to.mutable_failure());
 }
 
-// Returns the function of a plan whose tasks are batches. `last` is the name of its last stage.
-PlanFunction batched(PlanFunction one, std::string last) {
-  return [one = std::move(one), last = std::move(last)](const TaskInput& all) -> Result {
-    const std::string_view input = all;
-    v1::TaskBatch batch;
-    if (input.size() > INT_MAX || !batch.ParseFromArray(input.data(), static_cast<int>(input.size()))) {
-      return Failure{FailureKind::kBadArguments, "", "the batch cannot be read", ""};
-    }
-    const detail::TaskContext& context = detail::task_context();
-    v1::TaskBatchResult results;
-    std::vector<Failure> shown;
-    std::size_t bytes = 0;
-    for (const std::string& element : batch.inputs()) {
-      if (context.stop != nullptr && context.stop->stop_requested()) {
-        return Failure{FailureKind::kRefused, "", "the whole batch was cancelled", ""};
-      }
-      Result result = one(element);
-      if (const auto* shared = std::get_if<Kept>(&result)) result = std::string(shared->value->bytes().view);
-      if (const auto* value = std::get_if<std::string>(&result);
-          value != nullptr && value->size() > proto_limits::kMaxValueBytes) {
-        result = too_large_to_travel(value->size(), "", last);
-      }
-      v1::TaskBatchResult::Item& item = *results.add_items();
-      if (auto* value = std::get_if<std::string>(&result)) {
-        bytes += value->size();
-        item.set_value(std::move(*value));
-      } else {
-        Failure& failure = std::get<Failure>(result);
-        if (shown.size() < kShownFailures && failure.kind != FailureKind::kInputLost) shown.push_back(failure);
-        encode_failure(failure, context.worker, context.attempt, *item.mutable_failure());
-      }
-      if (bytes > proto_limits::kMaxValueBytes / 2) {
-        return Failure{FailureKind::kRefused, "", "the results of the batch are too large to be sent together", ""};
-      }
-    }
-    if (!shown.empty()) return PartlyFailed{results.SerializeAsString(), std::move(shown)};
-    return results.SerializeAsString();
-  };
-}
-
 detail::Stage decode_stage(v1::Stage& from) {
   detail::Stage stage;
   stage.module = std::move(*from.mutable_module());
@@ -172,12 +134,13 @@ RunnablePlan decode_plan(const v1::WorkerPlan& from, const Binder& bind) {
   std::vector<detail::Stage> stages;
   stages.reserve(static_cast<std::size_t>(plan.stages_size()));
   for (v1::Stage& stage : *plan.mutable_stages()) stages.push_back(decode_stage(stage));
-  RunnablePlan to{bind(stages), !plan.keeps_nothing() && !plan.batched(), stages.back().function};
+  RunnablePlan to{bind(stages), !plan.keeps_nothing() && (!plan.batched() || plan.runs()), stages.back().function};
   to.timeout = duration_of(plan.timeout_ns());
   to.grace = duration_of(plan.grace_ns());
   to.priority = plan.priority();
   to.id = PlanId{from.plan()};
-  if (plan.batched()) to.run = batched(std::move(to.run), to.last);
+  if (plan.batched())
+    to.run = batched(std::move(to.run), {to.last, plan.runs(), duration_of(plan.longest_run_ns()), to.keeps});
   return to;
 }
 

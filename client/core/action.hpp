@@ -86,6 +86,7 @@ struct Settle {
   // input. Otherwise, they are here only to be destroyed without the core's lock.
   PlanPtr plan;
   Input input;
+  bool is_run = false;
 };
 // Destroys objects whose destructors may call the driver.
 struct Release {

@@ -1,9 +1,12 @@
-// Decides how many short tasks of one plan are sent together as a batch. Pure: the owner guards it with a lock.
+// Decides how many short tasks of one plan are sent together as a batch or a run. Pure: the owner guards it with a lock.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+
+#include "client/core/run_length.hpp"
+#include "proto/limits.hpp"
 
 namespace penstock::client {
 
@@ -21,6 +24,7 @@ class Batching {
 #else
   static constexpr Duration kCost = std::chrono::microseconds(2);
 #endif
+  static constexpr Duration kCostInRun = kCost / 10;
   static constexpr int kOutliers = 10;  // the mean of short tasks may be this many times kCost
   static constexpr std::size_t kSample = 100'000;
   static constexpr std::size_t kMost = 256;
@@ -30,15 +34,30 @@ class Batching {
   explicit Batching(std::size_t most) : most_(most) {}
 
   // Adds the run time of `tasks` tasks that ran one after the other to an exponentially weighted mean.
-  void observe(Duration run, std::size_t tasks) {
+  void observe(Duration run, std::size_t tasks, Duration cost = kCost) {
     const Duration each = run / static_cast<Duration::rep>(std::max<std::size_t>(tasks, 1));
     mean_run_ = measured_ ? mean_run_ + (each - mean_run_) / 4 : each;
     measured_ = true;
     sampled_run_ += run;
     sampled_ += tasks;
-    if (each > kCost) return;
+    if (each > cost) return;
     short_run_ += run;
     short_ += tasks;
+  }
+
+  // The same for the size of their results.
+  void observe_results(std::size_t bytes, std::size_t tasks) {
+    const double each = static_cast<double>(bytes) / static_cast<double>(std::max<std::size_t>(tasks, 1));
+    mean_bytes_ = mean_bytes_ == 0 ? each : mean_bytes_ + (each - mean_bytes_) / 4;
+  }
+  // Whether a worker stores the result of a single task.
+  bool has_large_results() const { return mean_bytes_ > proto_limits::kMaxInlineBytes; }
+
+  // A longer run is divided. Streams aim at half of this, so that noise does not divide their runs.
+  std::size_t longest_run() const {
+    if (most_ != 0) return std::min(most_, kMost);
+    const std::size_t length = measured_ ? run_length(mean_run_, mean_bytes_) : 1;
+    return length > 1 ? 2 * length : 1;
   }
 
   // Returns true once if sending the tasks takes longer than running them. Most tasks of a sample must be short, and
@@ -71,6 +90,7 @@ class Batching {
   std::size_t most_;
   bool measured_ = false;
   Duration mean_run_{};
+  double mean_bytes_ = 0;
   std::size_t sampled_ = 0;  // tasks
   Duration sampled_run_{};   // of all of them
   std::size_t short_ = 0;    // of them

@@ -56,6 +56,9 @@ class Core {
   std::optional<TimePoint> next_deadline() const;         // when it needs a Tick
   bool is_closed() const { return closed_.has_value(); }
   Load load() const { return {ledger_.size(), bytes_, busy_plans_}; }
+  // The most elements that one task of the plan should get. Large results travel in runs only through shared memory,
+  // and only if they would come here anyway.
+  std::size_t longest_run(PlanId plan, bool may_share) const;
   LocationPtr location_of(ValueId value) const;                        // null if no worker stores it now
   std::size_t stored_values() const { return values_.stored.size(); }  // that it knows
   std::uint64_t remade_values() const { return values_.remade; }       // lost ones that were made again
@@ -103,6 +106,7 @@ class Core {
     std::uint8_t missed = 0;       // times that its worker did not have a broadcast value
     bool wanted_here = true;
     bool pinned = false;  // to the worker `near`
+    bool is_run = false;  // also after it has become a task that reads the result
     bool alone = false;   // never in a batch, because one that it was in killed workers
 
     template <class State>
@@ -192,6 +196,7 @@ class Core {
   std::size_t add_similar(TaskId id, const Task& first, std::size_t most, Dispatch& dispatch,
                           std::vector<TaskId>& batch, std::vector<absl::Cord>& inputs);
   std::size_t send_alone(Task& task, Dispatch dispatch, Actions& out);
+  PlanForm form_of(const Task& task) const;
   void add_parts(Input& input, SendTask& action) const;
   void send_plan(Plan& plan, PlanForm form, Actions& out);
   static bool travels_alone(const Task& task);
@@ -200,10 +205,12 @@ class Core {
   // ---- outcomes.cpp
   void on(OutcomeArrived&& event, Actions& out);
   void on(BatchArrived&& event, Actions& out);
+  void on(RunMeasured&& event, Actions& out);
+  void failed_with_others(TaskId id, Task& task, const Failure& failure, Actions& out);
   void batch_failed(const Submission& submission, const Failure& failure, Actions& out);
   void finish(TaskId id, Task& task, Result&& result, Duration run, Actions& out);
   bool runs_again(TaskId id, Task& task, Failure& failure, Actions& out);
-  void observe(Plan& plan, Duration run, std::size_t tasks, Actions& out);
+  void observe(Plan& plan, Duration run, std::size_t tasks, Actions& out, Duration cost = Batching::kCost);
 
   // ---- values.cpp
   void on(ValueWanted&& event, Actions& out);

@@ -43,12 +43,27 @@ struct PlanDropped {
   PlanId plan;
 };
 
+// The history of an element in a run, before it becomes a task of its own.
+struct InRun {
+  TaskId position{};             // of the run in the queue; 0: there was no run
+  FailurePtr failure = nullptr;  // null: it has not run
+  bool of_all = false;           // the whole run has failed, not this element
+};
+
 struct TaskSubmitted {
   PlanId plan;
   Input input;
   Receiver receiver;
   bool wanted_here = true;   // a large result is read from its worker before the receiver gets it
   WorkerPtr near = nullptr;  // the worker where it should run
+  InRun before = {};
+};
+// So many elements of a run have taken this time, and their results have this size.
+struct RunMeasured {
+  PlanId plan;
+  Duration run;
+  std::size_t elements;
+  std::size_t bytes;
 };
 // Between these two, the program submits many tasks at once. So they can wait for each other and share messages. Several
 // bursts may overlap.
@@ -146,6 +161,6 @@ struct ProgramSent {};
 using Event = std::variant<OutcomeArrived, BatchArrived, TaskSubmitted, BurstBegan, BurstEnded, TaskCancelled, Written,
                            Tick, BeatDue, ClusterChanged, Connected, Disconnected, Closed, PlanMade, PlanDropped,
                            TasksWait, ValueWanted, ValueDropped, ValueRead, BroadcastMade, BroadcastDropped, Asked,
-                           Answered, QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent>;
+                           Answered, QuestionDropped, NameWithdrawn, Replied, ProgramAsked, ProgramSent, RunMeasured>;
 
 }  // namespace penstock::client

@@ -25,6 +25,12 @@ Duration pause_after(Duration first, unsigned failed) {
   return first < kLongest / factor ? first * factor : std::max(first, kLongest);
 }
 
+std::size_t size_of(const Result& result) {
+  if (const auto* const where = std::get_if<LocationPtr>(&result)) return (*where)->size;
+  const auto* const value = std::get_if<std::string>(&result);
+  return value != nullptr ? value->size() : 0;
+}
+
 }  // namespace
 
 void Core::on(OutcomeArrived&& event, Actions& out) {
@@ -39,7 +45,10 @@ void Core::on(OutcomeArrived&& event, Actions& out) {
     batch_failed(submission, failure != nullptr ? **failure : kUnreadable, out);
   } else {
     Task& task = *ledger_.find(submission.task);
-    if (!std::holds_alternative<FailurePtr>(event.result)) observe(*task.plan, event.run, 1, out);
+    if (!std::holds_alternative<FailurePtr>(event.result) && !task.input.is_run) {
+      observe(*task.plan, event.run, 1, out);
+      task.plan->batching.observe_results(size_of(event.result), 1);
+    }
     finish(submission.task, task, std::move(event.result), event.run, out);
   }
   write_if_due(out);
@@ -59,27 +68,35 @@ void Core::on(BatchArrived&& event, Actions& out) {
   for (std::size_t i = 0; i < submission.batch.size(); ++i) {
     Task* const task = ledger_.find(submission.batch[i]);
     if (task == nullptr) continue;  // cancelled
-    if (!std::exchange(observed, true)) observe(*task->plan, event.run, event.results.size(), out);
+    if (!std::exchange(observed, true)) {
+      observe(*task->plan, event.run, event.results.size(), out);
+      task->plan->batching.observe_results(size_of(event.results[i]), 1);
+    }
     finish(submission.batch[i], *task, std::move(event.results[i]), each, out);
   }
   write_if_due(out);
 }
 
-// One of the tasks may have killed the workers. So each is sent alone, and the others do not suffer from it.
+void Core::on(RunMeasured&& event, Actions& out) {
+  Plan& plan = plans_.at(event.plan);
+  observe(plan, event.run, event.elements, out, Batching::kCostInRun);
+  plan.batching.observe_results(event.bytes, event.elements);
+}
+
 void Core::batch_failed(const Submission& submission, const Failure& failure, Actions& out) {
-  const bool is_about_workers =
-      failure.kind == FailureKind::kCodeNotAvailable || failure.kind == FailureKind::kNoWorker;
   for (const TaskId id : submission.batch) {
-    Task* const task = ledger_.find(id);
-    if (task == nullptr) continue;  // cancelled
-    if (is_about_workers) {
-      finish(id, *task, std::make_unique<Failure>(failure), {}, out);
-      continue;
-    }
-    task->alone = true;
-    task->attempts = failure.attempt;
-    send_again(id, *task);
+    if (Task* const task = ledger_.find(id)) failed_with_others(id, *task, failure, out);  // unless it was cancelled
   }
+}
+
+// One task of the batch or run may have killed the workers. So each is sent alone, and the others do not suffer from it.
+void Core::failed_with_others(TaskId id, Task& task, const Failure& failure, Actions& out) {
+  if (failure.kind == FailureKind::kCodeNotAvailable || failure.kind == FailureKind::kNoWorker) {
+    return finish(id, task, std::make_unique<Failure>(failure), {}, out);
+  }
+  task.alone = true;
+  task.attempts = failure.attempt;
+  send_again(id, task);
 }
 
 void Core::finish(TaskId id, Task& task, Result&& result, Duration run, Actions& out) {
@@ -126,7 +143,7 @@ bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
       return true;
     case FailureKind::kRaised:
     case FailureKind::kTimedOut:
-      if (task.failed >= task.plan->terms.retries) return false;
+      if (task.input.is_run || task.failed >= task.plan->terms.retries) return false;
       ++task.failed;
       task.attempts = failure.attempt;
       pause(id, task, pause_after(task.plan->terms.pause, task.failed));
@@ -136,8 +153,8 @@ bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
   }
 }
 
-void Core::observe(Plan& plan, Duration run, std::size_t tasks, Actions& out) {
-  plan.batching.observe(run, tasks);
+void Core::observe(Plan& plan, Duration run, std::size_t tasks, Actions& out, Duration cost) {
+  plan.batching.observe(run, tasks, cost);
   if (!plan.batching.are_too_short()) return;
   out.emplace_back(Log{Log::Level::kInfo, "tasks of " + plan.terms.label + " run for " +
                                               std::to_string(plan.batching.typical_run().count()) +

@@ -40,16 +40,15 @@ void Core::on(BurstEnded&&, Actions& out) {
 
 // Waits for more tasks if all threads have work.
 void Core::write_if_due(Actions& out, std::size_t new_bytes) {
-  if (outgoing_.unsent > 0 && !outgoing_.is_due && outgoing_.others.empty() &&
-      may_hold({ledger_.size(), outgoing_.unsent, connection_.threads, bursts_ > 0}, new_bytes)) {
-    return write_soon();
-  }
+  const TaskCounts tasks{ledger_.size(), outgoing_.unsent, connection_.threads, bursts_ > 0};
+  const bool has_items = outgoing_.unsent > 0 || !outgoing_.others.empty();
+  if (has_items && !outgoing_.is_due && may_hold(tasks, new_bytes)) return write_soon();
   write(out);
 }
 
 // Returns everything that is ready, unless a message is being written. Written continues.
 void Core::write(Actions& out) {
-  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program;
+  outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program || !outgoing_.others.empty();
   if (!connection_.is_up || connection_.writing) return;
   outgoing_.flush_at.reset();
   const std::size_t before = out.size();
@@ -63,7 +62,8 @@ void Core::write(Actions& out) {
 }
 
 bool Core::travels_alone(const Task& task) {
-  return task.alone || task.receiver == nullptr || !task.input.parts.empty() || task.input.shared != nullptr;
+  return task.alone || task.input.is_run || task.receiver == nullptr || !task.input.parts.empty() ||
+         task.input.shared != nullptr;
 }
 
 TaskId Core::position_of(TaskId id, const Task& task) { return task.position != TaskId{} ? task.position : id; }
@@ -143,13 +143,24 @@ std::size_t Core::add_similar(TaskId id, const Task& first, std::size_t most, Di
   return bytes;
 }
 
+std::size_t Core::longest_run(PlanId plan, bool may_share) const {
+  const Batching& batching = plans_.at(plan).batching;
+  return batching.has_large_results() && !(may_share && values_.shares) ? 1 : batching.longest_run();
+}
+
+PlanForm Core::form_of(const Task& task) const {
+  const auto remade = task.makes != ValueId{} ? values_.stored.find(task.makes) : values_.stored.end();
+  const bool travels = (remade != values_.stored.end() && remade->second.must_travel()) || values_.none_stays;
+  if (!task.input.is_run) return travels || cuts_chain(task.input) ? PlanForm::kKeepsNothing : PlanForm::kUsual;
+  // Reading many small results from a worker on another machine would only add a round trip.
+  const bool is_large = task.input.shared != nullptr || task.plan->batching.has_large_results();
+  return is_large && !travels ? PlanForm::kStoredRun : PlanForm::kRun;
+}
+
 // Returns the size of the input.
 std::size_t Core::send_alone(Task& task, Dispatch dispatch, Actions& out) {
   Plan& plan = *task.plan;
-  const auto remade = task.makes != ValueId{} ? values_.stored.find(task.makes) : values_.stored.end();
-  const bool travels = remade != values_.stored.end() && remade->second.must_travel();
-  const PlanForm form =
-      travels || values_.none_stays || cuts_chain(task.input) ? PlanForm::kKeepsNothing : PlanForm::kUsual;
+  const PlanForm form = form_of(task);
   SendTask action{std::move(dispatch), form, task.input.bytes, {}, task.input.shared};
   if (!task.input.parts.empty()) add_parts(task.input, action);
   send_plan(plan, form, out);

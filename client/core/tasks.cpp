@@ -15,7 +15,8 @@ void Core::on(PlanMade&& event, Actions&) {
 // Nothing uses the plan any more, because users keep its handle alive.
 void Core::on(PlanDropped&& event, Actions&) {
   const auto found = plans_.find(event.plan);
-  for (const PlanForm form : {PlanForm::kUsual, PlanForm::kBatched, PlanForm::kKeepsNothing}) {
+  for (const PlanForm form :
+       {PlanForm::kUsual, PlanForm::kBatched, PlanForm::kKeepsNothing, PlanForm::kRun, PlanForm::kStoredRun}) {
     if ((found->second.sent >> static_cast<unsigned>(form) & 1) != 0) send_later(SendForgetPlan{event.plan, form});
   }
   plans_.erase(found);
@@ -37,15 +38,24 @@ PlanPtr Core::leave_plan(Task& task) {
 
 void Core::on(TaskSubmitted&& event, Actions& out) {
   Plan& plan = plans_.at(event.plan);
-  const std::size_t bytes = event.input.bytes.size();
+  const std::size_t bytes = event.input.shared != nullptr && values_.shares ? 0 : event.input.bytes.size();  // to send
   Task task{&plan, std::move(event.input), std::move(event.receiver)};
   task.near = plan.terms.worker != nullptr ? plan.terms.worker : std::move(event.near);
   task.pinned = plan.terms.worker != nullptr;
   task.wanted_here = event.wanted_here;
+  task.is_run = task.input.is_run;
+  task.position = event.before.position;
+  FailurePtr& failure = event.before.failure;
+  if (failure != nullptr) task.state = Waiting{};
   if (!values_.shares) task.input.shared = nullptr;
   const TaskId id = add(std::move(task));
   if (closed_) return fail(id, *ledger_.find(id), FailureKind::kRefused, *closed_, out);
   if (refuse_too_large(id, *ledger_.find(id), out)) return;
+  if (event.before.of_all) {
+    failed_with_others(id, *ledger_.find(id), *failure, out);
+  } else if (failure != nullptr) {
+    finish(id, *ledger_.find(id), std::move(failure), {}, out);
+  }
   write_if_due(out, bytes);
 }
 
@@ -121,8 +131,10 @@ void Core::settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions&
   const FailurePtr* const failure = std::get_if<FailurePtr>(&outcome);
   const bool can_rerun = failure != nullptr && task.plan != nullptr && (*failure)->kind != FailureKind::kCancelled;
   Receiver receiver = std::move(task.receiver);
+  const bool is_run = task.is_run;
   auto [plan, input] = remove(id, task, can_rerun, out);
-  out.emplace_back(Settle{std::move(receiver), std::move(outcome), run, can_rerun, std::move(plan), std::move(input)});
+  out.emplace_back(
+      Settle{std::move(receiver), std::move(outcome), run, can_rerun, std::move(plan), std::move(input), is_run});
 }
 
 // Returns why no message can carry the input, or an empty text. The connection would break again and again.

@@ -68,6 +68,7 @@ struct Input {
   detail::Few<Part> parts = {};                        // in the order of `at`
   std::shared_ptr<const void> shared = nullptr;        // memory with `bytes` that workers on this machine can read
   detail::Few<std::shared_ptr<const void>> uses = {};  // objects that the bytes refer to, such as broadcast values
+  bool is_run = false;                                 // the bytes are a TaskBatch of a stream's elements
 };
 
 // The result of a task, as the scheduler sends it: the encoded value, a failure, or the location of a large value.
@@ -87,7 +88,14 @@ enum class PlanForm : std::uint8_t {
   kUsual,
   kBatched,       // each task is a batch of tasks
   kKeepsNothing,  // results are sent, however large they are
+  kRun,           // each task is a run of elements, and its results are sent
+  kStoredRun,     // the same, but large results are stored
 };
+
+// The number under which the scheduler knows a form of a plan.
+inline std::uint32_t number_of(PlanId plan, PlanForm form) {
+  return 8 * static_cast<std::uint32_t>(plan) + static_cast<std::uint32_t>(form);
+}
 
 // How the tasks of a plan are handled.
 struct PlanTerms {

@@ -85,7 +85,9 @@ void Core::on(ValueRead&& event, Actions& out) {
   if (event.end == ValueRead::End::kRead) {
     value.failed_reads = 0;
     settle(event.task, *task, std::move(event.bytes), value.run, out);
-  } else if (++task->lost_inputs > kMostLostInputs) {
+    return write_if_due(out);
+  }
+  if (++task->lost_inputs > kMostLostInputs) {
     fail(event.task, *task, FailureKind::kInputLost, "its result cannot be read: " + event.why, out);
   } else {
     lose(value, part.version);

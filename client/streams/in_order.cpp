@@ -1,5 +1,6 @@
 #include "penstock/detail/in_order.hpp"
 
+#include <atomic>
 #include <unordered_set>
 #include <utility>
 
@@ -19,59 +20,96 @@ constexpr int kTurn = 256;
 
 }  // namespace
 
+// The elements of the run that the node is delivering.
+struct InOrder::Rest {
+  OrderedQueue::Item run;
+  std::atomic<std::size_t> elements{0};
+};
+
 template class Receiver<InOrder, RemoteElement>;
 
 InOrder::InOrder(NodeContext context, const char* kind, PortPtr port, Order order, Want want)
-    : NodeBase(std::move(context), kind), port_(std::move(port)), want_(want) {
+    : NodeBase(std::move(context), kind), port_(std::move(port)), want_(want), rest_(std::make_shared<Rest>()) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
       [loop = this->context().domain->shared_loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); },
       order);
 }
 
-InOrder::~InOrder() { cancel_all(port_, queue_->abandon()); }
+InOrder::~InOrder() {
+  cancel_all(port_, queue_->abandon());
+  rest_->run = {};
+}
 
-std::size_t InOrder::in_flight() const { return queue_->size(); }
+std::size_t InOrder::in_flight() const { return queue_->size() + rest_->elements; }
 
 void InOrder::report(NodeReport& report) const {
-  report.rest = [queue = queue_](NodeReport& to) {
+  report.rest = [queue = queue_, rest = rest_](NodeReport& to) {
     const OrderedQueue::Settled settled = queue->settled();
-    (settled.can_leave ? to.ready : to.held) = settled.elements;
+    const std::size_t of_run = rest->elements;
+    (settled.can_leave || of_run > 0 ? to.ready : to.held) = settled.elements + of_run;
   };
 }
 
 void InOrder::receive(RemoteElement element, Delivery&) {
-  auto ticket = element.ticket;
-  const std::uint64_t key = origin_of(ticket).key;
-  queue_->push(std::move(ticket), settle_later(port_, std::move(element), want_), key);
+  const std::uint64_t key = element.ticket.origin().key;
+  CellPtr cell = settle_later(port_, element, want_);
+  queue_->push(std::move(element.ticket), std::move(cell), key);
 }
 
 void InOrder::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
 
 void InOrder::pump() {
   for (int turn = 0; turn < kTurn; ++turn) {
+    if (rest_->run.cell) {
+      if (!deliver_of_run()) return;
+      continue;
+    }
     auto item = queue_->pop();
     if (!item) return;
     if (!item->cell) {
       pass_down(item->mark, item->delivery);
       continue;
     }
-    observe(item->ticket, item->cell->outcome());
-    if (is_dropped(item->cell->outcome())) continue;
-    const auto cell = std::move(item->cell);
-    const bool delivered = deliver(
-        *this, stamp_of(item->ticket),
-        [&](Delivery& d) {
-          const OutcomeDelivery scope(d);
-          emit_settled(item->ticket, cell, d);
-        },
-        [this, ticket = item->ticket]() mutable {
-          ticket.reset();
-          pump();
-        });
-    if (!delivered) return;
+    item->ticket.observe(item->cell->outcome());
+    if (item->is_run()) {
+      rest_->run = *std::move(item);
+    } else if (!is_dropped(item->cell->outcome())) {
+      if (!deliver_one(item->ticket, [&](Delivery& d) { emit_settled(item->ticket, item->cell, d); })) return;
+    }
   }
   loop()->post(while_alive([this] { pump(); }));
+}
+
+bool InOrder::deliver_of_run() {
+  OrderedQueue::Item& run = rest_->run;
+  const Values left = run.values();
+  const Values values = left.first(at_once(left));
+  const CellPtr last = values.size() == left.size() ? std::move(run.cell) : nullptr;
+  Ticket ticket = run.ticket.take(values.size());
+  run.first += values.size();
+  rest_->elements.store(left.size() - values.size(), std::memory_order_relaxed);
+  if (values.size() == 1 && values.front().empty()) return true;  // dropped
+  return deliver_one(ticket, [&](Delivery& d) { emit_values(ticket, values, last ? last : run.cell, d); });
+}
+
+// Returns false if the delivery is not complete. Then it takes the ticket, and calls pump() later.
+bool InOrder::deliver_one(Ticket& ticket, absl::FunctionRef<void(Delivery&)> emit) {
+  Delivery delivery(ticket.stamp());
+  guarded(*this, delivery, [&] {
+    const OutcomeDelivery scope(delivery);
+    emit(delivery);
+  });
+  if (report_if_over(*this, delivery)) return true;
+  finish_later(*this, std::move(delivery), [this, ticket = std::move(ticket)]() mutable {
+    ticket = {};
+    pump();
+  });
+  return false;
+}
+
+void InOrder::emit_values(const Ticket& ticket, Values values, const CellPtr&, Delivery& delivery) {
+  emit_settled(ticket, std::make_shared<Cell>(Outcome{std::string(values.front()), nullptr, {}}), delivery);
 }
 
 // ---- gather -------------------------------------------------------------------------------------
@@ -89,8 +127,8 @@ const char* Gather::why_no_retry() const {
   return "has only the results and cannot run tasks again: use with({.retries = n}) directly after the map that fails";
 }
 
-void Gather::fail(const TicketPtr& ticket, Delivery& delivery) {
-  const auto& element = origin_of(ticket).element;
+void Gather::fail(const Ticket& ticket, Delivery& delivery) {
+  const auto& element = ticket.origin().element;
   give_up(std::current_exception(), element ? *element : std::any(), delivery);
 }
 

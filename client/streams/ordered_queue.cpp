@@ -6,11 +6,18 @@
 
 namespace penstock::detail {
 
-void OrderedQueue::push(TicketPtr ticket, CellPtr cell, std::uint64_t key) {
+void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
+  if (order_ == Order::kKey && ticket.size() > 1) {
+    for (CellPtr& each : cells_of_each(cell, ticket.size())) {
+      const std::uint64_t its_key = ticket.origin().key;
+      push(ticket.take(1), std::move(each), its_key);
+    }
+    return;
+  }
   {
     const MutexLock lock(mutex_);
     if (abandoned_) return;
-    Item item{std::move(ticket), cell, {}};
+    Item item{std::move(ticket), cell};
     if (order_ == Order::kArrival) {
       items_.push_back(std::move(item));
     } else {
@@ -19,6 +26,10 @@ void OrderedQueue::push(TicketPtr ticket, CellPtr cell, std::uint64_t key) {
       pending_.emplace(std::pair{key, last_number_}, std::move(item));
     }
   }
+  watch(cell, key);
+}
+
+void OrderedQueue::watch(const CellPtr& cell, std::uint64_t key) {
   if (order_ == Order::kArrival) {
     cell->watch([self = shared_from_this()] { self->look(); });
   } else {
@@ -26,26 +37,35 @@ void OrderedQueue::push(TicketPtr ticket, CellPtr cell, std::uint64_t key) {
   }
 }
 
-// The cell of an element with this key has settled.
+// The cell of an element or a run with this key has settled.
 void OrderedQueue::completed(std::uint64_t key) {
+  std::vector<std::pair<CellPtr, std::uint64_t>> added;  // parts of a run, which complete separately
   {
     const MutexLock lock(mutex_);
     auto first = pending_.lower_bound({key, 0});
     while (first != pending_.end() && first->first.first == key && first->second.cell->settled()) {
+      Item item = std::move(first->second);
+      first = pending_.erase(first);
+      const std::vector<Run::Part> parts = parts_of(item.cell, item.ticket.size());
+      for (const Run::Part& part : parts) {
+        added.emplace_back(part.cell, ++last_number_);
+        pending_.emplace(std::pair{last_number_, last_number_}, Item{item.ticket.take(part.elements), part.cell});
+      }
+      if (!parts.empty()) break;
       auto marks = items_.end();  // they follow all elements
       while (marks != items_.begin() && std::prev(marks)->cell == nullptr) --marks;
-      items_.insert(marks, std::move(first->second));
-      first = pending_.erase(first);
+      items_.insert(marks, std::move(item));
     }
   }
+  for (const auto& [cell, number] : added) watch(cell, number);
   look();
 }
 
 void OrderedQueue::push_state(std::string value) {
-  append({nullptr, std::make_shared<Cell>(Outcome{std::move(value), nullptr, {}}), {}, {}, true});
+  append({{}, std::make_shared<Cell>(Outcome{std::move(value), nullptr, {}}), {}, {}, true});
 }
 
-void OrderedQueue::push_mark(Mark mark, Delivery delivery) { append({nullptr, nullptr, std::move(delivery), mark}); }
+void OrderedQueue::push_mark(Mark mark, Delivery delivery) { append({{}, nullptr, std::move(delivery), mark}); }
 
 void OrderedQueue::append(Item item) {
   {
@@ -71,30 +91,62 @@ void OrderedQueue::look() {
   ready_();
 }
 
-std::optional<OrderedQueue::Item> OrderedQueue::pop() {
-  const MutexLock lock(mutex_);
-  if (!first_is_settled()) {
-    announced_ = false;
-    return std::nullopt;
+// Replaces the first item, which has settled, with its parts. Returns their cells.
+std::vector<CellPtr> OrderedQueue::divide_first() {
+  std::vector<Item> items;
+  std::vector<CellPtr> cells;
+  Item& whole = items_.front();
+  for (const Run::Part& part : parts_of(whole.cell, whole.ticket.size())) {
+    items.push_back({whole.ticket.take(part.elements), part.cell});
+    cells.push_back(part.cell);
   }
-  Item item = std::move(items_.front());
+  if (cells.empty()) return cells;
   items_.pop_front();
-  return item;
+  items_.insert(items_.begin(), std::make_move_iterator(items.begin()), std::make_move_iterator(items.end()));
+  return cells;
+}
+
+std::optional<OrderedQueue::Item> OrderedQueue::pop(std::size_t most) {
+  while (true) {
+    std::vector<CellPtr> parts;
+    {
+      const MutexLock lock(mutex_);
+      if (!first_is_settled()) {
+        announced_ = false;
+        return std::nullopt;
+      }
+      parts = divide_first();
+      if (parts.empty()) {
+        if (items_.front().ticket.size() > most) return items_.front().take(most);
+        Item item = std::move(items_.front());
+        items_.pop_front();
+        return item;
+      }
+    }
+    for (const CellPtr& part : parts) {
+      if (!part->settled()) watch(part, 0);
+    }
+  }
+}
+
+std::size_t OrderedQueue::count(bool only_settled) const {
+  const auto elements_of = [only_settled](const Item& item) -> std::size_t {
+    return item.cell != nullptr && (!only_settled || item.cell->settled()) ? item.ticket.size() : 0;
+  };
+  std::size_t elements = 0;
+  for (const Item& item : items_) elements += elements_of(item);
+  for (const auto& [key, item] : pending_) elements += elements_of(item);
+  return elements;
 }
 
 std::size_t OrderedQueue::size() const {
   const MutexLock lock(mutex_);
-  const auto is_element = [](const Item& item) { return item.cell != nullptr; };
-  return pending_.size() + static_cast<std::size_t>(std::count_if(items_.begin(), items_.end(), is_element));
+  return count(false);
 }
 
 OrderedQueue::Settled OrderedQueue::settled() const {
   const MutexLock lock(mutex_);
-  const auto is_settled = [](const Item& item) { return item.cell != nullptr && item.cell->settled(); };
-  const auto ready = std::count_if(items_.begin(), items_.end(), is_settled);
-  const auto held =
-      std::count_if(pending_.begin(), pending_.end(), [&](auto& each) { return is_settled(each.second); });
-  return {static_cast<std::size_t>(ready + held), first_is_settled()};
+  return {count(true), first_is_settled()};
 }
 
 std::vector<CellPtr> OrderedQueue::abandon() {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/run_cells.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -24,24 +25,34 @@ namespace penstock::detail {
 // again until pop() has returned nothing.
 class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
  public:
+  // One element, a run with the values of all its elements, or a mark.
   struct Item {
-    TicketPtr ticket;
-    CellPtr cell;       // null for a mark
-    Delivery delivery;  // of the mark
+    Ticket ticket;
+    CellPtr cell;            // null for a mark
+    Delivery delivery = {};  // of the mark
     Mark mark = {};
     bool is_state = false;  // added by push_state(), not an element
+    std::size_t first = 0;  // the ticket begins with this element of the cell's run
+
+    bool is_run() const { return cell != nullptr && cell->outcome().many != nullptr; }
+    RunValues values() const { return RunValues(cell->outcome().many->values).subspan(first, ticket.size()); }
+    // Moves the first elements of a run into an item of their own. At least one must stay.
+    Item take(std::size_t elements) {
+      return {.ticket = ticket.take(elements), .cell = cell, .first = std::exchange(first, first + elements)};
+    }
   };
 
   explicit OrderedQueue(std::function<void()> ready, Order order = Order::kArrival)
       : ready_(std::move(ready)), order_(order) {}
 
-  // `key` is used with Order::kKey only.
-  void push(TicketPtr ticket, CellPtr cell, std::uint64_t key = 0);
+  // The cell is that of one element or a run. `key` is used with Order::kKey only, and a run has the keys of its ticket.
+  void push(Ticket ticket, CellPtr cell, std::uint64_t key = 0);
   // In the orders kKey and kCompletion, later elements may overtake a mark.
   void push_mark(Mark mark, Delivery delivery);
   // Adds a value that is not an element and is returned in order.
   void push_state(std::string value);
-  std::optional<Item> pop();
+  // Returns at most so many elements of a run.
+  std::optional<Item> pop(std::size_t most = SIZE_MAX);
 
   // Elements that have not been popped.
   std::size_t size() const;
@@ -57,8 +68,11 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
 
  private:
   void append(Item item);
+  void watch(const CellPtr& cell, std::uint64_t key);
+  std::vector<CellPtr> divide_first() PENSTOCK_REQUIRES(mutex_);
   void completed(std::uint64_t key);
   void look();
+  std::size_t count(bool only_settled) const PENSTOCK_REQUIRES(mutex_);
   bool first_is_settled() const PENSTOCK_REQUIRES(mutex_);
 
   std::function<void()> ready_;

@@ -31,6 +31,15 @@ std::exception_ptr error_of(const AccumulateItem& failed, const Plan& plan) {
       {kind, failed.error_type, failed.error_text, plan.stages()[0].function, failed.worker, failed.attempt});
 }
 
+// The values of a run, including the empty ones of dropped elements. None for other items.
+RunValues values_of(const OrderedQueue::Item& item) { return item.is_run() ? item.values() : RunValues(); }
+
+// The number of elements of an item that the function gets.
+std::size_t inputs_of(const OrderedQueue::Item& item) {
+  if (!item.is_run()) return item.cell && !item.cell->outcome().error ? 1 : 0;
+  return item.ticket.size() - static_cast<std::size_t>(std::ranges::count_if(item.values(), &std::string_view::empty));
+}
+
 // The options that make sense for a task over many elements, which succeed or fail separately.
 TaskOptions where_and_when(const TaskOptions& options) {
   TaskOptions of_batch;
@@ -75,8 +84,8 @@ RemoteAccumulateNode::~RemoteAccumulateNode() {
 }
 
 void RemoteAccumulateNode::receive(RemoteElement element, Delivery&) {
-  auto ticket = element.ticket;
-  queue_->push(std::move(ticket), settle_later(port_, std::move(element), Want::kAnywhere));
+  CellPtr cell = settle_later(port_, element, Want::kAnywhere);
+  queue_->push(std::move(element.ticket), std::move(cell));
 }
 
 void RemoteAccumulateNode::reset(std::string state) { queue_->push_state(std::move(state)); }
@@ -96,8 +105,9 @@ void RemoteAccumulateNode::pump() {
 bool RemoteAccumulateNode::collect() {
   if (next_state_) state_ = std::exchange(next_state_, std::nullopt);
   std::size_t bytes = 0;
-  while (batch_.size() < kBatchElements && bytes < kBatchBytes) {
-    auto item = queue_->pop();
+  for (std::size_t elements = 0; elements < kBatchElements && bytes < kBatchBytes;) {
+    const std::size_t state = state_ ? state_->size() : 0;
+    auto item = queue_->pop(std::min(kBatchElements - elements, (kBatchBytes - bytes) / (state + 1) + 1));
     if (!item) break;
     if (item->is_state) {
       (batch_.empty() ? state_ : next_state_) = std::string(item->cell->outcome().bytes());
@@ -106,25 +116,28 @@ bool RemoteAccumulateNode::collect() {
     }
     if (item->cell && is_dropped(item->cell->outcome())) continue;
     if (item->cell) {
-      bytes += item->cell->outcome().size() + (state_ ? state_->size() : 0);
-      observe(item->ticket, item->cell->outcome());
+      bytes += item->cell->outcome().size() + item->ticket.size() * state;
+      for (const std::string_view value : values_of(*item)) bytes += value.size();
+      item->ticket.observe(item->cell->outcome());
     }
+    elements += item->ticket.size();
     batch_.push_back(std::move(*item));
   }
   return !batch_.empty();
 }
 
 void RemoteAccumulateNode::run_batch() {
-  std::vector<CellPtr> elements;
-  for (const auto& item : batch_) {
-    if (item.cell && !item.cell->outcome().error) elements.push_back(item.cell);
-  }
-  if (elements.empty()) return finish_batch(nullptr, {});
-  const std::size_t count = elements.size();
+  std::size_t count = 0;
+  for (const auto& item : batch_) count += inputs_of(item);
+  if (count == 0) return finish_batch(nullptr, {});
   Encoded input;
   AccumulateBatchWriter batch(state_.value_or(""), state_.has_value(), count, input.bytes);
-  for (const CellPtr& element : elements) {
-    const Outcome& outcome = element->outcome();
+  for (const auto& item : batch_) {
+    for (const std::string_view value : values_of(item)) {
+      if (!value.empty()) batch.add(value);
+    }
+    if (item.is_run() || inputs_of(item) == 0) continue;
+    const Outcome& outcome = item.cell->outcome();
     if (outcome.kept.empty()) {
       batch.add(outcome.bytes());
     } else {
@@ -170,24 +183,35 @@ void RemoteAccumulateNode::bring_batch() {
 
 void RemoteAccumulateNode::finish_batch(std::exception_ptr error, AccumulateOutput output) {
   if (!error && !output.state.empty()) state_ = std::move(output.state);
-  std::size_t next = 0;
+  const auto results = std::make_shared<std::vector<AccumulateItem>>(std::move(output.items));
+  auto next = results->begin();
+  const auto failed = [&] { return failed_cell(error ? error : error_of(*next++, *plan_)); };
   for (auto& item : std::exchange(batch_, {})) {
-    if (!item.cell || item.cell->outcome().error) {
-      pass_on(item, {item.ticket, {}, item.cell, nullptr});
-    } else if (error) {
-      pass_on(item, {item.ticket, {}, failed_cell(error), nullptr});
-    } else if (auto& result = output.items[next++]; result.ok) {
-      pass_on(item, {item.ticket, std::move(result.value), nullptr, nullptr});
+    if (!item.cell) {
+      pass_down(item.mark, item.delivery);
+    } else if (item.is_run()) {
+      RunBuilder run(results, {}, item.ticket.size());
+      for (const std::string_view value : item.values()) {
+        if (value.empty() || (!error && next->ok)) {
+          run.add(value.empty() ? std::string_view() : std::string_view(next++->value));
+        } else {
+          run.add(1, failed());
+        }
+      }
+      pass_on({std::move(item.ticket), {}, run.take(), nullptr});
+    } else if (item.cell->outcome().error) {
+      pass_on({std::move(item.ticket), {}, item.cell, nullptr});
+    } else if (!error && next->ok) {
+      pass_on({std::move(item.ticket), std::move(next++->value), nullptr, nullptr});
     } else {
-      pass_on(item, {item.ticket, {}, failed_cell(error_of(result, *plan_)), nullptr});
+      pass_on({std::move(item.ticket), {}, failed(), nullptr});
     }
   }
 }
 
-void RemoteAccumulateNode::pass_on(OrderedQueue::Item& item, RemoteElement element) {
-  if (!item.cell) return pass_down(item.mark, item.delivery);
+void RemoteAccumulateNode::pass_on(RemoteElement element) {
   deliver(
-      *this, stamp_of(item.ticket), [&](Delivery& d) { push_down(std::move(element), d); }, [] {});
+      *this, {}, [&](Delivery& d) { push_down(std::move(element), d); }, [] {});
 }
 
 // ---- keyed accumulate ---------------------------------------------------------------------------

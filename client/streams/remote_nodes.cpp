@@ -22,31 +22,78 @@ TaskOptions merged(const TaskOptions& a, const TaskOptions& b) {
   return both;
 }
 
-// Submits the plan on the value of an earlier task when that has finished.
-CellPtr submit_after(const PortPtr& port, const CellPtr& before, PlanPtr plan, Want want) {
+CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want);
+
+// Submits the plan on the outcome of one element or a run.
+CellPtr submit_on(const PortPtr& port, const CellPtr& settled, const PlanPtr& plan, Want want) {
+  const Outcome& outcome = settled->outcome();
+  if (outcome.error || is_dropped(outcome)) return settled;
+  if (!outcome.many) return port->submit(plan, Encoded(outcome), want);
+  if (outcome.many->parts.empty()) return port->submit_run(plan, *outcome.many, want);
+  RunBuilder all(nullptr, {}, 0);
+  for (const Run::Part& part : outcome.many->parts) all.add(part.elements, submit_after(port, part.cell, plan, want));
+  return all.take();
+}
+
+// The same, when the earlier task has finished.
+CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want) {
+  if (before->settled()) return submit_on(port, before, plan, want);
   auto result = std::make_shared<Cell>();
   result->follow(before);
-  before->watch([port, before, plan = std::move(plan), want, result] {
-    const Outcome& outcome = before->outcome();
+  before->watch([port, before, plan, want, result] {
     if (result->settled()) return;  // cancelled
-    if (outcome.error || is_dropped(outcome)) return result->settle(outcome);
-    auto cell = port->submit(plan, Encoded(outcome), want);
+    const CellPtr cell = submit_on(port, before, plan, want);
     result->follow(cell);
-    if (result->settled()) port->cancel(cell);
+    if (result->settled()) cancel_all(port, {cell});
     cell->watch([cell, result] { result->settle(cell->outcome()); });
   });
   return result;
 }
 
+// Like here(), but also for the elements of a run that have become tasks of their own.
+CellPtr all_here(const PortPtr& port, const CellPtr& cell, std::size_t elements) {
+  if (elements == 1) return here(port, cell);
+  auto result = std::make_shared<Cell>();
+  result->follow(cell);
+  cell->watch([port, cell, result] {
+    const Outcome& outcome = cell->outcome();
+    if (outcome.error || outcome.many->parts.empty()) return result->settle(outcome);
+    RunBuilder all(nullptr, {}, 0);
+    for (const Run::Part& part : outcome.many->parts) all.add(part.elements, all_here(port, part.cell, part.elements));
+    forward(all.take(), result);
+  });
+  return result;
+}
+
+// Reports the errors of elements whose results nothing uses.
+void report_errors(Ticket ticket, const CellPtr& cell, const Shared<Graph>& graph, const std::shared_ptr<Loop>& loop) {
+  cell->watch([ticket = std::move(ticket), cell, graph, loop]() mutable {
+    const std::vector<Run::Part> parts = parts_of(cell, ticket.size());
+    for (const Run::Part& part : parts) report_errors(ticket.take(part.elements), part.cell, graph, loop);
+    if (!parts.empty()) return;
+    ticket.observe(cell->outcome());
+    if (!cell->outcome().error && !ticket.has_token()) return;
+    // The error handler and the callbacks of tokens may block, which the thread of the connection must not.
+    loop->post([last = std::move(ticket), cell, graph] {
+      if (cell->outcome().error) graph->report(cell->outcome().error);
+    });
+  });
+}
+
+// Flatten handles the results of several elements of a run together, until they have this size.
+constexpr std::size_t kFlattenedBytes = std::size_t{32} << 10;
+// Fewer items leave one by one, because the tasks of single elements can still share a batch.
+constexpr std::size_t kLeastFlattenedRun = 16;
+
 }  // namespace
 
-CellPtr settle_later(const PortPtr& port, RemoteElement element, Want want) {
-  if (!element.plan) {
-    if (element.cell) return want == Want::kHere ? here(port, element.cell) : std::move(element.cell);
-    return std::make_shared<Cell>(outcome_of(std::move(element.bytes)));
-  }
-  if (!element.cell) return port->submit(element.plan, std::move(element.bytes), want);
-  return submit_after(port, element.cell, std::move(element.plan), want);
+CellPtr settle_later(const PortPtr& port, RemoteElement& element, Want want) {
+  const PlanPtr plan = std::move(element.plan);
+  CellPtr cell = std::move(element.cell);
+  Payload bytes = std::exchange(element.bytes, {});
+  if (plan) return cell ? submit_after(port, cell, plan, want) : port->submit(plan, std::move(bytes), want);
+  if (!cell) return std::make_shared<Cell>(outcome_of(std::move(bytes)));
+  return want == Want::kHere ? all_here(port, cell, element.ticket.size()) : cell;
 }
 
 // ---- map ----------------------------------------------------------------------------------------
@@ -92,40 +139,26 @@ bool RemoteMapNode::belongs_to(const Plan& plan) {
 }
 
 void RemoteMapNode::receive(RemoteElement element, Delivery& delivery) {
-  if (element.plan && !belongs_to(*element.plan)) {
-    auto ticket = element.ticket;
-    element = {std::move(ticket), {}, settle_later(port_, std::move(element), Want::kAnywhere), nullptr};
-  }
+  if (element.plan && !belongs_to(*element.plan)) element.cell = settle_later(port_, element, Want::kAnywhere);
   element.plan = extended(element.plan);
   const std::size_t branches = downstreams().count();
-  if (branches == 0) return run_for_its_effect(std::move(element));
-  if (branches > 1) {
-    // The branches share one task up to here.
-    auto ticket = element.ticket;
-    element = {std::move(ticket), {}, settle_later(port_, std::move(element), Want::kAnywhere), nullptr};
-  }
+  // Branches share one task up to here. Without any, the element still counts as in flight.
+  if (branches != 1) element.cell = settle_later(port_, element, Want::kAnywhere);
+  if (branches == 0) return report_errors(std::move(element.ticket), element.cell, graph(), port_->loop());
   push_down(std::move(element), delivery);
-}
-
-// Nothing uses the result, but the element counts as in flight and its error is reported.
-void RemoteMapNode::run_for_its_effect(RemoteElement element) {
-  auto ticket = element.ticket;
-  auto cell = settle_later(port_, std::move(element), Want::kAnywhere);
-  cell->watch([cell, graph = graph(), ticket = std::move(ticket)] {
-    observe(ticket, cell->outcome());
-    if (cell->outcome().error) graph->report(cell->outcome().error);
-  });
 }
 
 // ---- hop ----------------------------------------------------------------------------------------
 
 void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
-  auto ticket = element.ticket;
-  auto cell = settle_later(port_, std::move(element), Want::kAnywhere);
-  port_->loop()->post(
-      while_alive([this, ticket = std::move(ticket), cell = std::move(cell), held = delivery.hold()]() mutable {
-        push_down(RemoteElement{std::move(ticket), {}, std::move(cell), nullptr}, held);
-      }));
+  element.cell = settle_later(port_, element, Want::kAnywhere);
+  port_->loop()->post(while_alive([this, element = std::move(element), held = delivery.hold()]() mutable {
+    const std::size_t elements = element.ticket.size();
+    for (CellPtr& cell : elements == 1 ? std::vector{element.cell} : cells_of_each(element.cell, elements)) {
+      const WithStamp own(held, elements == 1 && held.token() ? held.stamp() : element.ticket.stamp());
+      push_down(RemoteElement{element.ticket.take(1), {}, std::move(cell), nullptr}, held);
+    }
+  }));
 }
 
 void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
@@ -134,28 +167,66 @@ void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
 
 // ---- settled ------------------------------------------------------------------------------------
 
-void RemoteSettledNode::emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) {
+void RemoteSettledNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
   if (goes_around(cell->outcome())) return push_around(ticket, cell, delivery);
   push_down(RemoteElement{held(ticket), {}, cell, nullptr}, delivery);
 }
 
 // ---- flatten ------------------------------------------------------------------------------------
 
-void RemoteFlattenNode::emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) {
-  FlattenOutput output;
-  if (auto error = read(cell->outcome(), "flatten", output)) {
-    return push_down(RemoteElement{ticket, {}, failed_cell(std::move(error)), nullptr}, delivery);
+void RemoteFlattenNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
+  if (cell->outcome().error) return push_down(RemoteElement{ticket, {}, cell, nullptr}, delivery);
+  const std::string_view bytes = cell->outcome().bytes();
+  emit_values(ticket, {&bytes, 1}, cell, delivery);
+}
+
+std::size_t RemoteFlattenNode::at_once(Values values) const {
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < values.size() && bytes < kFlattenedBytes;) bytes += values[count++].size();
+  return count;
+}
+
+// Each value is an encoded FlattenOutput.
+void RemoteFlattenNode::emit_values(const Ticket& ticket, Values values, const CellPtr& owner, Delivery& delivery) {
+  const WithStamp none(delivery, {});  // each item has the stamp of its range
+  std::vector<std::string_view> items;
+  std::vector<Ticket::Element> elements;
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    if (values[i].empty()) continue;  // dropped
+    Decoder in(values[i]);
+    std::size_t count = 0;
+    in.length(count, sizeof(std::uint64_t));
+    for (std::size_t size = 0; count > 0 && in.length(size, 1) && in.take(size, items.emplace_back());) --count;
+    if (const std::string error = in.error(); !error.empty()) {
+      items.resize(elements.size());
+      push_items(std::exchange(items, {}), std::exchange(elements, {}), owner, delivery);
+      push_down(
+          {room_->admit(ticket.stamp(i), ticket.origin(i)), {}, failed_cell(bad_result("flatten", error)), nullptr},
+          delivery);
+    }
+    elements.resize(items.size(), {ticket.stamp(i), ticket.origin(i)});
   }
-  for (auto& item : output.items) {
-    push_down(RemoteElement{room_->admit(delivery.stamp(), origin_of(ticket)), std::move(item), nullptr, nullptr},
-              delivery);
-  }
+  push_items(std::move(items), std::move(elements), owner, delivery);
   room_->wait(delivery);
+}
+
+void RemoteFlattenNode::push_items(std::vector<std::string_view> items, std::vector<Ticket::Element> elements,
+                                   const CellPtr& owner, Delivery& delivery) {
+  const std::size_t count = items.size();
+  if (count == 0) return;
+  Ticket ticket = room_->admit(std::move(elements));
+  if (count < kLeastFlattenedRun) {
+    for (const std::string_view item : items)
+      push_down({ticket.take(1), std::string(item), nullptr, nullptr}, delivery);
+    return;
+  }
+  count_more(count - 1);
+  push_down({std::move(ticket), {}, std::make_shared<Cell>(outcome_of(std::move(items), owner)), nullptr}, delivery);
 }
 
 // ---- keys ---------------------------------------------------------------------------------------
 
-void RemoteKeyNode::emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) {
+void RemoteKeyNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
   KeyedOutput output;
   if (auto error = read(cell->outcome(), "key", output)) {
     return push_around(ticket, failed_cell(std::move(error)), delivery);

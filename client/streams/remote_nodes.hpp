@@ -43,7 +43,6 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
  private:
   PlanPtr extended(const PlanPtr& plan);
   bool belongs_to(const Plan& plan);
-  void run_for_its_effect(RemoteElement element);
 
   const PortPtr port_;
   const std::string function_;  // its name
@@ -94,7 +93,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   void run_batch();
   void bring_batch();
   void finish_batch(std::exception_ptr error, AccumulateOutput output);
-  void pass_on(OrderedQueue::Item& item, RemoteElement element);
+  void pass_on(RemoteElement element);
 
   const PortPtr port_;
   std::shared_ptr<OrderedQueue> queue_;
@@ -121,9 +120,9 @@ class BeforeLocal : public InOrder {
       : InOrder(std::move(context), kind, std::move(port), Order::kArrival, want), slots_(slots) {}
 
   // The ticket that the element has in the local nodes.
-  TicketPtr held(const TicketPtr& ticket) const { return slots_ == Slots::kHeld ? ticket : nullptr; }
+  Ticket held(const Ticket& ticket) const { return slots_ == Slots::kHeld ? ticket : Ticket(); }
   bool goes_around(const Outcome& outcome) const { return around_ != nullptr && outcome.error; }
-  void push_around(const TicketPtr& ticket, CellPtr failed, Delivery& delivery) {
+  void push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery) {
     around_->push_down(RemoteElement{ticket, {}, std::move(failed), nullptr}, delivery);
   }
 
@@ -140,7 +139,7 @@ class RemoteSettledNode : public BeforeLocal, public RemoteOutlet {
   NodeBase& node() override { return *this; }
 
  private:
-  void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override;
+  void emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) override;
 };
 
 // Makes one element for each value in the output of flatten_stage().
@@ -151,7 +150,11 @@ class RemoteFlattenNode : public InOrder, public RemoteOutlet {
   NodeBase& node() override { return *this; }
 
  private:
-  void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override;
+  void emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) override;
+  void emit_values(const Ticket& ticket, Values values, const CellPtr& owner, Delivery& delivery) override;
+  std::size_t at_once(Values values) const override;
+  void push_items(std::vector<std::string_view> items, std::vector<Ticket::Element> elements, const CellPtr& owner,
+                  Delivery& delivery);
 
   const std::shared_ptr<Room> room_;
 };
@@ -173,7 +176,7 @@ class RemoteKeyNode : public BeforeLocal, public Outlet<KeyedElement> {
   NodeBase& node() override { return *this; }
 
  private:
-  void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override;
+  void emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) override;
 };
 
 // Makes one value of the elements of a window.

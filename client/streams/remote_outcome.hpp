@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/run_cells.hpp"
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/task_port.hpp"
@@ -42,9 +43,7 @@ std::exception_ptr read(const Outcome& outcome, const std::string& task, Output&
 // Cancels the tasks of these cells and those that they depend on, when their stream is destroyed.
 inline void cancel_all(const PortPtr& port, const std::vector<CellPtr>& cells) {
   if (cluster_stayed_in_parent()) return;  // cancel() would throw, and destructors call this
-  for (CellPtr cell : cells) {
-    for (; cell; cell = cell->followed()) port->cancel(cell);
-  }
+  for (const CellPtr& cell : cells) cancel_deeply(cell, [&](const CellPtr& each) { port->cancel(each); });
 }
 
 }  // namespace penstock::detail

@@ -3,8 +3,10 @@
 #include <functional>
 #include <utility>
 
+#include "client/core/run_length.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
+#include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
@@ -43,12 +45,19 @@ Scatter::Scatter(NodeContext context, const Client& client, const ScatterOptions
     : NodeBase(std::move(context), "scatter"),
       gate_(ScatterGate::create(
           limits_of(options), client.port(), graph(),
-          [this](RemoteElement&& element, Delivery& delivery) { push_down(std::move(element), delivery); },
+          [this](RemoteElement&& element, Delivery& delivery) {
+            if (element.ticket.size() > 1) count_more(element.ticket.size() - 1);
+            push_down(std::move(element), delivery);
+          },
           [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
           [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); })) {
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
   client.port()->watch(graph());
+}
+
+void Scatter::pass_open_run() {
+  if (!cluster_stayed_in_parent()) gate_->flush();
 }
 
 void Scatter::report(NodeReport& report) const {
@@ -61,12 +70,32 @@ NodeBase::Holdup Scatter::holdup() const {
   return {.why = "waits for results from the cluster", .from_outside = true};
 }
 
-void Scatter::enter(Payload value, const std::string& key, std::any element, Delivery& delivery) {
-  // Keys that collide keep their order too, which is harmless.
-  const std::uint64_t hash = key.empty() ? 0 : std::hash<std::string>()(key);
-  Origin origin{hash};
-  if (element.has_value()) origin.element = std::make_shared<const std::any>(std::move(element));
+// Keys that collide keep their order too, which is harmless.
+std::uint64_t Scatter::hash_of(const std::string& key) { return std::hash<std::string>()(key); }
+
+std::shared_ptr<const std::any> Scatter::kept(std::any element) {
+  return std::make_shared<const std::any>(std::move(element));
+}
+
+void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
+  // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
+  const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
+  struct Return {
+    std::atomic<bool>* taken;
+    ~Return() {
+      if (taken != nullptr) taken->store(false, std::memory_order_release);
+    }
+  } const give_back{has_spare ? &spare_is_taken_ : nullptr};
+  std::string bytes = has_spare ? std::move(spare_) : std::string();
+  bytes.clear();
+  LargeRuns arrays;
+  {
+    const LargeRuns::Noting noting(arrays, bytes);
+    encode(bytes);
+  }
+  Payload value = arrays.empty() ? Payload(std::move(bytes)) : arrays.join(std::move(bytes), client::kLargestInRun);
   gate_->enter(std::move(value), std::move(origin), delivery);
+  if (has_spare) spare_ = value.take();  // NOLINT(bugprone-use-after-move): empty unless the gate has copied it
 }
 
 void Scatter::enter(Mark mark, Delivery& delivery) { gate_->enter(mark, delivery); }
@@ -86,23 +115,30 @@ RemoteStream& RemoteStream::operator=(const RemoteStream& other) = default;
 RemoteStream& RemoteStream::operator=(RemoteStream&& other) noexcept = default;
 RemoteStream::~RemoteStream() = default;
 
+RemoteStream::Futures RemoteStream::futures() const {
+  gate_->flush();
+  return {hold_, outlet_};
+}
+
 RemoteStream RemoteStream::after(RemoteOutlet& outlet) const {
   RemoteStream next = *this;
   static_cast<NodeHandle&>(next) = NodeHandle(hold_, &outlet.node());
   next.outlet_ = &outlet;
-  next.drops_ = false;
+  next.drops_ = next.direct_ = false;
   return next;
 }
 
 RemoteStream RemoteStream::add_map(const char* kind, const StageSpec& function) const {
   RemoteStream mapped = after(futures().attach<RemoteMapNode>(kind, port_, stage_of(function), client_->options()));
   mapped.drops_ = drops_;
+  mapped.direct_ = direct_;
   return mapped;
 }
 
 RemoteStream RemoteStream::add_map(Stage named) const {
   RemoteStream mapped = after(futures().attach<RemoteMapNode>("map", port_, std::move(named), client_->options()));
   mapped.drops_ = drops_;
+  mapped.direct_ = direct_;
   return mapped;
 }
 
@@ -123,6 +159,7 @@ RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<s
 
 void RemoteStream::reset_state(std::string state) const {
   const auto pinned = pin();
+  gate_->flush();
   static_cast<RemoteAccumulateNode&>(*pinned).reset(std::move(state));
 }
 
@@ -134,6 +171,7 @@ void RemoteStream::set_options(TaskOptions options) const {
                 "' runs no function, so it has no tasks: call with() directly after a map, starmap, filter or remove");
   }
   if (!options.worker.empty()) gate_->fit_one_worker();
+  gate_->flush();
   map->set_options(std::move(options));
 }
 
@@ -155,6 +193,7 @@ NodeContext RemoteStream::local_context() const {
 // dropped.
 RemoteStream::Futures RemoteStream::singles() const {
   if (drops_) return {hold_, &futures().attach<RemoteSettledNode>(port_, Slots::kHeld)};
+  if (direct_) gate_->make_no_runs();
   return {hold_, &futures().attach<RemoteHopNode>(port_)};
 }
 
@@ -164,7 +203,7 @@ RemoteStream RemoteStream::assembled(const Local& local, bool hold_slots) const 
   auto& settled = make_node<RemoteSettledNode>(pin()->context(), port_, hold_slots ? Slots::kHeld : Slots::kReleased);
   auto& made = local(Futures(hold_, &settled)).template attach<RemoteAssembleVector<RemoteElement>>(gate_);
   settled.pass_errors_to(made);
-  outlet_->connect(&settled);
+  connect_to(settled);
   return after(made);
 }
 
@@ -187,7 +226,7 @@ RemoteStream RemoteStream::assembled_by_key(const StageSpec& key, const Local& l
   const Keys keys = this->keys(key, hold_slots);
   auto& made = local(keys.stream).template attach<RemoteAssembleVector<KeyedElement>>(gate_);
   keys.node.pass_errors_to(made);
-  outlet_->connect(&keys.stage);
+  futures().outlet().connect(&keys.stage);
   return after(made);
 }
 
@@ -199,7 +238,7 @@ RemoteStream RemoteStream::add_keyed_accumulate(const StageSpec& key, const Stag
   auto& made = keys.stream.attach<RemoteKeyedAccumulateNode>(port_, std::move(stage), client_->options(),
                                                              std::move(start), max_keys);
   keys.node.pass_errors_to(made);
-  outlet_->connect(&keys.stage);
+  futures().outlet().connect(&keys.stage);
   return after(made);
 }
 
@@ -207,7 +246,7 @@ RemoteStream RemoteStream::add_unique(const StageSpec& key, const UniqueOptions&
   const Keys keys = this->keys(key, true);
   auto& made = keys.stream.unique(&KeyedElement::key, options).attach<RemoteUnkeyNode>();
   keys.node.pass_errors_to(made);
-  outlet_->connect(&keys.stage);
+  futures().outlet().connect(&keys.stage);
   return after(made);
 }
 
@@ -264,6 +303,7 @@ RemoteStream RemoteStream::add_union(std::initializer_list<const RemoteStream*> 
 }
 
 RemoteStream::Input RemoteStream::join_input() const {
+  gate_->flush();
   auto& settled = make_node<RemoteSettledNode>(pin()->context(), port_, Slots::kReleased);
   return {outlet_, &settled, {hold_, &settled}};
 }

@@ -1,38 +1,20 @@
 #include "client/streams/scatter_gate.hpp"
 
+#include <algorithm>
+#include <atomic>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "client/core/in_flight.hpp"
-#include "penstock/error.hpp"
+#include "client/streams/open_run.hpp"
+#include "proto/limits.hpp"
 
 namespace penstock::detail {
 namespace {
 
-class Gate;
-
 // Half of the tasks that may wait for one worker with one thread. Further ones are refused.
 constexpr std::size_t kMostOfOneWorker = 2048;
-
-}  // namespace
-
-class Ticket {
- public:
-  Ticket(std::shared_ptr<Gate> gate, std::size_t bytes, Origin origin, Stamp stamp)
-      : gate_(std::move(gate)), bytes_(bytes), origin_(std::move(origin)), stamp_(std::move(stamp)) {}
-  ~Ticket();
-  void observe(Duration run, std::size_t result_bytes);
-  const Stamp& stamp() const { return stamp_; }
-  const Origin& origin() const { return origin_; }
-
- private:
-  std::shared_ptr<Gate> gate_;
-  std::size_t bytes_;
-  const Origin origin_;
-  Stamp stamp_;
-};
-
-namespace {
 
 class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate> {
  public:
@@ -45,57 +27,76 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         in_cycle_(std::move(in_cycle)),
         in_flight_({limits.elements, limits.bytes}) {}
 
-  void enter(Payload bytes, Origin origin, Delivery& delivery) override {
+  void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) override {
+    if (joins_open_run(bytes, origin, delivery)) return;
+    std::optional<RemoteElement> at_once;
     {
       const MutexLock lock(mutex_);
-      if (passing_ || !waiting_.empty() || !in_flight_.has_room(bytes.size())) {
-        if (!passing_) full_ = true;
-        if (waiting_.empty()) blocked_.since = Clock::now();
+      if (!waiting_.empty() || (passing() && !makes_runs_) || !has_room(bytes.size())) {
+        if (waiting_.empty() && !has_room(bytes.size())) full_ = true;
         const bool waits = may_wait(delivery);
-        waiting_.push_back(
-            {std::move(bytes), std::move(origin), waits ? delivery.hold() : Delivery(delivery.stamp()), {}});
-        return;
+        wait({std::move(bytes), std::move(origin), waits ? delivery.hold() : Delivery(delivery.stamp()), {}});
+      } else {
+        at_once = let_in(std::move(bytes), std::move(origin), delivery);
+        if (at_once && (passing() || !ready_.empty())) make_ready(*std::exchange(at_once, std::nullopt));
+        if (!at_once && ready_.empty()) return;
       }
-      passing_ = true;
-      take(bytes.size());
+      if (!begin_passing()) return;
     }
-    let_in(std::move(bytes), std::move(origin), delivery);
-    pass_waiting();
+    if (at_once) push_(*std::exchange(at_once, std::nullopt), delivery);
+    pass(Which::kAll);
   }
 
   void enter(Mark mark, Delivery& delivery) override {
+    pass_open_run();
     {
       const MutexLock lock(mutex_);
-      if (passing_ || !waiting_.empty()) {
-        if (waiting_.empty()) blocked_.since = Clock::now();
-        waiting_.push_back({{}, {}, delivery.hold(), mark});
-        return;
-      }
+      if (passing() || !waiting_.empty()) return wait({{}, {}, delivery.hold(), mark});
     }
     pass_(mark, delivery);
   }
 
-  TicketPtr admit(Stamp stamp, Origin origin) override {
+  // Another thread may be passing the elements. That takes only a moment, because the nodes just submit tasks.
+  void flush() override {
+    const std::uint64_t readied = pass_open_run();
+    while (true) {
+      {
+        const MutexLock lock(mutex_);
+        if (pushed_ >= readied || passer_ == std::this_thread::get_id()) return;
+      }
+      std::this_thread::sleep_for(std::chrono::microseconds(20));
+    }
+  }
+
+  void make_no_runs() override {
     {
       const MutexLock lock(mutex_);
-      take(0);
+      makes_runs_ = false;
     }
-    return std::make_shared<Ticket>(shared_from_this(), 0, std::move(origin), std::move(stamp));
+    flush();
+  }
+
+  void admit(std::size_t elements) override {
+    const MutexLock lock(mutex_);
+    take(0, elements);
+    ++tickets_;
   }
 
   void set_max_in_flight(std::size_t elements) override {
     const MutexLock lock(mutex_);
     in_flight_.set_elements(elements);
+    adapt();
   }
 
   void fit_one_worker() override {
     const MutexLock lock(mutex_);
     in_flight_.set_most(kMostOfOneWorker);
+    adapt();
   }
 
   std::size_t in_flight() const override {
     const MutexLock lock(mutex_);
-    return in_flight_.elements();
+    return in_flight_.elements() - freed_;
   }
 
   std::size_t capacity() const override {
@@ -106,6 +107,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   InFlightReport report() override {
     const Clock::time_point now = Clock::now();
     const MutexLock lock(mutex_);
+    collect_freed();
     const std::uint64_t finished = entered_ - in_flight_.elements();
     while (!counts_.empty() && counts_.front().entered <= finished) counts_.pop_front();
     const auto ns = [now](Clock::time_point since) {
@@ -120,28 +122,25 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   const std::shared_ptr<Loop>& loop() const override { return loop_; }
 
-  void leave(std::size_t bytes) {
-    Flight landed;  // after the lock
-    {
-      const MutexLock lock(mutex_);
-      in_flight_.release(bytes);
-      landed = flight_if_over();
-      if (passing_ || waiting_.empty() || !may_pass()) return;
-      passing_ = true;
-    }
-    // Not on this thread, which may not be allowed to run the graph.
-    loop_->post([self = shared_from_this()] {
-      if (auto hold = GraphHold::if_alive(self->graph_)) self->pass_waiting();
-    });
+  // Takes no lock while no emit() waits, so that the threads of emit() and gather() do not meet for each element.
+  void free_slots(std::size_t elements) override {
+    freed_ += elements;
+    if (any_waits_) go_on(0, 0);
   }
 
-  void observe(Duration run, std::size_t result_bytes) {
+  void leave(std::size_t bytes) override { go_on(bytes, 1); }
+
+  void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
     const unsigned threads = port_->threads();
     const MutexLock lock(mutex_);
-    in_flight_.observe(run, result_bytes, threads);
+    in_flight_.observe(run, result_bytes, threads, elements);
+    adapt();
   }
 
  private:
+  // Waiting elements complete their emit() when they pass, which can run users' functions.
+  enum class Which { kAll, kReady };
+
   struct Waiting {
     Payload bytes;
     Origin origin;
@@ -159,54 +158,212 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   // After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many
   // elements and not once for each.
-  bool may_pass() const PENSTOCK_REQUIRES(mutex_) {
+  bool may_pass() PENSTOCK_REQUIRES(mutex_) {
+    if (waiting_.empty()) return false;
+    collect_freed();
     if (full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4) return false;
-    return waiting_.front().mark || in_flight_.has_room(waiting_.front().bytes.size());
+    return waiting_.front().mark || has_room(waiting_.front().bytes.size());
   }
 
-  void take(std::size_t bytes) PENSTOCK_REQUIRES(mutex_) {
-    // Makes the new Flight before the old one ends, so that drain() does not return in between.
-    if (in_flight_.elements() == 0) flight_ = Flight(graph_);
-    in_flight_.take(bytes);
-    ++entered_;
+  void collect_freed() PENSTOCK_REQUIRES(mutex_) { in_flight_.release(0, freed_.exchange(0)); }
+
+  bool has_room(std::size_t bytes) PENSTOCK_REQUIRES(mutex_) {
+    if (in_flight_.has_room(bytes)) return true;
+    collect_freed();
+    return in_flight_.has_room(bytes);
   }
 
-  void let_in(Payload bytes, Origin origin, Delivery& delivery) {
-    auto ticket = std::make_shared<Ticket>(shared_from_this(), bytes.size(), std::move(origin), delivery.stamp());
-    push_({std::move(ticket), std::move(bytes), nullptr, nullptr}, delivery);
+  // The thread that passes, or the next one that frees a slot, checks afterwards whether it may pass.
+  void wait(Waiting next) PENSTOCK_REQUIRES(mutex_) {
+    close_run();
+    if (waiting_.empty()) blocked_.since = Clock::now();
+    waiting_.push_back(std::move(next));
+    any_waits_ = true;
+  }
+
+  void take(std::size_t bytes, std::size_t elements) PENSTOCK_REQUIRES(mutex_) {
+    if (!flight_) flight_.emplace(graph_);
+    in_flight_.take(bytes, elements);
+    entered_ += elements;
+  }
+
+  // Takes a slot. Returns the element unless it has joined the open run.
+  std::optional<RemoteElement> let_in(Payload&& bytes, Origin&& origin, const Delivery& delivery)
+      PENSTOCK_REQUIRES(mutex_) {
+    const std::size_t size = bytes.size();
+    take(size, 1);
+    if (!fits_run(bytes) || (open_.empty() && needs_work())) {
+      close_run();
+      ++tickets_;
+      Ticket ticket(shared_from_this(), {{delivery.stamp(), std::move(origin)}}, size);
+      return RemoteElement{std::move(ticket), std::move(bytes), nullptr, nullptr};
+    }
+    if (open_.empty()) open_run(size);
+    open_.add(bytes, {delivery.stamp(), std::move(origin)});
+    if (open_.size() >= run_length_ || open_.bytes() >= run_bytes_) close_run();
+    return std::nullopt;
+  }
+
+  // ---- runs
+
+  void adapt() PENSTOCK_REQUIRES(mutex_) {
+    run_length_ = in_flight_.run_length();
+    run_bytes_ = in_flight_.run_bytes();
+  }
+
+  bool fits_run(const Payload& bytes) const PENSTOCK_REQUIRES(mutex_) {
+    return makes_runs_ && run_length_ > 1 && !bytes.memory() && bytes.size() <= client::kLargestInRun;
+  }
+
+  // The usual case under load: the element has a slot, and the run stays open after it.
+  bool joins_open_run(Payload& bytes, Origin& origin, const Delivery& delivery) {
+    const std::size_t size = bytes.size();
+    const MutexLock lock(mutex_);
+    if (open_.empty() || open_.size() + 1 >= run_length_ || open_.bytes() + size >= run_bytes_ || !waiting_.empty() ||
+        !fits_run(bytes) || !has_room(size))
+      return false;
+    take(size, 1);
+    open_.add(bytes, {delivery.stamp(), std::move(origin)});
+    return true;
+  }
+
+  bool needs_work() const PENSTOCK_REQUIRES(mutex_) { return tickets_ < in_flight_.useful_threads(); }
+
+  void open_run(std::size_t first_bytes) PENSTOCK_REQUIRES(mutex_) {
+    open_.reserve(std::min({2 * last_length_, run_length_, run_bytes_ / (first_bytes + 1) + 1}), first_bytes);
+    leaves_at_ = Clock::now() + proto_limits::kLongestHold;
+    if (!expected_) expected_ = port_->expect_task(0);
+    if (!std::exchange(is_reminded_, true)) remind_at(leaves_at_);
+  }
+
+  void close_run() PENSTOCK_REQUIRES(mutex_) {
+    if (open_.empty()) return;
+    last_length_ = open_.size();
+    ++tickets_;
+    make_ready(std::exchange(open_, {}).close(shared_from_this()));
+  }
+
+  void make_ready(RemoteElement element) PENSTOCK_REQUIRES(mutex_) {
+    if (!expected_) expected_ = port_->expect_task(0);
+    ready_.push_back(std::move(element));
+    ++readied_;
+  }
+
+  // Returns readied_. If another thread is passing elements, it also passes this run.
+  std::uint64_t pass_open_run() {
+    std::uint64_t readied = 0;
+    {
+      const MutexLock lock(mutex_);
+      close_run();
+      readied = readied_;
+      if (ready_.empty() || !begin_passing()) return readied;
+    }
+    pass(Which::kReady);
+    return readied;
+  }
+
+  // Not with a timer of the loop, which a slow sink may block.
+  void remind_at(TimePoint at) {
+    port_->remind(at, [weak = weak_from_this()](TimePoint now) {
+      if (const auto self = weak.lock()) self->close_run_if_due(now);
+    });
+  }
+
+  void close_run_if_due(TimePoint now) {
+    {
+      const MutexLock lock(mutex_);
+      if (!open_.empty() && leaves_at_ > now) return remind_at(leaves_at_);
+      is_reminded_ = false;
+      if (open_.empty()) return;
+    }
+    if (const auto hold = GraphHold::if_alive(graph_)) pass_open_run();
+  }
+
+  // ---- passing elements on
+
+  void go_on(std::size_t bytes, std::size_t tickets) {
+    std::optional<Flight> landed;  // after the lock
+    {
+      const MutexLock lock(mutex_);
+      in_flight_.release(bytes, 0);
+      tickets_ -= tickets;
+      landed = flight_if_over();
+      if (passing() || !((!open_.empty() && needs_work()) || may_pass()) || std::exchange(posted_, true)) return;
+    }
+    // Not on this thread, which may not be allowed to run the graph.
+    loop_->post([self = shared_from_this()] {
+      if (const auto hold = GraphHold::if_alive(self->graph_)) self->pass_posted();
+    });
+  }
+
+  void pass_posted() {
+    {
+      const MutexLock lock(mutex_);
+      posted_ = false;
+      if (!begin_passing()) return;
+    }
+    pass(Which::kAll);
+  }
+
+  bool passing() const PENSTOCK_REQUIRES(mutex_) { return passer_ != std::thread::id(); }
+  // Only one thread passes elements at a time, so that they stay in order. If this returns true, call pass().
+  bool begin_passing() PENSTOCK_REQUIRES(mutex_) {
+    if (passing()) return false;
+    passer_ = std::this_thread::get_id();
+    return true;
   }
 
   // Waiting elements count as in flight for drain().
-  Flight flight_if_over() PENSTOCK_REQUIRES(mutex_) {
-    return in_flight_.elements() == 0 && waiting_.empty() && !passing_ ? std::move(flight_) : Flight();
+  std::optional<Flight> flight_if_over() PENSTOCK_REQUIRES(mutex_) {
+    if (tickets_ > 0 || !open_.empty() || !waiting_.empty() || passing()) return std::nullopt;
+    return std::exchange(flight_, std::nullopt);
   }
 
-  // Only the thread that set passing_ calls this, so that elements stay in order.
-  void pass_waiting() {
-    Flight landed;  // after the lock
+  void pass(Which which) {
+    std::optional<Flight> landed;  // these end after the lock
+    std::shared_ptr<void> expected;
     while (true) {
+      std::optional<RemoteElement> element;
       Waiting next;
+      bool has_emit = false;
       {
         const MutexLock lock(mutex_);
-        if (waiting_.empty() || !may_pass()) {
-          passing_ = false;
+        pushed_ = readied_ - ready_.size();
+        if (needs_work() || (!waiting_.empty() && (waiting_.front().mark || !may_pass()))) close_run();
+        if (!ready_.empty()) {
+          element = std::move(ready_.front());
+          ready_.pop_front();
+        } else if (which == Which::kAll && may_pass()) {
+          next = take_waiting();
+          has_emit = true;
+          if (!next.mark) element = let_in(std::move(next.bytes), std::move(next.origin), next.delivery);
+          if (element && !ready_.empty()) make_ready(*std::exchange(element, std::nullopt));
+        } else {
+          passer_ = {};
           landed = flight_if_over();
-          return;
+          if (open_.empty()) expected = std::move(expected_);
+          if (which == Which::kAll || waiting_.empty()) return;
+          break;
         }
-        full_ = false;
-        next = std::move(waiting_.front());
-        waiting_.pop_front();
-        if (waiting_.empty()) {
-          blocked_.ns += static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - blocked_.since).count());
-        }
-        if (!next.mark) take(next.bytes.size());
       }
-      if (next.mark) {
-        pass_(*next.mark, next.delivery);
-      } else {
-        let_in(std::move(next.bytes), std::move(next.origin), next.delivery);
-      }
+      if (next.mark) pass_(*next.mark, next.delivery);
+      if (element) push_(*std::move(element), next.delivery);
+      if (has_emit) continue;
+      std::move(next.delivery).finish([graph = graph_](std::exception_ptr error) {
+        if (error) graph->report(std::move(error));
+      });
     }
+    go_on(0, 0);
+  }
+
+  Waiting take_waiting() PENSTOCK_REQUIRES(mutex_) {
+    full_ = false;
+    Waiting next = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (!waiting_.empty()) return next;
+    any_waits_ = false;
+    blocked_.ns += static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - blocked_.since).count());
+    return next;
   }
 
   const PortPtr port_;
@@ -218,11 +375,28 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   mutable Mutex mutex_;
   client::InFlight in_flight_ PENSTOCK_GUARDED_BY(mutex_);
-  std::deque<Waiting> waiting_
-      PENSTOCK_GUARDED_BY(mutex_);                    // at most one for each emit() in progress, except in cycles
-  bool passing_ PENSTOCK_GUARDED_BY(mutex_) = false;  // a thread is letting elements in
-  bool full_ PENSTOCK_GUARDED_BY(mutex_) = false;     // the limit was reached; cleared when a quarter of it is free
-  Flight flight_ PENSTOCK_GUARDED_BY(mutex_);         // while elements are in flight or wait
+  // At most one for each emit() in progress, except in cycles.
+  std::deque<Waiting> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+  std::thread::id passer_ PENSTOCK_GUARDED_BY(mutex_);  // the thread that is letting elements in
+  bool posted_ PENSTOCK_GUARDED_BY(mutex_) = false;     // the loop is going to call pass_posted()
+  bool full_ PENSTOCK_GUARDED_BY(mutex_) = false;       // the limit was reached; cleared when a quarter of it is free
+  std::optional<Flight> flight_ PENSTOCK_GUARDED_BY(mutex_);  // while elements are in flight or wait
+  std::size_t tickets_ PENSTOCK_GUARDED_BY(mutex_) = 0;       // of single elements and runs that are in flight
+
+  OpenRun open_ PENSTOCK_GUARDED_BY(mutex_);
+  std::deque<RemoteElement> ready_ PENSTOCK_GUARDED_BY(mutex_);  // have their slots, and come before the open run
+  std::uint64_t readied_ PENSTOCK_GUARDED_BY(mutex_) = 0;        // the entries that ready_ has had
+  std::uint64_t pushed_ PENSTOCK_GUARDED_BY(mutex_) = 0;         // of them
+  std::shared_ptr<void> expected_ PENSTOCK_GUARDED_BY(mutex_);   // makes Client::close() wait for open_ and ready_
+  std::size_t run_length_ PENSTOCK_GUARDED_BY(mutex_) = 1;
+  std::size_t run_bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::size_t last_length_ PENSTOCK_GUARDED_BY(mutex_) = 1;
+  TimePoint leaves_at_ PENSTOCK_GUARDED_BY(mutex_);
+  bool is_reminded_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool makes_runs_ PENSTOCK_GUARDED_BY(mutex_) = true;
+
+  alignas(64) std::atomic<std::size_t> freed_{0};  // slots that in_flight_ still counts
+  std::atomic<bool> any_waits_{false};
 
   // For report():
   using Clock = std::chrono::steady_clock;
@@ -230,7 +404,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     Clock::time_point at;
     std::uint64_t entered;  // by then
   };
-  std::uint64_t entered_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // elements
+  alignas(64) std::uint64_t entered_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // elements
   // Of earlier calls, if elements that had entered by then are still in flight.
   std::deque<Count> counts_ PENSTOCK_GUARDED_BY(mutex_);
   struct Blocked {
@@ -244,46 +418,19 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
 constinit thread_local const Delivery* OutcomeDelivery::current = nullptr;
 
-// Releases the token first. When drain() returns because this slot is free, no token may be left.
-Ticket::~Ticket() {
-  stamp_ = {};
-  gate_->leave(bytes_);
-}
-void Ticket::observe(Duration run, std::size_t result_bytes) { gate_->observe(run, result_bytes); }
-
-const Stamp& stamp_of(const TicketPtr& ticket) {
-  static const Stamp none;
-  return ticket ? ticket->stamp() : none;
-}
-
-const Origin& origin_of(const TicketPtr& ticket) {
-  static const Origin none;
-  return ticket ? ticket->origin() : none;
-}
-
-void observe(const TicketPtr& ticket, const Outcome& outcome) {
-  if (!ticket) return;
-  ticket->observe(outcome.run, outcome.bytes().size());
-  if (outcome.error && is_outage(outcome.error)) ticket->stamp().token.mark_not_done();
-}
-
 std::shared_ptr<ScatterGate> ScatterGate::create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push,
                                                  Pass pass, InCycle in_cycle) {
   return std::make_shared<Gate>(limits, std::move(port), std::move(graph), std::move(push), std::move(pass),
                                 std::move(in_cycle));
 }
 
-TicketPtr Room::admit(Stamp stamp, Origin origin) {
+Ticket Room::admit(std::vector<Ticket::Element> elements) {
   {
     const MutexLock lock(mutex_);
-    ++made_;
+    made_ += elements.size();
   }
-  TicketPtr ticket = gate_->admit(std::move(stamp), std::move(origin));
-  Ticket* const the_same = ticket.get();
-  return {the_same, [ticket = std::move(ticket), room = shared_from_this()](Ticket*) mutable {
-            ticket.reset();
-            room->leave();
-          }};
+  gate_->admit(elements.size());
+  return {shared_from_this(), std::move(elements), 0};
 }
 
 void Room::wait(Delivery& delivery) {
@@ -291,11 +438,12 @@ void Room::wait(Delivery& delivery) {
   if (made_ > gate_->capacity()) waiting_.push_back(delivery.hold());
 }
 
-void Room::leave() {
+void Room::free_slots(std::size_t elements) {
+  gate_->free_slots(elements);
   std::vector<Delivery> over;
   {
     const MutexLock lock(mutex_);
-    --made_;
+    made_ -= elements;
     if (waiting_.empty() || made_ > gate_->capacity()) return;
     over = std::exchange(waiting_, {});
   }

@@ -1,4 +1,8 @@
 // Limits how many elements of a scatter() are in flight. While the limit is reached, emit() blocks.
+//
+// It also combines elements into runs. An element leaves at once if fewer runs are in flight than the cluster has
+// threads for. Otherwise it joins the open run. That leaves when it is full, when fewer runs are in flight again, when a
+// mark follows, or after proto_limits::kLongestHold.
 #pragma once
 
 #include <cstdint>
@@ -39,9 +43,9 @@ struct GateLimits {
   std::size_t bytes = std::size_t{256} << 20;
 };
 
-// Thread-safe. Elements pass one at a time, in order: on the emitting thread, or on the client's loop if they had to
-// wait.
-class ScatterGate {
+// Thread-safe. Elements pass one at a time, in order: on the emitting thread, or on a thread of the client if they
+// had to wait.
+class ScatterGate : public SlotOwner {
  public:
   using Push = std::function<void(RemoteElement&&, Delivery&)>;
   using Pass = std::function<void(Mark, Delivery&)>;
@@ -51,12 +55,17 @@ class ScatterGate {
   // the node.
   static std::shared_ptr<ScatterGate> create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass,
                                              InCycle in_cycle);
-  virtual ~ScatterGate() = default;
 
-  virtual void enter(Payload bytes, Origin origin, Delivery& delivery) = 0;
+  // May leave `bytes` its memory.
+  virtual void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) = 0;
   virtual void enter(Mark mark, Delivery& delivery) = 0;
-  // Takes a slot for a result of elements that have entered before, even if the limit is reached.
-  virtual TicketPtr admit(Stamp stamp, Origin origin = {}) = 0;
+  // Takes slots for results of elements that have entered before, even if the limit is reached. They share a ticket.
+  virtual void admit(std::size_t elements) = 0;
+  // Returns when all elements that have a slot have passed. Call it before the nodes after the gate change or end,
+  // because that must affect only later elements.
+  virtual void flush() = 0;
+  // From now on, each element passes with the delivery of its emit(), for nodes that make the emit() wait.
+  virtual void make_no_runs() = 0;
   // Sets a fixed limit instead of the adaptive one.
   virtual void set_max_in_flight(std::size_t elements) = 0;
   // Lowers the limit to what one worker can queue, for tasks that only one worker may run.
@@ -70,20 +79,27 @@ class ScatterGate {
 // Back-pressure for a node that makes several elements of one, or one element of those of several scatters. While more
 // of its results are in flight than the limit allows, deliveries to the node wait. They cannot wait in the gate itself:
 // the elements that hold its slots may be the ones that wait. Thread-safe.
-class Room : public std::enable_shared_from_this<Room> {
+class Room final : public SlotOwner, public std::enable_shared_from_this<Room> {
  public:
   static std::shared_ptr<Room> create(std::shared_ptr<ScatterGate> gate) {
     return std::shared_ptr<Room>(new Room(std::move(gate)));
   }
 
   // See ScatterGate::admit().
-  TicketPtr admit(Stamp stamp, Origin origin = {});
+  Ticket admit(std::vector<Ticket::Element> elements);
+  Ticket admit(Stamp stamp, Origin origin = {}) {
+    return admit({Ticket::Element{std::move(stamp), std::move(origin)}});
+  }
   // Makes the delivery of the current element wait if too many results are in flight.
   void wait(Delivery& delivery);
 
  private:
   explicit Room(std::shared_ptr<ScatterGate> gate) : gate_(std::move(gate)) {}
-  void leave();
+  void free_slots(std::size_t elements) override;
+  void leave(std::size_t bytes) override { gate_->leave(bytes); }
+  void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
+    gate_->observe(run, result_bytes, elements);
+  }
 
   const std::shared_ptr<ScatterGate> gate_;
   Mutex mutex_;

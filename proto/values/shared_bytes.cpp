@@ -119,8 +119,11 @@ class IdleSegments {
     constexpr int kMostTries = 8;  // others may be read by somebody
     const detail::MutexLock lock(mutex_);
     auto found = idle_.lower_bound(capacity);
-    for (int i = 0; i < kMostTries && found != idle_.end() && found->first <= 2 * capacity; ++i, ++found) {
-      if (!found->second.segment->is_free()) continue;
+    for (int i = 0; i < kMostTries && found != idle_.end() && found->first <= 2 * capacity; ++i) {
+      if (!found->second.segment->is_free()) {
+        idle_.insert(idle_.extract(found++));  // after the others of its size, so that the next call tries those first
+        continue;
+      }
       auto segment = std::move(found->second.segment);
       remove(found);
       return segment;

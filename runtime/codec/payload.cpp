@@ -44,7 +44,7 @@ bool LargeRuns::note(std::string_view array, const std::string& out, SharedMemor
   return true;
 }
 
-Payload LargeRuns::join(std::string bytes) {
+Payload LargeRuns::join(std::string bytes, std::size_t unshared) {
   if (runs_.empty()) return bytes;
   std::vector<Run> runs = std::exchange(runs_, {});
   if (const Run& last = runs.front(); runs.size() == 1 && last.at == bytes.size() && last.memory) {
@@ -53,7 +53,7 @@ Payload LargeRuns::join(std::string bytes) {
   }
   std::size_t size = bytes.size();
   for (const Run& run : runs) size += run.bytes.size();
-  SharedMemoryPtr memory = allocate_shared(size, runs.front().at);
+  SharedMemoryPtr memory = size > unshared ? allocate_shared(size, runs.front().at) : nullptr;
   std::string joined;
   if (!memory) joined.reserve(size);
   char* to = memory ? memory->begin() : nullptr;

@@ -271,6 +271,14 @@ void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& cal
   });
 }
 
+void OutletBase::count_more(std::size_t elements) {
+  if (!downstreams_.watched()) return;
+  node().meter()->emitted(elements);
+  downstreams_.each([&](Upstreams& inlet, bool, bool) {
+    if (NodeMeter* const meter = inlet.node().meter()) meter->taken(elements);
+  });
+}
+
 // ---- upstreams ----------------------------------------------------------------------------------
 
 struct Upstreams::More {

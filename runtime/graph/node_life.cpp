@@ -18,6 +18,11 @@ void cancel_and_dismantle(NodePtr node) {
   node->dismantle();
 }
 
+// The oldest first, so that a node can still pass elements to the nodes that were attached to it.
+void free_in_order(std::vector<NodePtr> nodes) {
+  for (NodePtr& node : nodes) node = {};
+}
+
 }  // namespace
 
 Mutex& names_mutex() {
@@ -79,7 +84,7 @@ constinit thread_local InlineEmit::State InlineEmit::current;
 
 void InlineEmit::free_retired() {
   current.any_retired = false;
-  std::exchange(dead, {}).clear();
+  free_in_order(std::exchange(dead, {}));
   for (auto& node : std::exchange(retired, {})) retire(std::move(node));
 }
 
@@ -97,7 +102,7 @@ void retire(NodePtr node) {
 
 void free_nodes(std::vector<NodePtr> nodes) {
   for (const auto& node : nodes) NodeLife::abandon_timers(node->life());
-  if (!InlineEmit::current.in_progress) return;
+  if (!InlineEmit::current.in_progress) return free_in_order(std::move(nodes));
   dead.insert(dead.end(), nodes.begin(), nodes.end());
   InlineEmit::current.any_retired = true;
 }

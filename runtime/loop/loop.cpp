@@ -313,8 +313,11 @@ class ThreadLoop : public Loop {
       running_here = this;
       loop_of_this_thread = loop;
       while (!io.stopped()) {
-        io.poll();
-        if (!run_posted() && posted.fall_asleep()) io.run_one();
+        if (run_posted() || !posted.fall_asleep()) {
+          io.poll();
+        } else {
+          io.run_one();
+        }
       }
     }
 

@@ -8,7 +8,7 @@ namespace {
 struct OrderedQueueTest : testing::Test {
   CellPtr push() {
     auto cell = std::make_shared<Cell>();
-    queue->push(nullptr, cell);
+    queue->push({}, cell);
     return cell;
   }
   static void settle(const CellPtr& cell, std::string value) { cell->settle({std::move(value), nullptr, {}}); }
@@ -70,7 +70,7 @@ TEST_F(OrderedQueueTest, ByKeyWaitsForThoseOfTheSameKeyOnly) {
   std::vector<CellPtr> cells;
   for (const std::uint64_t key : {1, 2, 1, 2}) {
     cells.push_back(std::make_shared<Cell>());
-    queue->push(nullptr, cells.back(), key);
+    queue->push({}, cells.back(), key);
   }
   queue->push_mark(kEndMark, {});
   EXPECT_EQ(queue->size(), 4u);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/reminders.hpp"
 #include "penstock/virtual_loop.hpp"
 
 namespace penstock::detail {
@@ -14,13 +15,20 @@ class NoCluster : public TaskPort {
   PlanPtr make_plan(std::vector<Stage>, TaskOptions) override { return nullptr; }
   PlanPtr call_plan(const TaskEntry&, const std::string&, const TaskOptions&) override { return nullptr; }
   PlanPtr call_plan(const Stage&, const TaskOptions&) override { return nullptr; }
-  std::shared_ptr<void> expect_task(std::size_t) override { return nullptr; }
+  std::shared_ptr<void> expect_task(std::size_t) override { return expected; }
   CellPtr submit_again(const FailedTask&) override { return nullptr; }
   CellPtr submit(const PlanPtr&, Encoded, Want, WorkerNamePtr) override { return nullptr; }
+  CellPtr submit_run(const PlanPtr&, const Run&, Want) override { return nullptr; }
+  void remind(TimePoint at, absl::AnyInvocable<void(TimePoint)> reminder) override {
+    reminders.add(at, std::move(reminder));
+  }
   CellPtr bring(Encoded) override { return nullptr; }
   void cancel(const CellPtr&) override {}
   unsigned threads() const override { return 1; }
   const std::shared_ptr<Loop>& loop() const override { return loop_; }
+
+  client::Reminders reminders;
+  const std::shared_ptr<void> expected = std::make_shared<int>();
 
  private:
   std::shared_ptr<Loop> loop_;
@@ -29,9 +37,12 @@ class NoCluster : public TaskPort {
 struct ScatterGateTest : testing::Test {
   void open(GateLimits limits) {
     gate = ScatterGate::create(
-        limits, std::make_shared<NoCluster>(loop), graph,
+        limits, cluster, graph,
         [this](RemoteElement&& element, Delivery&) {
           entered.emplace_back(element.bytes.view());
+          if (element.cell) {
+            for (const std::string_view value : element.cell->outcome().many->values) entered.back() += value;
+          }
           tickets.push_back(std::move(element.ticket));
         },
         [this](Mark, Delivery&) { entered.push_back("end"); }, [this] { return in_cycle; });
@@ -53,12 +64,19 @@ struct ScatterGateTest : testing::Test {
     loop.run_pending();
   }
 
+  // Lets the gate know that tasks are short. Their runs have at most a quarter of the slots.
+  void open_for_runs(std::size_t slots) {
+    open({.elements = slots});
+    gate->observe(std::chrono::nanoseconds(100), 8, 1);
+  }
+
   VirtualLoop loop;
+  const std::shared_ptr<NoCluster> cluster = std::make_shared<NoCluster>(loop);
   Shared<Graph> graph = Graph::create();
   GraphHold hold{graph};
   std::shared_ptr<ScatterGate> gate;
   std::vector<std::string> entered;
-  std::deque<TicketPtr> tickets;
+  std::deque<Ticket> tickets;
   int emits_over = 0;
   bool in_cycle = false;
 };
@@ -185,17 +203,101 @@ TEST_F(ScatterGateTest, MakesANodeWaitWhenItsResultsExceedTheLimit) {
   const auto room = Room::create(gate);
   enter("a");
   enter("b");  // the in-flight limit is reached, but admit() ignores it
-  std::vector<TicketPtr> made{room->admit({}), room->admit({}, {.key = 7})};
-  EXPECT_EQ(origin_of(made[1]).key, 7u);
+  std::vector<Ticket> made{room->admit(Stamp()), room->admit({}, {.key = 7})};
+  EXPECT_EQ(made[1].origin().key, 7u);
   EXPECT_EQ(gate->in_flight(), 4u);
   EXPECT_TRUE(over([&](Delivery& delivery) { room->wait(delivery); }));
-  made.push_back(room->admit({}));
+  made.push_back(room->admit(Stamp()));
   EXPECT_FALSE(over([&](Delivery& delivery) { room->wait(delivery); }));
   const int before = emits_over;
   made.pop_back();
   loop.run_pending();
   EXPECT_EQ(emits_over, before + 1);
   EXPECT_EQ(gate->in_flight(), 4u);
+}
+
+using Texts = std::vector<std::string>;
+
+TEST_F(ScatterGateTest, SendsALoneElementAtOnceAndCombinesThoseThatFollowIt) {
+  open_for_runs(12);
+  for (const char* bytes : {"a", "b", "c", "d", "e"}) EXPECT_TRUE(enter(bytes));
+  EXPECT_EQ(entered, (Texts{"a", "bcd"}));
+  EXPECT_EQ(gate->in_flight(), 5u);
+}
+
+TEST_F(ScatterGateTest, SendsTheOpenRunWhenTheClusterNeedsWork) {
+  open_for_runs(100);
+  for (const char* bytes : {"a", "b", "c"}) enter(bytes);
+  leave();
+  EXPECT_EQ(entered, (Texts{"a", "bc"}));
+}
+
+TEST_F(ScatterGateTest, SendsTheOpenRunAfterAShortTime) {
+  open_for_runs(100);
+  for (const char* bytes : {"a", "b", "c"}) enter(bytes);
+  cluster->reminders.call_due(cluster->reminders.next());
+  EXPECT_EQ(entered, (Texts{"a", "bc"}));
+  loop.run_pending();
+}
+
+TEST_F(ScatterGateTest, SendsTheOpenRunAlthoughTheLoopIsBusy) {
+  open_for_runs(100);
+  for (const char* bytes : {"a", "b", "c"}) enter(bytes);
+  tickets.pop_front();  // asks the loop to send it
+  cluster->reminders.call_due(cluster->reminders.next());
+  EXPECT_EQ(entered, (Texts{"a", "bc"}));
+  loop.run_pending();
+}
+
+TEST_F(ScatterGateTest, MakesTheClientWaitForTheOpenRun) {
+  open_for_runs(100);
+  for (const char* bytes : {"a", "b", "c"}) enter(bytes);
+  EXPECT_GT(cluster->expected.use_count(), 1);
+  tickets.pop_front();
+  gate->flush();
+  EXPECT_EQ(entered, (Texts{"a", "bc"}));
+  EXPECT_EQ(cluster->expected.use_count(), 1);
+  loop.run_pending();
+}
+
+TEST_F(ScatterGateTest, SendsTheOpenRunBeforeAMarkAndBeforeALargeElement) {
+  open_for_runs(100);
+  const std::string large(1 << 20, 'x');
+  for (const std::string& bytes : Texts{"a", "b", "c", large, "d"}) enter(bytes);
+  Delivery delivery;
+  gate->enter(kEndMark, delivery);
+  EXPECT_TRUE(entered == (Texts{"a", "bc", large, "d", "end"}));
+}
+
+TEST_F(ScatterGateTest, DrainWaitsForTheOpenRun) {
+  open_for_runs(100);
+  enter("a");
+  enter("b");
+  bool drained = false;
+  graph->when_drained([&](std::exception_ptr) { drained = true; });
+  leave();
+  EXPECT_FALSE(drained);
+  leave();
+  EXPECT_TRUE(drained);
+}
+
+TEST_F(ScatterGateTest, FreesTheTokenAndSlotOfEachElementOfARunWhenAllBranchesHaveFinishedIt) {
+  open_for_runs(12);
+  std::vector<int> released;
+  for (int i = 0; i < 4; ++i) {
+    Delivery delivery(Token([&released, i] { released.push_back(i); }));
+    gate->enter(std::to_string(i), {}, delivery);
+  }
+  leave();
+  Ticket branch = tickets.front();
+  tickets.front().take(2);
+  EXPECT_EQ(gate->in_flight(), 3u);
+  branch.take(1);
+  EXPECT_EQ(released, (std::vector{0, 1}));
+  EXPECT_EQ(gate->in_flight(), 2u);
+  branch = {};
+  leave();
+  EXPECT_EQ(released, (std::vector{0, 1, 2, 3}));
 }
 
 }  // namespace

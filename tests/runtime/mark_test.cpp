@@ -13,11 +13,11 @@ class Marks : public ::testing::Test {
  protected:
   // Sends 1, a mark, 2 and the end. The emits do not wait for each other.
   std::vector<std::string> through(const Stream<int>& stream) {
-    stream.attach_sink<MarkRecorder>(&seen);
+    stream.attach_sink<marks::MarkRecorder>(&seen);
     const auto done = [](const std::exception_ptr& error) { EXPECT_EQ(what(error), ""); };
     source.async_emit(1, done);
     loop.advance(0s);
-    send_unknown_mark(source);
+    marks::send_unknown_mark(source);
     loop.advance(gap);
     source.async_emit(2, done);
     source.async_close(done);

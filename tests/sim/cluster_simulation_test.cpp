@@ -60,6 +60,7 @@ class ClusterSimulation : public ::testing::Test {
     values_ += world.values();
     asked_ += world.asked();
     batches_ += world.batches();
+    runs_ += world.runs();
     missed_ += world.missed();
     stuck_ += world.stuck();
     if (world.report().failed()) {
@@ -78,6 +79,7 @@ class ClusterSimulation : public ::testing::Test {
   ValueCounts values_;
   std::uint64_t asked_ = 0;
   std::uint64_t batches_ = 0;
+  std::uint64_t runs_ = 0;
   std::uint64_t missed_ = 0;
   std::uint64_t stuck_ = 0;
 
@@ -99,6 +101,7 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   EXPECT_GT(delivered_, seeds * 20);
   EXPECT_GT(asked_, seeds * 5);
   EXPECT_GT(batches_, seeds);
+  EXPECT_GT(runs_, seeds);
   EXPECT_GT(missed_, seeds);
   EXPECT_GT(stuck_, seeds / 10);
   EXPECT_GT(values_.kept, seeds * 10);

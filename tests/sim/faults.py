@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Usage: tests/sim/faults.py [--seeds N] [--check] [BUILD]
 
-Shows that the simulation finds bugs. Plants one fault after the other into a copy of the client core, builds the
+Shows that the simulation finds bugs. Plants one fault after the other into a copy of the client core or of runs, builds the
 simulation with it, and prints how many seeds it took to find the fault. Needs a build of cluster_simulation_test in
 BUILD (default: build/dev).
 
@@ -20,7 +20,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-# (what is wrong, file in client/core, correct code, wrong code)
+# (what is wrong, file relative to client/core, correct code, wrong code)
 FAULTS = [
     ("a retried task goes behind new ones", "outcomes.cpp",
      "      task.attempts = failure.attempt;\n",
@@ -29,8 +29,9 @@ FAULTS = [
      "      ++task.failed;\n      task.attempts", "      task.attempts"),
     ("a reconnect loses pausing tasks", "core.cpp",
      "  values_.none_stays = false;", "  pauses_.clear();\n  values_.none_stays = false;"),
-    ("a lost batch counts as the failure of each task", "outcomes.cpp", "    if (is_about_workers) {", "    if (true) {"),
-    ("the tasks of a lost batch travel together again", "outcomes.cpp", "    task->alone = true;\n", ""),
+    ("a lost batch counts as the failure of each task", "outcomes.cpp",
+     "  if (failure.kind == FailureKind::kCodeNotAvailable ||", "  if (true ||"),
+    ("the tasks of a lost batch travel together again", "outcomes.cpp", "  task.alone = true;\n", ""),
     ("a cancelled task drops the outcomes of its batch", "outcomes.cpp",
      "    if (task == nullptr) continue;  // cancelled\n    if (!std::exchange(observed",
      "    if (task == nullptr) return;\n    if (!std::exchange(observed"),
@@ -68,20 +69,35 @@ FAULTS = [
     ("a pinned task fails before its worker is back", "outcomes.cpp",
      "      if (task.plan->terms.worker == nullptr || !reconnected",
      "      if (task.plan != nullptr || task.plan->terms.worker == nullptr || !reconnected"),
+    ("a retried element of a run goes behind new ones", "tasks.cpp", "  task.position = event.before.position;\n", ""),
+    ("the failure of an element in a run uses up no retry", "../run_task.cpp",
+     "{position_, port.failure_of(items[i].bytes)}", "{position_, port.failure_of(items[i].bytes), true}"),
+    ("a lost run counts as the failure of each element", "../run_task.cpp", "(failure), true}", "(failure), false}"),
+    ("the rest of an interrupted run begins at its first element", "../run_task.cpp",
+     "RunValues(inputs).subspan(items.size())", "RunValues(inputs).first(elements - items.size())"),
+    ("a dropped element of a lost run gets a task", "../run_task.cpp",
+     "    if (input.empty()) return all.add(std::string_view());  // dropped before\n", ""),
+    ("a lost run is not split", "tasks.cpp",
+     "  const bool is_run = task.is_run;", "  const bool is_run = false;"),
+    ("values overtake a failed element of their run", "../run_cells.cpp",
+     "CellPtr cell) {\n  end_values();\n", "CellPtr cell) {\n"),
+    ("nothing waits for the parts of a run", "../streams/ordered_queue.cpp",
+     "if (!part->settled()) watch(part, 0);", "(void)part;"),
+    ("the slots of a run's elements stay taken", "../streams/ticket.cpp", "free_slots(freed)", "free_slots(1)"),
 ]
 
 
 def planted(fault, folder):
-    """Copies the core into the folder, with the fault."""
+    """Copies the client into the folder, with the fault. Returns the sources to compile again."""
     _, name, correct, wrong = fault
     target = folder / "client/core"
-    shutil.rmtree(target, ignore_errors=True)
-    shutil.copytree(ROOT / "client/core", target)
+    shutil.rmtree(target.parent, ignore_errors=True)
+    shutil.copytree(ROOT / "client", target.parent)
     text = (target / name).read_text()
     if text.count(correct) != 1:
         sys.exit(f"faults.py: client/core/{name} contains this {text.count(correct)} times, not once:\n{correct}")
     (target / name).write_text(text.replace(correct, wrong))
-    return target
+    return [target / name] if name.startswith("..") else sorted(target.glob("*.cpp"))
 
 
 class Build:
@@ -90,19 +106,19 @@ class Build:
     def __init__(self, folder):
         self.folder = folder
         commands = json.loads((folder / "compile_commands.json").read_text())
-        core = next(each for each in commands if "penstock_client_core.dir" in each["command"])
+        core = next(each for each in commands if "penstock_client.dir" in each["command"])
         self.compile = re.sub(r"^\S*ccache ", "", core["command"]).split(" -o ")[0]
 
     def link(self, program, core, output):
         steps = subprocess.run(["ninja", "-t", "commands", program], cwd=self.folder, check=True, text=True,
                                capture_output=True).stdout.splitlines()
-        command = steps[-1].replace("client/core/libpenstock_client_core.a", str(core))
-        command = re.sub(rf" -o \S*{program} ", f" -o {output} ", command)
+        # The linker takes the first definition of each function, which is the faulty one.
+        command = re.sub(rf" -o \S*{program} ", f" -o {output} -Wl,--allow-multiple-definition {core} ", steps[-1])
         subprocess.run(command, shell=True, cwd=self.folder, check=True, capture_output=True)
 
     def make(self, sources, folder):
         unity = folder / "core.cpp"
-        unity.write_text("".join(f'#include "{path}"\n' for path in sorted(sources.glob("*.cpp"))))
+        unity.write_text("".join(f'#include "{path}"\n' for path in sources))
         subprocess.run(f"{self.compile} -I{folder} -w -o {folder}/core.o -c {unity}".replace(
             " -I", f" -I{folder} -I", 1), shell=True, cwd=self.folder, check=True)
         self.link("cluster_simulation_test", folder / "core.o", folder / "cluster_simulation_test")

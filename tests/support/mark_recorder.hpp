@@ -7,7 +7,7 @@
 
 #include "penstock/own_node.hpp"
 
-namespace penstock::testing {
+namespace penstock::marks {
 
 inline void send_unknown_mark(const Stream<int>& source) {
   detail::NodeBase& node = source.outlet().node();
@@ -29,4 +29,4 @@ class MarkRecorder : public Operator<MarkRecorder, int, Nothing> {
   std::vector<std::string>* seen_;
 };
 
-}  // namespace penstock::testing
+}  // namespace penstock::marks

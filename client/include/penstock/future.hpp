@@ -57,14 +57,18 @@ Decoder decoder_of(const Outcome& outcome);
 // Throws BadArguments if the bytes did not decode.
 void check_decoded(const Decoder& in);
 
-// Returns the value of a finished task. Throws its error, or BadArguments if the bytes do not decode as a T.
+// Throws BadArguments if the bytes do not decode as a T.
 template <class T>
-T value_of(const Outcome& outcome) {
-  Decoder in = decoder_of(outcome);
+T value_of(Decoder&& in) {
   T value{};
   in.read(value);
   check_decoded(in);
   return value;
+}
+// Returns the value of a finished task. Throws its error, or BadArguments.
+template <class T>
+T value_of(const Outcome& outcome) {
+  return value_of<T>(decoder_of(outcome));
 }
 
 }  // namespace detail

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/batch.hpp"
 #include "proto/link/dialler.hpp"
 
 namespace penstock::simulation {
@@ -18,12 +19,25 @@ void ClientJudge::before(const client::Event& event, const client::Core& core, T
   } else if (std::holds_alternative<client::Written>(event)) {
     writing_ = false;
   } else if (const auto* const task = std::get_if<client::TaskSubmitted>(&event)) {
-    must_send_soon_ = is_up_ && task->input.parts.empty();
-    ids_[std::string(task->input.bytes)] = core.next_task();
+    must_send_soon_ = is_up_ && task->input.parts.empty() && task->before.failure == nullptr;
+    note_task(*task, core.next_task());
   } else if (const auto* const batch = std::get_if<client::BatchArrived>(&event)) {
     batches_.erase(batch->send);
   } else if (const auto* const outcome = std::get_if<client::OutcomeArrived>(&event)) {
     note_outcome(*outcome);
+  }
+}
+
+// An element keeps the position of its first run.
+void ClientJudge::note_task(const client::TaskSubmitted& task, client::TaskId id) {
+  const std::string bytes(task.input.bytes);
+  if (task.input.is_run) {
+    proto_batch::Reader reader(bytes);
+    for (std::string_view input; reader.next(input);) ids_.try_emplace(std::string(input), id);
+  } else if (task.before.failure == nullptr && task.before.position == client::TaskId{}) {
+    ids_[bytes] = id;
+  } else if (task.before.of_all && task.before.failure->kind == client::FailureKind::kWorkerLost) {
+    suspects_.insert(task.input.bytes);
   }
 }
 

@@ -23,6 +23,7 @@ class ClientJudge {
 
  private:
   void check(const client::Action& action, TimePoint now);
+  void note_task(const client::TaskSubmitted& task, client::TaskId id);
   void note_outcome(const client::OutcomeArrived& outcome);
 
   Environment& environment_;

@@ -9,10 +9,11 @@ namespace {
 
 ValuePlace place_of(const client::Location& value) { return ValuePlace::parse(value.details); }
 
-// As in the real messages.
-std::uint32_t number_of(client::PlanId plan, client::PlanForm form) {
-  return 4 * static_cast<std::uint32_t>(plan) + static_cast<std::uint32_t>(form);
+detail::Outcome cancelled() {
+  return {"", std::make_exception_ptr(TaskFailed{{scheduler::FailureKind::kCancelled, "", "cancelled"}}), {}};
 }
+
+// As in the real messages.
 std::uint64_t id_of(client::SendId send, bool is_batch) { return 2 * static_cast<std::uint64_t>(send) + is_batch; }
 
 scheduler::TaskSubmitted submit_of(const client::Dispatch& dispatch, client::PlanForm form, absl::Cord input) {
@@ -76,6 +77,67 @@ class ClientProcess::Stored final : public detail::KeptValue {
 
 ClientProcess::ClientProcess(Environment& environment, Network& network, std::uint64_t number)
     : Dialler(environment, network), number_(number) {}
+
+ClientProcess::~ClientProcess() {
+  life_->alive = false;  // handles may exist for longer
+  port_.reset();
+  // The real client settles all cells when it closes, which frees their watchers.
+  for (const auto& weak : std::exchange(cells_of_runs_, {})) {
+    if (const auto cell = weak.lock()) cell->settle(cancelled());
+  }
+}
+
+// ---- runs ---------------------------------------------------------------------------------------
+
+detail::CellPtr ClientProcess::submit_run(const PlanPtr& plan, detail::RunValues inputs) {
+  return client::submit_run(*this, plan, inputs, detail::Want::kHere);
+}
+
+void ClientProcess::cancel_run(const detail::CellPtr& cell) {
+  detail::cancel_deeply(cell, [this](const detail::CellPtr& part) { cancel_part(part); });
+}
+
+void ClientProcess::cancel_part(const detail::CellPtr& cell) {
+  cancel(cell);
+  cell->settle(cancelled());
+}
+
+std::size_t ClientProcess::longest_run(const client::PlanPtr& plan, detail::Want) {
+  return core_.longest_run(static_cast<const Plan&>(*plan).id, true);
+}
+
+client::RunPort::Submitted ClientProcess::submit_whole(const client::PlanPtr& plan, detail::Payload batch,
+                                                       client::TaskId position) {
+  ++environment_.runs;
+  client::Input input{absl::Cord(batch.take())};
+  input.is_run = true;
+  if (environment_.random.chance(50))
+    input.shared = std::make_shared<int>();  // so that the worker may store the results
+  return {submit_for_run(plan, input, {position}), input.bytes};
+}
+
+detail::CellPtr ClientProcess::submit_one(const client::PlanPtr& plan, std::string input, detail::Want,
+                                          client::InRun before) {
+  return submit_for_run(plan, {absl::Cord(input)}, std::move(before));
+}
+
+detail::CellPtr ClientProcess::submit_for_run(const client::PlanPtr& plan, client::Input input, client::InRun before) {
+  auto cell = std::make_shared<detail::Cell>();
+  cell->id = static_cast<std::uint64_t>(core_.next_task());
+  cells_of_runs_.push_back(cell);
+  environment_.report.note("submit for a run (client, id)", number_, cell->id);
+  handle(client::TaskSubmitted{static_cast<const Plan&>(*plan).id, std::move(input), cell, true, nullptr,
+                               std::move(before)});
+  return cell;
+}
+
+void ClientProcess::measured(const client::PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) {
+  handle(client::RunMeasured{static_cast<const Plan&>(*plan).id, run, elements, bytes});
+}
+
+client::FailurePtr ClientProcess::failure_of(std::string_view serialised) {
+  return std::get<client::FailurePtr>(result_of({{}, 0, unpack_result(std::string(serialised))}));
+}
 
 // ---- tasks --------------------------------------------------------------------------------------
 
@@ -251,8 +313,9 @@ void ClientProcess::send(std::vector<client::Action>& actions) {
 void ClientProcess::add(FromClient& batch, const client::SendPlan& action) {
   const auto& made = static_cast<const Plan&>(*action.definition);
   Function function = made.function;
-  function.batched = action.form == client::PlanForm::kBatched;
-  function.keeps_nothing = action.form == client::PlanForm::kKeepsNothing;
+  function.runs = action.form == client::PlanForm::kRun || action.form == client::PlanForm::kStoredRun;
+  function.batched = action.form == client::PlanForm::kBatched || function.runs;
+  function.keeps_nothing = action.form == client::PlanForm::kKeepsNothing || action.form == client::PlanForm::kRun;
   scheduler::PlanDefined plan{{}, number_of(action.plan, action.form), function.definition()};
   plan.modules = made.modules;
   plan.label = made.label;
@@ -284,7 +347,10 @@ void ClientProcess::settle(client::Settle& end) {
   } else if (const auto* const stored = std::get_if<client::StoredResult>(&end.outcome)) {
     outcome.kept.push_back({0, std::make_shared<Stored>(*this, stored->value)});
   } else {
-    outcome.error = std::make_exception_ptr(TaskFailed{std::move(*std::get<client::FailurePtr>(end.outcome))});
+    client::Failure& failure = *std::get<client::FailurePtr>(end.outcome);
+    if (end.is_run && failure.kind != client::FailureKind::kCancelled)
+      outcome.failed = std::make_shared<client::FailedRun>(failure);
+    outcome.error = std::make_exception_ptr(TaskFailed{std::move(failure)});
   }
   end.receiver->settle(std::move(outcome));
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/core/core.hpp"
+#include "client/run_task.hpp"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "tests/support/simulation/client_judge.hpp"
@@ -27,14 +28,14 @@ struct WhereToRun {
   bool only = false;        // or nowhere
 };
 
-class ClientProcess final : public Dialler<FromClient, ToClient> {
+class ClientProcess final : public Dialler<FromClient, ToClient>, private client::RunPort {
  public:
   // The last reference removes it from the client.
   class Plan;
   using PlanPtr = std::shared_ptr<const Plan>;
 
   ClientProcess(Environment& environment, Network& network, std::uint64_t number);
-  ~ClientProcess() override { life_->alive = false; }  // handles may exist for longer
+  ~ClientProcess() override;
 
   // The label and the worker of `terms` are ignored.
   PlanPtr make_plan(const Function& function, std::vector<std::string> modules, client::PlanTerms terms = kSimple);
@@ -43,6 +44,8 @@ class ClientProcess final : public Dialler<FromClient, ToClient> {
   void broadcast(const std::string& model);
   // If the value may be anywhere, it may be on a worker when the cell settles.
   detail::CellPtr submit(const PlanPtr& plan, detail::Encoded input, detail::Want want, WhereToRun run_at = {});
+  detail::CellPtr submit_run(const PlanPtr& plan, detail::RunValues inputs);
+  void cancel_run(const detail::CellPtr& cell);
   // Returns false if the outcome was faster.
   bool cancel(const detail::CellPtr& cell);
   // Handles what destructors have left to do, as the real client does with its next event.
@@ -64,6 +67,16 @@ class ClientProcess final : public Dialler<FromClient, ToClient> {
 
  private:
   class Stored;
+
+  std::size_t longest_run(const client::PlanPtr& plan, detail::Want want) override;
+  Submitted submit_whole(const client::PlanPtr& plan, detail::Payload batch, client::TaskId position) override;
+  detail::CellPtr submit_one(const client::PlanPtr& plan, std::string input, detail::Want want,
+                             client::InRun before) override;
+  void measured(const client::PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) override;
+  void cancel_part(const detail::CellPtr& cell) override;
+  client::FailurePtr failure_of(std::string_view serialised) override;
+  std::weak_ptr<RunPort> weak_port() override { return port_; }
+  detail::CellPtr submit_for_run(const client::PlanPtr& plan, client::Input input, client::InRun before);
 
   FromClient hello() override;
   void welcomed() override { handle(client::Connected{}); }
@@ -90,6 +103,8 @@ class ClientProcess final : public Dialler<FromClient, ToClient> {
   client::Core core_;
   ClientJudge judge_{environment_};
   std::vector<client::Event> dropped_;  // by destructors
+  std::shared_ptr<RunPort> port_{static_cast<RunPort*>(this), [](RunPort*) {}};
+  std::vector<std::weak_ptr<detail::Cell>> cells_of_runs_;
   std::vector<std::string> models_;
   std::uint32_t last_plan_ = 0;
   unsigned threads_ = 0;

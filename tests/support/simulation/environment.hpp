@@ -42,6 +42,7 @@ struct Environment {
   ValueCounts values;
   std::uint64_t asked = 0;    // how many tasks were submitted by other tasks
   std::uint64_t batches = 0;  // that clients have sent
+  std::uint64_t runs = 0;     // the same
   std::uint64_t stuck = 0;    // tasks that ignored their timeout
   std::uint64_t missed = 0;   // how often a worker did not have a broadcast value
   // The world provides these functions. Reads a value from a worker, if one still has it and can be reached.

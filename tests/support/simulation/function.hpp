@@ -30,6 +30,7 @@ struct Function {
   bool batched = false;        // each task is a batch, see pack()
   bool keeps_nothing = false;  // results are sent, and not stored
   std::int32_t priority = 0;   // only the scheduler knows it
+  bool runs = false;           // with `batched`: a run, in the real format
 
   std::string definition() const;
   static Function parse(const std::string& definition);

@@ -90,6 +90,8 @@ StreamSpec draw_stream(Random& random, std::uint64_t number, Duration fault_time
   if (random.chance(30)) spec.cancel_percent = 20;
   if (random.chance(30)) spec.renew_percent = 10;
   if (random.chance(20)) spec.slow_sink_percent = 20;
+  if (spec.shape == Shape::kTask && spec.terms.batch != 1 && random.chance(70))
+    spec.longest_run = random.between(2, 30);
   return spec;
 }
 

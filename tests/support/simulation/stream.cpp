@@ -70,12 +70,35 @@ void Stream::schedule_emit() {
 void Stream::emit() {
   while (next_ < spec_.elements) {
     if (environment_.queue.now() < next_emit_) return schedule_emit();
-    std::string input = std::to_string(spec_.number) + '/' + std::to_string(next_);
-    input.resize(input.size() + hash_of(input, 7) % 50, '.');
+    std::string input = input_of(next_);
     if (!in_flight_->has_room(input.size())) return;  // continues when a slot is free
-    emit_one(std::move(input));
-    next_emit_ = environment_.queue.now() + environment_.random.between(Duration{0}, spec_.period);
+    const std::uint64_t before = next_;
+    spec_.longest_run > 1 ? emit_run() : emit_one(std::move(input));
+    next_emit_ = environment_.queue.now() + environment_.random.between(Duration{0}, spec_.period) * (next_ - before);
   }
+}
+
+std::string Stream::input_of(std::uint64_t index) const {
+  std::string input = std::to_string(spec_.number) + '/' + std::to_string(index);
+  input.resize(input.size() + hash_of(input, 7) % 50, '.');
+  return input;
+}
+
+// An earlier filter has dropped some of the elements.
+void Stream::emit_run() {
+  std::vector<std::string> inputs(std::min(environment_.random.between(1, spec_.longest_run), spec_.elements - next_));
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    if (!environment_.random.chance(10)) inputs[i] = input_of(next_ + i);
+    bytes += inputs[i].size();
+  }
+  detail::Ticket ticket = take_place(bytes, inputs.size());
+  const detail::CellPtr cell = client_.submit_run(plan_, std::vector<std::string_view>(inputs.begin(), inputs.end()));
+  for (std::string& input : inputs) {
+    emitted_.push_back({next_++, std::make_shared<Link>(Link{{}, std::move(input), function_}), false, cell});
+  }
+  queue_->push(std::move(ticket), cell);
+  if (next_ == spec_.elements) queue_->push_mark(detail::kEndMark, {});
 }
 
 void Stream::emit_one(std::string input) {
@@ -153,14 +176,20 @@ bool Stream::drops(const std::string& value) const {
   return spec_.shape == Shape::kFilter && hash_of(value, 9) % 2 == 0;
 }
 
-// The real queue stores a slot without using it.
-detail::TicketPtr Stream::take_place(std::size_t bytes) {
-  in_flight_->take(bytes);
-  std::shared_ptr<void> place(nullptr, [this, window = in_flight_, life = life_, bytes](void*) {
-    window->release(bytes);
+detail::Ticket Stream::take_place(std::size_t bytes, std::size_t elements) {
+  struct Owner final : detail::SlotOwner {
+    explicit Owner(std::function<void(std::size_t, std::size_t)> with) : release(std::move(with)) {}
+    void free_slots(std::size_t count) override { release(0, count); }
+    void leave(std::size_t size) override { release(size, 0); }
+    void observe(Duration, std::size_t, std::size_t) override {}
+    const std::function<void(std::size_t, std::size_t)> release;
+  };
+  in_flight_->take(bytes, elements);
+  auto owner = std::make_shared<Owner>([this, window = in_flight_, life = life_](std::size_t size, std::size_t count) {
+    window->release(size, count);
     if (life->alive) schedule_emit();
   });
-  return {std::move(place), static_cast<detail::Ticket*>(nullptr)};
+  return {std::move(owner), std::vector<detail::Ticket::Element>(elements), bytes};
 }
 
 void Stream::cancel_one() {
@@ -168,6 +197,10 @@ void Stream::cancel_one() {
 }
 
 void Stream::cancel(Emitted& chosen) {
+  if (chosen.run) {
+    chosen.run_cancelled = true;
+    return client_.cancel_run(chosen.run);
+  }
   const auto cell = chosen.last->task;
   if (!cell) return;
   // Must come before the call, which may deliver the element at once.
@@ -180,7 +213,7 @@ void Stream::cancel(Emitted& chosen) {
 // ---- gather -------------------------------------------------------------------------------------
 
 void Stream::pump() {
-  while (auto item = queue_->pop()) {
+  while (auto item = queue_->pop(environment_.random.between(1, 2 * spec_.longest_run))) {
     deliver(*item);
     item.reset();  // frees the slot
     if (!environment_.random.chance(spec_.slow_sink_percent)) continue;
@@ -196,6 +229,12 @@ void Stream::deliver(const detail::OrderedQueue::Item& item) {
     if (delivered_ != spec_.elements) fail("the end came before the last element");
     return;
   }
+  if (spec_.longest_run > 1) {
+    if (!item.is_run()) return deliver_of_run(item.cell->outcome());
+    for (const std::string_view value : item.values())
+      deliver_of_run({std::string(value), nullptr, item.cell->outcome().run});
+    return;
+  }
   if (emitted_.empty() || emitted_.front().last->result != item.cell) return fail("not in order");
   if (!item.cell->settled()) return fail("delivered without an outcome");
   const Emitted emitted = std::move(emitted_.front());
@@ -204,6 +243,18 @@ void Stream::deliver(const detail::OrderedQueue::Item& item) {
   environment_.report.note("deliver (stream, index)", spec_.number, emitted.index);
   in_flight_->observe(item.cell->outcome().run, item.cell->outcome().size(), client_.threads());
   check(emitted, item.cell->outcome());
+}
+
+void Stream::deliver_of_run(const detail::Outcome& outcome) {
+  if (emitted_.empty()) return fail("an element arrived twice");
+  const Emitted emitted = std::move(emitted_.front());
+  emitted_.pop_front();
+  ++delivered_;
+  environment_.report.note("deliver (stream, index)", spec_.number, emitted.index);
+  in_flight_->observe(outcome.run, outcome.size(), client_.threads());
+  if (emitted.run_cancelled && outcome.error) return;
+  if (!emitted.last->input.empty()) return check(emitted, outcome);
+  if (outcome.error || !outcome.value.empty()) fail("a dropped element has a value or an error");
 }
 
 std::string Stream::run(const Link& link, Expected& expected) {

@@ -44,6 +44,7 @@ struct StreamSpec {
   unsigned cancel_percent = 0;
   unsigned renew_percent = 0;  // elements that begin a new plan
   unsigned slow_sink_percent = 0;
+  std::size_t longest_run = 1;  // of elements that enter together; only for Shape::kTask
 };
 
 class Stream {
@@ -88,6 +89,8 @@ class Stream {
     std::uint64_t index;
     LinkPtr last;
     bool cancelled = false;
+    detail::CellPtr run = nullptr;  // the cell of its run, if it entered in one
+    bool run_cancelled = false;     // its outcome may have been faster
   };
   // The expected result of an element's tasks.
   struct Expected {
@@ -103,6 +106,9 @@ class Stream {
   void schedule_emit();
   void emit();
   void emit_one(std::string input);
+  void emit_run();
+  std::string input_of(std::uint64_t index) const;
+  void deliver_of_run(const detail::Outcome& outcome);
   void renew_plans();
   LinkPtr first_link(std::string input);
   LinkPtr follow(std::vector<LinkPtr> on, char kind, detail::Want want);
@@ -110,7 +116,7 @@ class Stream {
   static void forget_what_it_is_on(Link& link);
   std::string run(const Link& link, Expected& expected);
   bool drops(const std::string& value) const;
-  detail::TicketPtr take_place(std::size_t bytes);
+  detail::Ticket take_place(std::size_t bytes, std::size_t elements = 1);
   void cancel_one();
   void cancel(Emitted& chosen);
   void abandon();

@@ -6,6 +6,8 @@
 
 #include <penstock/detail/check.hpp>
 
+#include "proto/batch.hpp"
+
 namespace penstock::simulation {
 namespace {
 
@@ -240,12 +242,21 @@ Duration WorkerProcess::run_time(const Job& job) const {
 }
 
 std::vector<std::string> WorkerProcess::inputs_of(const Job& job) {
-  return job.function.batched ? unpack(job.input) : std::vector<std::string>{job.input};
+  if (!job.function.runs) return job.function.batched ? unpack(job.input) : std::vector<std::string>{job.input};
+  std::vector<std::string> inputs;
+  proto_batch::Reader reader(job.input);
+  for (std::string_view input; reader.next(input);) {
+    inputs.emplace_back(input);
+    if (hash_of(inputs.back(), job.attempt) % 16 == 0) break;  // the run has taken too long
+  }
+  return inputs;
 }
 
 bool WorkerProcess::kills(const Job& job) {
   const std::vector<std::string> inputs = inputs_of(job);
-  return std::any_of(inputs.begin(), inputs.end(), [&](const std::string& input) { return job.function.kills(input); });
+  return std::any_of(inputs.begin(), inputs.end(), [&](const std::string& input) {
+    return !(job.function.runs && input.empty()) && job.function.kills(input);
+  });
 }
 
 // Belongs to the process and not to the connection, because running tasks continue when that ends.
@@ -333,6 +344,7 @@ void WorkerProcess::finish(std::uint32_t thread) {
 
 worker::Result WorkerProcess::result_of(const Job& job) {
   if (!job.function.batched) return result_of_one(job, job.input);
+  if (job.function.runs) return result_of_run(job);
   std::vector<std::string> results;
   for (const std::string& input : inputs_of(job)) {
     worker::Result result = result_of_one(job, input);
@@ -347,10 +359,27 @@ worker::Result WorkerProcess::result_of(const Job& job) {
   return pack(results);
 }
 
+worker::Result WorkerProcess::result_of_run(const Job& job) {
+  std::string results;
+  for (const std::string& input : inputs_of(job)) {
+    worker::Result result = input.empty() ? worker::Result(input) : result_of_one(job, input);
+    auto* const failure = std::get_if<worker::Failure>(&result);
+    if (failure != nullptr) {
+      failure->worker = spec_.name;
+      failure->attempt = job.attempt;
+    }
+    const std::string bytes = failure != nullptr ? pack(scheduler::Result(*failure)) : std::get<std::string>(result);
+    proto_batch::append_head({bytes, failure != nullptr}, results);
+    results += bytes;
+  }
+  if (!job.function.keeps(job.input)) return results;
+  return worker::Kept{std::make_shared<worker::StoredValue>(std::move(results))};
+}
+
 worker::Result WorkerProcess::result_of_one(const Job& job, const std::string& input) {
   const Function& function = job.function;
   const auto kept_or_sent = [&](std::string value) -> worker::Result {
-    if (!function.keeps(input)) return value;
+    if (function.runs || !function.keeps(input)) return value;
     return worker::Kept{std::make_shared<worker::StoredValue>(std::move(value))};
   };
   if (function.role == Role::kStore) return kept_or_sent(input);

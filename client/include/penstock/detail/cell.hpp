@@ -41,6 +41,20 @@ struct KeptPart {
 // The time at which a wait of this length ends.
 inline TimePoint end_after(Interval time) { return std::chrono::steady_clock::now() + time; }
 
+class Cell;
+
+// The outcomes of consecutive elements of a stream. It has either the values of all of them, or parts.
+struct Run {
+  struct Part {
+    std::size_t elements;
+    std::shared_ptr<Cell> cell;  // of one element, or of a run if there are more
+  };
+
+  std::vector<std::string_view> values;  // an empty one was dropped by a filter
+  std::shared_ptr<const void> owner;     // of their bytes
+  std::vector<Part> parts = {};
+};
+
 // A task's outcome: the encoded value, or an error.
 struct Outcome {
   std::string value;
@@ -49,6 +63,7 @@ struct Outcome {
   std::shared_ptr<const FailedTask> failed = {};
   Few<KeptPart> kept = {};  // the parts of the value that are on workers, in the order of `at`
   std::shared_ptr<const std::string_view> large = {};  // if not null, the value, instead of `value`
+  std::shared_ptr<const Run> many = {};  // for a run, instead of `value`; `run` is then the mean of its elements
 
   // The encoded value, without the parts that are on workers.
   std::string_view bytes() const { return large ? *large : std::string_view(value); }

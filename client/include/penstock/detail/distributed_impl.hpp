@@ -181,20 +181,21 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
  public:
   ScatterNode(NodeContext context, const Client& client, const ScatterOptions& options, Key key)
       : Scatter(std::move(context), client, options), key_(std::move(key)) {}
+  ~ScatterNode() override { pass_open_run(); }
   NodeBase& node() override { return *this; }
 
   void receive(const T& value, Delivery& delivery) {
     check_cluster();
-    std::string key;
+    Origin origin;
     if constexpr (!std::is_same_v<Key, NoKey>) {
-      encode(static_cast<const Stored<std::invoke_result_t<const Key&, const T&>>&>(detail::invoke(key_, value)), key);
+      using KeyValue = Stored<std::invoke_result_t<const Key&, const T&>>;
+      origin.key = hash_of(encoded(static_cast<const KeyValue&>(detail::invoke(key_, value))));
     }
-    std::any element;
     if constexpr (std::is_copy_constructible_v<T>) {
       if (keeps_elements()) [[unlikely]]
-        element = value;
+        origin.element = kept(std::any(std::in_place_type<T>, value));
     }
-    enter(encoded_payload(value), key, std::move(element), delivery);
+    enter([&value](std::string& bytes) { encode(value, bytes); }, std::move(origin), delivery);
   }
 
   void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
@@ -210,10 +211,17 @@ class GatherNode : public Gather, public Outlet<T> {
   NodeBase& node() override { return *this; }
 
  private:
-  void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) override {
+  void emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) override {
+    emit(ticket, cell.get(), {}, delivery);
+  }
+  void emit_values(const Ticket& ticket, Values values, const CellPtr&, Delivery& delivery) override {
+    emit(ticket, nullptr, values.front(), delivery);
+  }
+
+  void emit(const Ticket& ticket, const Cell* cell, std::string_view bytes, Delivery& delivery) {
     std::optional<T> value;
     try {
-      value.emplace(value_of<T>(cell->outcome()));
+      value.emplace(value_of<T>(cell != nullptr ? decoder_of(cell->outcome()) : Decoder(bytes)));
     } catch (...) {
       return fail(ticket, delivery);
     }
@@ -271,8 +279,8 @@ DistributedStream<T> Stream<T>::scatter_by(const Key& key, const Client& client)
 template <class T>
 template <class Key>
 DistributedStream<T> Stream<T>::scatter_by(const Key& key, const Client& client, ScatterOptions options) const {
-  auto& scatter = detail::make_node<detail::ScatterNode<T, Key>>(detail::Scatter::context_for(client, node().graph()),
-                                                                 client, options, key);
+  auto& scatter = detail::make_node<detail::ScatterNode<T, std::decay_t<const Key>>>(
+      detail::Scatter::context_for(client, node().graph()), client, options, key);
   outlet_->connect(&scatter);
   return {detail::RemoteStream(hold_, scatter, client, node().context().domain), *this};
 }

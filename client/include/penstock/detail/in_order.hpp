@@ -2,7 +2,9 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/remote_element.hpp"
@@ -29,16 +31,24 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement> {
   void mark_now(Mark mark, Delivery& delivery) override;
 
   // The cell has settled.
-  virtual void emit_settled(const TicketPtr& ticket, const CellPtr& cell, Delivery& delivery) = 0;
+  virtual void emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) = 0;
+  // The same for elements of a run: for one that was not dropped, or for as many as at_once() has chosen.
+  using Values = std::span<const std::string_view>;
+  virtual void emit_values(const Ticket& ticket, Values values, const CellPtr& owner, Delivery& delivery);
+  virtual std::size_t at_once(Values) const { return 1; }
 
   std::size_t in_flight() const;
 
  private:
+  struct Rest;
   void pump();
+  bool deliver_of_run();
+  bool deliver_one(Ticket& ticket, absl::FunctionRef<void(Delivery&)> emit);
 
   const PortPtr port_;
   const Want want_;  // for large values
   std::shared_ptr<OrderedQueue> queue_;
+  const std::shared_ptr<Rest> rest_;
 };
 extern template class Receiver<InOrder, RemoteElement>;
 
@@ -53,7 +63,7 @@ class Gather : public InOrder {
 
  protected:
   // Applies the error policy to an element. Call it in a catch block.
-  void fail(const TicketPtr& ticket, Delivery& delivery);
+  void fail(const Ticket& ticket, Delivery& delivery);
 };
 
 }  // namespace penstock::detail

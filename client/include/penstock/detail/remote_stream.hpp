@@ -34,14 +34,20 @@ class Scatter : public NodeBase, public RemoteOutlet {
 
  protected:
   bool keeps_elements() const { return keeps_elements_.load(std::memory_order_relaxed); }
-  // Passes an element to the gate, which limits how many are in flight. `key` is the encoded key, or empty. `element` is
-  // the element itself if a dead-letter stream needs it.
-  void enter(Payload value, const std::string& key, std::any element, Delivery& delivery);
+  // For an Origin.
+  static std::uint64_t hash_of(const std::string& key);
+  static std::shared_ptr<const std::any> kept(std::any element);
+  // Passes an element to the gate, which limits how many are in flight.
+  void enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery);
   void enter(Mark mark, Delivery& delivery);
+  // For the destructor: passes on the elements whose emit() has returned. The nodes downstream still exist then.
+  void pass_open_run();
 
  private:
   std::shared_ptr<ScatterGate> gate_;
   std::atomic<bool> keeps_elements_{false};
+  std::atomic<bool> spare_is_taken_{false};
+  std::string spare_;
 };
 
 // Failed elements skip a join (kAround) or, where elements are counted, make their tuple fail (kInPlace).
@@ -89,7 +95,7 @@ class RemoteStream : public NodeHandle {
   std::pair<RemoteStream, Collected<RemoteElement>> add_collect() const;
 
   // A local stream of the futures, into which other nodes can be attached.
-  Futures futures() const { return {hold_, outlet_}; }
+  Futures futures() const;
   RemoteStream after(RemoteOutlet& outlet) const;
 
   // An input of a join.
@@ -113,7 +119,7 @@ class RemoteStream : public NodeHandle {
   const Client& used_client() const { return *client_; }
   const PortPtr& port() const { return port_; }
   const std::shared_ptr<ScatterGate>& gate() const { return gate_; }
-  void connect_to(InOrder& node) const { outlet_->connect(&node); }
+  void connect_to(InOrder& node) const { futures().outlet().connect(&node); }
 
  private:
   // The nodes that compute the keys of elements. Connect them when everything after them is connected.
@@ -132,6 +138,7 @@ class RemoteStream : public NodeHandle {
   Shared<LoopDomain> local_;
   std::shared_ptr<const Client> client_;  // with the options for its maps
   bool drops_ = false;                    // a filter has not run yet
+  bool direct_ = true;                    // only maps stand between it and scatter(), so emit() waits for the next node
 };
 
 }  // namespace penstock::detail

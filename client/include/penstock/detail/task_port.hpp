@@ -81,6 +81,11 @@ class TaskPort {
   // Submits a task without blocking. The cell settles with the outcome, or with TaskCancelled if the session closes
   // first. `near` is the preferred worker; null if there is none.
   virtual CellPtr submit(const PlanPtr& plan, Encoded input, Want want, WorkerNamePtr near = nullptr) = 0;
+  // The same for each of the values of a run, with as few tasks as seems best. The cell settles with a run, or with an
+  // error for all elements.
+  virtual CellPtr submit_run(const PlanPtr& plan, const Run& inputs, Want want) = 0;
+  // Calls reminder(now) at this time, on a thread that users' functions never block.
+  virtual void remind(TimePoint at, absl::AnyInvocable<void(TimePoint)> reminder) = 0;
   // Reads the parts of a value that are on workers. The cell settles with the whole value.
   virtual CellPtr bring(Encoded value) = 0;
   // Announces a task whose arguments are not available yet. It counts as in flight, with this many bytes, until the

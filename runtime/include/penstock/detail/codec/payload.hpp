@@ -88,8 +88,8 @@ class PENSTOCK_EXPORT LargeRuns {
   static bool note(std::string_view array, const std::string& out, SharedMemoryPtr memory = nullptr);
 
   bool empty() const { return runs_.empty(); }
-  // Combines `bytes` with the arrays that were noted.
-  Payload join(std::string bytes);
+  // Combines `bytes` with the arrays that were noted. Allocates no shared memory for `unshared` bytes or fewer.
+  Payload join(std::string bytes, std::size_t unshared = 0);
 
  private:
   struct Run {

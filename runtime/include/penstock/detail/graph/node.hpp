@@ -215,6 +215,9 @@ class OutletBase {
  protected:
   ~OutletBase() = default;
 
+  // For the dashboard: the next element that is pushed stands for so many more.
+  void count_more(std::size_t elements);
+
   // `value` is const unless it may be moved.
   [[gnu::noinline]] void push_to_all(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
 

@@ -47,7 +47,8 @@ class NodeMeter {
   };
 
   Figures figures() const;
-  void emitted() { add(emitted_, 1); }
+  void emitted(std::uint64_t elements = 1) { add(emitted_, elements); }
+  void taken(std::uint64_t elements) { add(taken_, elements); }
   void failed(const std::exception_ptr& error);
   bool has_failed() const { return failed_ > 0; }
 

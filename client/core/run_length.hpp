@@ -1,0 +1,26 @@
+// Decides how many consecutive elements of a stream travel as one run, with one ticket, cell and task.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+namespace penstock::client {
+
+// A run should take long enough to make the cost of sending it negligible. Its bytes should fit into a core's cache.
+inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(1);
+inline constexpr std::size_t kRunBytes = std::size_t{512} << 10;
+inline constexpr std::size_t kMostInRun = 1024;
+
+// A larger element travels alone, because copying it into a run would cost more than its own task.
+inline constexpr std::size_t kLargestInRun = kRunBytes / 4;
+
+// For elements whose function runs for this time, and whose results have this size.
+inline std::size_t run_length(std::chrono::nanoseconds each, double bytes) {
+  if (bytes > static_cast<double>(kLargestInRun)) return 1;
+  const auto by_time = static_cast<std::size_t>(kRunTime / std::max(each, std::chrono::nanoseconds(1)));
+  const auto by_size = static_cast<std::size_t>(static_cast<double>(kRunBytes) / std::max(bytes, 1.0));
+  return std::clamp<std::size_t>(std::min(by_time, by_size), 1, kMostInRun);
+}
+
+}  // namespace penstock::client

@@ -1,0 +1,83 @@
+// The slots that elements of a distributed stream take in the in-flight limit of their scatter().
+#pragma once
+
+#include <any>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/cell.hpp"
+#include "penstock/detail/graph/stamp.hpp"
+
+namespace penstock::detail {
+
+// The data of a ticket about the element that entered scatter().
+struct Origin {
+  std::uint64_t key = 0;                         // a hash of the key given to scatter_by(); 0 without one
+  std::shared_ptr<const std::any> element = {};  // only if a dead-letter stream after gather() needs it
+};
+
+// Gives out slots. Thread-safe.
+class SlotOwner {
+ public:
+  virtual ~SlotOwner() = default;
+  // Nothing refers to so many elements any more.
+  virtual void free_slots(std::size_t elements) = 0;
+  // Follows when that is true for all elements that have entered together, with these bytes.
+  virtual void leave(std::size_t bytes) = 0;
+  // The run time and the size of the result, for each of the elements.
+  virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
+};
+
+// Refers to the slot of one element, or to those of a run. Everything that was made of an element has a copy. The last
+// one that refers to an element releases its stamp and then frees its slot, whatever happens to the rest of its run.
+//
+// An empty ticket belongs to one element without a slot. Different threads may use different copies.
+class Ticket {
+ public:
+  struct Element {
+    Stamp stamp;
+    Origin origin = {};
+    std::uint32_t holders = 1;
+  };
+
+  Ticket() = default;
+  Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements, std::size_t bytes);
+  Ticket(const Ticket& other);
+  Ticket(Ticket&& other) noexcept
+      : slots_(std::move(other.slots_)), first_(other.first_), size_(std::exchange(other.size_, 1)) {}
+  Ticket& operator=(Ticket other) noexcept {
+    slots_.swap(other.slots_);
+    std::swap(first_, other.first_);
+    std::swap(size_, other.size_);
+    return *this;
+  }
+  ~Ticket() {
+    if (slots_) release();
+  }
+
+  std::size_t size() const { return size_; }  // the number of elements
+  // Moves the first elements into a ticket of their own.
+  Ticket take(std::size_t elements);
+
+  const Stamp& stamp(std::size_t index = 0) const { return element(index).stamp; }
+  bool has_token() const;
+  const Origin& origin(std::size_t index = 0) const { return element(index).origin; }
+
+  // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. After an outage,
+  // it marks the token, because a node may drop the failed element before it reaches gather().
+  void observe(const Outcome& outcome) const;
+
+ private:
+  struct Slots;
+  const Element& element(std::size_t index) const;
+  void release();
+
+  std::shared_ptr<Slots> slots_;
+  std::uint32_t first_ = 0;
+  std::uint32_t size_ = 1;
+};
+
+}  // namespace penstock::detail

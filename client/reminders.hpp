@@ -1,0 +1,46 @@
+// Functions that the link's thread calls at a given time. See TaskPort::remind().
+#pragma once
+
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "client/core/types.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::client {
+
+// Thread-safe. Each stream has at most one reminder.
+class Reminders {
+ public:
+  using Reminder = absl::AnyInvocable<void(TimePoint)>;
+
+  void add(TimePoint at, Reminder reminder) {
+    const detail::MutexLock lock(mutex_);
+    waiting_.emplace(at, std::move(reminder));
+  }
+
+  // Returns whether any was due.
+  bool call_due(TimePoint now) {
+    std::vector<Reminder> due;
+    {
+      const detail::MutexLock lock(mutex_);
+      while (!waiting_.empty() && waiting_.begin()->first <= now)
+        due.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
+    }
+    for (Reminder& reminder : due) reminder(now);
+    return !due.empty();
+  }
+
+  TimePoint next() const {
+    const detail::MutexLock lock(mutex_);
+    return waiting_.empty() ? TimePoint::max() : waiting_.begin()->first;
+  }
+
+ private:
+  mutable detail::Mutex mutex_;
+  std::multimap<TimePoint, Reminder> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::client

@@ -1,0 +1,149 @@
+#include "client/run_task.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/core/run_length.hpp"
+#include "penstock/task_error.hpp"
+#include "proto/batch.hpp"
+
+namespace penstock::client {
+namespace {
+
+using detail::CellPtr;
+using detail::RunBuilder;
+using detail::RunValues;
+
+detail::Payload batch_of(RunValues inputs) {
+  std::size_t size = 0;
+  for (const std::string_view input : inputs) size += proto_batch::field_size(input.size());
+  detail::SharedMemoryPtr memory = detail::allocate_shared(size);
+  std::string bytes(memory ? 0 : size, '\0');
+  char* end = memory ? memory->begin() : bytes.data();
+  for (const std::string_view input : inputs) end = proto_batch::write_input(end, input);
+  return memory ? detail::Payload(std::move(memory)) : detail::Payload(std::move(bytes));
+}
+
+// Returns no items if the bytes are not the result of a run of this length.
+std::vector<proto_batch::Item> items_of(std::string_view bytes, std::size_t elements) {
+  std::vector<proto_batch::Item> items;
+  items.reserve(elements);
+  proto_batch::Reader reader(bytes);
+  for (proto_batch::Item item; items.size() < elements && reader.next(item);) items.push_back(item);
+  if (!reader.done()) items.clear();
+  return items;
+}
+
+// The elements of a run, and how they are to be run.
+class RunTask {
+ public:
+  RunTask(PlanPtr plan, detail::Want want, TaskId position)
+      : plan_(std::move(plan)), want_(want), position_(position) {}
+
+  // Divides the inputs into runs of about equal length.
+  CellPtr submit(RunPort& port, RunValues inputs) const {
+    const std::size_t most = port.longest_run(plan_, want_);
+    const std::size_t runs = (inputs.size() + most - 1) / most;
+    const std::size_t length = (inputs.size() + runs - 1) / runs;
+    RunBuilder all(nullptr, {}, 0);
+    while (!inputs.empty()) {
+      const RunValues next = inputs.first(fitting(inputs.first(std::min(length, inputs.size()))));
+      inputs = inputs.subspan(next.size());
+      if (next.size() == 1 || std::ranges::all_of(next, &std::string_view::empty)) {
+        for (const std::string_view input : next) add_alone(port, input, {position_}, all);
+      } else {
+        all.add(next.size(), submit_whole(port, next));
+      }
+    }
+    return all.take();
+  }
+
+ private:
+  // The number of inputs that are small enough for one run, or 1.
+  static std::size_t fitting(RunValues inputs) {
+    std::size_t count = 0;
+    for (std::size_t bytes = 0; count < inputs.size() && bytes < 2 * kRunBytes; bytes += inputs[count++].size()) {
+      if (inputs[count].size() > kLargestInRun) break;
+    }
+    return std::max<std::size_t>(count, 1);
+  }
+
+  void add_alone(RunPort& port, std::string_view input, InRun before, RunBuilder& all) const {
+    if (input.empty()) return all.add(std::string_view());  // dropped before
+    all.add(1, port.submit_one(plan_, std::string(input), want_, std::move(before)));
+  }
+
+  CellPtr submit_whole(RunPort& port, RunValues inputs) const {
+    RunPort::Submitted task = port.submit_whole(plan_, batch_of(inputs), position_);
+    const RunTask placed(plan_, want_, position_ != TaskId{} ? position_ : TaskId{task.cell->id});
+    auto result = std::make_shared<detail::Cell>();
+    const CellPtr cell = task.cell;
+    result->follow(cell);
+    cell->watch([placed, weak = port.weak_port(), task = std::move(task), elements = inputs.size(), result]() mutable {
+      const auto alive = weak.lock();
+      const detail::Outcome& outcome = task.cell->outcome();
+      if (outcome.error && (!alive || !outcome.failed)) return result->settle({"", outcome.error, {}});
+      if (!alive)
+        return result->settle(
+            {"", make_task_error({TaskErrorKind::kCancelled, "", "the client is closed", "", "", 0}), {}});
+      if (result->settled()) return;  // cancelled
+      const CellPtr all = placed.finished(*alive, task, elements);
+      detail::forward(all, result);
+      if (result->settled() && result->outcome().error) {
+        detail::cancel_deeply(all, [&](const CellPtr& part) { alive->cancel_part(part); });
+      }
+    });
+    return result;
+  }
+
+  CellPtr finished(RunPort& port, RunPort::Submitted& task, std::size_t elements) const {
+    const detail::Outcome& outcome = task.cell->outcome();
+    if (outcome.error) return split(port, task, static_cast<const FailedRun&>(*outcome.failed).failure);
+    const std::vector<proto_batch::Item> items = items_of(outcome.bytes(), elements);
+    if (items.empty())
+      return split(port, task, {FailureKind::kBadArguments, "", "the results of the run cannot be read"});
+    port.measured(plan_, outcome.run, items.size(), outcome.bytes().size());
+    const bool is_complete = items.size() == elements && std::ranges::none_of(items, &proto_batch::Item::failed);
+    const std::vector<std::string_view> inputs = is_complete ? std::vector<std::string_view>() : inputs_of(task);
+    RunBuilder all(task.cell, outcome.run / static_cast<Duration::rep>(items.size()), is_complete ? elements : 0);
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      if (items[i].failed) {
+        add_alone(port, inputs[i], {position_, port.failure_of(items[i].bytes)}, all);
+      } else {
+        all.add(items[i].bytes);
+      }
+    }
+    if (items.size() < elements)
+      all.add(elements - items.size(), submit(port, RunValues(inputs).subspan(items.size())));
+    return all.take();
+  }
+
+  CellPtr split(RunPort& port, RunPort::Submitted& task, const Failure& failure) const {
+    RunBuilder all(nullptr, {}, 0);
+    for (const std::string_view input : inputs_of(task)) {
+      add_alone(port, input, {position_, std::make_unique<Failure>(failure), true}, all);
+    }
+    return all.take();
+  }
+
+  static std::vector<std::string_view> inputs_of(RunPort::Submitted& task) {
+    const absl::string_view batch = task.batch.Flatten();
+    std::vector<std::string_view> inputs;
+    proto_batch::Reader reader({batch.data(), batch.size()});
+    for (std::string_view input; reader.next(input);) inputs.push_back(input);
+    return inputs;
+  }
+
+  PlanPtr plan_;
+  detail::Want want_;
+  TaskId position_;  // in the queue; 0: after all earlier tasks
+};
+
+}  // namespace
+
+CellPtr submit_run(RunPort& port, const PlanPtr& plan, RunValues inputs, detail::Want want) {
+  return RunTask(plan, want, TaskId{}).submit(port, inputs);
+}
+
+}  // namespace penstock::client

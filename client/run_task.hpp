@@ -1,0 +1,48 @@
+// Runs a plan on a run of elements as one task, and gives each element its own outcome.
+//
+// The core treats the run like any other task, so it survives lost workers and connections. An element that fails in
+// it becomes a task of its own, and the core decides whether it runs again. If the whole run fails, for example because
+// it kills its workers, that happens to all of its elements.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/core/event.hpp"
+#include "client/run_cells.hpp"
+#include "penstock/detail/task_port.hpp"
+
+namespace penstock::client {
+
+// In the outcome of a run that has failed as a whole, unless it was cancelled.
+struct FailedRun final : detail::FailedTask {
+  explicit FailedRun(Failure why) : failure(std::move(why)) {}
+  const Failure failure;
+};
+
+// The access of runs to the core. The driver and the simulation implement it. Thread-safe.
+class RunPort {
+ public:
+  struct Submitted {
+    detail::CellPtr cell;
+    absl::Cord batch;  // shares its bytes with the task
+  };
+
+  virtual ~RunPort() = default;
+
+  virtual std::size_t longest_run(const PlanPtr& plan, detail::Want want) = 0;
+  virtual Submitted submit_whole(const PlanPtr& plan, detail::Payload batch, TaskId position) = 0;
+  virtual detail::CellPtr submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) = 0;
+  virtual void measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) = 0;
+  virtual void cancel_part(const detail::CellPtr& cell) = 0;
+  // Reads the failure of an item of a TaskBatchResult.
+  virtual FailurePtr failure_of(std::string_view serialised) = 0;
+  virtual std::weak_ptr<RunPort> weak_port() = 0;
+};
+
+// See TaskPort::submit_run().
+detail::CellPtr submit_run(RunPort& port, const PlanPtr& plan, detail::RunValues inputs, detail::Want want);
+
+}  // namespace penstock::client

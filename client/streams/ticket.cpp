@@ -1,0 +1,79 @@
+#include "penstock/detail/ticket.hpp"
+
+#include <atomic>
+#include <span>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+struct Ticket::Slots {
+  Slots(std::shared_ptr<SlotOwner> of, std::vector<Element> all, std::size_t with_bytes)
+      : owner(std::move(of)), elements(std::move(all)), bytes(with_bytes) {}
+  ~Slots() { owner->leave(bytes); }
+  Slots(const Slots&) = delete;
+  Slots& operator=(const Slots&) = delete;
+
+  const std::shared_ptr<SlotOwner> owner;
+  std::vector<Element> elements;
+  const std::size_t bytes;
+};
+
+Ticket::Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements, std::size_t bytes)
+    : slots_(std::make_shared<Slots>(std::move(owner), std::move(elements), bytes)),
+      size_(static_cast<std::uint32_t>(slots_->elements.size())) {}
+
+Ticket::Ticket(const Ticket& other) : slots_(other.slots_), first_(other.first_), size_(other.size_) {
+  if (!slots_) return;
+  for (Element& element : std::span(slots_->elements).subspan(first_, size_)) {
+    std::atomic_ref(element.holders).fetch_add(1, std::memory_order_relaxed);
+  }
+}
+
+// Releases the stamps first. When drain() returns because the slots are free, no token may be left.
+void Ticket::release() {
+  std::size_t freed = 0;
+  for (Element& element : std::span(slots_->elements).subspan(first_, size_)) {
+    if (std::atomic_ref(element.holders).fetch_sub(1, std::memory_order_acq_rel) != 1) continue;
+    if (element.stamp.token) element.stamp = {};
+    element.origin.element.reset();
+    ++freed;
+  }
+  if (freed > 0) slots_->owner->free_slots(freed);
+}
+
+Ticket Ticket::take(std::size_t elements) {
+  if (elements == size_) return std::move(*this);
+  Ticket taken;
+  taken.slots_ = slots_;
+  taken.first_ = first_;
+  taken.size_ = static_cast<std::uint32_t>(elements);
+  first_ += taken.size_;
+  size_ -= taken.size_;
+  return taken;
+}
+
+const Ticket::Element& Ticket::element(std::size_t index) const {
+  static const Element none;
+  return slots_ ? slots_->elements[first_ + index] : none;
+}
+
+bool Ticket::has_token() const {
+  for (std::size_t i = 0; i < size_; ++i) {
+    if (stamp(i).token) return true;
+  }
+  return false;
+}
+
+void Ticket::observe(const Outcome& outcome) const {
+  if (!slots_) return;
+  std::size_t bytes = outcome.bytes().size();
+  if (outcome.many) {
+    for (const std::string_view value : outcome.many->values) bytes += value.size();
+    bytes /= outcome.many->values.size();
+  }
+  slots_->owner->observe(outcome.run, bytes, size_);
+  if (outcome.error && is_outage(outcome.error)) stamp().token.mark_not_done();
+}
+
+}  // namespace penstock::detail

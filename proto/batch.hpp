@@ -1,0 +1,105 @@
+// Writes and reads the messages TaskBatch and TaskBatchResult of cluster.proto. Protobuf would allocate an object and a
+// string for each item, which costs more than a short task.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+namespace penstock::proto_batch {
+
+inline constexpr char kFirstField = 1 << 3 | 2;  // the tags of fields with a length
+inline constexpr char kSecondField = 2 << 3 | 2;
+
+// The size of a field with so many bytes, including its tag and length.
+inline std::size_t field_size(std::size_t bytes) {
+  std::size_t size = 2 + bytes;
+  for (; bytes >= 0x80; bytes >>= 7) ++size;
+  return size;
+}
+
+// These two return the end of what they have written.
+inline char* write_head(char* to, char tag, std::size_t bytes) {
+  *to++ = tag;
+  for (; bytes >= 0x80; bytes >>= 7) *to++ = static_cast<char>(bytes | 0x80);
+  *to++ = static_cast<char>(bytes);
+  return to;
+}
+inline char* write_input(char* to, std::string_view input) {
+  to = write_head(to, kFirstField, input.size());
+  if (!input.empty()) std::memcpy(to, input.data(), input.size());
+  return to + input.size();
+}
+
+// The result of one task: its value, or a serialised Failure.
+struct Item {
+  std::string_view bytes;
+  bool failed = false;
+};
+
+// Appends the bytes that come before those of the item, and returns their number.
+inline std::size_t append_head(const Item& item, std::string& results) {
+  std::array<char, 24> head{};
+  char* const inner = write_head(head.data(), kFirstField, field_size(item.bytes.size()));
+  const auto size = static_cast<std::size_t>(
+      write_head(inner, item.failed ? kSecondField : kFirstField, item.bytes.size()) - head.data());
+  results.append(head.data(), size);
+  return size;
+}
+
+// Reads bytes that may contain anything. The functions return false at the end, and if the bytes are invalid.
+class Reader {
+ public:
+  explicit Reader(std::string_view bytes) : left_(bytes) {}
+
+  // Whether all bytes were read and were valid.
+  bool done() const { return left_.empty() && valid_; }
+
+  bool next(std::string_view& input) { return field(input) == kFirstField || stop(); }
+
+  bool next(Item& item) {
+    std::string_view fields;
+    if (!next(fields)) return false;
+    item = {};
+    Reader inner(fields);
+    while (!inner.left_.empty()) {
+      std::string_view bytes;
+      const char tag = inner.field(bytes);
+      if (tag == 0) return valid_ = false;
+      if (tag == kSecondField || (tag == kFirstField && !item.failed)) item = {bytes, tag == kSecondField};
+    }
+    return true;
+  }
+
+ private:
+  // Returns the tag, or 0 if no field with a length follows.
+  char field(std::string_view& bytes) {
+    at_end_ = left_.empty();
+    if (at_end_ || (left_[0] & 0x87) != 2) return 0;
+    std::uint64_t length = 0;
+    for (std::size_t at = 1; at < left_.size() && at < 10; ++at) {
+      const auto byte = static_cast<unsigned char>(left_[at]);
+      length |= std::uint64_t{byte & 0x7FU} << (7 * (at - 1));
+      if (byte >= 0x80) continue;
+      if (length > left_.size() - at - 1) return 0;
+      const char tag = left_[0];
+      bytes = left_.substr(at + 1, length);
+      left_.remove_prefix(at + 1 + length);
+      return tag;
+    }
+    return 0;
+  }
+  bool stop() {
+    valid_ = valid_ && at_end_;
+    return false;
+  }
+
+  std::string_view left_;
+  bool at_end_ = false;
+  bool valid_ = true;
+};
+
+}  // namespace penstock::proto_batch
