@@ -120,7 +120,7 @@ void add_to(Totals& totals, const FileResult& result) {
   const char* word = result.distinct.data();
   for (const std::uint32_t count : result.counts) {
     const char* const end = std::strchr(word, ' ');
-    totals.counts[std::string(word, end)] += count;
+    totals.counts[absl::string_view(word, static_cast<std::size_t>(end - word))] += count;
     word = end + 1;
   }
 }

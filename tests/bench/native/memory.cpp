@@ -1,7 +1,5 @@
-// Measures the client's heap and shared memory for a full in-flight limit. The first argument is the address of a scheduler.
-#include <malloc.h>
-
-#include <cstdio>
+// Measures by how much the client's resident memory grows for a full in-flight limit. That includes shared memory, also
+// that of workers which the client reads. The arguments are the address of a scheduler, and one case.
 #include <fstream>
 #include <penstock/penstock.hpp>
 
@@ -22,23 +20,16 @@ void wait_until(double time) {
   if (time > 0 && time > bench::now()) bench::sleep_for(time - bench::now());
 }
 
-double heap() {
-  const struct mallinfo2 info = mallinfo2();
-  return static_cast<double>(info.uordblks + info.hblkhd);
-}
-
-// Includes segments that are only kept for later values.
-double shared_memory() {
+double status_bytes(const std::string& field) {
   std::ifstream status("/proc/self/status");
-  for (std::string word; status >> word && word != "RssShmem:";) {
+  for (std::string word; status >> word && word != field;) {
   }
   double kib = 0;
   status >> kib;
   return kib * 1024;
 }
 
-void measure(const penstock::Client& client, const char* name, std::size_t text_size, bool stall_workers) {
-  const double before = heap();
+void measure(const penstock::Client& client, const bench::Case& wanted) {
   penstock::Stream<Element> source;
   source.scatter(client, {.max_in_flight = kLimit})
       .map([](Element element) {
@@ -47,16 +38,19 @@ void measure(const penstock::Client& client, const char* name, std::size_t text_
       })
       .gather()
       .sink([](const Element& element) { wait_until(element.sink_until); });
-  Element element{.text = std::string(text_size, 'a')};
-  for (std::size_t i = 0; i < kLimit; ++i) source.emit(element);  // shows the client that the tasks are short
-  source.drain();
+  Element element{.text = std::string(static_cast<std::size_t>(wanted.get("bytes")), 'a')};
+  for (int i = 0; i < 100; ++i) {  // shows the client that the tasks are short
+    source.emit(element);
+    source.drain();
+  }
+  const double before = status_bytes("VmRSS:");
 
   const double end = bench::now() + kStall;
-  (stall_workers ? element.task_until : element.sink_until) = end;
+  (wanted.get("inputs") != 0 ? element.task_until : element.sink_until) = end;
   for (std::size_t i = 0; i < kLimit; ++i) source.emit(element);
-  wait_until(end - kStall / 4);
   if (bench::now() > end) bench::fail("the machine is too slow to fill the in-flight limit in time");
-  std::printf("%s bytes %g\n", name, (heap() - before + shared_memory()) / kLimit);
+  wait_until(end - kStall / 4);
+  wanted.report("bytes", (status_bytes("VmHWM:") - before) / kLimit);
   source.drain();
 }
 
@@ -64,11 +58,8 @@ void measure(const penstock::Client& client, const char* name, std::size_t text_
 
 int main(int argc, char** argv) {
   penstock::init();
-  if (argc < 2) bench::fail("pass the address of a scheduler");
+  if (argc != 3) bench::fail("pass the address of a scheduler, and a case");
   const auto client = penstock::Client::connect(argv[1]);
   client.wait_for_workers(bench::kWorkers);
-  measure(client, "small-inputs", 0, true);
-  measure(client, "small-results", 0, false);
-  measure(client, "1KiB-inputs", 1024, true);
-  measure(client, "1KiB-results", 1024, false);
+  measure(client, bench::Case(argv[2]));
 }

@@ -21,10 +21,10 @@ SYSTEMS = (os.environ.get("SYSTEMS") or ",".join(PROGRAMS)).split(",")
 if unknown := [s for s in SYSTEMS if s not in PROGRAMS]:
     sys.exit(f"SYSTEMS has the unknown name '{unknown[0]}'; choose from {', '.join(PROGRAMS)}")
 COLUMNS = [s for s in SYSTEMS if s not in ("pen-local", "grpc-relay")]
-LATENCY_COLUMNS = [s for s in SYSTEMS if s != "pen-local"]
+WITH_RELAY = [s for s in SYSTEMS if s != "pen-local"]
 SHAPE_COLUMNS = [s for s in SYSTEMS if s in ("pen-proc", "pen-cluster")]
 MARKDOWN_COLUMNS = {"pen-proc": "`Client::local()`", "pen-cluster": "separate cluster", "zmq": "ZeroMQ",
-                    "mpi-shm": "MPI, shared memory", "tbb": "oneTBB"}
+                    "mpi-shm": "MPI, shared memory", "tbb": "oneTBB", "grpc-relay": "gRPC relay"}
 GRAINS = [0, 1, 10, 100, 1000]
 SIZES = [1, 16, 64, 256, 4096]
 CASES = {
@@ -43,6 +43,8 @@ SHAPES = {"string": "map of a 40-byte string", "branches": "map, then two branch
           "flatten": "flatten of 8, then map: items/s", "accumulate": "accumulate",
           "keyed-accumulate": "keyed_accumulate, 100 keys", "key-order": "scatter_by, Order::kKey",
           "completion-order": "Order::kCompletion", "tokens": "elements with tokens"}
+MEMORY_CASES = {"small-inputs": "inputs=1", "small-results": "inputs=0",
+                "1KiB-inputs": "bytes=1024,inputs=1", "1KiB-results": "bytes=1024,inputs=0"}
 STEPS = subprocess.check_output([f"{BUILD}/with_loop"], text=True).strip()
 results = defaultdict(list)
 failures = []
@@ -139,7 +141,7 @@ def metric_row(label, name, metric, best=None, scale=1, columns=COLUMNS):
 
 
 def heading(title, columns=COLUMNS):
-    behind = f"{'behind':>9}" if columns is COLUMNS or columns is LATENCY_COLUMNS else ""
+    behind = f"{'behind':>9}" if columns is COLUMNS or columns is WITH_RELAY else ""
     print(f"\n{title:<34}" + "".join(f"{c:>12}" for c in columns) + behind)
 
 
@@ -180,17 +182,17 @@ def print_table():
         for name in ("0us", "10us", "100us"):
             metric_row(f"{name}: switches/1000 elements", name, "switches", scale=1000)
     if "b" in SECTIONS:
-        heading("(b) latency, no work", LATENCY_COLUMNS)
+        heading("(b) latency, no work", WITH_RELAY)
         for name in CASES["b"]:
             for metric, unit in (("p50", "us"), ("p99", "us"), ("cpu", "us/element"), ("switches", "per element")):
                 metric_row(f"{name}: {metric}, {unit}", name, metric, None if metric == "switches" else min,
-                           columns=LATENCY_COLUMNS)
+                           columns=WITH_RELAY)
     if "c" in SECTIONS:
-        heading("(c) large elements, both ways")
+        heading("(c) large elements, both ways", WITH_RELAY)
         for kib in SIZES:
-            metric_row(f"{kib} KiB: MiB/s", f"{kib}KiB", "rate", max, kib / 1024)
+            metric_row(f"{kib} KiB: MiB/s", f"{kib}KiB", "rate", max, kib / 1024, WITH_RELAY)
         for kib in SIZES:
-            metric_row(f"{kib} KiB: CPU us/element", f"{kib}KiB", "cpu", min)
+            metric_row(f"{kib} KiB: CPU us/element", f"{kib}KiB", "cpu", min, columns=WITH_RELAY)
     if "d" in SECTIONS:
         heading("(d) uneven, tasks of 100 us")
         row("1 % take 10 ms: % of ideal", lambda s: efficiency(s, "skewed"), max)
@@ -217,7 +219,7 @@ def print_table():
             metric_row(label, name, "rate", columns=SHAPE_COLUMNS)
     if "m" in SECTIONS:
         heading("(m) client's bytes/element", ["pen-cluster"])
-        for name in ("small-inputs", "small-results", "1KiB-inputs", "1KiB-results"):
+        for name in MEMORY_CASES:
             metric_row(f"{name} wait", name, "bytes", columns=["pen-cluster"])
 
 
@@ -254,8 +256,6 @@ def print_markdown():
         print("|---" + "|---:" * len(MARKDOWN_COLUMNS) + "|")
         for label, cells in rows:
             print(f"| {label} | " + " | ".join(cells) + " |")
-    if relay := median("grpc-relay", "round-trip", "p50"):
-        print(f"\nA bare gRPC relay with the hops of `Client::local()` has a median round trip of {rounded(relay)} µs.")
 
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # ends the programs too
@@ -268,7 +268,7 @@ for turn in range(ROUNDS):
         if system == "pen-local":
             cases = {}
         if system == "grpc-relay":
-            cases = {name: case for name, case in cases.items() if name == "round-trip"}
+            cases = {name: case for name, case in cases.items() if name == "round-trip" or name in CASES["c"]}
         if "l" in SECTIONS and system in ("pen-local", "loop"):
             cases["local"] = "us=0,seconds=0.2"
         if cases:
@@ -280,7 +280,8 @@ for turn in range(ROUNDS):
         for system in SHAPE_COLUMNS:
             run(system, dict.fromkeys(SHAPES, "us=0,seconds=0.25"), program="shapes")
     if "m" in SECTIONS:
-        run("pen-cluster", {}, program="memory")
+        for name, case in MEMORY_CASES.items():
+            run("pen-cluster", {name: case}, program="memory")
 print_table()
 print_markdown()
 for failure in failures:
