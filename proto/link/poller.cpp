@@ -22,7 +22,8 @@ class PollingThread {
     while (wait()) {
       finish();
       for (int i = 0; i < kBeforeDeferred && !deferred.empty() && look(); ++i) finish();
-      if (!deferred.empty() && is_hurried(Clock::now())) yield();  // to the thread that the message has woken
+      // The thread that the message has woken may answer at once. Its write would wait for a window update.
+      if (!deferred.empty() && is_hurried(Clock::now()) && look_until(yield() + kForAnswer)) finish();
       while (!deferred.empty()) {
         Operation* const operation = deferred.back();
         deferred.pop_back();
@@ -39,6 +40,7 @@ class PollingThread {
   using Clock = std::chrono::steady_clock;
   static constexpr int kBeforeDeferred = 4;
   static constexpr std::chrono::microseconds kSoon{400};
+  static constexpr std::chrono::microseconds kForAnswer{50};
   static constexpr int kSoonInARow = 8;  // more than a heartbeat causes
   static constexpr std::chrono::milliseconds kPause{20};
 
@@ -57,12 +59,17 @@ class PollingThread {
     return now;
   }
 
+  bool look_until(Clock::time_point end) {
+    for (Clock::time_point now = Clock::now(); is_hurried(now) && now < end; now = yield()) {
+      if (look()) return true;
+    }
+    return false;
+  }
+
   // Returns false after the shutdown.
   bool wait() {
     const Clock::time_point begin = Clock::now();
-    for (Clock::time_point now = begin; is_hurried(now) && now - begin < kSoon; now = yield()) {
-      if (look()) return true;
-    }
+    if (look_until(begin + kSoon)) return true;
     if (!queue_.Next(&tag_, &ok_)) return false;
     soon_ = Clock::now() - begin < kSoon ? std::min(soon_ + 1, kSoonInARow) : 0;
     return true;
