@@ -17,8 +17,7 @@ inline void send_unknown_mark(const Stream<int>& source) {
 
 class MarkRecorder : public Operator<MarkRecorder, int, Nothing> {
  public:
-  MarkRecorder(NodeContext context, std::vector<std::string>* seen)
-      : Operator(std::move(context), "marks"), seen_(seen) {}
+  MarkRecorder(const NodeContext& context, std::vector<std::string>* seen) : Operator(context, "marks"), seen_(seen) {}
 
   void receive(int value, Delivery& /*delivery*/) { seen_->push_back(std::to_string(value)); }
   void mark_now(detail::Mark mark, Delivery& /*delivery*/) override {
