@@ -14,7 +14,9 @@ struct Stamp {
       : token(std::move(its_token)) {}  // NOLINT(google-explicit-constructor): custom nodes pass tokens
 
   // The stamp of an element that was made of two.
-  static Stamp join(Stamp a, Stamp b) { return Token::join(std::move(a.token), std::move(b.token)); }
+  [[gnu::always_inline]] static Stamp join(Stamp a, Stamp b) {
+    return Token::join(std::move(a.token), std::move(b.token));
+  }
 
   Token token;
 };
