@@ -121,12 +121,14 @@ TEST_P(Broadcasts, AreFreedWithTheLastHandle) {
   const Client client = local(GetParam());
   auto table = client.broadcast(table_of(10));
   EXPECT_EQ(client.submit(look_up, 3, table).get(), 3);
-  EXPECT_GT(client.submit(shared_here).get(), 0u);
-  table = {};
-  EXPECT_TRUE(becomes_true([&] {
+  // Only a worker that has needed the value has it, and the next task may run on the other one.
+  const auto no_worker_has_it = [&] {
     const auto counts = client.run_on_all(shared_here);
     return std::all_of(counts.begin(), counts.end(), [](const auto& count) { return count.second.get() == 0; });
-  }));
+  };
+  EXPECT_FALSE(no_worker_has_it());
+  table = {};
+  EXPECT_TRUE(becomes_true(no_worker_has_it));
 }
 
 INSTANTIATE_TEST_SUITE_P(On, Broadcasts, testing::Values(Workers::kThreads, Workers::kProcesses),
