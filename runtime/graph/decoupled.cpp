@@ -46,11 +46,16 @@ void finish_later(NodeBase& node, Delivery delivery, absl::AnyInvocable<void()> 
   });
 }
 
-void InHand::push(NodeBase& node, Delivery& delivery, absl::FunctionRef<void(Delivery&)> push) {
+bool InHand::push(NodeBase& node, Delivery& delivery, absl::FunctionRef<void(Delivery&)> push) {
   pushed_ = &delivery;
-  guarded(node, delivery, [&] { push(delivery); });
+  try {
+    push(delivery);
+  } catch (...) {
+    node.handle_error(std::current_exception(), delivery);
+  }
   pushed_ = nullptr;
   id_ = delivery.immediate() ? nullptr : delivery.id();
+  return delivery.immediate_success() || report_if_over(node, delivery);
 }
 
 OneByOne::OneByOne() = default;

@@ -82,7 +82,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   void emit(Delivery& delivery, std::index_sequence<kIndex...>) {
     if (!(std::get<kIndex>(latest_).has_one(this->template port<kIndex>().deserted()) && ...)) return;
     Stamp stamps;
-    ((stamps = Stamp::join(std::move(stamps), std::get<kIndex>(latest_).stamp)), ...);
+    (stamps.add(std::get<kIndex>(latest_).stamp), ...);
     const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::tuple<T...>(*std::get<kIndex>(latest_).value...), delivery);
   }

@@ -116,7 +116,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     wait_.note_tuple();
     ((kSide == kIndex ? void() : std::get<kSide>(sides_).stand_in()), ...);
     Stamp stamps = delivery.stamp();
-    ((stamps = Stamp::join(std::move(stamps), std::get<kSide>(sides_).take_stamp())), ...);
+    (stamps.add(std::get<kSide>(sides_).take_stamp()), ...);
     Out out = [&]() -> Out {
       const Leave leave{*this, entered};  // takes one element from each side, even if a move throws
       return Out{take<kSide, kIndex>(std::forward<U>(value))...};

@@ -133,7 +133,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     detail::apply(
         [&](const auto&... latest) {
           Stamp stamps = stamp;
-          ((stamps = Stamp::join(std::move(stamps), latest.stamp)), ...);
+          (stamps.add(latest.stamp), ...);
           const WithStamp all(delivery, std::move(stamps));
           this->push_down(std::tuple<T, Others...>(std::forward<U>(value), *latest.value...), delivery);
         },

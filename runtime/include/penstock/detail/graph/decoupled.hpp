@@ -44,7 +44,8 @@ bool deliver(NodeBase& node, Stamp stamp, Push push, Then then) {
 // It must not wait for the queue, because the queue waits for it.
 class InHand {
  public:
-  void push(NodeBase& node, Delivery& delivery, absl::FunctionRef<void(Delivery&)> push);
+  // Applies the error policy like guarded(), and returns report_if_over().
+  bool push(NodeBase& node, Delivery& delivery, absl::FunctionRef<void(Delivery&)> push);
   void over() { id_ = nullptr; }
 
   bool includes(const Delivery& delivery) const { return delivery.id() == (pushed_ != nullptr ? pushed_->id() : id_); }
@@ -58,8 +59,7 @@ class InHand {
 template <class Push, class Then>
 bool deliver(NodeBase& node, InHand& in_hand, Stamp stamp, Push push, Then then) {
   Delivery delivery(std::move(stamp));
-  in_hand.push(node, delivery, [&](Delivery& same) { push(same); });
-  if (report_if_over(node, delivery)) return true;
+  if (in_hand.push(node, delivery, [&](Delivery& same) { push(same); })) return true;
   finish_later(node, std::move(delivery), [&in_hand, then = std::move(then)]() mutable {
     in_hand.over();
     then();

@@ -13,9 +13,9 @@ struct Stamp {
   Stamp(Token its_token)
       : token(std::move(its_token)) {}  // NOLINT(google-explicit-constructor): custom nodes pass tokens
 
-  // The stamp of an element that was made of two.
-  [[gnu::always_inline]] static Stamp join(Stamp a, Stamp b) {
-    return Token::join(std::move(a.token), std::move(b.token));
+  // For an element that is made of several: adds the stamp of one more part.
+  void add(const Stamp& part) {
+    if (part.token) token = Token::join(std::move(token), part.token);
   }
 
   Token token;
