@@ -15,6 +15,9 @@ namespace {
 // Handles a large message in parts of this many tasks, so that the threads can lock the mutex in between.
 constexpr std::size_t kTasksPerRound = 256;
 
+// After a task that is shorter than this, a thread reads its next task itself, because waking it would take as long.
+constexpr std::chrono::microseconds kBriefTask{50};
+
 // If more bytes than this are ready, they are sent at once.
 constexpr std::size_t kMostHeldBytes = std::size_t{256} << 10;
 
@@ -268,7 +271,7 @@ const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run) {
     return &slot.job;
   }
   round.settle();
-  return await(thread, round.lock());
+  return await(thread, round.lock(), run < kBriefTask);
 }
 
 void Driver::waits(std::uint32_t thread, absl::FunctionRef<void(std::uint32_t)> start) {
@@ -468,17 +471,30 @@ bool Driver::may_hold(Duration run) const {
          !outbound_.status && !outbound_.leaving;
 }
 
-const Job* Driver::await(std::uint32_t thread, detail::UniqueLock& lock) {
+const Job* Driver::await(std::uint32_t thread, detail::UniqueLock& lock, bool may_read) {
   Slot& slot = slots_[thread];
   if (!slot.assigned && core_.has_spare_thread()) {
     core_.remove_thread(thread);
     return nullptr;
   }
   if (!slot.assigned) slot.job.plan.reset();  // it may own a broadcast value
+  if (may_read && !slot.assigned && outbox_) read_own_task(slot, lock);
   slot.asleep = true;
   slot.wake.wait(lock.native(), [&]() PENSTOCK_REQUIRES(mutex_) { return slot.assigned || stopped_; });
   slot.asleep = false;
   return stopped_ ? nullptr : &slot.job;
+}
+
+// The analysis cannot follow a lock that is an argument.
+void Driver::read_own_task(const Slot& slot, detail::UniqueLock& lock) PENSTOCK_NOT_ANALYSED {
+  std::shared_ptr<Outbox> outbox = outbox_;
+  lock.unlock();
+  outbox->read_until([&] {
+    const detail::MutexLock same(mutex_);
+    return slot.assigned || stopped_;
+  });
+  outbox.reset();
+  lock.lock();
 }
 
 }  // namespace penstock::worker

@@ -116,6 +116,9 @@ class Outbox {
   // Calls Driver::flush() after this time, because outcomes wait for more of them. The caller holds
   // the driver's lock.
   virtual void remind(Duration after) = 0;
+  // May handle messages on the calling thread, while they follow each other closely and until is_done(). The caller holds
+  // no lock.
+  virtual void read_until(absl::FunctionRef<bool()> /*is_done*/) {}
 };
 
 enum class Take {
@@ -218,7 +221,8 @@ class Driver {
   void measured(const Job& job) PENSTOCK_REQUIRES(mutex_);
   void add_figures(Outbound& out) PENSTOCK_REQUIRES(mutex_);
   std::vector<RunningTask> long_tasks(const std::vector<SendStatus::Task>& running) const PENSTOCK_REQUIRES(mutex_);
-  const Job* await(std::uint32_t thread, detail::UniqueLock& lock) PENSTOCK_REQUIRES(mutex_);
+  const Job* await(std::uint32_t thread, detail::UniqueLock& lock, bool may_read = false) PENSTOCK_REQUIRES(mutex_);
+  void read_own_task(const Slot& slot, detail::UniqueLock& lock) PENSTOCK_REQUIRES(mutex_);
 
   const std::shared_ptr<ValueStore> values_;
   mutable detail::Mutex mutex_;

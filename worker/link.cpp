@@ -57,6 +57,8 @@ class Link::Session final : public Outbox {
     }
   }
 
+  void read_until(absl::FunctionRef<bool()> is_done) override { connection_->poller().take_over(is_done); }
+
   void look_at_the_time() override { link_.link_.wake(Clock::now()); }
 
   void remind(Duration after) override {

@@ -76,6 +76,8 @@ class Connection final {
   // When the last message arrived.
   Clock::time_point heard() const { return Clock::time_point(Clock::duration(heard_.load(std::memory_order_relaxed))); }
 
+  Poller& poller() const { return *poller_; }
+
   // For the owner, which has one outgoing message at a time.
   proto_frame::Frame<Up> outgoing;
 
@@ -95,6 +97,7 @@ class Connection final {
   void read(bool /*ok*/ = true) { stream_->Read(&read_, reading_.start()); }
 
   void was_read(bool ok) {
+    Poller::has_read(read_.Length());
     if (ok && !proto_frame::decode(read_, inbox_)) {
       context_.TryCancel();
       ok = false;

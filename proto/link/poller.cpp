@@ -2,47 +2,125 @@
 
 #include <algorithm>
 #include <chrono>
+#include <condition_variable>
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
+#include "penstock/detail/mutex.hpp"
 #include "proto/link/callback_thread.hpp"
 
 namespace penstock::proto_link {
+
+// The state of Poller::take_over(): the queue is lent to one other thread, the guest.
+class Loan {
+ public:
+  using Clock = std::chrono::steady_clock;
+  using Deferred = std::vector<Operation*>;
+
+  // The poller's threads offer the queue while messages follow each other closely.
+  void offer(bool is_offered) { is_offered_.store(is_offered, std::memory_order_relaxed); }
+
+  // Returns whether the calling thread is the guest now. Then it gets what the last guest has deferred.
+  bool begin(Deferred& deferred) {
+    if (!is_offered_.load(std::memory_order_relaxed)) return false;
+    const detail::MutexLock lock(mutex_);
+    if (std::exchange(has_guest_, true)) return false;
+    is_lent_.store(true, std::memory_order_relaxed);
+    deferred.swap(deferred_);
+    return true;
+  }
+
+  // The guest is likely to come back soon.
+  void pause(Deferred& deferred) {
+    const detail::MutexLock lock(mutex_);
+    has_guest_ = false;
+    deferred_.swap(deferred);
+    ends_at_ = Clock::now() + kLongestPause;
+  }
+
+  void end() {
+    offer(false);
+    const detail::MutexLock lock(mutex_);
+    has_guest_ = false;
+    ends_at_ = {};
+    ended_.notify_all();
+  }
+
+  bool is_lent() const { return is_lent_.load(std::memory_order_relaxed); }
+
+  // For the poller's threads. Returns what the last guest has deferred.
+  Deferred wait_for_end() {
+    detail::UniqueLock lock(mutex_);
+    for (Clock::time_point now = Clock::now(); has_guest_ || now < ends_at_; now = Clock::now()) {
+      ended_.wait_until(lock.native(), has_guest_ ? now + kLongestPause : ends_at_);
+    }
+    is_lent_.store(false, std::memory_order_relaxed);
+    return std::exchange(deferred_, {});
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kLongestPause{1};
+
+  std::atomic<bool> is_offered_{false};
+  std::atomic<bool> is_lent_{false};
+  detail::Mutex mutex_;
+  std::condition_variable ended_;
+  bool has_guest_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  Clock::time_point ends_at_ PENSTOCK_GUARDED_BY(mutex_);
+  Deferred deferred_ PENSTOCK_GUARDED_BY(mutex_);
+};
 
 // Waking a thread on an idle core takes longer than handling a message. So while messages follow each other closely, as
 // in a series of round trips, the thread looks for the next one for a moment before it sleeps. It yields its core to any
 // other thread meanwhile, and stops looking for a while if such a thread has much to do.
 class PollingThread {
  public:
-  explicit PollingThread(grpc::CompletionQueue& queue) : queue_(queue) {}
+  PollingThread(grpc::CompletionQueue& queue, Loan& loan) : queue_(queue), loan_(loan) { current = this; }
+  ~PollingThread() { current = nullptr; }
+  PollingThread(const PollingThread&) = delete;
+  PollingThread& operator=(const PollingThread&) = delete;
 
   void run() {
-    const CallbackThread scope;
-    current = this;
     while (wait()) {
       finish();
       for (int i = 0; i < kBeforeDeferred && !deferred.empty() && look(); ++i) finish();
       // The thread that the message has woken may answer at once. Its write would wait for a window update.
       if (!deferred.empty() && is_hurried(Clock::now()) && look_until(yield() + kForAnswer)) finish();
-      while (!deferred.empty()) {
-        Operation* const operation = deferred.back();
-        deferred.pop_back();
-        operation->done(true);
+      finish_deferred();
+    }
+  }
+
+  void run_as_guest(absl::FunctionRef<bool()> is_done) {
+    if (!loan_.begin(deferred)) return;
+    for (Clock::time_point end = Clock::now() + kSoon; !is_done();) {
+      finish_deferred();
+      if (look()) {
+        finish();
+        end = Clock::now() + kSoon;
+      } else if (yield() >= end) {
+        return loan_.end();
       }
     }
-    current = nullptr;
+    loan_.pause(deferred);
+  }
+
+  void has_read(std::size_t bytes) {
+    if (bytes <= kLargestHurried) return;
+    soon_ = 0;
+    loan_.offer(false);
   }
 
   static inline thread_local PollingThread* current = nullptr;
-  std::vector<Operation*> deferred;
+  Loan::Deferred deferred;
 
  private:
-  using Clock = std::chrono::steady_clock;
+  using Clock = Loan::Clock;
   static constexpr int kBeforeDeferred = 4;
   static constexpr std::chrono::microseconds kSoon{400};
   static constexpr std::chrono::microseconds kForAnswer{50};
   static constexpr int kSoonInARow = 8;  // more than a heartbeat causes
   static constexpr std::chrono::milliseconds kPause{20};
+  static constexpr std::size_t kLargestHurried = 8 << 10;  // with larger messages, other threads need the cores
 
   bool look() {
     return queue_.AsyncNext(&tag_, &ok_, gpr_inf_past(GPR_CLOCK_MONOTONIC)) == grpc::CompletionQueue::GOT_EVENT;
@@ -60,7 +138,7 @@ class PollingThread {
   }
 
   bool look_until(Clock::time_point end) {
-    for (Clock::time_point now = Clock::now(); is_hurried(now) && now < end; now = yield()) {
+    for (Clock::time_point now = Clock::now(); is_hurried(now) && now < end && !loan_.is_lent(); now = yield()) {
       if (look()) return true;
     }
     return false;
@@ -69,26 +147,39 @@ class PollingThread {
   // Returns false after the shutdown.
   bool wait() {
     const Clock::time_point begin = Clock::now();
+    loan_.offer(is_hurried(begin));
     if (look_until(begin + kSoon)) return true;
+    if (loan_.is_lent()) {
+      deferred = loan_.wait_for_end();
+      finish_deferred();
+    }
+    loan_.offer(false);
     if (!queue_.Next(&tag_, &ok_)) return false;
     soon_ = Clock::now() - begin < kSoon ? std::min(soon_ + 1, kSoonInARow) : 0;
     return true;
   }
 
-  void finish() {
-    auto* const operation = static_cast<Operation*>(tag_);
-    static_cast<void>(operation->started_.load(std::memory_order_acquire));
-    operation->done(ok_);
+  void finish() { static_cast<Operation*>(tag_)->finish(ok_); }
+
+  void finish_deferred() {
+    while (!deferred.empty()) {
+      Operation* const operation = deferred.back();
+      deferred.pop_back();
+      operation->finish(true);
+    }
   }
 
+  const CallbackThread scope_;
   grpc::CompletionQueue& queue_;
+  Loan& loan_;
   void* tag_ = nullptr;
   bool ok_ = false;
   int soon_ = 0;  // the last waits that were short
   Clock::time_point paused_until_;
 };
 
-Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue) : queue_(std::move(queue)) {
+Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue)
+    : queue_(std::move(queue)), loan_(std::make_shared<Loan>()) {
 #ifdef NDEBUG
   // Abseil turns this off in its own release builds. Debian's build leaves it on, and it slows every lock of gRPC.
   static const bool once = (absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore), true);
@@ -97,10 +188,16 @@ Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue) : queue_(std::move(
 }
 
 void Poller::start(unsigned threads) {
-  for (unsigned i = 0; i < threads; ++i) threads_.emplace_back([queue = queue_] { PollingThread(*queue).run(); });
+  for (unsigned i = 0; i < threads; ++i) {
+    threads_.emplace_back([queue = queue_, loan = loan_] { PollingThread(*queue, *loan).run(); });
+  }
 }
 
+void Poller::take_over(absl::FunctionRef<bool()> is_done) { PollingThread(*queue_, *loan_).run_as_guest(is_done); }
+
 void Poller::defer(Operation& operation) { PollingThread::current->deferred.push_back(&operation); }
+
+void Poller::has_read(std::size_t bytes) { PollingThread::current->has_read(bytes); }
 
 Poller::~Poller() {
   queue_->Shutdown();

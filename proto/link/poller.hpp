@@ -7,9 +7,12 @@
 #include <grpcpp/completion_queue.h>
 
 #include <atomic>
+#include <cstddef>
 #include <memory>
 #include <thread>
 #include <vector>
+
+#include "absl/functional/function_ref.h"
 
 namespace penstock::proto_link {
 
@@ -21,12 +24,16 @@ class Operation {
     started_.exchange(true, std::memory_order_release);
     return this;
   }
+  // For the poller.
+  void finish(bool ok) {
+    static_cast<void>(started_.load(std::memory_order_acquire));
+    done(ok);
+  }
 
  protected:
   ~Operation() = default;
 
  private:
-  friend class PollingThread;
   virtual void done(bool ok) = 0;
 
   // Orders start() before done(). gRPC does that too, but ThreadSanitizer cannot see it.
@@ -50,6 +57,8 @@ class OperationOf final : public Operation {
   void (Owner::*const then_)(bool);
 };
 
+class Loan;
+
 // A completion queue and its threads. Operations must not block them. Everything that uses the queue shares this object.
 class Poller {
  public:
@@ -63,6 +72,13 @@ class Poller {
   //
   // This is for starting the next read, which makes gRPC 1.51 send a window update. Forwarding the message is more urgent.
   static void defer(Operation& operation);
+  // Tells this thread's poller the size of a message that it has read. Large ones are not worth looking for.
+  static void has_read(std::size_t bytes);
+
+  // Handles operations on the calling thread until is_done(), or until no further one follows soon. This saves a hand-off
+  // for a thread that would otherwise sleep until a message wakes it. It does nothing unless messages follow each other
+  // closely. After is_done(), the poller's own threads wait for up to a millisecond for the next call.
+  void take_over(absl::FunctionRef<bool()> is_done);
 
   // Call it once.
   void start(unsigned threads = 1);
@@ -70,6 +86,7 @@ class Poller {
 
  private:
   const std::shared_ptr<grpc::CompletionQueue> queue_;
+  const std::shared_ptr<Loan> loan_;
   std::vector<std::thread> threads_;
 };
 

@@ -34,7 +34,8 @@ class Call {
 
   void read(grpc::ByteBuffer& to) {
     ++open_;
-    accepted_->stream.Read(&to, reading_.start());
+    next_ = &to;
+    read_next(true);
   }
   // The same, when the poller has handled what is more urgent. Call it only in on_read().
   void read_soon(grpc::ByteBuffer& to) {
@@ -63,6 +64,7 @@ class Call {
 
   void read_next(bool /*ok*/) { accepted_->stream.Read(next_, reading_.start()); }
   void was_read(bool ok) {
+    proto_link::Poller::has_read(next_->Length());
     on_read(ok);
     one_is_done(ok);
   }
