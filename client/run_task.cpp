@@ -16,12 +16,10 @@ using detail::RunBuilder;
 using detail::RunValues;
 
 detail::Payload batch_of(RunValues inputs) {
-  std::size_t size = 0;
-  for (const std::string_view input : inputs) size += proto_batch::field_size(input.size());
+  const std::size_t size = proto_batch::batch_size(inputs);
   detail::SharedMemoryPtr memory = detail::allocate_shared(size);
   std::string bytes(memory ? 0 : size, '\0');
-  char* end = memory ? memory->begin() : bytes.data();
-  for (const std::string_view input : inputs) end = proto_batch::write_input(end, input);
+  proto_batch::write_batch(memory ? memory->begin() : bytes.data(), inputs);
   return memory ? detail::Payload(std::move(memory)) : detail::Payload(std::move(bytes));
 }
 

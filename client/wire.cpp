@@ -140,14 +140,14 @@ void add(ClientBatch& to, SendTask&& action) {
 }
 
 void add(ClientBatch& to, SendBatch&& action) {
-  std::size_t size = 0;
-  for (const absl::Cord& input : action.inputs) size += proto_batch::field_size(input.size());
-  std::string batch(size, '\0');
-  char* end = batch.data();
+  std::vector<std::string_view> inputs;
+  inputs.reserve(action.inputs.size());
   for (absl::Cord& input : action.inputs) {
     const absl::string_view bytes = input.Flatten();
-    end = proto_batch::write_input(end, {bytes.data(), bytes.size()});
+    inputs.emplace_back(bytes.data(), bytes.size());
   }
+  std::string batch(proto_batch::batch_size(inputs), '\0');
+  proto_batch::write_batch(batch.data(), inputs);
   add_submit(to, std::move(action.dispatch), PlanForm::kBatched, absl::Cord(std::move(batch)));
 }
 

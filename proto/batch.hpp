@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,17 +22,26 @@ inline std::size_t field_size(std::size_t bytes) {
   return size;
 }
 
-// These two return the end of what they have written.
+// Returns the end of what it has written.
 inline char* write_head(char* to, char tag, std::size_t bytes) {
   *to++ = tag;
   for (; bytes >= 0x80; bytes >>= 7) *to++ = static_cast<char>(bytes | 0x80);
   *to++ = static_cast<char>(bytes);
   return to;
 }
-inline char* write_input(char* to, std::string_view input) {
-  to = write_head(to, kFirstField, input.size());
-  if (!input.empty()) std::memcpy(to, input.data(), input.size());
-  return to + input.size();
+
+// The size of a TaskBatch with these inputs, and a function that writes it.
+inline std::size_t batch_size(std::span<const std::string_view> inputs) {
+  std::size_t size = 0;
+  for (const std::string_view input : inputs) size += field_size(input.size());
+  return size;
+}
+inline void write_batch(char* to, std::span<const std::string_view> inputs) {
+  for (const std::string_view input : inputs) {
+    to = write_head(to, kFirstField, input.size());
+    if (!input.empty()) std::memcpy(to, input.data(), input.size());
+    to += input.size();
+  }
 }
 
 // The result of one task: its value, or a serialised Failure.

@@ -115,7 +115,11 @@ Result run_batch(const PlanFunction& one, const BatchTerms& terms, std::string_v
     if (stop != nullptr && stop->stop_requested()) {
       return Failure{FailureKind::kRefused, "", "the whole batch was cancelled", ""};
     }
-    terms.runs&& input.empty() ? results.add(input) : results.run(one, input, terms.last);
+    if (terms.runs && input.empty()) {
+      results.add(input);  // a filter has dropped it before
+    } else {
+      results.run(one, input, terms.last);
+    }
     if (results.size() > proto_limits::kMaxValueBytes / 2) {
       return Failure{FailureKind::kRefused, "", "the results of the batch are too large to be sent together", ""};
     }

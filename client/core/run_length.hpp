@@ -10,7 +10,7 @@ namespace penstock::client {
 // A run should take long enough to make the cost of sending it negligible. Its bytes should fit into a core's cache.
 inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(4);
 inline constexpr std::size_t kRunBytes = std::size_t{512} << 10;
-inline constexpr std::size_t kMostInRun = 1024;
+inline constexpr std::size_t kMostInRun = 2048;
 
 // A larger element travels alone, because copying it into a run would cost more than its own task.
 inline constexpr std::size_t kLargestInRun = kRunBytes / 4;

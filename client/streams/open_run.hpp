@@ -16,6 +16,8 @@ namespace penstock::detail {
 
 class OpenRun {
  public:
+  static constexpr std::size_t kMostCopied = 2048;
+
   bool empty() const { return elements_.empty(); }
   std::size_t size() const { return elements_.size(); }
   std::size_t bytes() const { return bytes_; }
@@ -27,17 +29,15 @@ class OpenRun {
     if (each <= kMostCopied) memory_.small.reserve(elements * each);
   }
 
-  // Leaves a small value its memory, so that the caller can use it again.
-  void add(Payload& value, Ticket::Element&& element) {
-    const std::size_t size = value.size();
-    if (size <= kMostCopied) {
-      memory_.small.append(value.view());
-    } else {
-      memory_.large.push_back(value.take());
-    }
-    bytes_ += size;
-    sizes_.push_back(size);
-    elements_.push_back(std::move(element));
+  // The value must not be larger than kMostCopied.
+  void add_copy(std::string_view value, Stamp&& stamp, Origin&& origin) {
+    memory_.small.append(value);
+    count(value.size(), std::move(stamp), std::move(origin));
+  }
+
+  void add(Payload&& value, Stamp&& stamp, Origin&& origin) {
+    if (value.size() <= kMostCopied) return add_copy(value.view(), std::move(stamp), std::move(origin));
+    count(memory_.large.emplace_back(value.take()).size(), std::move(stamp), std::move(origin));
   }
 
   // Must not be empty.
@@ -58,7 +58,14 @@ class OpenRun {
   }
 
  private:
-  static constexpr std::size_t kMostCopied = 2048;
+  void count(std::size_t size, Stamp&& stamp, Origin&& origin) {
+    bytes_ += size;
+    sizes_.push_back(size);
+    Ticket::Element& element = elements_.emplace_back();
+    element.stamp = std::move(stamp);
+    element.origin = std::move(origin);
+  }
+
   struct Memory {
     std::string small;  // one after the other
     std::vector<std::string> large;

@@ -86,16 +86,17 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
       if (taken != nullptr) taken->store(false, std::memory_order_release);
     }
   } const give_back{has_spare ? &spare_is_taken_ : nullptr};
-  std::string bytes = has_spare ? std::move(spare_) : std::string();
+  std::string own;
+  std::string& bytes = has_spare ? spare_ : own;
   bytes.clear();
   LargeRuns arrays;
   {
     const LargeRuns::Noting noting(arrays, bytes);
     encode(bytes);
   }
+  if (arrays.empty() && gate_->join_run(bytes, origin, delivery)) return;
   Payload value = arrays.empty() ? Payload(std::move(bytes)) : arrays.join(std::move(bytes), client::kLargestInRun);
   gate_->enter(std::move(value), std::move(origin), delivery);
-  if (has_spare) spare_ = value.take();  // NOLINT(bugprone-use-after-move): empty unless the gate has copied it
 }
 
 void Scatter::enter(Mark mark, Delivery& delivery) { gate_->enter(mark, delivery); }

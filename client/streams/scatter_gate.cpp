@@ -27,8 +27,19 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         in_cycle_(std::move(in_cycle)),
         in_flight_({limits.elements, limits.bytes}) {}
 
+  bool join_run(std::string_view bytes, Origin& origin, const Delivery& delivery) override {
+    const std::size_t size = bytes.size();
+    if (size > OpenRun::kMostCopied) return false;
+    const MutexLock lock(mutex_);
+    if (open_.empty() || open_.size() + 1 >= run_length_ || open_.bytes() + size >= run_bytes_ || !waiting_.empty() ||
+        !makes_runs_ || !has_room(size))
+      return false;
+    take(size, 1);
+    open_.add_copy(bytes, delivery.stamp(), std::move(origin));
+    return true;
+  }
+
   void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) override {
-    if (joins_open_run(bytes, origin, delivery)) return;
     std::optional<RemoteElement> at_once;
     {
       const MutexLock lock(mutex_);
@@ -199,7 +210,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
       return RemoteElement{std::move(ticket), std::move(bytes), nullptr, nullptr};
     }
     if (open_.empty()) open_run(size);
-    open_.add(bytes, {delivery.stamp(), std::move(origin)});
+    open_.add(std::move(bytes), delivery.stamp(), std::move(origin));
     if (open_.size() >= run_length_ || open_.bytes() >= run_bytes_) close_run();
     return std::nullopt;
   }
@@ -213,18 +224,6 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   bool fits_run(const Payload& bytes) const PENSTOCK_REQUIRES(mutex_) {
     return makes_runs_ && run_length_ > 1 && !bytes.memory() && bytes.size() <= client::kLargestInRun;
-  }
-
-  // The usual case under load: the element has a slot, and the run stays open after it.
-  bool joins_open_run(Payload& bytes, Origin& origin, const Delivery& delivery) {
-    const std::size_t size = bytes.size();
-    const MutexLock lock(mutex_);
-    if (open_.empty() || open_.size() + 1 >= run_length_ || open_.bytes() + size >= run_bytes_ || !waiting_.empty() ||
-        !fits_run(bytes) || !has_room(size))
-      return false;
-    take(size, 1);
-    open_.add(bytes, {delivery.stamp(), std::move(origin)});
-    return true;
   }
 
   bool needs_work() const PENSTOCK_REQUIRES(mutex_) { return tickets_ < in_flight_.useful_threads(); }

@@ -9,7 +9,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -56,7 +56,9 @@ class ScatterGate : public SlotOwner {
   static std::shared_ptr<ScatterGate> create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass,
                                              InCycle in_cycle);
 
-  // May leave `bytes` its memory.
+  // The usual case under load: copies a small element into the open run, if it has a slot and the run stays open after
+  // it. Otherwise returns false, and the caller uses enter().
+  virtual bool join_run(std::string_view bytes, Origin& origin, const Delivery& delivery) = 0;
   virtual void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) = 0;
   virtual void enter(Mark mark, Delivery& delivery) = 0;
   // Takes slots for results of elements that have entered before, even if the limit is reached. They share a ticket.

@@ -9,7 +9,7 @@ namespace penstock::detail {
 
 struct Ticket::Slots {
   Slots(std::shared_ptr<SlotOwner> of, std::vector<Element> all, std::size_t with_bytes)
-      : owner(std::move(of)), elements(std::move(all)), bytes(with_bytes) {}
+      : owner(std::move(of)), elements(std::move(all)), bytes(with_bytes), taken(elements.size()) {}
   ~Slots() { owner->leave(bytes); }
   Slots(const Slots&) = delete;
   Slots& operator=(const Slots&) = delete;
@@ -17,10 +17,11 @@ struct Ticket::Slots {
   const std::shared_ptr<SlotOwner> owner;
   std::vector<Element> elements;
   const std::size_t bytes;
+  std::atomic<std::size_t> taken;  // the elements that a ticket refers to
 };
 
 Ticket::Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements, std::size_t bytes)
-    : slots_(std::make_shared<Slots>(std::move(owner), std::move(elements), bytes)),
+    : slots_(new Slots(std::move(owner), std::move(elements), bytes)),
       size_(static_cast<std::uint32_t>(slots_->elements.size())) {}
 
 Ticket::Ticket(const Ticket& other) : slots_(other.slots_), first_(other.first_), size_(other.size_) {
@@ -34,12 +35,15 @@ Ticket::Ticket(const Ticket& other) : slots_(other.slots_), first_(other.first_)
 void Ticket::release() {
   std::size_t freed = 0;
   for (Element& element : std::span(slots_->elements).subspan(first_, size_)) {
-    if (std::atomic_ref(element.holders).fetch_sub(1, std::memory_order_acq_rel) != 1) continue;
+    const std::atomic_ref holders(element.holders);
+    if (holders.load(std::memory_order_acquire) != 1 && holders.fetch_sub(1, std::memory_order_acq_rel) != 1) continue;
     if (element.stamp.token) element.stamp = {};
     element.origin.element.reset();
     ++freed;
   }
-  if (freed > 0) slots_->owner->free_slots(freed);
+  if (freed == 0) return;
+  slots_->owner->free_slots(freed);
+  if (slots_->taken.fetch_sub(freed, std::memory_order_acq_rel) == freed) delete slots_;
 }
 
 Ticket Ticket::take(std::size_t elements) {

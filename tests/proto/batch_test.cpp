@@ -19,13 +19,10 @@ std::vector<std::string> sized_texts() {
 
 TEST(BatchBytes, InputsAreThoseOfProtobuf) {
   v1::TaskBatch message;
-  std::string written;
-  for (const std::string& input : sized_texts()) {
-    message.add_inputs(input);
-    std::string field(field_size(input.size()), '\0');
-    EXPECT_EQ(write_input(field.data(), input), field.data() + field.size());
-    written += field;
-  }
+  for (const std::string& input : sized_texts()) message.add_inputs(input);
+  const std::vector<std::string_view> inputs(message.inputs().begin(), message.inputs().end());
+  std::string written(batch_size(inputs), '\0');
+  write_batch(written.data(), inputs);
   EXPECT_TRUE(written == message.SerializeAsString());
   Reader reader(written);
   std::vector<std::string> read;

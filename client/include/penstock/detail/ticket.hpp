@@ -47,15 +47,15 @@ class Ticket {
   Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements, std::size_t bytes);
   Ticket(const Ticket& other);
   Ticket(Ticket&& other) noexcept
-      : slots_(std::move(other.slots_)), first_(other.first_), size_(std::exchange(other.size_, 1)) {}
+      : slots_(std::exchange(other.slots_, nullptr)), first_(other.first_), size_(std::exchange(other.size_, 1)) {}
   Ticket& operator=(Ticket other) noexcept {
-    slots_.swap(other.slots_);
+    std::swap(slots_, other.slots_);
     std::swap(first_, other.first_);
     std::swap(size_, other.size_);
     return *this;
   }
   ~Ticket() {
-    if (slots_) release();
+    if (slots_ != nullptr) release();
   }
 
   std::size_t size() const { return size_; }  // the number of elements
@@ -75,7 +75,7 @@ class Ticket {
   const Element& element(std::size_t index) const;
   void release();
 
-  std::shared_ptr<Slots> slots_;
+  Slots* slots_ = nullptr;  // owned by its elements
   std::uint32_t first_ = 0;
   std::uint32_t size_ = 1;
 };
