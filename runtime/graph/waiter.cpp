@@ -83,7 +83,7 @@ Mutex& links_mutex() {
   return *mutex;
 }
 
-Patience patience_of_waits;
+Patience patience;
 
 bool runs_in_calls(Loop& loop) {
   return loop.run_until([] { return true; });
@@ -130,8 +130,8 @@ void Waiter::wait(Loop* loop, const char* call, const NodeLife& life) {
     const auto now = std::chrono::steady_clock::now();
     if (std::exchange(looks, 0) > 1) began.reset();  // something has run since the last check
     if (!began) began = now;
-    if (now - *began >= patience_of_waits.in_vain.load() && refuse_vain_waits(*loop, life.graph())) continue;
-    if (now - *began >= patience_of_waits.until_log.load()) log_what_blocks(loop, call, life);
+    if (now - *began >= patience.in_vain.load() && refuse_vain_waits(*loop, life.graph())) continue;
+    if (now - *began >= patience.until_log.load()) log_what_blocks(loop, call, life);
   }
   const MutexLock lock(mutex_);  // the other thread may still be in complete()
   if (error_) std::rethrow_exception(error_);
@@ -151,7 +151,7 @@ void Waiter::wait_for_thread(Loop* loop, const char* call, const NodeLife& life)
     // Too many tasks wait already, so this one keeps its thread while it waits. It cannot return now, because the other
     // thread refers to this stack frame.
   }
-  while (!wait_for(patience_of_waits.until_log)) log_what_blocks(loop, call, life);
+  while (!wait_for(patience.until_log)) log_what_blocks(loop, call, life);
 }
 
 void Waiter::log_what_blocks(Loop* loop, const char* call, const NodeLife& life) {
@@ -160,7 +160,7 @@ void Waiter::log_what_blocks(Loop* loop, const char* call, const NodeLife& life)
   const auto say = [call, name = life.name()](const std::string& why) {
     log(LogLevel::kWarning, "stream",
         std::string(call) + " of '" + name + "' has been waiting for " +
-            std::to_string(patience_of_waits.until_log.load() / std::chrono::seconds{1}) + " s: " + why);
+            std::to_string(patience.until_log.load() / std::chrono::seconds{1}) + " s: " + why);
   };
   if (loop == nullptr) return say(what_blocks(*life.graph(), nullptr));
   if (stage == Stage::kWaits) {

@@ -78,7 +78,7 @@ void CoroutineNode::end_before_coroutine(Delivery& delivery) {
   });
 }
 
-asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration patience) {
+asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration longest_wait) {
   const WindingDown keeps_drain_waiting(graph());
   if (!std::exchange(stopped_, true)) wanted_ = false;  // it has failed, and a start() from now on runs it again
   TimePoint deadline{};
@@ -89,7 +89,7 @@ asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unre
     const bool awaited = drain_waits || (life()->closed() && !end_delivered_);
     const std::size_t now = unreleased();
     if (std::exchange(before, now) != now || awaited) {
-      deadline = loop()->now() + patience;
+      deadline = loop()->now() + longest_wait;
     } else if (loop()->now() >= deadline) {
       break;
     }

@@ -48,9 +48,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
 
   // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
   // unreleased() is 0, or until a drain() or close() has delivered all that it can. If neither of them waits, it ends when
-  // no element was released for `patience`. start() and destroy() end the wait too. drain() and close() return only
+  // no element was released for `longest_wait`. start() and destroy() end the wait too. drain() and close() return only
   // after the coroutine has ended.
-  asio::awaitable<void> wind_down(std::function<std::size_t()> unreleased, Duration patience);
+  asio::awaitable<void> wind_down(std::function<std::size_t()> unreleased, Duration longest_wait);
 
   // ---- called by the Emitter ----
   bool has_delivered() const { return !delivering_; }
