@@ -478,7 +478,7 @@ const Job* Driver::await(std::uint32_t thread, detail::UniqueLock& lock, bool ma
     return nullptr;
   }
   if (!slot.assigned) slot.job.plan.reset();  // it may own a broadcast value
-  if (may_read && !slot.assigned && outbox_) read_own_task(slot, lock);
+  if (!slot.assigned && outbox_) may_read ? read_own_task(slot, lock) : outbox_->stop_reading();
   slot.asleep = true;
   slot.wake.wait(lock.native(), [&]() PENSTOCK_REQUIRES(mutex_) { return slot.assigned || stopped_; });
   slot.asleep = false;

@@ -119,6 +119,8 @@ class Outbox {
   // May handle messages on the calling thread, while they follow each other closely and until is_done(). The caller holds
   // no lock.
   virtual void read_until(absl::FunctionRef<bool()> /*is_done*/) {}
+  // A thread goes to sleep without read_until(). The caller holds the driver's lock.
+  virtual void stop_reading() {}
 };
 
 enum class Take {

@@ -22,9 +22,8 @@ class Loan {
 
   // Returns whether the calling thread is the guest now. Then it gets what the last guest has deferred.
   bool begin(Deferred& deferred) {
-    if (!is_offered_.load(std::memory_order_relaxed)) return false;
     const detail::MutexLock lock(mutex_);
-    if (std::exchange(has_guest_, true)) return false;
+    if (!is_offered_.load(std::memory_order_relaxed) || std::exchange(has_guest_, true)) return false;
     is_lent_.store(true, std::memory_order_relaxed);
     deferred.swap(deferred_);
     return true;
@@ -46,16 +45,25 @@ class Loan {
     ended_.notify_all();
   }
 
+  void end_pause() {
+    if (!is_lent()) return;
+    const detail::MutexLock lock(mutex_);
+    ends_at_ = {};
+    ended_.notify_all();
+  }
+
   bool is_lent() const { return is_lent_.load(std::memory_order_relaxed); }
 
-  // For the poller's threads. Returns what the last guest has deferred.
-  Deferred wait_for_end() {
+  // For a thread of the poller, before it sleeps. No guest can begin afterwards, so nothing that a guest defers is
+  // forgotten. It gets what the last one has deferred.
+  void wait_for_end(Deferred& deferred) {
     detail::UniqueLock lock(mutex_);
     for (Clock::time_point now = Clock::now(); has_guest_ || now < ends_at_; now = Clock::now()) {
       ended_.wait_until(lock.native(), has_guest_ ? now + kLongestPause : ends_at_);
     }
+    offer(false);
     is_lent_.store(false, std::memory_order_relaxed);
-    return std::exchange(deferred_, {});
+    deferred.swap(deferred_);
   }
 
  private:
@@ -91,7 +99,7 @@ class PollingThread {
   }
 
   void run_as_guest(absl::FunctionRef<bool()> is_done) {
-    if (!loan_.begin(deferred)) return;
+    if (!loan_.begin(deferred)) return loan_.end_pause();
     for (Clock::time_point end = Clock::now() + kSoon; !is_done();) {
       finish_deferred();
       if (look()) {
@@ -149,11 +157,8 @@ class PollingThread {
     const Clock::time_point begin = Clock::now();
     loan_.offer(is_hurried(begin));
     if (look_until(begin + kSoon)) return true;
-    if (loan_.is_lent()) {
-      deferred = loan_.wait_for_end();
-      finish_deferred();
-    }
-    loan_.offer(false);
+    loan_.wait_for_end(deferred);
+    finish_deferred();
     if (!queue_.Next(&tag_, &ok_)) return false;
     soon_ = Clock::now() - begin < kSoon ? std::min(soon_ + 1, kSoonInARow) : 0;
     return true;
@@ -194,6 +199,8 @@ void Poller::start(unsigned threads) {
 }
 
 void Poller::take_over(absl::FunctionRef<bool()> is_done) { PollingThread(*queue_, *loan_).run_as_guest(is_done); }
+
+void Poller::hand_back() { loan_->end_pause(); }
 
 void Poller::defer(Operation& operation) { PollingThread::current->deferred.push_back(&operation); }
 

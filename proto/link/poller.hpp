@@ -77,8 +77,10 @@ class Poller {
 
   // Handles operations on the calling thread until is_done(), or until no further one follows soon. This saves a hand-off
   // for a thread that would otherwise sleep until a message wakes it. It does nothing unless messages follow each other
-  // closely. After is_done(), the poller's own threads wait for up to a millisecond for the next call.
+  // closely. After is_done(), the poller's own thread waits for up to a millisecond for the next call. The poller must have only one thread.
   void take_over(absl::FunctionRef<bool()> is_done);
+  // Ends that wait, because no such call follows. Does not block.
+  void hand_back();
 
   // Call it once.
   void start(unsigned threads = 1);

@@ -45,6 +45,21 @@ TEST_F(Timeouts, ATaskThatIsAskedToStopFailsWithItsTimeout) {
   EXPECT_EQ(client.submit([] { return this_task::stop_token().stop_requested(); }).get(), false);
 }
 
+// After very short tasks, the thread that runs a task has also read it.
+TEST(LongTask, DoesNotKeepItsWorkerFromReadingAfterManyShortOnes) {
+  const Client client = Client::local({.workers = 1, .threads = 2, .dashboard = false});
+  const auto task = [](int x, const std::string& door) { return door.empty() ? x : when_open(x, door); };
+  for (int round = 0; round < 5; ++round) {
+    const Door door;
+    for (int i = 0; i < 100; ++i) ASSERT_EQ(client.submit(task, i, std::string()).get(), i);
+    const auto slow = client.with({.batch = 1}).submit(task, 1, door.name());
+    ASSERT_TRUE(door.is_reached());
+    EXPECT_EQ(client.submit(task, 2, std::string()).get(), 2);
+    door.open();
+    EXPECT_EQ(slow.get(), 1);
+  }
+}
+
 TEST_F(Timeouts, DoNotAffectTasksThatFinishInTime) {
   std::vector<Future<int>> all;
   for (int i = 0; i < 100; ++i) all.push_back(client.with({.timeout = 10s}).submit([](int x) { return x; }, i));
