@@ -7,6 +7,7 @@
 #include <csignal>
 #include <iostream>
 #include <penstock/penstock.hpp>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <vector>
@@ -23,6 +24,15 @@ std::string slow_text_of(int number) {
   return text_of(number);
 }
 
+// Workers of both versions can run this task, because it has a name. It is so short that its elements travel together.
+int twice(int number) {
+  if (number % 1000 == 3) throw std::invalid_argument("skipped");
+  return 2 * number;
+}
+PENSTOCK_TASK(twice)
+
+constexpr int kShortForEachSlow = 100;
+
 }  // namespace
 
 int main(int, char** argv) try {
@@ -34,15 +44,30 @@ int main(int, char** argv) try {
 
   int emitted = 0;
   int delivered = 0;
-  int wrong = 0;
+  std::atomic<int> wrong{0};
   const penstock::Stream<int> numbers;
   numbers.scatter().map(slow_text_of).gather().sink([&](const std::string& text) {
     if (text != text_of(delivered)) ++wrong;
     if (++delivered % 100 == 0) std::cout << "100 results" << std::endl;
   });
-  while (!stopped) numbers.emit(emitted++);
+  int short_emitted = 0;
+  int short_done = 0;
+  const penstock::Stream<int> short_ones;
+  short_ones.scatter()
+      .map(penstock::remote<int(int)>("twice"))
+      .gather()
+      .on_error(penstock::ErrorPolicy::skip())
+      .sink([&](int doubled) {
+        if (short_done % 1000 == 3) ++short_done;
+        if (doubled != 2 * short_done++) ++wrong;
+      });
+  while (!stopped) {
+    numbers.emit(emitted++);
+    for (int i = 0; i < kShortForEachSlow; ++i) short_ones.emit(short_emitted++);
+  }
   numbers.drain();
-  std::cout << emitted - delivered << " lost, " << wrong << " wrong" << std::endl;
+  short_ones.drain();
+  std::cout << emitted - delivered + short_emitted - short_done << " lost, " << wrong << " wrong" << std::endl;
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;
