@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -25,7 +26,6 @@ class OpenRun {
   // For elements of about this size.
   void reserve(std::size_t elements, std::size_t each) {
     elements_.reserve(elements);
-    sizes_.reserve(elements);
     if (each <= kMostCopied) memory_.small.reserve(elements * each);
   }
 
@@ -42,28 +42,32 @@ class OpenRun {
 
   // Must not be empty.
   RemoteElement close(std::shared_ptr<SlotOwner> owner) && {
-    Ticket ticket(std::move(owner), std::move(elements_), bytes_);
-    if (sizes_.size() == 1) {
-      return {std::move(ticket), std::move(memory_.large.empty() ? memory_.small : memory_.large.front()), nullptr,
-              nullptr};
+    if (size() == 1) {
+      return {Ticket(std::move(owner), std::move(elements_)),
+              std::move(memory_.large.empty() ? memory_.small : memory_.large.front()), nullptr, nullptr};
     }
     auto all = std::make_shared<const Memory>(std::move(memory_));
     std::vector<std::string_view> values;
-    values.reserve(sizes_.size());
+    values.reserve(size());
     const char* small = all->small.data();
     auto large = all->large.begin();
-    for (const std::size_t size : sizes_)
-      values.emplace_back(size <= kMostCopied ? std::exchange(small, small + size) : large++->data(), size);
-    return {std::move(ticket), {}, std::make_shared<Cell>(outcome_of(std::move(values), std::move(all))), nullptr};
+    for (const Ticket::Element& each : elements_) {
+      values.emplace_back(each.bytes <= kMostCopied ? std::exchange(small, small + each.bytes) : large++->data(),
+                          each.bytes);
+    }
+    return {Ticket(std::move(owner), std::move(elements_)),
+            {},
+            std::make_shared<Cell>(outcome_of(std::move(values), std::move(all))),
+            nullptr};
   }
 
  private:
   void count(std::size_t size, Stamp&& stamp, Origin&& origin) {
     bytes_ += size;
-    sizes_.push_back(size);
     Ticket::Element& element = elements_.emplace_back();
     element.stamp = std::move(stamp);
     element.origin = std::move(origin);
+    element.bytes = static_cast<std::uint32_t>(size);
   }
 
   struct Memory {
@@ -73,7 +77,6 @@ class OpenRun {
 
   Memory memory_;
   std::size_t bytes_ = 0;
-  std::vector<std::size_t> sizes_;
   std::vector<Ticket::Element> elements_;
 };
 

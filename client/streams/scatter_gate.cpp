@@ -134,12 +134,13 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   const std::shared_ptr<Loop>& loop() const override { return loop_; }
 
   // Takes no lock while no emit() waits, so that the threads of emit() and gather() do not meet for each element.
-  void free_slots(std::size_t elements) override {
+  void free_slots(std::size_t elements, std::size_t bytes) override {
+    freed_bytes_.fetch_add(bytes, std::memory_order_relaxed);  // published by the next line
     freed_ += elements;
-    if (any_waits_) go_on(0, 0);
+    if (any_waits_) go_on(0);
   }
 
-  void leave(std::size_t bytes) override { go_on(bytes, 1); }
+  void leave() override { go_on(1); }
 
   void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
     const unsigned threads = port_->threads();
@@ -176,7 +177,10 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     return waiting_.front().mark || has_room(waiting_.front().bytes.size());
   }
 
-  void collect_freed() PENSTOCK_REQUIRES(mutex_) { in_flight_.release(0, freed_.exchange(0)); }
+  void collect_freed() PENSTOCK_REQUIRES(mutex_) {
+    const std::size_t elements = freed_.exchange(0);
+    in_flight_.release(freed_bytes_.exchange(0), elements);
+  }
 
   bool has_room(std::size_t bytes) PENSTOCK_REQUIRES(mutex_) {
     if (in_flight_.has_room(bytes)) return true;
@@ -201,12 +205,13 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   // Takes a slot. Returns the element unless it has joined the open run.
   std::optional<RemoteElement> let_in(Payload&& bytes, Origin&& origin, const Delivery& delivery)
       PENSTOCK_REQUIRES(mutex_) {
-    const std::size_t size = bytes.size();
+    // An element above 4 GiB is too large to be sent anyway.
+    const auto size = static_cast<std::uint32_t>(std::min<std::size_t>(bytes.size(), UINT32_MAX));
     take(size, 1);
     if (!fits_run(bytes) || (open_.empty() && needs_work())) {
       close_run();
       ++tickets_;
-      Ticket ticket(shared_from_this(), {{delivery.stamp(), std::move(origin)}}, size);
+      Ticket ticket(shared_from_this(), {{delivery.stamp(), std::move(origin), size}});
       return RemoteElement{std::move(ticket), std::move(bytes), nullptr, nullptr};
     }
     if (open_.empty()) open_run(size);
@@ -280,11 +285,10 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
 
   // ---- passing elements on
 
-  void go_on(std::size_t bytes, std::size_t tickets) {
+  void go_on(std::size_t tickets) {
     std::optional<Flight> landed;  // after the lock
     {
       const MutexLock lock(mutex_);
-      in_flight_.release(bytes, 0);
       tickets_ -= tickets;
       landed = flight_if_over();
       if (passing() || !((!open_.empty() && needs_work()) || may_pass()) || std::exchange(posted_, true)) return;
@@ -352,7 +356,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         if (error) graph->report(std::move(error));
       });
     }
-    go_on(0, 0);
+    go_on(0);
   }
 
   Waiting take_waiting() PENSTOCK_REQUIRES(mutex_) {
@@ -395,6 +399,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   bool makes_runs_ PENSTOCK_GUARDED_BY(mutex_) = true;
 
   alignas(64) std::atomic<std::size_t> freed_{0};  // slots that in_flight_ still counts
+  std::atomic<std::size_t> freed_bytes_{0};
   std::atomic<bool> any_waits_{false};
 
   // For report():
@@ -429,7 +434,7 @@ Ticket Room::admit(std::vector<Ticket::Element> elements) {
     made_ += elements.size();
   }
   gate_->admit(elements.size());
-  return {shared_from_this(), std::move(elements), 0};
+  return {shared_from_this(), std::move(elements)};
 }
 
 void Room::wait(Delivery& delivery) {
@@ -437,8 +442,8 @@ void Room::wait(Delivery& delivery) {
   if (made_ > gate_->capacity()) waiting_.push_back(delivery.hold());
 }
 
-void Room::free_slots(std::size_t elements) {
-  gate_->free_slots(elements);
+void Room::free_slots(std::size_t elements, std::size_t bytes) {
+  gate_->free_slots(elements, bytes);
   std::vector<Delivery> over;
   {
     const MutexLock lock(mutex_);

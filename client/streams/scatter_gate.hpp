@@ -97,8 +97,8 @@ class Room final : public SlotOwner, public std::enable_shared_from_this<Room> {
 
  private:
   explicit Room(std::shared_ptr<ScatterGate> gate) : gate_(std::move(gate)) {}
-  void free_slots(std::size_t elements) override;
-  void leave(std::size_t bytes) override { gate_->leave(bytes); }
+  void free_slots(std::size_t elements, std::size_t bytes) override;
+  void leave() override { gate_->leave(); }
   void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
     gate_->observe(run, result_bytes, elements);
   }

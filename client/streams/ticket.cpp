@@ -8,20 +8,19 @@
 namespace penstock::detail {
 
 struct Ticket::Slots {
-  Slots(std::shared_ptr<SlotOwner> of, std::vector<Element> all, std::size_t with_bytes)
-      : owner(std::move(of)), elements(std::move(all)), bytes(with_bytes), taken(elements.size()) {}
-  ~Slots() { owner->leave(bytes); }
+  Slots(std::shared_ptr<SlotOwner> of, std::vector<Element> all)
+      : owner(std::move(of)), elements(std::move(all)), taken(elements.size()) {}
+  ~Slots() { owner->leave(); }
   Slots(const Slots&) = delete;
   Slots& operator=(const Slots&) = delete;
 
   const std::shared_ptr<SlotOwner> owner;
   std::vector<Element> elements;
-  const std::size_t bytes;
   std::atomic<std::size_t> taken;  // the elements that a ticket refers to
 };
 
-Ticket::Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements, std::size_t bytes)
-    : slots_(new Slots(std::move(owner), std::move(elements), bytes)),
+Ticket::Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements)
+    : slots_(new Slots(std::move(owner), std::move(elements))),
       size_(static_cast<std::uint32_t>(slots_->elements.size())) {}
 
 Ticket::Ticket(const Ticket& other) : slots_(other.slots_), first_(other.first_), size_(other.size_) {
@@ -34,15 +33,17 @@ Ticket::Ticket(const Ticket& other) : slots_(other.slots_), first_(other.first_)
 // Releases the stamps first. When drain() returns because the slots are free, no token may be left.
 void Ticket::release() {
   std::size_t freed = 0;
+  std::size_t bytes = 0;
   for (Element& element : std::span(slots_->elements).subspan(first_, size_)) {
     const std::atomic_ref holders(element.holders);
     if (holders.load(std::memory_order_acquire) != 1 && holders.fetch_sub(1, std::memory_order_acq_rel) != 1) continue;
     if (element.stamp.token) element.stamp = {};
     element.origin.element.reset();
     ++freed;
+    bytes += element.bytes;
   }
   if (freed == 0) return;
-  slots_->owner->free_slots(freed);
+  slots_->owner->free_slots(freed, bytes);
   if (slots_->taken.fetch_sub(freed, std::memory_order_acq_rel) == freed) delete slots_;
 }
 

@@ -49,7 +49,10 @@ struct ScatterGateTest : testing::Test {
   }
   // Returns whether emit() returns at once.
   bool enter(std::string bytes) {
-    return over([&](Delivery& delivery) { gate->enter(std::move(bytes), {}, delivery); });
+    return over([&](Delivery& delivery) {
+      Origin origin;
+      if (!gate->join_run(bytes, origin, delivery)) gate->enter(std::move(bytes), {}, delivery);
+    });
   }
   template <class Deliver>
   bool over(Deliver deliver) {
@@ -298,6 +301,17 @@ TEST_F(ScatterGateTest, FreesTheTokenAndSlotOfEachElementOfARunWhenAllBranchesHa
   branch = {};
   leave();
   EXPECT_EQ(released, (std::vector{0, 1, 2, 3}));
+}
+
+TEST_F(ScatterGateTest, FreesTheBytesOfEachElementOfARun) {
+  open({.elements = 100, .bytes = 40});
+  gate->observe(std::chrono::nanoseconds(100), 0, 1);
+  for (const char* bytes : {"a", "123456789", "b"}) enter(bytes);
+  EXPECT_FALSE(enter(std::string(35, 'x')));
+  EXPECT_EQ(entered, (Texts{"a", "123456789b"}));
+  tickets.back().take(1);
+  loop.run_pending();
+  EXPECT_EQ(emits_over, 4);
 }
 
 }  // namespace

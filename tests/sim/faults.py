@@ -83,7 +83,8 @@ FAULTS = [
      "CellPtr cell) {\n  end_values();\n", "CellPtr cell) {\n"),
     ("nothing waits for the parts of a run", "../streams/ordered_queue.cpp",
      "if (!part->settled()) watch(part, 0);", "(void)part;"),
-    ("the slots of a run's elements stay taken", "../streams/ticket.cpp", "free_slots(freed)", "free_slots(1)"),
+    ("the slots of a run's elements stay taken", "../streams/ticket.cpp",
+     "free_slots(freed, bytes)", "free_slots(1, bytes)"),
 ]
 
 

@@ -87,12 +87,10 @@ std::string Stream::input_of(std::uint64_t index) const {
 // An earlier filter has dropped some of the elements.
 void Stream::emit_run() {
   std::vector<std::string> inputs(std::min(environment_.random.between(1, spec_.longest_run), spec_.elements - next_));
-  std::size_t bytes = 0;
   for (std::size_t i = 0; i < inputs.size(); ++i) {
     if (!environment_.random.chance(10)) inputs[i] = input_of(next_ + i);
-    bytes += inputs[i].size();
   }
-  detail::Ticket ticket = take_place(bytes, inputs.size());
+  detail::Ticket ticket = take_place(inputs);
   const detail::CellPtr cell = client_.submit_run(plan_, std::vector<std::string_view>(inputs.begin(), inputs.end()));
   for (std::string& input : inputs) {
     emitted_.push_back({next_++, std::make_shared<Link>(Link{{}, std::move(input), function_}), false, cell});
@@ -107,7 +105,7 @@ void Stream::emit_one(std::string input) {
     renew_plans();
   }
   if (environment_.random.chance(2)) client_.burst(4 * function_.mean_run);
-  auto place = take_place(input.size());
+  auto place = take_place({input});
   auto last = first_link(std::move(input));
   const LinkPtr before = std::exchange(before_, last);
   if (spec_.shape == Shape::kLong) last = follow({last}, 'm', detail::Want::kAnywhere);
@@ -176,20 +174,24 @@ bool Stream::drops(const std::string& value) const {
   return spec_.shape == Shape::kFilter && hash_of(value, 9) % 2 == 0;
 }
 
-detail::Ticket Stream::take_place(std::size_t bytes, std::size_t elements) {
+detail::Ticket Stream::take_place(const std::vector<std::string>& inputs) {
   struct Owner final : detail::SlotOwner {
     explicit Owner(std::function<void(std::size_t, std::size_t)> with) : release(std::move(with)) {}
-    void free_slots(std::size_t count) override { release(0, count); }
-    void leave(std::size_t size) override { release(size, 0); }
+    void free_slots(std::size_t count, std::size_t size) override { release(size, count); }
+    void leave() override {}
     void observe(Duration, std::size_t, std::size_t) override {}
     const std::function<void(std::size_t, std::size_t)> release;
   };
-  in_flight_->take(bytes, elements);
+  std::vector<detail::Ticket::Element> elements;
+  for (const std::string& input : inputs) {
+    in_flight_->take(input.size());
+    elements.push_back({.stamp = {}, .bytes = static_cast<std::uint32_t>(input.size())});
+  }
   auto owner = std::make_shared<Owner>([this, window = in_flight_, life = life_](std::size_t size, std::size_t count) {
     window->release(size, count);
     if (life->alive) schedule_emit();
   });
-  return {std::move(owner), std::vector<detail::Ticket::Element>(elements), bytes};
+  return {std::move(owner), std::move(elements)};
 }
 
 void Stream::cancel_one() {

@@ -116,7 +116,7 @@ class Stream {
   static void forget_what_it_is_on(Link& link);
   std::string run(const Link& link, Expected& expected);
   bool drops(const std::string& value) const;
-  detail::Ticket take_place(std::size_t bytes, std::size_t elements = 1);
+  detail::Ticket take_place(const std::vector<std::string>& inputs);
   void cancel_one();
   void cancel(Emitted& chosen);
   void abandon();

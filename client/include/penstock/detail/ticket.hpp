@@ -23,10 +23,10 @@ struct Origin {
 class SlotOwner {
  public:
   virtual ~SlotOwner() = default;
-  // Nothing refers to so many elements any more.
-  virtual void free_slots(std::size_t elements) = 0;
-  // Follows when that is true for all elements that have entered together, with these bytes.
-  virtual void leave(std::size_t bytes) = 0;
+  // Nothing refers to so many elements any more, which have entered with these bytes.
+  virtual void free_slots(std::size_t elements, std::size_t bytes) = 0;
+  // Follows when that is true for all elements that have entered together.
+  virtual void leave() = 0;
   // The run time and the size of the result, for each of the elements.
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
 };
@@ -40,11 +40,12 @@ class Ticket {
   struct Element {
     Stamp stamp;
     Origin origin = {};
+    std::uint32_t bytes = 0;  // that count in the in-flight limit
     std::uint32_t holders = 1;
   };
 
   Ticket() = default;
-  Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements, std::size_t bytes);
+  Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements);
   Ticket(const Ticket& other);
   Ticket(Ticket&& other) noexcept
       : slots_(std::exchange(other.slots_, nullptr)), first_(other.first_), size_(std::exchange(other.size_, 1)) {}
