@@ -1,5 +1,6 @@
 // accumulate() and keyed_accumulate() of distributed streams.
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -29,6 +30,17 @@ std::exception_ptr error_of(const AccumulateItem& failed, const Plan& plan) {
   const auto kind = failed.error_type.empty() ? TaskErrorKind::kBadArguments : TaskErrorKind::kRaised;
   return make_task_error(
       {kind, failed.error_type, failed.error_text, plan.stages()[0].function, failed.worker, failed.attempt});
+}
+
+bool has_killed_workers(const std::exception_ptr& error) {
+  try {
+    if (error) std::rethrow_exception(error);
+  } catch (const WorkerLost&) {
+    return true;
+  } catch (...) {
+    return false;
+  }
+  return false;
 }
 
 // The values of a run, including the empty ones of dropped elements. None for other items.
@@ -103,6 +115,10 @@ void RemoteAccumulateNode::pump() {
 
 // Moves finished elements into the batch. Returns false if there are none.
 bool RemoteAccumulateNode::collect() {
+  if (!suspects_.empty()) {
+    collect_suspect();
+    return true;
+  }
   if (next_state_) state_ = std::exchange(next_state_, std::nullopt);
   std::size_t bytes = 0;
   for (std::size_t elements = 0; elements < kBatchElements && bytes < kBatchBytes;) {
@@ -124,6 +140,18 @@ bool RemoteAccumulateNode::collect() {
     batch_.push_back(std::move(*item));
   }
   return !batch_.empty();
+}
+
+void RemoteAccumulateNode::collect_suspect() {
+  OrderedQueue::Item& first = suspects_.front();
+  if (first.ticket.size() > 1) return batch_.push_back(first.take(1));
+  batch_.push_back(std::move(first));
+  suspects_.pop_front();
+}
+
+void RemoteAccumulateNode::suspect_batch() {
+  std::ranges::move(batch_, std::back_inserter(suspects_));
+  batch_.clear();
 }
 
 void RemoteAccumulateNode::run_batch() {
@@ -157,7 +185,11 @@ void RemoteAccumulateNode::run_batch() {
                                         auto error = read(done->outcome(), *plan_, count, output);
                                         // The reason may be one lost element that could not be computed again.
                                         if (error && elsewhere) return bring_batch();
-                                        finish_batch(std::move(error), std::move(output));
+                                        if (count > 1 && has_killed_workers(error)) {
+                                          suspect_batch();
+                                        } else {
+                                          finish_batch(std::move(error), std::move(output));
+                                        }
                                         pump();
                                       })]() mutable { loop->post(std::move(finish)); });
 }
@@ -235,7 +267,7 @@ RemoteKeyedAccumulateNode::~RemoteKeyedAccumulateNode() {
       make_task_error({TaskErrorKind::kCancelled, "", "its stream was destroyed", plan_->stages()[0].function, "", 0});
   for (auto& [key, chain] : std::exchange(chains_, {})) {
     if (chain.task) cancel_all(port_, {chain.task});
-    for (const auto& result : chain.running) result->settle({"", gone, {}});
+    for (const auto& running : chain.running) running.result->settle({"", gone, {}});
     for (const auto& waiting : chain.waiting) waiting.result->settle({"", gone, {}});
   }
 }
@@ -270,15 +302,17 @@ RemoteKeyedAccumulateNode::Chain& RemoteKeyedAccumulateNode::chain_of(const std:
 void RemoteKeyedAccumulateNode::run(const std::string& key, Chain& chain) {
   if (!chain.busy) idle_.erase(chain.idle);
   chain.busy = true;
+  const std::size_t most = chain.suspects > 0 ? 1 : kBatchElements;
+  if (chain.suspects > 0) --chain.suspects;
   std::size_t count = 0;
-  for (std::size_t bytes = 0; count < chain.waiting.size() && count < kBatchElements && bytes < kBatchBytes; ++count) {
+  for (std::size_t bytes = 0; count < chain.waiting.size() && count < most && bytes < kBatchBytes; ++count) {
     bytes += chain.waiting[count].value.size() + chain.state.size();
   }
   std::string bytes;
   AccumulateBatchWriter batch(chain.state, true, count, bytes);
   for (std::size_t i = 0; i < count; ++i) {
     batch.add(chain.waiting[i].value);
-    chain.running.push_back(std::move(chain.waiting[i].result));
+    chain.running.push_back(std::move(chain.waiting[i]));
   }
   chain.waiting.erase(chain.waiting.begin(), chain.waiting.begin() + static_cast<std::ptrdiff_t>(count));
   chain.task = port_->submit(plan_, std::move(bytes), Want::kHere, chain.worker);
@@ -297,9 +331,15 @@ WorkerNamePtr RemoteKeyedAccumulateNode::shared(std::string name) {
 
 void RemoteKeyedAccumulateNode::finished(const std::string& key) {
   Chain& chain = chains_.at(key);
-  const auto results = std::exchange(chain.running, {});
+  auto results = std::exchange(chain.running, {});
   AccumulateOutput output;
   const auto error = read(std::exchange(chain.task, nullptr)->outcome(), *plan_, results.size(), output);
+  if (results.size() > 1 && has_killed_workers(error)) {
+    chain.suspects = results.size();
+    chain.waiting.insert(chain.waiting.begin(), std::make_move_iterator(results.begin()),
+                         std::make_move_iterator(results.end()));
+    return run(key, chain);
+  }
   if (!error) chain.state = std::move(output.state);
   if (!output.worker.empty()) chain.worker = shared(std::move(output.worker));
   if (chain.waiting.empty()) {
@@ -310,11 +350,12 @@ void RemoteKeyedAccumulateNode::finished(const std::string& key) {
   }
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (error) {
-      results[i]->settle({"", error, {}});
+      results[i].result->settle({"", error, {}});
     } else {
       const AccumulateItem& item = output.items[i];
       // A pair is encoded as its parts, one after the other.
-      results[i]->settle(item.ok ? Outcome{key + item.value, nullptr, {}} : Outcome{"", error_of(item, *plan_), {}});
+      results[i].result->settle(item.ok ? Outcome{key + item.value, nullptr, {}}
+                                        : Outcome{"", error_of(item, *plan_), {}});
     }
   }
 }

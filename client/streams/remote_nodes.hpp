@@ -2,6 +2,7 @@
 // They call no user functions, so they can run on any thread.
 #pragma once
 
+#include <deque>
 #include <list>
 #include <memory>
 #include <optional>
@@ -90,6 +91,8 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
  private:
   void pump();
   bool collect();
+  void collect_suspect();
+  void suspect_batch();
   void run_batch();
   void bring_batch();
   void finish_batch(std::exception_ptr error, AccumulateOutput output);
@@ -102,7 +105,8 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   std::optional<std::string> state_;
   std::optional<std::string> next_state_;  // set by a reset() that came after the current batch
   std::vector<OrderedQueue::Item> batch_;
-  CellPtr task_;  // while it is busy
+  std::deque<OrderedQueue::Item> suspects_;  // of a batch that has killed its workers; each element runs alone
+  CellPtr task_;                             // while it is busy
   bool busy_ = false;
 };
 
@@ -226,7 +230,8 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Key
   struct Chain {
     std::string state;
     std::vector<Waiting> waiting;
-    std::vector<CellPtr> running;  // the results of the running task
+    std::vector<Waiting> running;
+    std::size_t suspects = 0;  // so many of the first waiting elements run alone
     CellPtr task;
     WorkerNamePtr worker;  // that ran the last task; null before the first
     bool busy = false;
