@@ -40,6 +40,8 @@ class InFlight {
     adapt();
   }
 
+  void keep_runs_short() { run_time_ = kShortRunTime; }
+
   // An element that is larger than the byte limit passes alone.
   bool has_room(std::size_t bytes) const {
     if (elements_ == 0) return true;
@@ -69,7 +71,7 @@ class InFlight {
 
   // How many elements may form a run. The limit must have room for several runs for each thread.
   std::size_t run_length() const {
-    return measured_ ? std::min(client::run_length(mean_run_, mean_bytes_), capacity() / (4 * threads_)) : 1;
+    return measured_ ? std::min(client::run_length(mean_run_, mean_bytes_, run_time_), capacity() / (4 * threads_)) : 1;
   }
   std::size_t run_bytes() const { return std::min(kRunBytes, limits_.bytes / (4 * threads_)); }
   // A short run of very short tasks ends on one thread before a message could reach a second one.
@@ -103,6 +105,7 @@ class InFlight {
   std::size_t bytes_ = 0;
   bool measured_ = false;
   Duration mean_run_{};
+  Duration run_time_ = kRunTime;
   double mean_bytes_ = 0;
   std::size_t threads_ = 1;
 };

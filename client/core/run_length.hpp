@@ -9,6 +9,8 @@ namespace penstock::client {
 
 // A run should take long enough to make the cost of sending it negligible. Its bytes should fit into a core's cache.
 inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(8);
+// For streams whose results may overtake each other. A slow element delays the others of its run.
+inline constexpr std::chrono::nanoseconds kShortRunTime = std::chrono::microseconds(200);
 inline constexpr std::size_t kRunBytes = std::size_t{512} << 10;
 inline constexpr std::size_t kMostInRun = 2048;
 
@@ -16,9 +18,9 @@ inline constexpr std::size_t kMostInRun = 2048;
 inline constexpr std::size_t kLargestInRun = kRunBytes / 4;
 
 // For elements whose function runs for this time, and whose results have this size.
-inline std::size_t run_length(std::chrono::nanoseconds each, double bytes) {
+inline std::size_t run_length(std::chrono::nanoseconds each, double bytes, std::chrono::nanoseconds time = kRunTime) {
   if (bytes > static_cast<double>(kLargestInRun)) return 1;
-  const auto by_time = static_cast<std::size_t>(kRunTime / std::max(each, std::chrono::nanoseconds(1)));
+  const auto by_time = static_cast<std::size_t>(time / std::max(each, std::chrono::nanoseconds(1)));
   const auto by_size = static_cast<std::size_t>(static_cast<double>(kRunBytes) / std::max(bytes, 1.0));
   return std::clamp<std::size_t>(std::min(by_time, by_size), 1, kMostInRun);
 }

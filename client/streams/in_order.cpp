@@ -18,6 +18,22 @@ namespace {
 // The number of elements that a node delivers before other handlers of the loop get their turn.
 constexpr int kTurn = 256;
 
+// All of them exist already, because distributed streams are built from their source on.
+void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit) {
+  std::unordered_set<const NodeBase*> seen;
+  auto next = upstreams_of(last);
+  while (!next.empty()) {
+    const auto node = std::move(next.back());
+    next.pop_back();
+    if (!seen.insert(node.get()).second) continue;
+    if (auto* const scatter = dynamic_cast<Scatter*>(node.get())) {
+      visit(*scatter);
+    } else {
+      for (auto& upstream : upstreams_of(*node)) next.push_back(std::move(upstream));
+    }
+  }
+}
+
 }  // namespace
 
 // The elements of the run that the node is delivering.
@@ -132,20 +148,12 @@ void Gather::fail(const Ticket& ticket, Delivery& delivery) {
   give_up(std::current_exception(), element ? *element : std::any(), delivery);
 }
 
-// All scatters before this node exist already, because distributed streams are built from their source on.
 void Gather::wants_elements() {
-  std::unordered_set<const NodeBase*> seen;
-  auto next = upstreams_of(*this);
-  while (!next.empty()) {
-    const auto node = std::move(next.back());
-    next.pop_back();
-    if (!seen.insert(node.get()).second) continue;
-    if (auto* const scatter = dynamic_cast<Scatter*>(node.get())) {
-      scatter->keep_elements();
-    } else {
-      for (auto& upstream : upstreams_of(*node)) next.push_back(std::move(upstream));
-    }
-  }
+  each_scatter_before(*this, [](Scatter& scatter) { scatter.keep_elements(); });
+}
+
+void Gather::keep_runs_short() {
+  each_scatter_before(*this, [](Scatter& scatter) { scatter.gate()->keep_runs_short(); });
 }
 
 }  // namespace penstock::detail

@@ -87,6 +87,12 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     flush();
   }
 
+  void keep_runs_short() override {
+    const MutexLock lock(mutex_);
+    in_flight_.keep_runs_short();
+    adapt();
+  }
+
   void admit(std::size_t elements) override {
     const MutexLock lock(mutex_);
     take(0, elements);

@@ -68,6 +68,8 @@ class ScatterGate : public SlotOwner {
   virtual void flush() = 0;
   // From now on, each element passes with the delivery of its emit(), for nodes that make the emit() wait.
   virtual void make_no_runs() = 0;
+  // For a gather() whose results may overtake each other.
+  virtual void keep_runs_short() = 0;
   // Sets a fixed limit instead of the adaptive one.
   virtual void set_max_in_flight(std::size_t elements) = 0;
   // Lowers the limit to what one worker can queue, for tasks that only one worker may run.

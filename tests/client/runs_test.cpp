@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "tests/client/becomes_true.hpp"
+#include "tests/client/door.hpp"
 #include "tests/support/mark_recorder.hpp"
 
 namespace penstock {
@@ -64,6 +65,60 @@ TEST_F(Runs, AnElementThatKillsItsWorkersHarmsNoOther) {
   std::erase(others, 1500);
   EXPECT_EQ(out.values(), others);
   EXPECT_EQ(lost.values(), std::vector{1500});
+}
+
+int count_or_crash(int count, int x) { return x == 300 ? raise(SIGKILL) : count + (x >= 0 ? 1 : 0); }
+
+TEST_F(Runs, AnElementThatKillsItsWorkersInAnAccumulateHarmsNoOther) {
+  const Client client = Client::local({.workers = 2, .dashboard = false});
+  Stream<Failure> dead;
+  auto lost = dead.map([](const Failure& failure) { return std::any_cast<int>(failure.element); }).sink_to_vector();
+  auto out = source.scatter(client)
+                 .map(same)
+                 .accumulate(count_or_crash, 0)
+                 .gather()
+                 .on_error(ErrorPolicy::dead_letter(dead))
+                 .filter([](int count) { return count > 0; })
+                 .sink_to_vector();
+  warm_up();
+  emit(0, 600);
+  source.drain();
+  EXPECT_EQ(out.values(), range(1, 600));
+  EXPECT_EQ(lost.values(), std::vector{300});
+}
+
+TEST_F(Runs, AnElementThatKillsItsWorkersInAKeyedAccumulateHarmsNoOther) {
+  const Client client = Client::local({.workers = 2, .dashboard = false});
+  Stream<Failure> dead;
+  auto lost = dead.map([](const Failure& failure) { return std::any_cast<int>(failure.element); }).sink_to_vector();
+  auto out = source.scatter(client)
+                 .keyed_accumulate(is_real, count_or_crash, 0)
+                 .gather()
+                 .on_error(ErrorPolicy::dead_letter(dead))
+                 .filter([](const std::pair<bool, int>& count) { return count.first; })
+                 .map([](const std::pair<bool, int>& count) { return count.second; })
+                 .sink_to_vector();
+  warm_up();
+  emit(0, 600);
+  source.drain();
+  EXPECT_EQ(out.values(), range(1, 600));
+  EXPECT_EQ(lost.values(), std::vector{300});
+}
+
+// The tasks take at least 200 us, which is the time of a run in this order.
+TEST_F(Runs, ASlowElementHoldsUpNoOtherTaskOfSomeLengthInTheOrderOfCompletion) {
+  const Client client = threads();
+  const Door door;
+  std::atomic<int> arrived{0};
+  const auto task = [](int x, const std::string& name) {
+    std::this_thread::sleep_for(std::chrono::microseconds(200));
+    return x == 300 ? when_open(x, name) : x;
+  };
+  source.scatter(client).map(task, door.name()).gather({.order = Order::kCompletion}).sink([&](int) { ++arrived; });
+  emit(0, 600);
+  EXPECT_TRUE(becomes_true([&] { return arrived == 599; }));
+  door.open();
+  source.drain();
 }
 
 TEST_F(Runs, RetryOnlyTheElementThatFailed) {

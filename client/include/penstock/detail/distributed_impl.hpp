@@ -235,6 +235,7 @@ template <class T>
 Stream<T> DistributedStream<T>::gather(GatherOptions options) const {
   auto& gathered = detail::make_node<detail::GatherNode<T>>(this->local_context(), this->port(), options.order);
   this->connect_to(gathered);
+  if (options.order != Order::kArrival) gathered.keep_runs_short();
   return Stream<T>(this->hold_, &gathered);
 }
 

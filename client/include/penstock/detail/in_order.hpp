@@ -60,6 +60,8 @@ class Gather : public InOrder {
   ~Gather() override;
   const char* why_no_retry() const override;
   void wants_elements() override;
+  // Call it after connecting a node whose results may overtake each other.
+  void keep_runs_short();
 
  protected:
   // Applies the error policy to an element. Call it in a catch block.
