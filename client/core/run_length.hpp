@@ -8,7 +8,7 @@
 namespace penstock::client {
 
 // A run should take long enough to make the cost of sending it negligible. Its bytes should fit into a core's cache.
-inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(8);
+inline constexpr std::chrono::nanoseconds kRunTime = std::chrono::milliseconds(10);
 // For streams whose results may overtake each other. A slow element delays the others of its run.
 inline constexpr std::chrono::nanoseconds kShortRunTime = std::chrono::microseconds(200);
 inline constexpr std::size_t kRunBytes = std::size_t{512} << 10;

@@ -43,7 +43,7 @@ struct TaskOptions {
   Interval pause = {};
 
   // The number of tasks that are sent and run together on one thread, at most 256. Each has its own result or error.
-  // Default: 0, which combines short tasks into batches of up to about 8 ms and sends long tasks alone.
+  // Default: 0, which combines short tasks into batches of up to about 10 ms and sends long tasks alone.
   Size batch = 0;
 
   // Deprecated and ignored. To run a short function in your program, call it before scatter() or after gather().
