@@ -35,6 +35,7 @@ CASES = {
     "d": {"skewed": "us=100,skew=1,seconds=0.4", "slow-worker": "us=100,slow=1,seconds=0.6"},
     "f": {"idle": "idle=1,seconds=1"},
 }
+RELAY_CASES = {"round-trip", *CASES["c"], *(f"{us}us" for us in GRAINS)}
 # The link that is delayed, and the delay of each direction in milliseconds.
 LINKS = [(link, ms) for link in ("client", "worker") for ms in (1, 20)]
 LINK_CASES = {"100us": "us=100,seconds=1", "0us": "us=0,seconds=0.4", "round-trip": "single=1,seconds=0.15"}
@@ -169,9 +170,10 @@ def print_table():
     print(f"2 workers, medians of {ROUNDS}. behind: how many times pen-proc is worse than the best of mpi and zmq.")
     print("CPU time and context switches are those of all processes. MPI polls, so its CPU time includes waiting.")
     if "a" in SECTIONS:
-        heading("(a) ordered stream")
+        heading("(a) ordered stream", WITH_RELAY)
         for name in CASES["a"]:
-            metric_row(f"{name}: elements/s", name, "rate", max)
+            metric_row(f"{name}: elements/s", name, "rate", max, columns=WITH_RELAY)
+        heading("(a) its efficiency and cost")
         for name in ("1us", "1us-batched", "10us", "100us", "1000us"):
             row(f"{name}: efficiency, %", lambda s, name=name: efficiency(s, name, name.split("-")[0]), max)
         row("task time at 50 %, us", metg, min)
@@ -261,14 +263,16 @@ def print_markdown():
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # ends the programs too
 for turn in range(ROUNDS):
     for system in SYSTEMS[turn:] + SYSTEMS[:turn]:
-        cases = {name: case for section in SECTIONS for name, case in CASES.get(section, {}).items()}
+        # Idle use comes first. After large elements, it would include the release of their memory.
+        sections = sorted(SECTIONS, key=lambda section: section != "f")
+        cases = {name: case for section in sections for name, case in CASES.get(section, {}).items()}
         if system == "loop":  # the reference: it is never slow and has no latency
             cases = {name: case.replace("slow=1,", "") for name, case in cases.items()
                      if name not in CASES["b"] and name != "idle" and "batch" not in case}
         if system == "pen-local":
             cases = {}
         if system == "grpc-relay":
-            cases = {name: case for name, case in cases.items() if name == "round-trip" or name in CASES["c"]}
+            cases = {name: case for name, case in cases.items() if name in RELAY_CASES}
         if "l" in SECTIONS and system in ("pen-local", "loop"):
             cases["local"] = "us=0,seconds=0.2"
         if cases:
