@@ -19,7 +19,7 @@ if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
 if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 96)
 endif()
 
 include(deploy/cmake/dependencies.cmake)

@@ -18,9 +18,11 @@ penstock_public_library(penstock_client
   task_options.cpp
   wait_log.cpp
   wire.cpp
+  streams/batch_call.cpp
   streams/in_order.cpp
   streams/ordered_queue.cpp
   streams/remote_accumulate.cpp
+  streams/remote_batches.cpp
   streams/remote_join.cpp
   streams/remote_nodes.cpp
   streams/remote_stream.cpp

@@ -95,6 +95,15 @@ std::vector<CallArguments::Piece> CallArguments::take() {
   return std::move(pieces_);
 }
 
+PlanPtr CallArguments::plan_of(TaskPort& port, const CallSpec& call, const TaskOptions& options) const {
+  if (objects_.empty()) return port.call_plan(*call.entry, call.constants, options);
+  std::string constants = call.constants;
+  for (const auto& object : objects_) constants += object->arguments();
+  PlanPtr plan = port.brief_call_plan(*call.entry, constants, options);
+  for (const auto& object : objects_) object->keep(plan);
+  return plan;
+}
+
 CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments) {
   Pieces pieces = arguments.take();
   if (pieces.size() == 1 && !pieces.front().cell) {

@@ -211,7 +211,7 @@ Client::Burst::~Burst() { driver_.handle(client::BurstEnded{}); }
 
 detail::CellPtr Client::run(Call& call, detail::CallArguments arguments) const {
   driver().wait_for_room();
-  if (!call.plan) call.plan = driver().call_plan(*call.spec.entry, call.spec.constants, options());
+  if (!call.plan) call.plan = arguments.plan_of(driver(), call.spec, options());
   return detail::submit_with(port(), call.plan, std::move(arguments));
 }
 

@@ -57,6 +57,8 @@ class Driver final : public detail::TaskPort,
   detail::PlanPtr make_plan(std::vector<detail::Stage> stages, TaskOptions options) override;
   detail::PlanPtr call_plan(const detail::TaskEntry& entry, const std::string& constants,
                             const TaskOptions& options) override;
+  detail::PlanPtr brief_call_plan(const detail::TaskEntry& entry, const std::string& constants,
+                                  const TaskOptions& options) override;
   detail::PlanPtr call_plan(const detail::Stage& named, const TaskOptions& options) override;
   detail::CellPtr submit(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want,
                          detail::WorkerNamePtr near = nullptr) override;
@@ -140,6 +142,8 @@ class Driver final : public detail::TaskPort,
   void read(const ReadValue& action);
   void tell(const TellWait& action);
 
+  detail::PlanPtr call_plan(const CallPlans::Call& call);
+  void linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle);
   Input input_of(detail::Encoded& input) const;
   void share(Input& input, std::shared_ptr<const proto_values::SharedBytes> bytes) const;
   detail::CellPtr submit(PlanId plan, Input input, detail::Want want, WorkerPtr near, InRun before = {});

@@ -21,6 +21,8 @@ constexpr std::size_t kLeastShared = std::size_t{64} << 10;
 // (scheduler/core/types.hpp).
 constexpr std::size_t kMaxPlans = 20'000;
 
+constexpr std::chrono::seconds kLinger{2};
+
 detail::Stage built_in(std::string_view function, std::string constants = {}) {
   detail::Stage stage;
   stage.function = std::string(function);
@@ -50,11 +52,32 @@ detail::PlanPtr Driver::make_plan(std::vector<detail::Stage> stages, TaskOptions
 
 detail::PlanPtr Driver::call_plan(const detail::TaskEntry& entry, const std::string& constants,
                                   const TaskOptions& options) {
+  return call_plan({&entry, constants, options});
+}
+
+detail::PlanPtr Driver::call_plan(const CallPlans::Call& call) {
   detail::check_cluster();
-  return call_plans_.find({&entry, constants, options}, [&](const TaskOptions& with) {
-    auto stage = detail::make_stage(entry, constants);
+  return call_plans_.find(call, [&](const TaskOptions& with) {
+    auto stage = detail::make_stage(*call.entry, std::string(call.constants));
     if (!stage.ok()) throw Error(std::string(stage.status().message()));
     return make_plan({*std::move(stage)}, with);
+  });
+}
+
+detail::PlanPtr Driver::brief_call_plan(const detail::TaskEntry& entry, const std::string& constants,
+                                        const TaskOptions& options) {
+  const auto plan = std::static_pointer_cast<const RegisteredPlan>(call_plan({&entry, constants, options, true}));
+  plan->was_used = true;
+  if (!plan->lingers.exchange(true)) linger(plan, false);
+  return plan;
+}
+
+// Keeps the plan until it has had no other owner for a whole period. So a loop of submit() and get() keeps its objects.
+void Driver::linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle) {
+  remind(std::chrono::steady_clock::now() + kLinger, [this, plan = std::move(plan), was_idle](TimePoint) mutable {
+    const bool is_idle = !plan->was_used.exchange(false) && plan.use_count() == 1;
+    if (!is_idle || !was_idle) return linger(std::move(plan), is_idle);
+    plan->lingers = false;
   });
 }
 

@@ -60,6 +60,9 @@ class RegisteredPlan final : public detail::Plan {
   const TaskOptions& options() const override { return options_; }
 
   const PlanId id;
+  // For Driver::linger().
+  mutable std::atomic<bool> lingers{false};
+  mutable std::atomic<bool> was_used{false};
 
  private:
   const std::vector<detail::Stage> stages_;

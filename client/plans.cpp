@@ -21,7 +21,7 @@ detail::PlanPtr CallPlans::find(const Call& call, Make make) {
   }
   TaskOptions higher = call.options;
   higher.priority = context.priority + 1;
-  return find_exactly({call.entry, call.constants, higher}, make);
+  return find_exactly({call.entry, call.constants, higher, call.is_brief}, make);
 }
 
 detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
@@ -38,6 +38,7 @@ detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
     known = plans_.try_emplace(Key{call.entry, std::string(call.constants), call.options}).first;
     known->second.plan = plan;
   }
+  if (call.is_brief) return plan;
   Known& used = known->second;
   if (used.recent) {
     recent_.splice(recent_.end(), recent_, used.place);

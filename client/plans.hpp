@@ -24,6 +24,7 @@ class CallPlans {
     const detail::TaskEntry* entry;  // null for tasks that are known by name
     std::string_view constants;
     const TaskOptions& options;
+    bool is_brief = false;  // it is never among the last ones used
   };
   using Make = absl::FunctionRef<detail::PlanPtr(const TaskOptions&)>;
 

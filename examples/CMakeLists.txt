@@ -45,3 +45,35 @@ if(PENSTOCK_BUILD_CLUSTER)
   add_subdirectory(demo)
   add_subdirectory(plugin_node)
 endif()
+if(NOT PENSTOCK_BUILD_CLUSTER OR NOT TARGET penstock::formats)
+  return()
+endif()
+
+# Three applications.
+penstock_example(trips "penstock::penstock;penstock::formats")
+
+find_path(OPENCV_INCLUDE_DIR opencv2/imgproc.hpp PATH_SUFFIXES opencv4)
+find_library(OPENCV_CORE opencv_core)
+find_library(OPENCV_IMGPROC opencv_imgproc)
+find_path(EIGEN_INCLUDE_DIR Eigen/Core PATH_SUFFIXES eigen3)
+if(OPENCV_INCLUDE_DIR AND OPENCV_CORE AND OPENCV_IMGPROC AND EIGEN_INCLUDE_DIR)
+  add_library(penstock_image_libraries INTERFACE)
+  target_include_directories(penstock_image_libraries SYSTEM INTERFACE ${OPENCV_INCLUDE_DIR} ${EIGEN_INCLUDE_DIR})
+  target_link_libraries(penstock_image_libraries INTERFACE ${OPENCV_CORE} ${OPENCV_IMGPROC})
+  penstock_example(images "penstock::penstock;penstock_image_libraries")
+  target_compile_options(example_images PRIVATE -g1)  # so that a crash names its line
+else()
+  message(STATUS "OpenCV or Eigen not found: examples/images.cpp is not built")
+endif()
+
+# -DONNXRUNTIME_ROOT=FOLDER names an installation. tests/embed.sh makes one.
+find_path(ONNXRUNTIME_INCLUDE_DIR onnxruntime_cxx_api.h HINTS ${ONNXRUNTIME_ROOT}/include
+          PATH_SUFFIXES onnxruntime onnxruntime/core/session)
+find_library(ONNXRUNTIME_LIBRARY onnxruntime HINTS ${ONNXRUNTIME_ROOT}/lib)
+if(ONNXRUNTIME_INCLUDE_DIR AND ONNXRUNTIME_LIBRARY)
+  penstock_program(example_embed embed/main.cpp)
+  target_include_directories(example_embed SYSTEM PRIVATE ${ONNXRUNTIME_INCLUDE_DIR})
+  target_link_libraries(example_embed PRIVATE penstock::penstock penstock::formats ${ONNXRUNTIME_LIBRARY})
+else()
+  message(STATUS "ONNX Runtime not found: examples/embed is not built")
+endif()

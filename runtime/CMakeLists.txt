@@ -44,26 +44,32 @@ penstock_public_library(penstock_runtime
   loop/timers.cpp
   loop/virtual_loop.cpp
   nodes/batch_tokens.cpp
+  nodes/batcher.cpp
   nodes/join.cpp
   nodes/join_wait.cpp
   nodes/sliding_aggregate.cpp
   nodes/sorted_window.cpp
   nodes/text_file.cpp
   nodes/window_tokens.cpp
+  sources/byte_stream.cpp
   sources/change_watch.cpp
   sources/coroutine_source.cpp
   sources/emit_lines.cpp
+  sources/file_content.cpp
+  sources/file_source.cpp
   sources/filenames.cpp
   sources/followed_file.cpp
   sources/from_process.cpp
   sources/from_textfile.cpp
   sources/group_guard.cpp
+  sources/interrupts.cpp
   sources/line_reader.cpp
   sources/line_splitter.cpp
   sources/name_finder.cpp
   sources/readable.cpp
   sources/rotated_files.cpp
   sources/rotations.cpp
+  sources/run.cpp
   sources/tail.cpp
   sources/text_decoder.cpp
   tasks/elf_symbols.cpp
@@ -72,7 +78,8 @@ penstock_public_library(penstock_runtime
   tasks/module.cpp
   tasks/shared_values.cpp
   tasks/task_registry.cpp
-  tasks/this_task.cpp)
+  tasks/this_task.cpp
+  tasks/worker_object.cpp)
 target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
   absl::function_ref ${CMAKE_DL_LIBS})
@@ -93,4 +100,5 @@ function(penstock_precompiled name library header)
 endfunction()
 penstock_precompiled(runtime_pch penstock_runtime <penstock/runtime.hpp>)
 
+add_subdirectory(formats)  # CSV and JSON, a separate library on top of this one
 add_subdirectory(connectors)  # separate libraries on top of this one, which use the network

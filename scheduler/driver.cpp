@@ -9,6 +9,9 @@
 namespace penstock::scheduler {
 namespace {
 
+// A peer that a debugger has paused must not think that the scheduler was silent.
+constexpr Duration kSilenceInDebugger = std::chrono::hours{24 * 7};
+
 TimePoint now() { return std::chrono::steady_clock::now(); }
 
 std::uint32_t milliseconds(Duration time) {
@@ -76,7 +79,7 @@ std::string Driver::welcome(PeerType& peer, std::uint32_t protocol, const char* 
     proto_features::announce(welcome);
     welcome.set_scheduler(options_.id);
     welcome.set_heartbeat_ms(milliseconds(options_.core.heartbeat));
-    welcome.set_silence_ms(milliseconds(options_.core.silence));
+    welcome.set_silence_ms(milliseconds(options_.paused_workers ? kSilenceInDebugger : options_.core.silence));
     welcome.set_dashboard(options_.dashboard);
   });
   return "";
@@ -260,12 +263,20 @@ void Driver::run_timer() {
       timer_changed_.wait_until(lock.native(), std::min(timer_at_, now() + std::chrono::hours(1)));
       continue;
     }
+    if (options_.paused_workers) excuse_paused_peers();
     handle(Tick{});
     auto afterwards = take_afterwards();
     lock.unlock();
     carry_out(std::move(afterwards));
     lock.lock();
   }
+}
+
+// If the timer is late, this process was paused itself.
+void Driver::excuse_paused_peers() {
+  if (now() - excused_at_ < options_.core.heartbeat / 2) return;
+  excused_at_ = now();
+  handle(PeersPaused{options_.paused_workers(), excused_at_ - timer_at_ > options_.core.heartbeat});
 }
 
 ClientPeer* Driver::peer_of(ClientId id) {

@@ -35,6 +35,7 @@ struct DriverOptions {
   std::string id;                                                  // differs after each start of the scheduler
   std::string dashboard;                                           // its address, sent to each peer; can be set later
   std::size_t max_waiting_bytes = proto_limits::kMaxWaitingBytes;  // bytes that may wait to be sent to one peer
+  std::function<std::vector<std::string>()> paused_workers = {};   // see ServerOptions
 };
 
 // Thread-safe. Stop the gRPC server before you destroy the driver, because no peer may outlive it.
@@ -99,6 +100,7 @@ class Driver {
   void handle(Event&& event) PENSTOCK_REQUIRES(mutex_);
   void execute() PENSTOCK_REQUIRES(mutex_);
   void run_timer();
+  void excuse_paused_peers() PENSTOCK_REQUIRES(mutex_);
 
   void perform(SendPlan& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendForgetPlan& action) PENSTOCK_REQUIRES(mutex_);
@@ -145,6 +147,7 @@ class Driver {
 
   std::condition_variable timer_changed_;
   TimePoint timer_at_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
+  TimePoint excused_at_ PENSTOCK_GUARDED_BY(mutex_);
   bool stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::thread timer_;
 };

@@ -65,8 +65,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
   if (auto status = check(options); !status.ok()) return status;
   auto listener = proto_service::Listener::open(options.address, options.port, log(), "cluster port");
   if (!listener.ok()) return listener.status();
-  auto parts = std::make_unique<Parts>(
-      DriverOptions{options.core, proto_random::letters(16), /*dashboard=*/"", options.max_waiting_bytes});
+  auto parts = std::make_unique<Parts>(DriverOptions{options.core, proto_random::letters(16), /*dashboard=*/"",
+                                                     options.max_waiting_bytes, options.paused_workers});
   Driver& driver = parts->driver;
   auto server = proto_service::GuardedServer::start(
       *std::move(listener),

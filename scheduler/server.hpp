@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,9 @@ struct ServerOptions {
   CoreOptions core;
   std::vector<std::string> dashboard_allowed_hosts;  // see DashboardOptions
   std::string dashboard_allowed_hosts_option = "--dashboard-allowed-hosts";
+  // For a cluster on one machine: returns the workers that a debugger holds, about once per heartbeat. They are not lost
+  // because they are silent, and neither is any peer after this process was paused.
+  std::function<std::vector<std::string>()> paused_workers;
 };
 
 class Server {

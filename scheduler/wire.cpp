@@ -221,6 +221,8 @@ Event event_of(v1::WorkerExit&& exit) {
   for (const auto task : exit.running()) event.running.push_back(TaskId{task});
   event.asked_to_leave = exit.asked_to_leave();
   event.reason = std::move(*exit.mutable_reason());
+  event.stack = std::move(*exit.mutable_stack());
+  event.stack_follows = exit.stack_follows();
   return event;
 }
 

@@ -13,6 +13,9 @@ penstock_library(penstock_worker
   task_threads.cpp
   wire.cpp
   worker.cpp
+  crash/crash_handler.cpp
+  crash/crash_text.cpp
+  crash/symbols.cpp
   supervisor/child_process.cpp
   supervisor/launched.cpp
   supervisor/launcher.cpp

@@ -11,6 +11,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
+#include "worker/crash/crash_handler.hpp"
 #include "worker/system/library_threads.hpp"
 #include "worker/task_threads.hpp"
 #include "worker/values/input_assembler.hpp"
@@ -130,6 +131,7 @@ class Executor::Thread final : public detail::TaskHost {
 };
 
 void Executor::Thread::run() {
+  const CrashStack crash_stack(number_);
   Driver& driver = *threads_.driver;
   detail::TaskContext& context = detail::task_context();
   context.worker = threads_.cluster.worker;

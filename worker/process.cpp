@@ -19,6 +19,7 @@
 #include <penstock/worker.hpp>
 
 #include "proto/descriptors.hpp"
+#include "worker/crash/crash_handler.hpp"
 #include "worker/log.hpp"
 #include "worker/process_end.hpp"
 #include "worker/supervisor/launched.hpp"
@@ -123,6 +124,7 @@ void run_worker_process() {
   }
   const WorkerParts parts = parts_of(*environment);
   guard_process(environment->supervisor, parts.black_box);
+  if (parts.black_box && parts.black_box->crash() != nullptr) record_crashes(*parts.black_box->crash());
   // Never destroyed, because the signal thread may use it until the process ends.
   auto* worker = new Worker(WorkerOptions{.scheduler = settings.scheduler,
                                           .name = settings.name,

@@ -24,6 +24,7 @@ class InFlight {
   static constexpr std::size_t kLeast = 16;
   static constexpr std::size_t kMost = 16'384;
   static constexpr std::size_t kPerThread = 8;
+  static constexpr std::size_t kLargestBatch = 1 << 20;
   static constexpr Duration kCovered = std::chrono::milliseconds(80);  // of work per thread
   static constexpr double kCoveredBytes = 4 << 20;  // for each thread; more would only push elements out of the caches
   static constexpr Duration kVeryShort = std::chrono::microseconds(5);
@@ -37,6 +38,13 @@ class InFlight {
   // Sets an upper bound for both kinds of limits.
   void set_most(std::size_t elements) {
     most_ = std::min(most_, elements);
+    adapt();
+  }
+
+  // Makes room for two batches for each thread, and for one that is being filled.
+  void fit_batches(std::size_t size, unsigned threads) {
+    batch_ += std::min(size, kLargestBatch);
+    threads_ = std::max(threads, 1u);
     adapt();
   }
 
@@ -91,15 +99,17 @@ class InFlight {
 
   std::size_t wanted() const {
     if (limits_.elements != 0) return limits_.elements;
-    if (!measured_) return kLeast * 4;
+    const std::size_t for_batches = batch_ * (2 * threads_ + 1);
+    if (!measured_) return std::max(kLeast * 4, for_batches);
     const auto run = std::max<Duration::rep>(mean_run_.count(), 1);
     const auto covering = std::min(static_cast<std::size_t>(kCovered.count() / run),
                                    static_cast<std::size_t>(kCoveredBytes / std::max(mean_bytes_, 1.0)));
-    return std::clamp(threads_ * (kPerThread + covering), kLeast, kMost);
+    return std::max(std::clamp(threads_ * (kPerThread + covering), kLeast, kMost), for_batches);
   }
 
   InFlightLimits limits_;
   std::size_t most_ = std::numeric_limits<std::size_t>::max();
+  std::size_t batch_ = 0;  // the sizes of all map_batches() together
   std::size_t capacity_ = 0;
   std::size_t elements_ = 0;
   std::size_t bytes_ = 0;

@@ -1,6 +1,9 @@
 // Client::local(): starts a scheduler in this process, and workers in threads or in further processes of this program.
 #include <unistd.h>
 
+#include <cstdlib>
+#include <string_view>
+
 #include "client/connect.hpp"
 #include "client/local/init.hpp"
 #include "penstock/client.hpp"
@@ -22,7 +25,34 @@
 namespace penstock {
 namespace {
 
+// Finds the worker processes to which a debugger is attached. Thread-safe.
+class DebuggedWorkers {
+ public:
+  void add(const std::shared_ptr<worker::Supervisor>& supervisor) {
+    const detail::MutexLock lock(mutex_);
+    supervisors_.push_back(supervisor.get());
+  }
+  // Call it before the supervisors are destroyed.
+  void clear() {
+    const detail::MutexLock lock(mutex_);
+    supervisors_.clear();
+  }
+  std::vector<std::string> names() {
+    std::vector<std::string> names;
+    const detail::MutexLock lock(mutex_);
+    for (const worker::Supervisor* supervisor : supervisors_) {
+      if (worker::is_traced(supervisor->child())) names.push_back(supervisor->name());
+    }
+    return names;
+  }
+
+ private:
+  detail::Mutex mutex_;
+  std::vector<const worker::Supervisor*> supervisors_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
 struct LocalCluster {
+  const std::shared_ptr<DebuggedWorkers> debugged = std::make_shared<DebuggedWorkers>();
   std::shared_ptr<scheduler::Server> server;
   std::vector<std::unique_ptr<Worker>> workers;
   std::vector<std::shared_ptr<worker::Supervisor>> supervisors;
@@ -37,6 +67,7 @@ struct LocalCluster {
     // Before the pointers are reset, so that ~RetireAtExit() can wait too.
     for (auto& each : supervisors) each->wait();
     if (launcher) launcher->stop();
+    debugged->clear();
     supervisors.clear();
     server.reset();
   }
@@ -88,6 +119,7 @@ void add_process_worker(LocalCluster& cluster, const LocalOptions& options, cons
   with.settings.max_value_bytes = worker::default_value_bytes(0, options.workers);
   auto supervisor = std::make_shared<worker::Supervisor>(std::move(with));
   supervisor->start();
+  cluster.debugged->add(supervisor);
   cluster.supervisors.push_back(std::move(supervisor));
 }
 
@@ -147,7 +179,8 @@ void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std:
   cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
 }
 
-std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token) {
+std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token,
+                                                const std::shared_ptr<DebuggedWorkers>& debugged) {
   scheduler::ServerOptions server;
   server.port = 0;
   server.dashboard = options.dashboard;
@@ -167,6 +200,8 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, con
     server.address = "0.0.0.0";
     server.core.no_worker_timeout = {};  // the next worker may wait in the engine's queue for any time
     server.core.advice.no_worker = "The workers start through `" + options.through + "`: see the log for its output";
+  } else {
+    server.paused_workers = [debugged] { return debugged->names(); };
   }
   auto started = scheduler::Server::start(std::move(server));
   if (!started.ok()) throw Error("Client::local(): " + std::string(started.status().message()));
@@ -176,6 +211,12 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, con
 }  // namespace
 
 Client Client::local(LocalOptions options) {
+  // Other values are numbers for penstock-worker.
+  if (const char* const workers = std::getenv("PENSTOCK_WORKERS");
+      workers != nullptr && workers == std::string_view("threads")) {
+    options.mode = Workers::kThreads;
+    options.through.clear();
+  }
   const bool processes = options.mode == Workers::kProcesses;
   if (processes && !local::initialised()) {
     throw Error(
@@ -200,7 +241,7 @@ Client Client::local(LocalOptions options) {
     throw Error("LocalOptions::resources: " + std::string(resources.status().message()));
   }
   auto cluster = std::make_shared<LocalCluster>();
-  cluster->server = start_server(options, connection.token);
+  cluster->server = start_server(options, connection.token, cluster->debugged);
   if (has_engine) add_launcher(*cluster, options, connection.token);
   for (unsigned number = 1; !has_engine && number <= options.workers; ++number) {
     processes ? add_process_worker(*cluster, options, connection.token, number)

@@ -145,7 +145,14 @@ const char* Gather::why_no_retry() const {
 
 void Gather::fail(const Ticket& ticket, Delivery& delivery) {
   const auto& element = ticket.origin().element;
-  give_up(std::current_exception(), element ? *element : std::any(), delivery);
+  std::string node;
+  try {
+    throw;
+  } catch (const TaskError& error) {
+    node = error.node();
+  } catch (...) {  // it names no node
+  }
+  give_up(std::current_exception(), element ? *element : std::any(), delivery, std::move(node));
 }
 
 void Gather::wants_elements() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core/run_length.hpp"
+#include "client/streams/remote_batches.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/fork.hpp"
@@ -143,6 +144,12 @@ RemoteStream RemoteStream::add_map(Stage named) const {
   return mapped;
 }
 
+RemoteStream RemoteStream::add_map_batches(const StageSpec& function, const BatchOptions& options) const {
+  check_batch_options(options);
+  gate_->fit_batches(options.size);
+  return after(futures().attach<RemoteBatchNode>(port_, gate_, stage_of(function), client_->options(), options));
+}
+
 RemoteStream RemoteStream::add_filter(const char* kind, const StageSpec& predicate) const {
   RemoteStream filtered = add_map(kind, predicate);
   filtered.drops_ = true;
@@ -167,13 +174,14 @@ void RemoteStream::reset_state(std::string state) const {
 void RemoteStream::set_options(TaskOptions options) const {
   const auto pinned = pin();
   auto* const map = dynamic_cast<RemoteMapNode*>(pinned.get());
-  if (map == nullptr) {
+  auto* const batches = dynamic_cast<RemoteBatchNode*>(pinned.get());
+  if (map == nullptr && batches == nullptr) {
     throw Error("with(): the node '" + name() +
                 "' runs no function, so it has no tasks: call with() directly after a map, starmap, filter or remove");
   }
   if (!options.worker.empty()) gate_->fit_one_worker();
   gate_->flush();
-  map->set_options(std::move(options));
+  map != nullptr ? map->set_options(std::move(options)) : batches->set_options(std::move(options));
 }
 
 void RemoteStream::set_max_in_flight(Size n) const { gate_->set_max_in_flight(n.at_least(1, "buffer(): n")); }

@@ -111,6 +111,13 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     adapt();
   }
 
+  void fit_batches(std::size_t size) override {
+    const unsigned threads = port_->threads();
+    const MutexLock lock(mutex_);
+    in_flight_.fit_batches(size, threads);
+    adapt();
+  }
+
   std::size_t in_flight() const override {
     const MutexLock lock(mutex_);
     return in_flight_.elements() - freed_;

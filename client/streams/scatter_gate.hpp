@@ -74,6 +74,8 @@ class ScatterGate : public SlotOwner {
   virtual void set_max_in_flight(std::size_t elements) = 0;
   // Lowers the limit to what one worker can queue, for tasks that only one worker may run.
   virtual void fit_one_worker() = 0;
+  // Raises the adaptive limit, so that every thread can get batches of this size.
+  virtual void fit_batches(std::size_t size) = 0;
   virtual std::size_t in_flight() const = 0;
   virtual InFlightReport report() = 0;
   virtual std::size_t capacity() const = 0;

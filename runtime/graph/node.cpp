@@ -161,6 +161,10 @@ void NodeBase::handle_error(std::exception_ptr error, Delivery& delivery) {
 }
 
 void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& delivery) {
+  give_up(std::move(error), std::move(element), delivery, "");
+}
+
+void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& delivery, std::string node) {
   if (meter() != nullptr) meter()->failed(error);
   if (is_outage(error)) {
     delivery.token().mark_not_done();
@@ -173,15 +177,15 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
     case ErrorPolicy::Kind::kSkip:
       return;
     case ErrorPolicy::Kind::kDeadLetter:
-      return send_dead_letter(std::move(error), std::move(element), delivery);
+      return send_dead_letter({std::move(error), node.empty() ? name() : std::move(node), std::move(element)},
+                              delivery);
   }
 }
 
-void NodeBase::send_dead_letter(std::exception_ptr error, std::any element, Delivery& delivery) {
+void NodeBase::send_dead_letter(Failure failure, Delivery& delivery) {
   Inlet<Failure>* const inlet = dead_letter();
   const bool destroyed = inlet == nullptr;
-  if (destroyed || leads_back(inlet->node())) return delivery.fail(std::move(error));
-  Failure failure{std::move(error), name(), std::move(element)};
+  if (destroyed || leads_back(inlet->node())) return delivery.fail(std::move(failure.error));
   if (care_.load()->closes_cycle) {
     return push_in_next_round(*inlet, &failure, true, kElementCalls<Failure>, delivery);
   }

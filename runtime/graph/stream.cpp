@@ -226,6 +226,12 @@ ErrorPolicy ErrorPolicy::dead_letter(const Stream<Failure>& errors) {
   return policy;
 }
 
+ErrorPolicy ErrorPolicy::dead_letter_each(std::function<Stream<Failure>()> make_errors) {
+  ErrorPolicy policy(Kind::kDeadLetter);
+  policy.attach_ = [make = std::move(make_errors)](const NodeHandle& handle) { dead_letter(make()).attach_(handle); };
+  return policy;
+}
+
 void NodeHandle::drain() const {
   Loop* loop = life_->loop();
   if (loop != nullptr && loop->on_loop_thread()) {

@@ -14,9 +14,15 @@
 
 namespace penstock::detail {
 
-TextFile::TextFile(std::string path, bool truncate)
-    : path_(std::move(path)),
+TextFile::TextFile(std::string path, bool truncate, const char* kind)
+    : kind_(kind),
+      path_(std::move(path)),
       file_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (truncate ? O_TRUNC : 0), 0666)) {
+  if (file_ < 0) throw Error(cannot("open"));
+}
+
+TextFile::TextFile(const char* kind)
+    : kind_(kind), path_("-"), file_(::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)) {
   if (file_ < 0) throw Error(cannot("open"));
 }
 
@@ -78,7 +84,7 @@ void TextFile::take_back(std::size_t bytes) {
 
 std::string TextFile::cannot(const char* what) const {
   const std::string reason = std::generic_category().message(errno);
-  return "sink_to_textfile(): cannot " + std::string(what) + " '" + path_ + "': " + reason;
+  return std::string(kind_) + "(): cannot " + what + " '" + path_ + "': " + reason;
 }
 
 }  // namespace penstock::detail

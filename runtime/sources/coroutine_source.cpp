@@ -53,12 +53,14 @@ CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Option
       finite_(options.finite),
       winds_down_(options.winds_down),
       on_start_(options.on_start),
-      on_stop_(options.on_stop) {
+      on_stop_(options.on_stop),
+      is_ending_(std::make_shared<std::atomic<bool>>(false)) {
   if (options.loop) need_loop(options.loop);
 }
 
 void CoroutineNode::start_source() {
   if (on_start_) on_start_();
+  has_failed_ = false;
   wanted_ = true;
   if (!outlet().downstreams().anybody_listens()) return stop_source();
   need_loop({}).post(
@@ -197,20 +199,26 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
   const Delivery closing = std::move(closing_);
   running_ = false;
   if (std::exchange(finishing_, false) || stopped_ || life()->closed()) {
-    if (error && !is_abort(error)) report(std::move(error));
+    if (error && !is_abort(error)) {
+      has_failed_ = true;
+      report(std::move(error));
+    }
     if (end_ && !life()->destroyed()) outlet().end_down(*end_);
     end_.reset();
     if (wanted_ && !life()->destroyed()) begin(std::move(flight));  // restarted in the meantime
     return;
   }
+  (error ? has_failed_ : *is_ending_) = true;
   wanted_ = false;
   if (error) return report(std::move(error));
   outlet().close();
   Delivery delivery;
   outlet().end_down(delivery);
-  std::move(delivery).finish([graph = graph(), flight = std::move(flight)](std::exception_ptr failed) {
-    if (failed) graph->report(std::move(failed));
-  });
+  std::move(delivery).finish(
+      [graph = graph(), flight = std::move(flight), is_ending = is_ending_](std::exception_ptr failed) {
+        if (failed) graph->report(std::move(failed));
+        *is_ending = false;
+      });
 }
 
 void CoroutineNode::delivered() {

@@ -12,12 +12,6 @@
 namespace penstock::detail {
 namespace {
 
-[[noreturn]] void throw_file_error(const char* what, const std::string& path, int reason) {
-  throw Error("from_textfile(): cannot " + std::string(what) + " '" + path + "': " +
-              (reason == ESPIPE ? "it is not a regular file; use from_process({\"cat\", path}) instead"
-                                : std::generic_category().message(reason)));
-}
-
 FileStatus to_file_status(const struct stat& status) {
   return {{status.st_dev, status.st_ino},
           static_cast<std::uint64_t>(status.st_size),
@@ -26,6 +20,12 @@ FileStatus to_file_status(const struct stat& status) {
 }
 
 }  // namespace
+
+void throw_file_error(const char* what, const std::string& path, int reason) {
+  throw FileError("cannot " + std::string(what) + " '" + path + "': " +
+                  (reason == ESPIPE ? "it is not a regular file; use from_process({\"cat\", path}) instead"
+                                    : std::generic_category().message(reason)));
+}
 
 std::optional<FileStatus> FileStatus::of(const std::filesystem::path& path) {
   struct stat status {};

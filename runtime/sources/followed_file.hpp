@@ -14,7 +14,16 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/error.hpp"
+
 namespace penstock::detail {
+
+// A file cannot be opened or read. The source adds its name to the message.
+class FileError : public Error {
+ public:
+  using Error::Error;
+};
+[[noreturn]] void throw_file_error(const char* what, const std::string& path, int reason);
 
 struct FileStatus {
   // Returns nothing if the path leads to no regular file.
@@ -26,7 +35,7 @@ struct FileStatus {
   bool deleted = false;
 };
 
-// Not thread-safe. Throws Error with the path and the reason.
+// Not thread-safe. Throws FileError with the path and the reason.
 class FollowedFile {
  public:
   static constexpr std::size_t kChunkBytes = std::size_t{64} << 10;

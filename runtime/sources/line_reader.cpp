@@ -11,7 +11,7 @@ LineReader::LineReader(const LineFormat& format)
   if (!format.delimiter) decoder_.emplace();
 }
 
-void LineReader::skip_lines(FollowedFile& file, std::uint64_t size) {
+bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
   file.go_to(0);
   if (size > kLookBackBytes + TextDecoder::kStartBytes) {
     if (decoder_) {
@@ -29,6 +29,7 @@ void LineReader::skip_lines(FollowedFile& file, std::uint64_t size) {
     drop_lines();
   }
   only_skipped_ = true;
+  return true;
 }
 
 void LineReader::append(std::string_view bytes) {
@@ -42,9 +43,11 @@ void LineReader::end() {
   ending_ = true;
 }
 
-std::optional<std::string> LineReader::next() {
-  if (auto line = splitter_.next()) return line;
-  return std::exchange(ending_, false) ? splitter_.rest() : std::nullopt;
+bool LineReader::next(void* element) {
+  std::optional<std::string> line = splitter_.next();
+  if (!line && std::exchange(ending_, false)) line = splitter_.rest();
+  if (line && element != nullptr) *static_cast<std::string*>(element) = std::move(*line);
+  return line.has_value();
 }
 
 void LineReader::drop_lines() {

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/line_splitter.hpp"
+#include "runtime/sources/file_parser.hpp"
 #include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text_decoder.hpp"
 
@@ -19,10 +20,10 @@ struct LineFormat {
   Size max_line_bytes;
 };
 
-// Call next() after each append() and after end(), until it returns nothing. Not thread-safe.
-class LineReader {
+// Its elements are of type std::string.
+class LineReader final : public FileParser {
  public:
-  // skip_lines() looks this far back for the start of an unfinished line. It skips a longer line too.
+  // skip_to() looks this far back for the start of an unfinished line. It skips a longer line too.
   static constexpr std::size_t kLookBackBytes = std::size_t{1} << 20;
 
   // Throws Error if the format is invalid.
@@ -30,13 +31,12 @@ class LineReader {
 
   // Moves the file to the position `size`. If that is in the middle of a line, the reader
   // keeps the start of the line, and returns the whole line once the writer has continued it.
-  void skip_lines(FollowedFile& file, std::uint64_t size);
+  bool skip_to(FollowedFile& file, std::uint64_t size) override;
 
-  void append(std::string_view bytes);
-  // Makes next() return the unfinished last line too.
-  void end();
-  // Returns the next line, or nothing if more bytes are needed. Throws Error once for each line that is too long.
-  std::optional<std::string> next();
+  void append(std::string_view bytes) override;
+  void end() override;
+  // Throws Error once for each line that is too long.
+  bool next(void* element) override;
 
  private:
   void drop_lines();
@@ -44,7 +44,7 @@ class LineReader {
   std::optional<TextDecoder> decoder_;
   LineSplitter splitter_;
   bool ending_ = false;
-  bool only_skipped_ = false;  // whether all bytes came from skip_lines()
+  bool only_skipped_ = false;  // whether all bytes came from skip_to()
 };
 
 }  // namespace penstock::detail

@@ -10,9 +10,9 @@
 
 namespace penstock::detail {
 
-Tail::Tail(const std::filesystem::path& path, LineFormat format, Duration poll_interval, bool from_end)
-    : format_(std::move(format)), poll_interval_(poll_interval), rotations_(path, poll_interval) {
-  if (from_end) skipped_ = FileStatus::of(path);
+Tail::Tail(const FileSetup& setup)
+    : setup_(setup), poll_interval_(setup.poll_interval), rotations_(setup.path, poll_interval_) {
+  if (setup.from_end) skipped_ = FileStatus::of(setup.path);
   look();
   try {
     if (!waiting_.empty()) begin_next();
@@ -21,7 +21,7 @@ Tail::Tail(const std::filesystem::path& path, LineFormat format, Duration poll_i
   }
 }
 
-std::optional<std::string> Tail::next() {
+bool Tail::next(void* element) {
   if (missed_ > 0) {
     report_gap("lost the lines of " + std::to_string(missed_) + (missed_ == 1 ? " file that was" : " files that were") +
                " deleted, moved to another folder or unreadable after a rotation; keep rotated files longer");
@@ -35,8 +35,14 @@ std::optional<std::string> Tail::next() {
     errors_.pop_front();
     std::rethrow_exception(error);
   }
-  if (!complaint_.empty() && !std::exchange(complained_, true)) throw Error(complaint_);
-  return lines_ ? lines_->next() : std::nullopt;
+  if (!complaint_.empty() && !std::exchange(complained_, true)) throw FileError(complaint_);
+  return lines_ && lines_->next(element);
+}
+
+void Tail::pause() {
+  if (!current_) return;
+  lines_ = current_->lines;
+  lines_->pause();
 }
 
 std::optional<Duration> Tail::read(TimePoint now) {
@@ -154,7 +160,7 @@ void Tail::continue_after_truncation(bool caught_up) {
     report_gap("may have lost lines, because the file was truncated and its copy is unreadable; compress copies later");
   } else if (parts.empty()) {
     log(LogLevel::kWarning, "stream",
-        format_.subject + ": the file was truncated; lines that were written just before may be lost");
+        setup_.subject() + ": the file was truncated; lines that were written just before may be lost");
   }
   if (!current_->is_copy) {
     if (!parts.empty() && file->position() > 0) parts.front().file->go_to(file->position());
@@ -200,8 +206,8 @@ void Tail::begin_next() {
     part = std::move(*known);
     rotated_.erase(known);
   } else {
-    part.lines = std::make_shared<LineReader>(format_);
-    if (skipped_ && skipped_->id == id) part.lines->skip_lines(*part.file, skipped_->size);
+    part.lines = std::make_shared<FileContent>(setup_);
+    if (skipped_ && skipped_->id == id) part.lines->skip_to(*part.file, skipped_->size);
   }
   waiting_.pop_front();
   current_ = std::move(part);
@@ -215,7 +221,7 @@ void Tail::end_lines(const Part& part) {
 }
 
 void Tail::report_gap(const std::string& text) {
-  errors_.push_back(std::make_exception_ptr(Unavailable(format_.subject + ": " + text)));
+  errors_.push_back(std::make_exception_ptr(Unavailable(setup_.subject() + ": " + text)));
 }
 
 }  // namespace penstock::detail

@@ -1,4 +1,4 @@
-// The lines of a log that grows and is rotated.
+// The elements of a log that grows and is rotated.
 #pragma once
 
 #include <chrono>
@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "runtime/sources/line_reader.hpp"
+#include "runtime/sources/file_content.hpp"
 #include "runtime/sources/rotations.hpp"
 
 namespace penstock::detail {
@@ -18,7 +18,7 @@ namespace penstock::detail {
 // A file first waits for its turn, then is the current one, and then is rotated. A rotated file stays open for writers
 // that have not switched yet.
 //
-// Call next() until it returns nothing, then read(). Not thread-safe.
+// Call next() until it returns false, then read(). Not thread-safe.
 class Tail {
  public:
   static constexpr std::size_t kMaxWaiting = 64;  // open files; further ones are followed by name
@@ -30,12 +30,14 @@ class Tail {
   // After this time, it gets its turn even if the current one is still written.
   static constexpr Duration kLongestHandover = std::chrono::seconds{5};
 
-  // Opens the file if it exists. Errors are left to next().
-  Tail(const std::filesystem::path& path, LineFormat format, Duration poll_interval, bool from_end);
+  // Opens the file if it exists. Errors are left to next(). `setup` must outlive it.
+  explicit Tail(const FileSetup& setup);
 
-  // Returns the next line that has been read. Throws each error that does not end the tail: Unavailable for lines that
-  // are lost, and Error for a line that is too long or a file that cannot be opened yet.
-  std::optional<std::string> next();
+  // Like FileParser::next(). Also throws each error that does not end the tail: Unavailable for lines that are lost, and
+  // FileError for a file that cannot be opened yet.
+  bool next(void* element);
+  // Call it if read() had nothing to do. See FileParser::pause().
+  void pause();
 
   // Reads one chunk or switches to the next file. If there is nothing to do, returns the longest time to wait for a
   // change. Throws Error if the newest file cannot be read.
@@ -50,8 +52,8 @@ class Tail {
  private:
   struct Part {
     std::shared_ptr<FollowedFile> file;
-    std::shared_ptr<LineReader> lines = {};  // null while the file waits
-    bool is_copy = false;                    // a copy does not grow
+    std::shared_ptr<FileContent> lines = {};  // null while the file waits
+    bool is_copy = false;                     // a copy does not grow
     TimePoint last_read = {};
     std::optional<TimePoint> at_end = {};  // the time of the last read, if that found nothing
   };
@@ -67,15 +69,15 @@ class Tail {
   void end_lines(const Part& part);
   void report_gap(const std::string& text);
 
-  const LineFormat format_;
+  const FileSetup& setup_;
   const Duration poll_interval_;
   Rotations rotations_;
   std::deque<Part> rotated_;
   std::optional<Part> current_;
   std::deque<Part> waiting_;
-  std::shared_ptr<LineReader> lines_;  // has the lines for next()
-  std::optional<TimePoint> handover_;  // since when a waiting file has content
-  std::optional<FileStatus> skipped_;  // the file whose existing lines are still to be skipped
+  std::shared_ptr<FileContent> lines_;  // has the lines for next()
+  std::optional<TimePoint> handover_;   // since when a waiting file has content
+  std::optional<FileStatus> skipped_;   // the file whose existing lines are still to be skipped
   std::deque<std::exception_ptr> errors_;
   std::size_t missed_ = 0;
   bool maybe_missed_ = false;

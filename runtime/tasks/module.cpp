@@ -31,7 +31,7 @@ bool holds(const dl_phdr_info& info, std::uintptr_t address, std::uint32_t flags
 std::size_t align_up(std::size_t size, std::size_t alignment) { return (size + alignment - 1) / alignment * alignment; }
 
 // Finds the build-id among the notes of one segment.
-std::string build_id_in(const char* notes, std::size_t size, std::size_t alignment) {
+std::string_view build_id_in(const char* notes, std::size_t size, std::size_t alignment) {
   while (size >= sizeof(ElfW(Nhdr))) {
     ElfW(Nhdr) header;
     std::memcpy(&header, notes, sizeof header);
@@ -40,7 +40,7 @@ std::string build_id_in(const char* notes, std::size_t size, std::size_t alignme
     const std::size_t next = align_up(id_at + header.n_descsz, alignment);
     if (id_at + header.n_descsz > size) return {};
     if (header.n_type == NT_GNU_BUILD_ID && header.n_namesz == 4 && std::memcmp(notes + name_at, "GNU", 4) == 0) {
-      return std::string(notes + id_at, header.n_descsz);
+      return {notes + id_at, header.n_descsz};
     }
     if (next >= size) return {};
     notes += next;
@@ -49,12 +49,12 @@ std::string build_id_in(const char* notes, std::size_t size, std::size_t alignme
   return {};
 }
 
-std::string build_id_of(const dl_phdr_info& info) {
+std::string_view build_id_of(const dl_phdr_info& info) {
   for (int i = 0; i < info.dlpi_phnum; ++i) {
     const ElfW(Phdr)& segment = info.dlpi_phdr[i];
     if (segment.p_type != PT_NOTE) continue;
     const auto* notes = reinterpret_cast<const char*>(info.dlpi_addr + segment.p_vaddr);
-    std::string id = build_id_in(notes, segment.p_memsz, segment.p_align == 8 ? 8 : 4);
+    std::string_view id = build_id_in(notes, segment.p_memsz, segment.p_align == 8 ? 8 : 4);
     if (id.empty()) id = build_id_in(notes, segment.p_memsz, 4);  // mold puts notes of both alignments into one segment
     if (!id.empty()) return id;
   }
@@ -155,6 +155,16 @@ const void* find_address(const std::string& build_id, std::uint64_t offset) {
 }
 
 }  // namespace
+
+std::optional<ModuleView> view_module_of(std::uintptr_t address) {
+  std::optional<ModuleView> found;
+  for_each_module([&](const dl_phdr_info& info) {
+    if (holds(info, address, 0))
+      found = {build_id_of(info), info.dlpi_name != nullptr ? info.dlpi_name : "", info.dlpi_addr};
+    return found.has_value();
+  });
+  return found;
+}
 
 std::optional<LoadedModule> module_of(const void* address) {
   std::optional<LoadedModule> module;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "penstock/detail/tasks/batch_task.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/registration.hpp"
@@ -240,6 +241,19 @@ class MeteredRun {
   bool finished_ = false;
 };
 
+constinit thread_local const std::string* function_of_thread = nullptr;
+
+class RunningFunction {
+ public:
+  explicit RunningFunction(const std::string& name) : before_(std::exchange(function_of_thread, &name)) {}
+  ~RunningFunction() { function_of_thread = before_; }
+  RunningFunction(const RunningFunction&) = delete;
+  RunningFunction& operator=(const RunningFunction&) = delete;
+
+ private:
+  const std::string* const before_;
+};
+
 // The input could not be decoded. This is not a failure of the user's function.
 TaskFailure bad_input(const std::string& function, std::string_view why) {
   return {false, false, "", bad_arguments(function, why), function};
@@ -311,8 +325,9 @@ absl::StatusOr<BoundPlan> BoundPlan::bind(std::span<const Stage> stages) {
 
 std::optional<TaskFailure> BoundPlan::run(Decoder input, StageMeter* meter,
                                           absl::FunctionRef<void(const TaskEntry&, const Value&)> encode) const {
+  const RunningFunction running(steps_.front().function);
+  const std::string*& function = function_of_thread;
   Value value;
-  const std::string* function = &steps_.front().function;
   try {
     steps_.front().entry->decode(input, value);
     const std::string error = input.error();
@@ -383,5 +398,19 @@ std::string module_of_name(std::string_view name) { return std::string(kNamedTas
 void note_batch(std::size_t elements, std::size_t failures) {
   if (StageMeter* const meter = task_context().meter) meter->took(elements, failures);
 }
+
+void rethrow_unless_divisible(std::size_t elements) {
+  try {
+    throw;
+  } catch (const MissingSharedValue&) {
+    throw;
+  } catch (...) {
+    if (elements > 1 && !is_outage(std::current_exception())) return;
+    note_batch(elements, elements);
+    throw;
+  }
+}
+
+const std::string* running_function() { return function_of_thread; }
 
 }  // namespace penstock::detail

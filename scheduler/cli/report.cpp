@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <vector>
 
@@ -94,6 +95,27 @@ std::string age_of(const json& error, const json& status) {
   return age(status["at"].get<double>() - error["at"].get<double>());
 }
 
+// The stack in the text of a lost worker, or an empty text.
+std::string stack_of(const json& error) {
+  const std::string text = error["kind"] == "worker_lost" ? error["text"] : "";
+  const std::size_t begin = text.find("\nCrash ");
+  const std::size_t end = text.find("\nLast lines of its output:");
+  return begin < end ? clean(text.substr(begin + 1, end - begin - 1), "\n") : "";
+}
+
+// Shows each stack once.
+std::string stacks(const json& status) {
+  const json& all = status["errors"];
+  std::set<std::string> shown;
+  std::string out;
+  for (auto error = all.rbegin(); error != all.rend(); ++error) {
+    const std::string stack = stack_of(*error);
+    if (!stack.empty() && shown.insert(stack).second)
+      out += fmt::format("\nError {}: {}\n", (*error)["id"].dump(), stack);
+  }
+  return out;
+}
+
 // Errors that would look the same share the row of the newest one.
 std::string task_errors(const json& status) {
   std::vector<Row> rows = {{">ID", ">AGO", ">COUNT", "TASK", "TYPE", "TEXT"}};
@@ -160,7 +182,7 @@ std::string workers(const json& overview) {
 }
 
 std::string errors(const json& status) {
-  const std::string of_tasks = task_errors(status);
+  const std::string of_tasks = task_errors(status) + stacks(status);
   const std::string of_nodes = node_errors(status);
   if (of_tasks.empty() && of_nodes.empty()) return "No task has failed.\n";
   return of_tasks + (of_tasks.empty() || of_nodes.empty() ? "" : "\n") + of_nodes;

@@ -23,6 +23,10 @@ class PresumedRunning {
   std::size_t left_;
 };
 
+// How long the tasks of a worker that has crashed wait for its stack.
+constexpr std::chrono::seconds kStackTimeout{10};
+constexpr std::size_t kLongestStack = 4096;
+
 bool names(const WorkerExited& report, TaskId id) {
   return !report.asked_to_leave && std::binary_search(report.running.begin(), report.running.end(), id);
 }
@@ -32,9 +36,11 @@ bool names(const WorkerExited& report, TaskId id) {
 void Core::State::on(WorkerExited& event) {
   std::sort(event.running.begin(), event.running.end());
   event.last_lines = last_part(event.last_lines);
+  event.stack = shortened(event.stack, kLongestStack);
   // The worker has left in good order, but not because a user wanted that.
   if (event.asked_to_leave && !event.reason.empty()) return note_exit(event.name, now, &event);
   if (LostWorker* lost = find_lost(event.name)) {
+    if (event.stack_follows) return wait_for_stack(*lost, std::move(event));
     settle(*lost, &event);
     dispatch_all();
     return;
@@ -65,6 +71,8 @@ void Core::State::lose_worker(Worker& worker, std::string_view why) {
   const bool fresh_report = worker.exit_report && now - worker.exit_reported <= options.silence + options.heartbeat;
   if (worker.leaving) {
     settle_leaving(worker);
+  } else if (fresh_report && worker.exit_report->stack_follows) {
+    wait_for_stack(suspect(worker), *std::move(worker.exit_report));
   } else if (fresh_report) {
     settle_with_report(worker, *worker.exit_report);
   } else if (worker.supervised) {
@@ -118,7 +126,7 @@ void Core::State::settle_without_report(Worker& worker) {
   }
 }
 
-void Core::State::suspect(Worker& worker) {
+LostWorker& Core::State::suspect(Worker& worker) {
   while (lost_workers.size() >= options.max_workers) settle(lost_workers.begin()->second, nullptr);
   LostWorker& lost = lost_workers[{worker.name, ++losses}];
   lost.name = worker.name;
@@ -138,6 +146,13 @@ void Core::State::suspect(Worker& worker) {
     ++task->plan->waiting;
     lost.suspects.push_back(*task);
   }
+  return lost;
+}
+
+void Core::State::wait_for_stack(LostWorker& lost, WorkerExited report) {
+  deadlines.cancel(lost.deadline);
+  lost.deadline = deadlines.add(now + kStackTimeout, ExitReportOverdue{&lost});
+  lost.first_report = std::move(report);
 }
 
 void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
@@ -190,7 +205,7 @@ void Core::State::note_exit(const std::string& worker, TimePoint at, const Worke
       if (const Task* const task = tasks.find(id)) ++running[{*task->plan->label, task->lane->client->name}];
     }
     for (const auto& [task, number] : running) exit.running.push_back({task.first, task.second, number});
-    exit.output = report->last_lines;
+    exit.output = report->last_lines + report->stack;
   }
   const auto successor = workers_by_name.find(worker);
   if (successor != workers_by_name.end()) exit.back = std::max(successor->second->joined - at, Duration{0});

@@ -116,7 +116,8 @@ struct Core::State {
   void settle_leaving(Worker& worker);
   void settle_with_report(Worker& worker, const WorkerExited& report);
   void settle_without_report(Worker& worker);
-  void suspect(Worker& worker);
+  LostWorker& suspect(Worker& worker);
+  void wait_for_stack(LostWorker& lost, WorkerExited report);
   void settle(LostWorker& lost, const WorkerExited* report);
   // Back to the queue, or the end of a task that was running on too many lost workers.
   void settle(Task& task, bool was_running, std::string_view worker, const WorkerExited* report);
@@ -193,6 +194,7 @@ struct Core::State {
   void lose_silent_launchers();
 
   // ---- ticks.cpp
+  void on(PeersPaused& event);
   void on(Tick& event);
   void on_due(HeartbeatDue);
   void on_due(LaneWaitOver due);

@@ -15,6 +15,15 @@ void Core::State::on(Tick&) {
   if (anything) dispatch_all();
 }
 
+void Core::State::on(PeersPaused& event) {
+  for (const std::string& name : event.workers) {
+    if (const auto worker = workers_by_name.find(name); worker != workers_by_name.end()) worker->second->heard = now;
+  }
+  if (!event.all) return;
+  workers.for_each([&](Worker& worker) { worker.heard = now; });
+  clients.for_each([&](Client& client) { client.heard = now; });
+}
+
 void Core::State::on_due(HeartbeatDue) {
   // Counts from now instead of the deadline, so that one heartbeat follows a long pause.
   deadlines.add(now + options.heartbeat, HeartbeatDue{});
@@ -28,7 +37,7 @@ void Core::State::on_due(HeartbeatDue) {
 }
 
 void Core::State::on_due(ExitReportOverdue due) {
-  settle(*due.lost, nullptr);
+  settle(*due.lost, due.lost->first_report ? &*due.lost->first_report : nullptr);
   dispatch_all();
 }
 

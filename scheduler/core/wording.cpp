@@ -175,6 +175,7 @@ std::string worker_lost_text(std::string_view worker, const Plan& plan, bool was
   }
   if (report == nullptr) return text;
   if (report->signal == kIllegalInstruction) text += ". The program may have been built for a newer CPU";
+  if (!report->stack.empty()) text += "\n" + report->stack;
   if (!report->last_lines.empty()) text += "\nLast lines of its output:\n" + report->last_lines;
   return text;
 }

@@ -88,6 +88,7 @@ struct LostWorker {
   TaskList suspects;             // in the order of dispatch
   std::vector<TaskId> requeued;  // its other tasks, which were put back into their queues
   Deadlines::Key deadline;
+  std::optional<WorkerExited> first_report;  // while the one with the stack is awaited
 };
 
 }  // namespace penstock::scheduler

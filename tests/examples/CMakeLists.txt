@@ -1,5 +1,6 @@
 # Runs every example program. five_ways_test.cpp is a part of runtime_test.
 get_directory_property(examples DIRECTORY ${PROJECT_SOURCE_DIR}/examples BUILDSYSTEM_TARGETS)
+list(REMOVE_ITEM examples penstock_image_libraries example_images)  # the second one has debug information
 foreach(example IN LISTS examples)
   penstock_compile_quickly(${example} program_header)
 endforeach()
@@ -60,6 +61,15 @@ add_test(NAME example_blur_blurs_images
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blur_test.py $<TARGET_FILE:example_blur>)
 set_tests_properties(example_blur_blurs_images PROPERTIES LABELS integration TIMEOUT 60)
 penstock_sanitized_test(example_blur_blurs_images)
+foreach(application trips images)
+  if(TARGET example_${application})
+    add_test(NAME example_${application}_runs
+             COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${application}
+                     $<TARGET_FILE:example_${application}>)
+    set_tests_properties(example_${application}_runs PROPERTIES LABELS integration TIMEOUT 180)
+    penstock_sanitized_test(example_${application}_runs)
+  endif()
+endforeach()
 set(cluster --cluster $<TARGET_FILE:penstock-scheduler> $<TARGET_FILE:penstock-worker>)
 penstock_example_test(example_offloaded_runs example_offloaded
                       --expect "${ten}|${ten}" --takes 0.9 --lines-within 3.6)

@@ -45,6 +45,11 @@ target_link_libraries(ordinary_code PRIVATE penstock::penstock ${CMAKE_DL_LIBS})
 add_library(farewell_plugin MODULE farewell_plugin.cpp)
 add_dependencies(ordinary_code farewell_plugin)
 
+# With debug information, and so without the precompiled header.
+penstock_program(crashes crashes.cpp)
+target_compile_options(crashes PRIVATE -O0 -g1)
+target_link_libraries(crashes PRIVATE penstock::penstock)
+
 # penstock_cluster_test(CASE LABEL [SCRIPT])
 function(penstock_cluster_test case label)
   set(script cluster_test.py ${ARGN})
@@ -126,6 +131,16 @@ foreach(case
     leaves_no_process_behind_when_the_program_vanishes
     leaves_no_process_behind_after_giving_up_root)
   penstock_cluster_test(${case} integration ordinary_code_test.py)
+  set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
+endforeach()
+foreach(case
+    names_the_line_of_a_crash
+    names_the_function_of_a_crash_without_symbols
+    shows_a_crash_in_the_dashboard_and_a_terminal
+    dumps_the_core_of_a_crash
+    runs_in_one_process_that_may_be_paused
+    keeps_a_worker_that_a_debugger_has_paused)
+  penstock_cluster_test(${case} integration crash_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 penstock_cluster_test(reads_a_value_on_one_machine_and_from_others integration values_test.py)

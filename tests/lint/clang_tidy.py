@@ -22,6 +22,7 @@ from pathlib import Path
 import tools
 
 CONFIG = Path(__file__).resolve().with_name("clang-tidy.yaml")
+OPTIONAL = "examples/embed"  # it needs a library that Debian does not have
 MAX_JOBS = 8  # each needs up to 2 GB of memory
 FINDING = re.compile(r"^(?:(.+?):\d+:\d+: )?(warning|error): .*(?:\n(?!(?:.+?:\d+:\d+: )?(?:warning|error): ).*)*", re.M)
 
@@ -80,6 +81,9 @@ def units_of(build: Path, files: list[Path]) -> list[Unit]:
         sources -= set(unit.sources)
         if unit.sources:
             units.append(unit)
+    if any(source.parent.match(OPTIONAL) for source in sources):
+        print(f"not checked, because it is not built: {OPTIONAL}", flush=True)
+        sources, headers = ({file for file in each if not file.parent.match(OPTIONAL)} for each in (sources, headers))
     # Files outside of this build, such as benchmarks, get the options of all targets.
     general = [*all_flags, "-std=c++20"]
     units += [Unit([] if source.suffix == ".c" else general, [source]) for source in sorted(sources)]

@@ -3,7 +3,7 @@ penstock_test(nodes_test LABEL unit
   SOURCES
     accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
     delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp keyed_accumulate_test.cpp latest_test.cpp
-    map_test.cpp map_async_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
+    map_test.cpp map_async_test.cpp map_batches_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
     sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
     throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp
@@ -28,8 +28,15 @@ penstock_test(runtime_test LABEL unit
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(penstock_test_loops REQUIRED IMPORTED_TARGET libuv glib-2.0)
 penstock_test(runtime_integration_test LABEL integration BUSY
-  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp group_guard_test.cpp strand_test.cpp
+  SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp group_guard_test.cpp run_test.cpp strand_test.cpp
   LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)
+
+if(TARGET penstock::formats)
+  penstock_test(formats_test LABEL unit
+    SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/from_csv_test.cpp formats/json_test.cpp
+            formats/spellings_test.cpp formats/to_csv_test.cpp
+    LIBRARIES penstock::formats)
+endif()
 
 # Separate programs, because they replace operator new.
 penstock_test(allocation_test LABEL unit SOURCES allocation_test.cpp LIBRARIES penstock_runtime)

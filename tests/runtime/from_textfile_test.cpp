@@ -271,5 +271,13 @@ TEST(FromTextfileOnAThread, ReadsAMillionLines) {
   EXPECT_EQ(sum, 499'999'500'000);
 }
 
+TEST_F(FromTextfile, NamesTheComponentThatReadsACompressedFile) {
+  const std::string gzip("\x1F\x8B\x08 and more");
+  error_expected = "from_textfile('" + (folder / "file").string() +
+                   "'): the file is compressed. Link the program with penstock::formats to read it";
+  EXPECT_THAT(read(gzip), IsEmpty());
+  EXPECT_THAT(read(gzip, {.delimiter = "\n"}), ElementsAre(gzip));
+}
+
 }  // namespace
 }  // namespace penstock

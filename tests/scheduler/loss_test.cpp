@@ -175,6 +175,33 @@ TEST_F(Loss, UsesAReportThatCameFirst) {
   EXPECT_EQ(snapshot().waiting, 2u);
 }
 
+TEST_F(Loss, WaitsForTheStackOfACrashWhicheverComesFirst) {
+  for (const bool report_is_first : {false, true}) {
+    restart({.max_lost_workers = 1});
+    have_three_tasks_at_worker(true);
+    WorkerExited report{.name = "w1", .signal = 11, .running = {task_id(1)}, .stack_follows = true};
+    if (!report_is_first) worker_left(1);
+    handle(WorkerExited(report));
+    if (report_is_first) worker_left(1);
+    advance(3s);
+    taken();
+    report.stack_follows = false;
+    report.stack = "Crash in square";
+    handle(WorkerExited(report));
+    EXPECT_THAT(taken(), ElementsAre(HasSubstr("signal 11 (SIGSEGV)\\nCrash in square'")));
+    EXPECT_EQ(snapshot().exits.at(0).output, "Crash in square");
+  }
+}
+
+TEST_F(Loss, UsesTheFirstReportIfTheStackDoesNotCome) {
+  restart({.silence = 1h, .max_lost_workers = 1});
+  have_three_tasks_at_worker(true);
+  worker_left(1);
+  handle(WorkerExited{.name = "w1", .signal = 11, .running = {task_id(1)}, .stack_follows = true});
+  advance(10s);
+  EXPECT_EQ(snapshot().exits.at(0).reason, "signal 11 (SIGSEGV)");
+}
+
 TEST_F(Loss, IgnoresAReportThatIsTooOld) {
   have_three_tasks_at_worker(true);
   worker_exited("w1", 11, {});

@@ -38,7 +38,8 @@ def includes(path):
 # The folders of the sources, and the folders whose headers each may include.
 ROOMS = {
     "runtime/connectors": {"runtime/connectors", "runtime"},
-    "runtime": {"runtime"},  # without the connectors
+    "runtime/formats": {"runtime/formats", "runtime"},
+    "runtime": {"runtime"},  # without these two
     "proto": {"proto", "runtime"},  # the log
     "client": {"client", "runtime", "proto"},
     "scheduler": {"scheduler", "runtime", "proto"},
@@ -101,7 +102,7 @@ def check_cores_are_pure():
 def check_runtime_knows_no_network():
     for path in sources_of("runtime"):
         for header in includes(path):
-            if re.match(r"(grpc|google/protobuf|asio/ip|spdlog)", header) or header.endswith(".pb.h"):
+            if re.match(r"(grpc|google/protobuf|asio/ip|spdlog|simdjson|fast_float|zlib|zstd|iconv)", header) or header.endswith(".pb.h"):
                 breach(path, f"the runtime must not include {header}")
 
 
@@ -109,7 +110,7 @@ def check_public_headers_hide_heavy_libraries():
     for room in ROOMS:
         for path in sources(f"{room}/include"):
             for header in includes(path):
-                if header.startswith(("grpc", "google/", "spdlog", "boost/")) or header.endswith(".pb.h"):
+                if header.startswith(("grpc", "google/", "spdlog", "boost/", "simdjson")) or header.endswith(".pb.h"):
                     breach(path, f"a public header must not include {header}")
 
 

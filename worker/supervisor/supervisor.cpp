@@ -19,6 +19,7 @@
 #include "cluster.grpc.pb.h"
 #include "proto/link/channel.hpp"
 #include "proto/link/token.hpp"
+#include "worker/crash/crash_text.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
 #include "worker/process_end.hpp"
@@ -66,6 +67,12 @@ struct Supervisor::Life {
     // The program has not become a worker, or was built with an earlier version.
     if (death->exit_code == kExitRefused && !black_box.running().empty()) return std::nullopt;
     return death->exit_code;
+  }
+
+  // Returns a copy, because processes that the child has forked can still write to the black box.
+  std::unique_ptr<const CrashRecord> crash() const {
+    const CrashRecord& record = *black_box.crash();
+    return death->signal != 0 && record.signal != 0 && !killed ? std::make_unique<CrashRecord>(record) : nullptr;
   }
 
   ChildProcess process;
@@ -317,8 +324,19 @@ void Supervisor::bury(const Life& life) {
   exit.set_worker(options_.settings.name);
   exit.set_exit_code(death.exit_code);
   exit.set_signal(death.signal);
-  for (const TaskId task : running) exit.add_running(static_cast<std::uint64_t>(task));
+  const auto crash = stopping() ? nullptr : life.crash();
+  const auto culprit = crash && crash->thread > 0 ? life.black_box.running_on(crash->thread - 1) : std::nullopt;
+  for (const TaskId task : culprit ? std::vector{*culprit} : running)
+    exit.add_running(static_cast<std::uint64_t>(task));
   exit.set_last_lines(life.log_tail.last_lines());
+  if (crash) {
+    exit.set_stack_follows(true);
+    reporter_->report(exit, options_.report_timeout);
+    exit.set_stack_follows(false);
+    exit.set_stack(crash_text(*crash, program_.path()));
+    if (std::exchange(last_stack_, exit.stack()) != exit.stack())
+      log().warn("{}: {}", options_.settings.name, exit.stack());
+  }
   reporter_->report(exit, stopping() ? std::min(options_.report_timeout, kLastReport) : options_.report_timeout);
 }
 

@@ -1,5 +1,6 @@
 // Keeps one worker process running: starts it, forwards its output, and restarts it when it dies. Also reports to the
-// scheduler how it died: the signal or exit code, the tasks that were running and the last lines of its output.
+// scheduler how it died: the signal or exit code, the tasks that were running, the stack of a crash, and the last
+// lines of its output.
 //
 // A thread of the supervisor is the parent of every child. Children are spawned instead of forked, because this process
 // may use gRPC.
@@ -115,6 +116,7 @@ class Supervisor {
   std::unique_ptr<Reporter> reporter_;
   std::chrono::milliseconds next_pause_;
   int quick_exits_ = 0;
+  std::string last_stack_;  // the log does not repeat it
 
   detail::Mutex mutex_;
   std::condition_variable ended_;

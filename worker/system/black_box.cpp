@@ -21,12 +21,12 @@ constexpr std::uint32_t kVersion = 3;
 absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::create() {
   const int fd = memfd_create("penstock-black-box", MFD_CLOEXEC);
   if (fd < 0) return absl::ErrnoToStatus(errno, "memfd_create");
-  if (ftruncate(fd, sizeof(Layout)) != 0) {
+  if (ftruncate(fd, sizeof(WithCrash)) != 0) {
     const int error = errno;
     ::close(fd);
     return absl::ErrnoToStatus(error, "ftruncate of the black box");
   }
-  auto box = map(fd);
+  auto box = map(fd, true);
   if (!box.ok()) return box;
   Layout& layout = *(*box)->layout_;
   layout.magic = kMagic;
@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::open(int fd) {
     ::close(fd);
     return absl::InvalidArgumentError("the black box is too small");
   }
-  auto box = map(fd);
+  auto box = map(fd, static_cast<std::uint64_t>(facts.st_size) >= sizeof(WithCrash));
   if (!box.ok()) return box;
   Layout& layout = *(*box)->layout_;
   if (layout.magic != kMagic) return absl::InvalidArgumentError("not a black box");
@@ -53,18 +53,18 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::open(int fd) {
   return box;
 }
 
-absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::map(int fd) {
-  void* memory = mmap(nullptr, sizeof(Layout), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::map(int fd, bool has_crash) {
+  void* memory = mmap(nullptr, sizeof(WithCrash), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (memory == MAP_FAILED) {
     const int error = errno;
     ::close(fd);
     return absl::ErrnoToStatus(error, "mapping the black box");
   }
-  return std::unique_ptr<BlackBox>(new BlackBox(fd, static_cast<Layout*>(memory)));
+  return std::unique_ptr<BlackBox>(new BlackBox(fd, static_cast<Layout*>(memory), has_crash));
 }
 
 BlackBox::~BlackBox() {
-  munmap(layout_, sizeof(Layout));
+  munmap(layout_, sizeof(WithCrash));
   close_fd();
 }
 
@@ -87,11 +87,15 @@ std::optional<int> BlackBox::announced_exit() const {
 
 std::vector<TaskId> BlackBox::running() const {
   std::vector<TaskId> tasks;
-  for (const Slot& slot : layout_->slots) {
-    if (slot.attempt.load(std::memory_order_acquire) == 0) continue;
-    tasks.push_back(TaskId{slot.task.load(std::memory_order_relaxed)});
+  for (std::uint32_t thread = 0; thread < kMaxThreads; ++thread) {
+    if (const auto task = running_on(thread)) tasks.push_back(*task);
   }
   return tasks;
+}
+
+std::optional<TaskId> BlackBox::running_on(std::uint32_t thread) const {
+  if (thread >= kMaxThreads || layout_->slots[thread].attempt.load(std::memory_order_acquire) == 0) return std::nullopt;
+  return TaskId{layout_->slots[thread].task.load(std::memory_order_relaxed)};
 }
 
 // The version is odd during a write. If a reader sees a word of a new text, it also sees the version of that write.

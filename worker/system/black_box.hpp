@@ -10,6 +10,7 @@
 //   header: magic (8 bytes), version (4 bytes), slots (4 bytes), flags (4 bytes), shared (4 bytes, MiB)
 //   each slot: task (8 bytes), attempt (4 bytes, 0 = idle), padding (4 bytes)
 //   output: version (4 bytes, odd while the supervisor writes), size (4 bytes), text (4096 bytes)
+//   a CrashRecord, unless the supervisor is of a version without it
 #pragma once
 
 #include <array>
@@ -25,6 +26,7 @@
 #include "absl/status/statusor.h"
 
 #include "worker/core/types.hpp"
+#include "worker/crash/crash_record.hpp"
 
 namespace penstock::worker {
 
@@ -92,6 +94,10 @@ class BlackBox {
 
   // Returns the tasks that were running, ordered by thread.
   std::vector<TaskId> running() const;
+  // The task of one thread, if it was running one.
+  std::optional<TaskId> running_on(std::uint32_t thread) const;
+  // Null if the supervisor has made no room for it.
+  CrashRecord* crash() const { return has_crash_ ? &static_cast<WithCrash*>(layout_)->crash : nullptr; }
   // Prepares it for the next worker process.
   void clear();
 
@@ -125,12 +131,17 @@ class BlackBox {
   static_assert(sizeof(Slot) == 16 && sizeof(Layout) == 24 + 16 * kMaxThreads + 8 + kMaxOutput);
   static_assert(std::atomic<std::uint64_t>::is_always_lock_free);
 
-  BlackBox(int fd, Layout* layout) : fd_(fd), layout_(layout) {}
-  static absl::StatusOr<std::unique_ptr<BlackBox>> map(int fd);
+  struct WithCrash : Layout {
+    CrashRecord crash;
+  };
+
+  BlackBox(int fd, Layout* layout, bool has_crash) : fd_(fd), layout_(layout), has_crash_(has_crash) {}
+  static absl::StatusOr<std::unique_ptr<BlackBox>> map(int fd, bool has_crash);
   bool has(std::uint32_t flag) const { return (layout_->flags & flag) != 0; }
 
   int fd_;
   Layout* layout_;
+  const bool has_crash_;
   std::string output_;
 };
 

@@ -21,15 +21,20 @@ std::chrono::microseconds cpu_used() {
   return micros(usage.ru_utime) + micros(usage.ru_stime);
 }
 
-}  // namespace
-
-std::uint64_t resident_bytes(pid_t pid) {
+// Returns 0 if there is no such process.
+std::uint64_t status_number(pid_t pid, const char* wanted) {
   std::ifstream status("/proc/" + std::to_string(pid) + "/status");
   for (std::string name; status >> name;) {
-    if (std::uint64_t kib = 0; name == "RssAnon:" && status >> kib) return kib << 10;
+    if (std::uint64_t number = 0; name == wanted && status >> number) return number;
   }
   return 0;
 }
+
+}  // namespace
+
+std::uint64_t resident_bytes(pid_t pid) { return status_number(pid, "RssAnon:") << 10; }
+
+bool is_traced(pid_t pid) { return status_number(pid, "TracerPid:") != 0; }
 
 std::uint64_t machine_bytes() {
   const std::uint64_t machine =

@@ -12,6 +12,9 @@ namespace penstock::worker {
 // processes may use it too, or mapped files, because the system takes their pages back when it needs them.
 std::uint64_t resident_bytes(pid_t pid);
 
+// Whether a debugger is attached to the process.
+bool is_traced(pid_t pid);
+
 // Returns the memory of the machine, or the limit of the container if that is smaller.
 std::uint64_t machine_bytes();
 

@@ -91,8 +91,8 @@ struct LocalOptions {
     kProcesses,  // run this program again, so main() must begin with penstock::init()
     kThreads,    // run in this process and need no preparation, but a crash in a task ends the program
   };
-  Workers mode = Workers::kProcesses;
-  Size workers = 0;                  // 0 starts one for each CPU that this process may use
+  Workers mode = Workers::kProcesses;  // PENSTOCK_WORKERS=threads in the environment replaces it, for debuggers
+  Size workers = 0;                    // 0 starts one for each CPU that this process may use
   std::optional<Size> threads = {};  // of each worker; default: 1, but with `through` one for each CPU that it may use
   std::string resources = {};        // of each worker, for TaskOptions::resources: "gpu=1, memory=4GiB"
   // Starts each worker with this shell command before its own, such as "srun -n1 -c8" or "ssh HOST". This program must

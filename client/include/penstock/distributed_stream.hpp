@@ -7,8 +7,8 @@
 //   direct.map(heavy).gather().sink(print);
 //   direct.emit(1);
 //
-// The functions of map, starmap, filter, remove, accumulate and keyed_accumulate run on the workers, and so do key
-// functions. Only the functions of window(...) run in the client.
+// The functions of map, map_batches, starmap, filter, remove, accumulate and keyed_accumulate run on the workers, and so
+// do key functions. Only the functions of window(...) run in the client.
 //
 // Consecutive maps and filters run as one task. Where the stream branches, the common part
 // is one task, and each branch is another task that uses its result. Client and workers must be the same build. See
@@ -51,6 +51,7 @@
 #include "penstock/detail/distributed_parts.hpp"
 #include "penstock/detail/nodes/plucker.hpp"
 #include "penstock/detail/not_on_futures.hpp"
+#include "penstock/detail/tasks/batch_task.hpp"
 #include "penstock/scatter_options.hpp"
 #include "penstock/stream.hpp"
 
@@ -120,6 +121,13 @@ class DistributedStream : public detail::NotOnFutures<T> {
     static_assert(std::is_same_v<std::remove_cvref_t<Arg>, T>,
                   "remote<R(Arg)>() must be given the element type of the stream as Arg");
     return DistributedStream<typename RemoteTask<R(Arg)>::Result>(this->add_map(task.stage(detail::NamedForm::kMap)));
+  }
+
+  // Like map(), but the function takes a vector of elements and returns one of results. See nodes/map_batches.hpp.
+  template <class F = Function, class... Extra>
+  auto map_batches(const F& function, BatchOptions options = {}, const Extra&... extra) const {
+    using Result = detail::batch_result_t<F, T, Extra...>;
+    return DistributedStream<Result>(this->add_map_batches(detail::batch_stage<T>(function, extra...), options));
   }
 
   // Like map(), but the function receives the parts of a tuple as separate arguments. See nodes/starmap.hpp.
@@ -343,7 +351,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
     return DistributedStream(this->add_throttle(interval, options));
   }
 
-  // Sets options for the tasks of the map, starmap, pluck, filter or remove directly before it. See task_options.hpp.
+  // Sets options for the tasks of the map, map_batches, filter or similar node before it. See task_options.hpp.
   DistributedStream with(TaskOptions options) const {
     this->set_options(std::move(options));
     return *this;

@@ -49,6 +49,7 @@ struct TaskErrorInfo {
   std::string worker;         // the last worker that ran it; empty if it never ran
   std::uint32_t attempt = 0;  // 1 is the first
   bool outage = false;        // the cluster is at fault, although `kind` may suggest otherwise
+  std::string node = {};      // the name of the map_batches() node, for its tasks
 };
 
 // The base of all errors of tasks. Its message names the task and the reason.
@@ -69,6 +70,8 @@ class TaskError : public Error {
   const std::string& worker() const { return info_.worker; }
   // The number of the attempt that failed. The first is 1.
   std::uint32_t attempt() const { return info_.attempt; }
+  // The name of the node, if the task was a batch of map_batches(). Otherwise empty.
+  const std::string& node() const { return info_.node; }
   // Whether the task is not at fault. This is true for CodeNotAvailable, NoWorker and TaskCancelled, for TaskRefused
   // unless a value is too large, for WorkerLost if the only worker that may run the task is gone or a stored value
   // cannot be read, for BadArguments if the worker's function has other types, and for TaskRaised if the function threw Unavailable.

@@ -70,7 +70,13 @@ class Broadcast {
     state_->uses = std::move(uses);
   }
   const std::string& name() const { return state_->name; }
-  const std::shared_ptr<const void>& uses() const { return state_->uses; }
+  // Throws Error if the handle cannot be sent from this process.
+  const std::shared_ptr<const void>& uses() const {
+    if (state_->uses) return state_->uses;
+    throw Error(name().empty() ? "this Broadcast is empty: assign the result of client.broadcast() to it"
+                               : "this Broadcast was sent to this task and cannot be sent on: call broadcast() "
+                                 "with its value for the tasks that you submit here");
+  }
 
  private:
   friend struct Codec<Broadcast<T>>;

@@ -9,7 +9,8 @@
 //   static auto penstock_fields(auto& t) { return std::tie(t.sensor_, t.value_); }
 //
 // A derived class inherits this function, so it needs its own. For types that you cannot edit, specialise
-// penstock::Codec: see detail/codec/codec_kind.hpp.
+// penstock::Codec: see detail/codec/codec_kind.hpp. There are ready ones in codecs/opencv.hpp, codecs/eigen.hpp and
+// codecs/nlohmann_json.hpp.
 //
 // Only programs of the same build can read each other's bytes. The encoding has no versions and no field names.
 //

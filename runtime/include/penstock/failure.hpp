@@ -3,6 +3,7 @@
 // - raise(): throws the exception from the emit() that waits for the element. This is the default.
 // - skip(): drops the element.
 // - dead_letter(errors): emits the element and its exception into the stream `errors`.
+// - dead_letter_file(path) of formats.hpp: writes the element and its error into a file.
 // - retry(times, pause, then): calls the function again, and applies `then` if it still fails.
 //
 // A failed element never stops its node: the other elements continue in every case.
@@ -40,7 +41,8 @@ namespace penstock {
 struct Failure {
   // The exception.
   std::exception_ptr error;
-  // The node that failed: its name, or its kind if it has no name: "map".
+  // The node that failed: its name, or its kind if it has no name: "map". After gather(), it is the name of the
+  // gather(), or that of the map_batches() in which the element has failed.
   std::string node;
   // The element that entered the node, with its type there: std::any_cast<Order>(failure.element).
   //
@@ -52,6 +54,8 @@ struct Failure {
   std::any element = {};
 
   // The message of the exception, or "unknown exception" if it has none.
+  std::string message() const { return text(); }
+  // Another name for message().
   std::string text() const;
 };
 
@@ -94,6 +98,9 @@ class ErrorPolicy {
   // `errors` may lead back to the node, to repair elements. Nodes downstream of `errors` can have this policy too. If
   // their failures would only come back to them, they are raised instead.
   static ErrorPolicy dead_letter(const Stream<Failure>& errors);
+
+  // The same with a new stream for each node that gets this policy.
+  static ErrorPolicy dead_letter_each(std::function<Stream<Failure>()> make_errors);
 
   // Retries a failed element up to `times` times, then applies `then`.
   //

@@ -46,6 +46,7 @@
 #include "penstock/nodes/latest.hpp"
 #include "penstock/nodes/map.hpp"
 #include "penstock/nodes/map_async.hpp"
+#include "penstock/nodes/map_batches.hpp"
 #include "penstock/nodes/partition.hpp"
 #include "penstock/nodes/partition_unique.hpp"
 #include "penstock/nodes/pluck.hpp"

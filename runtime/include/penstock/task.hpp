@@ -41,6 +41,7 @@
 #include "penstock/detail/tasks/stage.hpp"
 #include "penstock/detail/tasks/value.hpp"
 #include "penstock/detail/tasks/view_arguments.hpp"
+#include "penstock/detail/tasks/worker_object.hpp"
 
 namespace penstock::detail {
 
@@ -254,6 +255,33 @@ struct [[gnu::visibility("hidden")]] CallInput {
   typename ArgumentsFor<F, Args...>::Type args;
 };
 
+// The constants of a call with per_worker() among its arguments. They repeat these arguments, so that the plan keeps the
+// objects between its tasks.
+template <class F, class... Args>
+struct [[gnu::visibility("hidden")]] BoundObjects {
+  Bound<F> bound;
+  Uses objects;
+
+  static std::shared_ptr<const void> from(std::string_view constants, std::string& error) {
+    const auto all = std::make_shared<BoundObjects>();
+    Decoder in(constants);
+    bool ok = true;
+    if constexpr (FunctionPointer<F>) ok = FunctionCodec<F>::decode(in, all->bound.function);
+    error = error_of(in, ok && (all->template read<Args>(in) && ...));
+    return {all, &all->bound};
+  }
+
+  template <class Argument>
+  bool read(Decoder& in) {
+    if constexpr (kIsWorkerObject<Argument>) {
+      Argument handle;
+      if (!in.read(handle)) return false;
+      objects.push_back(handle.uses());
+    }
+    return true;
+  }
+};
+
 // Calls f(args...) once. Captures are sent with the arguments, so that lambdas which differ only in their captures
 // share one plan.
 template <class F, class... Args>
@@ -278,6 +306,7 @@ struct [[gnu::visibility("hidden")]] CallTask
   static std::string signature() { return task_signature<F, Args...>(signature_of<Result>()); }
 
   static std::shared_ptr<const void> bind(std::string_view constants, std::string& error) {
+    if constexpr ((kIsWorkerObject<Args> || ...)) return BoundObjects<F, Args...>::from(constants, error);
     if constexpr (kPointer) return Bound<F>::from(constants, error);
     if (!constants.empty()) error = "a call has no constants";
     return nullptr;

@@ -42,7 +42,8 @@ class CallArguments {
     } else {
       encode(static_cast<const Stored<A>&>(argument), bytes_);  // a temporary object, so not noted
     }
-    if constexpr (kIsHandle<A>) uses_.push_back(kept_by(argument));
+    if constexpr (kIsHandle<A>) uses_.push_back(argument.uses());
+    if constexpr (kIsWorkerObject<A>) objects_.push_back(argument.object_handle());
   }
   // Converts the argument to Arg first. Tasks that are known by name need exactly this type.
   template <class Arg, class A>
@@ -68,6 +69,9 @@ class CallArguments {
     for (const Future<T>& future : futures) add(future);
   }
 
+  // Returns the plan for a call with these arguments.
+  PlanPtr plan_of(TaskPort& port, const CallSpec& call, const TaskOptions& options) const;
+
   struct Piece {
     Payload bytes;
     CellPtr cell;  // if not null, its value is inserted instead of `bytes`
@@ -83,6 +87,7 @@ class CallArguments {
   std::string bytes_;  // of the next piece
   LargeRuns runs_;
   Few<std::shared_ptr<const void>> uses_;
+  std::vector<std::shared_ptr<ObjectHandle>> objects_;
 };
 
 // Submits the plan when all arguments are available. If some of them failed, the cell settles with the first error.
@@ -104,7 +109,7 @@ auto Future<T>::then(const F& function, const Extra&... extra) const {
   detail::CallArguments arguments(call.input);
   arguments.add(*this);
   (arguments.add(extra), ...);
-  const auto plan = port->call_plan(*call.entry, call.constants, detail::options_of(options_));
+  const auto plan = arguments.plan_of(*port, call, detail::options_of(options_));
   return Future<Result>(detail::submit_with(port, plan, std::move(arguments)), port_, options_);
 }
 

@@ -70,6 +70,7 @@ class RemoteStream : public NodeHandle {
 
   RemoteStream add_map(const char* kind, const StageSpec& function) const;
   RemoteStream add_map(Stage named) const;
+  RemoteStream add_map_batches(const StageSpec& function, const BatchOptions& options) const;
   RemoteStream add_filter(const char* kind, const StageSpec& predicate) const;
   RemoteStream add_flatten(const StageSpec& items) const;
   // `start` is the encoded state.

@@ -75,6 +75,11 @@ class TaskPort {
   // module has no build-id.
   virtual PlanPtr call_plan(const TaskEntry& entry, const std::string& constants, const TaskOptions& options) = 0;
 
+  // The same for a plan that keeps objects on its workers. It ends a few seconds after its last use.
+  virtual PlanPtr brief_call_plan(const TaskEntry& entry, const std::string& constants, const TaskOptions& options) {
+    return call_plan(entry, constants, options);
+  }
+
   // The same for a task that the workers know by name.
   virtual PlanPtr call_plan(const Stage& named, const TaskOptions& options) = 0;
 

@@ -34,6 +34,7 @@ class Client;  // defined in <penstock/client.hpp>, which <penstock/penstock.hpp
 struct ScatterOptions;
 struct GatherOptions;
 namespace detail {
+class Runner;
 template <class T>
 struct ScatterDoor;
 // The work of an emit(), close() or flush(). It runs on the thread where elements pass.
@@ -164,6 +165,7 @@ class NodeHandle {
   detail::Shared<detail::NodeLife> life_;
 
   friend class ErrorPolicy;
+  friend class detail::Runner;
   template <class T>
   friend class Stream;
 };
@@ -261,6 +263,9 @@ class Stream : public NodeHandle {
   // Like map() with a coroutine, but runs up to `parallelism` calls at a time. See nodes/map_async.hpp.
   template <class F = Function, class... Extra>
   auto map_async(F function, Size parallelism = 1, Extra... extra) const;
+  // Like map(), but the function takes a vector of elements and returns one of results. See nodes/map_batches.hpp.
+  template <class F = Function, class... Extra>
+  auto map_batches(F function, BatchOptions options = {}, Extra... extra) const;
   // Like map(), but the function receives the parts of a tuple as separate arguments. See nodes/starmap.hpp.
   template <class F = Function, class... Extra>
   auto starmap(F function, Extra... extra) const;

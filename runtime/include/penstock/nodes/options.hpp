@@ -52,6 +52,14 @@ struct PartitionOptions {
   std::optional<Size> max_keys = {};
 };
 
+// The options of map_batches().
+struct BatchOptions {
+  // The largest number of elements in a batch. At least 1.
+  Size size = 32;
+  // The longest time that an element waits for others.
+  Interval timeout = std::chrono::milliseconds{100};
+};
+
 // Which of several elements with the same key a window keeps.
 enum class Keep {
   kFirst,  // drops the later ones

@@ -62,6 +62,8 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
     }));
   }
   void stop_source() override { running_ = false; }
+  bool is_running() const override { return running_ && !this->life()->refuses(); }
+  bool is_finite() const override { return true; }
 
  private:
   bool goes_on() const { return running_ && !exhausted_ && !this->life()->closed(); }

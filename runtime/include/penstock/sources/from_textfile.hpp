@@ -10,6 +10,9 @@
 // recognised if it begins with four ASCII characters. Other encodings are not converted. If you set a delimiter, even
 // "\n", the source removes only the delimiters. A \r alone ends a line only with {.delimiter = "\r"}.
 //
+// The path "-" is standard input. If the program links penstock::formats, the source also reads files that are
+// compressed with gzip or zstd. It recognises them by their content.
+//
 // With {.tail = true}, the source waits for more lines at the end of the file, like `tail -F`. It emits a line only
 // when its delimiter has been written. drain() then waits only for the lines that were emitted.
 //
@@ -43,12 +46,12 @@
 //
 // Errors: from_textfile() throws Error for invalid options. The source's ErrorPolicy handles the following errors:
 // - The file is missing, cannot be read, or is not a regular file. The source then stops until the next start(). A tail
-//   waits until it can open the file. For pipes and devices, use from_process({"cat", path}).
+//   waits until it can open the file. For named pipes and devices, use from_process({"cat", path}).
 // - A line exceeds max_line_bytes. The source skips the line.
 //
 // If lines are gone before the source could read them, it raises Unavailable, whatever its policy. This happens if the
 // file is truncated without a copy, or if a rotated file is deleted or compressed before the source has opened it. A
-// tail continues after the gap.
+// tail continues after the gap. No policy skips the error of a damaged compressed file either.
 //
 // Thread safety: from_textfile() may be called from any thread. The source reads the file on its loop, 64 KiB at a
 // time, and blocks the loop while it reads.

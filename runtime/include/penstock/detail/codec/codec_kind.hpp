@@ -37,7 +37,8 @@ class Array;
 //     static std::string signature() { return penstock::signature_of<double>(); }
 //   };
 //
-// encode() must append at least one byte.
+// encode() must append at least one byte. If it encodes only memory of `value` itself, add
+// `static constexpr bool kHasNoTemporaries = true`. Large arrays are then copied only once, into shared memory.
 template <class T>
 struct Codec;
 
@@ -260,9 +261,11 @@ constexpr void explain_rejection() {
                   "type has more than 32 fields; add `static auto penstock_fields(auto& t) { return "
                   "std::tie(t.a, t.b); }` to it, or group its fields.");
   } else {
-    static_assert(!std::is_same_v<T, T>,
-                  "type is not an aggregate and has no serialiser; add `static auto "
-                  "penstock_fields(auto& t) { return std::tie(t.a, t.b); }` to it.");
+    static_assert(
+        !std::is_same_v<T, T>,
+        "type is not an aggregate and has no serialiser; add `static auto "
+        "penstock_fields(auto& t) { return std::tie(t.a, t.b); }` to it. If you cannot edit the type, "
+        "specialise penstock::Codec for it. penstock/codecs/ has headers for OpenCV, Eigen and nlohmann::json.");
   }
 }
 

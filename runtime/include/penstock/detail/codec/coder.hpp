@@ -66,8 +66,12 @@ struct Coder<T, Kind::kUser> {
   using Parts = Types<>;
   static constexpr std::size_t kMinSize = 1;
   static void encode(const T& value, std::string& out) {
-    const LargeRuns::Noting none;  // because a codec may encode temporary objects
-    Codec<T>::encode(value, out);
+    if constexpr (requires { requires Codec<T>::kHasNoTemporaries; }) {
+      Codec<T>::encode(value, out);
+    } else {
+      const LargeRuns::Noting none;  // because a codec may encode temporary objects
+      Codec<T>::encode(value, out);
+    }
   }
   static bool decode(Decoder& in, T& out) { return Codec<T>::decode(in, out); }
   static void sign(Signature& out) { out.text("c:").text(Codec<T>::signature()); }

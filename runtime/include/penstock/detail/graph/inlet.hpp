@@ -149,6 +149,11 @@ class Inlet<T, Passing::kMove> : public Upstreams {
   ~Inlet() = default;
 };
 
+// A source file that includes formats.hpp has a function learn_type() for this tag. It tells dead_letter_file() how to
+// write a std::any with a T. Other programs do not compile that code.
+template <class T>
+struct FailedElement {};
+
 // Takes elements for nodes whose error policy needs them. It does not depend on the type of the node.
 template <class T>
 struct Carefully {
@@ -159,6 +164,7 @@ struct Carefully {
     inlet.take_carefully({const_cast<T*>(std::addressof(value)), may_move, &to_any, &push}, delivery);
   }
   static std::any to_any(void* value, bool may_move) {
+    static_cast<void>(requires { learn_type(FailedElement<T>()); });
     T* const element = static_cast<T*>(value);
     return std::any(std::in_place_type<T>, may_move ? T(std::move(*element)) : T(std::as_const(*element)));
   }

@@ -101,6 +101,8 @@ class NodeBase {
   void handle_error(std::exception_ptr error, Delivery& delivery);
   // Applies the policy without another retry.
   void give_up(std::exception_ptr error, std::any element, Delivery& delivery);
+  // The same for an element that has failed in the node with this name, if the name is not empty.
+  void give_up(std::exception_ptr error, std::any element, Delivery& delivery, std::string node);
 
   // Calls action() and returns the exception that it throws or passes to handle_error(), without applying the policy.
   // Requires is_careful().
@@ -140,7 +142,7 @@ class NodeBase {
     std::exception_ptr* catcher = nullptr;  // set by caught(); used on the node's thread only
   };
   Care& need_care();
-  void send_dead_letter(std::exception_ptr error, std::any element, Delivery& delivery);
+  void send_dead_letter(Failure failure, Delivery& delivery);
   bool leads_back(NodeBase& errors);
 
   const Shared<NodeLife> life_;

@@ -12,6 +12,10 @@ class SourceControl {
   virtual void stop_source() = 0;
   // Stops the source because nobody needs its elements any more. Waits for an element that is being delivered.
   virtual void stop_unheard() { stop_source(); }
+  // For run(). Thread-safe. A source runs from start() until it is stopped, fails, or has delivered its end.
+  virtual bool is_running() const = 0;
+  virtual bool is_finite() const = 0;
+  virtual bool has_failed() const { return false; }  // since the last start()
   // Called by close(), on the thread where elements pass. Returns true if the source has more to do. It then holds the
   // delivery, and ends its stream itself.
   virtual bool ends_later(Delivery& /*delivery*/) { return false; }

@@ -13,8 +13,10 @@ namespace penstock::detail {
 // Not thread-safe.
 class TextFile {
  public:
-  // Throws Error with the path and the reason if the file cannot be opened.
-  TextFile(std::string path, bool truncate);
+  // Throws Error with the path and the reason if the file cannot be opened. `kind` begins the messages.
+  TextFile(std::string path, bool truncate, const char* kind = "sink_to_textfile");
+  // Writes to standard output.
+  explicit TextFile(const char* kind);
   ~TextFile();  // writes buffered lines, and logs an error
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
@@ -33,6 +35,7 @@ class TextFile {
   // The message for errno.
   std::string cannot(const char* what) const;
 
+  const char* const kind_;
   const std::string path_;
   const int file_;
   std::string waiting_;

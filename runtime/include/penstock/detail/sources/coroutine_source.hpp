@@ -43,6 +43,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void start_source() override;
   void stop_source() override { stop(true); }
   void stop_unheard() override { stop(false); }
+  bool is_running() const override { return wanted_ || *is_ending_; }
+  bool is_finite() const override { return finite_; }
+  bool has_failed() const override { return has_failed_; }
   bool ends_later(Delivery& delivery) override;
   void dismantle() override;
 
@@ -70,6 +73,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   }
   asio::awaitable<void> settle(Delivery delivery);
   void end_emit();
+  bool is_cancelled() const { return stopped_; }
   [[noreturn]] static void throw_aborted();
 
   // Makes the coroutine end: calls on_stop, or cancels it.
@@ -96,7 +100,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const std::function<void()> on_start_;
   const std::function<void()> on_stop_;
   std::atomic<bool> wanted_{false};
-  bool running_ = false;  // this and the members below are used only on the loop's thread
+  std::atomic<bool> has_failed_{false};
+  const std::shared_ptr<std::atomic<bool>> is_ending_;  // until the end has been delivered, which may outlast the node
+  bool running_ = false;                                // this and the members below are used only on the loop's thread
   bool stopped_ = false;
   bool finishing_ = false;  // on_stop was called, and the coroutine has not ended yet
   bool hurries_ = false;    // emit() does not wait for the delivery

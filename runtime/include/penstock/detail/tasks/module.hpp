@@ -28,6 +28,14 @@ struct LoadedModule {
 // The module that contains `address`, which may be code or data.
 PENSTOCK_EXPORT std::optional<LoadedModule> module_of(const void* address);
 
+// The same without an allocation, for signal handlers.
+struct ModuleView {
+  std::string_view build_id;
+  std::string_view path;  // empty for the program
+  std::uintptr_t base = 0;
+};
+PENSTOCK_EXPORT std::optional<ModuleView> view_module_of(std::uintptr_t address);
+
 // The loaded module with this build-id.
 PENSTOCK_EXPORT std::optional<LoadedModule> find_module(std::string_view build_id);
 

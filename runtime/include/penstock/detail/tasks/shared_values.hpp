@@ -60,17 +60,9 @@ using Uses = std::vector<std::shared_ptr<const void>>;
 
 template <class T>
 inline constexpr bool kIsHandle = requires(const T& value) { value.prepare_for_task(); };
-// Throws Error if the handle cannot be sent from this process.
-template <class T>
-std::shared_ptr<const void> kept_by(const T& handle) {
-  if (handle.uses()) return handle.uses();
-  throw Error(handle.name().empty() ? "this Broadcast is empty: assign the result of client.broadcast() to it"
-                                    : "this Broadcast was sent to this task and cannot be sent on: call broadcast() "
-                                      "with its value for the tasks that you submit here");
-}
 template <class T>
 void add_uses(const T& value, Uses& uses) {
-  if constexpr (kIsHandle<T>) uses.push_back(kept_by(value));
+  if constexpr (kIsHandle<T>) uses.push_back(value.uses());
 }
 template <class T>
 void prepare(const T& value) {

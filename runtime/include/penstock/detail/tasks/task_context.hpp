@@ -30,6 +30,9 @@ struct TaskContext {
 // The context of the calling thread. The worker sets it before each task.
 PENSTOCK_EXPORT TaskContext& task_context();
 
+// The name of the function that the calling thread runs for a task, or null. A signal handler may call it.
+PENSTOCK_EXPORT const std::string* running_function();
+
 // Tells the meter, if there is one, that the running function has handled several elements.
 PENSTOCK_EXPORT void note_batch(std::size_t elements, std::size_t failures);
 

@@ -1,0 +1,69 @@
+#include "client/streams/batch_call.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/streams/remote_outcome.hpp"
+#include "penstock/task.hpp"
+
+namespace penstock::detail {
+namespace {
+
+using BatchElements = std::vector<BatchElement>;
+
+void submit_parts(const BatchCall& call, const BatchElements& elements, std::size_t size) {
+  for (std::size_t first = 0; first < elements.size(); first += size) {
+    const BatchElement* const begin = &elements[first];
+    submit_batch(call, {begin, begin + std::min(size, elements.size() - first)});
+  }
+}
+
+void batch_failed(const BatchCall& call, const BatchElements& elements, std::exception_ptr error, Duration run) {
+  try {
+    std::rethrow_exception(error);
+  } catch (const TaskError& failed) {
+    if (elements.size() > 1 && !failed.is_outage()) {
+      // Each further split would cost three more workers, or another timeout.
+      const bool is_costly = failed.kind() == TaskErrorKind::kWorkerLost || failed.kind() == TaskErrorKind::kTimedOut;
+      return submit_parts(call, elements, is_costly ? 1 : (elements.size() + 1) / 2);
+    }
+    error = make_task_error({failed.kind(), failed.type(), failed.text(), failed.task(), failed.worker(),
+                             failed.attempt(), failed.is_outage(), call.node});
+  } catch (...) {  // it has no name for the node
+  }
+  for (const BatchElement& element : elements) element.result->settle({"", error, run});
+}
+
+void batch_finished(const BatchCall& call, const BatchElements& elements, const Outcome& outcome) {
+  if (std::ranges::all_of(elements, [](const BatchElement& each) { return each.result->settled(); })) return;
+  const std::string& function = call.plan->stages().front().function;
+  const Duration each = outcome.run / static_cast<Duration::rep>(elements.size());
+  FlattenOutput output;
+  if (auto error = read(outcome, function, output)) return batch_failed(call, elements, std::move(error), each);
+  if (output.items.size() != elements.size()) {
+    return batch_failed(call, elements, bad_result(function, "it has a wrong number of elements"), each);
+  }
+  for (std::size_t i = 0; i < elements.size(); ++i) {
+    elements[i].result->settle({std::move(output.items[i]), nullptr, each});
+  }
+}
+
+}  // namespace
+
+void submit_batch(const BatchCall& call, std::vector<BatchElement> elements) {
+  Encoded batch;
+  encode_length(elements.size(), batch.bytes);
+  for (const BatchElement& element : elements) {
+    const Outcome& input = element.input->outcome();
+    if (input.many) {
+      batch.bytes += input.many->values[element.index];
+    } else {
+      batch.add(input);
+    }
+  }
+  const CellPtr task = call.port->submit(call.plan, std::move(batch), Want::kHere);
+  for (const BatchElement& element : elements) element.result->follow(task);
+  task->watch([call, task, elements = std::move(elements)] { batch_finished(call, elements, task->outcome()); });
+}
+
+}  // namespace penstock::detail

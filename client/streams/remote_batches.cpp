@@ -1,0 +1,110 @@
+#include "client/streams/remote_batches.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/streams/remote_outcome.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The number of elements that the node takes before other handlers of the loop get their turn.
+constexpr int kBatchedInARow = 1024;
+
+}  // namespace
+
+RemoteBatchNode::RemoteBatchNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
+                                 TaskOptions task_options, const BatchOptions& options)
+    : Operator(std::move(context), "map_batches"),
+      port_(std::move(port)),
+      gate_(std::move(gate)),
+      options_(options),
+      function_(stage.function),
+      stage_(std::move(stage)),
+      task_options_(std::move(task_options)) {
+  cannot_be_destroyed();
+  stage_.node = life()->id();
+  queue_ = std::make_shared<OrderedQueue>(
+      [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
+}
+
+RemoteBatchNode::~RemoteBatchNode() { cancel_all(port_, queue_->abandon()); }
+
+void RemoteBatchNode::receive(RemoteElement element, Delivery&) {
+  CellPtr cell = settle_later(port_, element, Want::kAnywhere);
+  queue_->push(std::move(element.ticket), std::move(cell));
+}
+
+void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
+
+void RemoteBatchNode::report(NodeReport& report) const {
+  report.on_workers = true;
+  if (name() == kind()) report.node.name = function_;
+}
+
+void RemoteBatchNode::set_options(TaskOptions options) {
+  check_options(options);
+  const MutexLock lock(mutex_);
+  task_options_ = std::move(options);
+  is_plan_outdated_ = true;
+}
+
+void RemoteBatchNode::set_name(std::string name) {
+  {
+    const MutexLock lock(mutex_);
+    stage_.name = name;
+    is_plan_outdated_ = true;
+  }
+  NodeBase::set_name(std::move(name));
+}
+
+PlanPtr RemoteBatchNode::plan() {
+  const MutexLock lock(mutex_);
+  if (std::exchange(is_plan_outdated_, false)) plan_ = port_->make_plan({stage_}, task_options_);
+  return plan_;
+}
+
+void RemoteBatchNode::pump() {
+  const std::size_t slots = gate_->capacity();  // a batch that needs more would always wait for its timeout
+  for (int turn = 0; turn < kBatchedInARow; ++turn) {
+    auto item = queue_->pop(1);
+    if (!item) return;
+    if (!item->cell) {
+      close_batch();
+      pass_down(item->mark, item->delivery);
+      continue;
+    }
+    add(*std::move(item));
+    if (batch_.empty() || batch_.size() == options_.size || waiting_.size() >= slots) close_batch();
+  }
+  loop()->post(while_alive([this] { pump(); }));
+}
+
+void RemoteBatchNode::add(OrderedQueue::Item item) {
+  const Outcome& outcome = item.cell->outcome();
+  if (outcome.run > Duration::zero() && item.first == 0) item.ticket.observe(outcome);
+  if (outcome.error) return waiting_.push_back({std::move(item.ticket), {}, std::move(item.cell), nullptr});
+  if (item.is_run() ? item.values().front().empty() : is_dropped(outcome)) return;
+  if (batch_.empty()) {
+    flight_ = Flight(graph());
+    timer_ = loop()->call_at(loop()->now() + options_.timeout, while_alive([this] { close_batch(); }));
+  }
+  auto result = std::make_shared<Cell>();
+  waiting_.push_back({std::move(item.ticket), {}, result, nullptr});
+  batch_.push_back({std::move(item.cell), item.first, std::move(result)});
+}
+
+void RemoteBatchNode::close_batch() {
+  const Flight flight = std::move(flight_);
+  if (!batch_.empty()) {
+    loop()->cancel(timer_);
+    submit_batch({port_, plan(), name()}, std::exchange(batch_, {}));
+  }
+  for (RemoteElement& element : std::exchange(waiting_, {})) {
+    Delivery delivery(element.ticket.stamp());
+    guarded(*this, delivery, [&] { push_down(std::move(element), delivery); });
+    if (!report_if_over(*this, delivery)) report_when_over(*this, std::move(delivery));
+  }
+}
+
+}  // namespace penstock::detail

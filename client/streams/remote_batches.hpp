@@ -1,0 +1,58 @@
+// map_batches() of distributed streams.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/streams/batch_call.hpp"
+#include "client/streams/ordered_queue.hpp"
+#include "client/streams/scatter_gate.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/nodes/options.hpp"
+
+namespace penstock::detail {
+
+// Collects finished elements on the client's loop. Passes the elements of a batch on as soon as its task is submitted,
+// each with a cell for its result. They keep their tickets, and so their slots, tokens and dead letters.
+class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteElement> {
+ public:
+  RemoteBatchNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
+                  TaskOptions task_options, const BatchOptions& options);
+  ~RemoteBatchNode() override;
+
+  void receive(RemoteElement element, Delivery& delivery);
+  void mark_now(Mark mark, Delivery& delivery) override;
+  void report(NodeReport& report) const override;
+
+  // These affect the batches that are submitted from now on.
+  void set_options(TaskOptions options);
+  void set_name(std::string name) override;
+
+ private:
+  void pump();
+  void add(OrderedQueue::Item item);
+  void close_batch();
+  PlanPtr plan();
+
+  const PortPtr port_;
+  const std::shared_ptr<ScatterGate> gate_;
+  const BatchOptions options_;
+  const std::string function_;  // its name
+  std::shared_ptr<OrderedQueue> queue_;
+
+  Mutex mutex_;
+  Stage stage_ PENSTOCK_GUARDED_BY(mutex_);
+  TaskOptions task_options_ PENSTOCK_GUARDED_BY(mutex_);
+  PlanPtr plan_ PENSTOCK_GUARDED_BY(mutex_);
+  bool is_plan_outdated_ PENSTOCK_GUARDED_BY(mutex_) = true;
+
+  // On the client's loop only.
+  std::vector<BatchElement> batch_;
+  std::vector<RemoteElement> waiting_;  // the elements of the batch, and the failed ones between them
+  Loop::Timer timer_;
+  Flight flight_;
+};
+
+}  // namespace penstock::detail

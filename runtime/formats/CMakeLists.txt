@@ -1,0 +1,49 @@
+# CSV, JSON Lines and compressed files. Public headers include none of the libraries that it uses.
+# It is built if they are found. -DPENSTOCK_BUILD_FORMATS=ON requires them, and OFF leaves it out.
+set(wanted QUIET)
+if(PENSTOCK_BUILD_FORMATS)
+  set(wanted REQUIRED)
+elseif(DEFINED PENSTOCK_BUILD_FORMATS)
+  return()
+endif()
+foreach(package simdjson FastFloat ZLIB Iconv PkgConfig)
+  find_package(${package} ${wanted})
+  if(NOT ${package}_FOUND)
+    message(STATUS "${package} not found: penstock::formats is not built")
+    return()
+  endif()
+endforeach()
+pkg_check_modules(penstock_libzstd ${wanted} IMPORTED_TARGET GLOBAL libzstd)
+if(NOT penstock_libzstd_FOUND)
+  message(STATUS "libzstd not found: penstock::formats is not built")
+  return()
+endif()
+
+penstock_public_library(penstock_formats
+  cells.cpp
+  dead_letter_file.cpp
+  decompressors.cpp
+  names.cpp
+  numbers.cpp
+  record_error.cpp
+  record_file.cpp
+  record_text.cpp
+  times.cpp
+  csv/columns.cpp
+  csv/from_csv.cpp
+  csv/rows.cpp
+  csv/separator.cpp
+  csv/to_csv.cpp
+  json/from_jsonl.cpp
+  json/reader.cpp
+  json/writer.cpp)
+target_include_directories(penstock_formats PUBLIC
+  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
+target_link_libraries(penstock_formats
+  PUBLIC penstock_runtime
+  PRIVATE simdjson::simdjson $<BUILD_INTERFACE:FastFloat::fast_float> ZLIB::ZLIB PkgConfig::penstock_libzstd
+          Iconv::Iconv absl::time absl::strings)
+# Lets from_textfile() decompress, also in a program that uses nothing else of this library.
+target_link_options(penstock_formats INTERFACE LINKER:--undefined=penstock_new_decompressor)
+set_target_properties(penstock_formats PROPERTIES EXPORT_NAME formats)
+add_library(penstock::formats ALIAS penstock_formats)

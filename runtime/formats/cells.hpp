@@ -1,0 +1,26 @@
+// Values that fit into a cell, as text. CSV uses this for cells, and JSON for strings and keys.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/formats/shape.hpp"
+#include "runtime/formats/spelling.hpp"
+
+namespace penstock::detail {
+
+// For the kinds before kOptional.
+Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits);
+void write_cell(const Shape& shape, const void* from, std::string& out);
+
+inline bool is_text(const Shape& shape) {
+  return shape.kind == Shape::Kind::kString || shape.kind == Shape::Kind::kChar;
+}
+
+// Whether the text of a number, bool or time says that there is none, as "N/A" does.
+bool means_nothing(std::string_view text);
+
+// Whether a spreadsheet would run the text as a formula, or would do so without its first apostrophes.
+bool needs_guard(std::string_view text);
+
+}  // namespace penstock::detail

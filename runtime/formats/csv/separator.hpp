@@ -1,0 +1,24 @@
+// Checks the marks that users give, and finds the separator of a file whose columns have no known names.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace penstock::detail {
+
+// In the order in which they are preferred. A comma is also a decimal mark, so the others say more.
+inline constexpr std::string_view kSeparators = "\t;,|";
+
+struct SeparatorGuess {
+  char separator = ',';
+  bool is_doubtful = false;  // another one fits as well
+};
+
+// Chooses the separator that gives most rows the same number of cells. With `is_last`, the sample is the whole file.
+SeparatorGuess guess_separator(std::string_view sample, bool is_last);
+
+// These throw Error. `subject` begins the message.
+void check_separator(const std::string& subject, char separator);
+void check_decimal(const std::string& subject, char decimal);
+
+}  // namespace penstock::detail

@@ -1,0 +1,111 @@
+#include "penstock/formats/dead_letter_file.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/formats/record_file.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/detail/tasks/module.hpp"
+#include "penstock/formats/json.hpp"
+#include "penstock/log.hpp"
+
+namespace penstock {
+namespace detail {
+namespace {
+
+struct KnownElements {
+  Mutex mutex;
+  std::vector<const KnownElement*> all PENSTOCK_GUARDED_BY(mutex);
+  bool has_warned PENSTOCK_GUARDED_BY(mutex) = false;
+};
+
+// Never destroyed, because types unregister while the process exits.
+KnownElements& known_elements() {
+  static auto& known = *new KnownElements;
+  return known;
+}
+
+void write_letter(const void* record, std::string& line) {
+  const Failure& failure = *static_cast<const Failure*>(record);
+  line += "{\"time\":" + to_json(std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
+  line += ",\"node\":" + to_json(failure.node) + ",\"message\":" + to_json(failure.message());
+  try {
+    std::rethrow_exception(failure.error);
+  } catch (const RecordError& error) {
+    if (error.line() > 0) line += ",\"file\":" + to_json(error.file()) + ",\"line\":" + to_json(error.line());
+    if (!error.column().empty()) line += ",\"column\":" + to_json(error.column());
+  } catch (...) {  // the message has all that is known
+  }
+  line += ",\"element\":";
+  KnownElement::write(failure.element, line);
+  line += '}';
+}
+
+struct SharedLetters {
+  explicit SharedLetters(RecordFile::Setup setup) : file(std::move(setup)) {}
+  Mutex mutex;
+  RecordFile file PENSTOCK_GUARDED_BY(mutex);
+};
+
+class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
+ public:
+  DeadLetterSink(NodeContext context, std::shared_ptr<SharedLetters> letters)
+      : Operator(std::move(context), "to_dead_letter_file"), letters_(std::move(letters)) {}
+
+  void receive(const Failure& failure, Delivery& delivery) {
+    const MutexLock lock(letters_->mutex);
+    letters_->file.write(&failure, delivery.token());
+  }
+
+ private:
+  const std::shared_ptr<SharedLetters> letters_;
+};
+
+}  // namespace
+
+KnownElement::KnownElement(const std::type_info& type, ShapeOf shape, Open open)
+    : type_(type), shape_(shape), open_(open) {
+  const MutexLock lock(known_elements().mutex);
+  known_elements().all.push_back(this);
+}
+
+KnownElement::~KnownElement() {
+  const MutexLock lock(known_elements().mutex);
+  std::erase(known_elements().all, this);
+}
+
+void KnownElement::write(const std::any& element, std::string& out) {
+  if (!element.has_value()) return static_cast<void>(out += "null");
+  if (const auto* const text = std::any_cast<std::string>(&element)) return static_cast<void>(out += to_json(*text));
+  KnownElements& known = known_elements();
+  UniqueLock lock(known.mutex);
+  for (const KnownElement* each : known.all) {
+    if (each->type_ == element.type()) return write_json(each->shape_(), each->open_(element), out);
+  }
+  const bool warns = !std::exchange(known.has_warned, true);
+  lock.unlock();
+  const std::string type = name_of_class(element.type(), "");
+  out += to_json("<" + type + ">");
+  if (!warns) return;
+  log(LogLevel::kWarning, "stream",
+      "dead_letter_file() cannot write elements of type " + type +
+          ". Include <penstock/formats.hpp> in the source file that creates their node");
+}
+
+}  // namespace detail
+
+// Each node gets its own stream, because nodes may run on different loops.
+ErrorPolicy dead_letter_file(const std::string& path, DeadLetterFileOptions options) {
+  const auto letters = std::make_shared<detail::SharedLetters>(
+      detail::RecordFile::Setup{"dead_letter_file", path, options.truncate, 0, detail::write_letter});
+  return ErrorPolicy::dead_letter_each([letters] {
+    const Stream<Failure> errors;
+    errors.attach_sink<detail::DeadLetterSink>(letters);
+    return errors.named("dead letters");
+  });
+}
+
+}  // namespace penstock

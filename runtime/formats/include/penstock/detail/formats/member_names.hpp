@@ -1,0 +1,89 @@
+// Finds the names of a struct's members. The compiler prints them in the name of a function template whose argument is
+// the address of a member.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/codec/codec_kind.hpp"
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+#ifdef __clang__
+#pragma GCC diagnostic ignored "-Wundefined-var-template"
+#pragma GCC diagnostic ignored "-Wundefined-internal"
+#pragma GCC diagnostic ignored "-Wundefined-inline"
+#pragma GCC diagnostic ignored "-Wmissing-braces"
+#endif
+
+namespace penstock::detail {
+
+// Never defined, because only the compiler uses it.
+template <class T>
+struct SampleOf {
+  const T value;
+};
+template <class T>
+extern const SampleOf<T> kSampleOf;
+
+// clang 14 takes the address of a member as a template argument only inside a class.
+template <class M>
+struct MemberAddress {
+  const M* member;
+};
+
+template <class T, std::size_t kIndex>
+constexpr auto member_address() {
+  const auto* const member = std::addressof(std::get<kIndex>(tie_fields(kSampleOf<T>.value)));
+  return MemberAddress<std::remove_cvref_t<decltype(*member)>>{member};
+}
+
+template <class T, auto kAddress>
+consteval const char* signature_with() {
+  return __PRETTY_FUNCTION__;
+}
+
+// Takes the name out of the result of signature_with().
+std::string_view member_name_in(std::string_view signature);
+
+struct AnyMember {
+  template <class M>
+  operator M() const&;  // NOLINT: implicit by design
+};
+struct AnyMemberButUnion {
+  template <class M>
+    requires(!std::is_union_v<M>)
+  operator M() const&;  // NOLINT
+
+ private:
+  // Not deleted, because clang would then initialise the first member of the union.
+  template <class M>
+    requires std::is_union_v<M>
+  operator M() const&;  // NOLINT
+};
+
+template <class T, class Value, std::size_t... kIndex>
+consteval bool takes(std::index_sequence<kIndex...>) {
+  return requires { T{std::enable_if_t<kIndex + 1 != 0, Value>()...}; };
+}
+
+// Fails for bit-fields and packed members.
+template <class T, std::size_t... kIndex>
+consteval bool has_addresses(std::index_sequence<kIndex...>) {
+  return (requires { signature_with<T, member_address<T, kIndex>()>(); } && ...);
+}
+
+// Never causes an error, because dead_letter_file() asks it for the elements of all nodes. A struct takes more values than
+// field_count() if it has a C array, or a member that cannot be counted.
+template <class T>
+concept HasMemberNames = PlainAggregate<T> && !takes<T, AnyMember>(std::make_index_sequence<field_count<T>() + 1>()) &&
+                         takes<T, AnyMemberButUnion>(std::make_index_sequence<field_count<T>()>()) &&
+                         has_addresses<T>(std::make_index_sequence<field_count<T>()>());
+
+}  // namespace penstock::detail
+
+#pragma GCC diagnostic pop

@@ -1,0 +1,59 @@
+// The file and the node of to_csv() and to_jsonl().
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/nodes/text_file.hpp"
+#include "penstock/detail/stream_class.hpp"
+
+namespace penstock::detail {
+
+// Appends one line for each record. Not thread-safe.
+class RecordFile {
+ public:
+  struct Setup {
+    const char* kind;
+    std::string path;
+    bool truncate = false;
+    Size buffer_bytes = 0;
+    std::function<void(const void* record, std::string& line)> format = {};
+    std::string end_of_line = "\n";
+    std::string header = {};  // the first line of the file, if it is not empty
+    bool byte_order_mark = false;
+  };
+
+  // Throws Error if the file cannot be opened, or has another header.
+  explicit RecordFile(Setup setup);
+
+  // These throw Unavailable.
+  void write(const void* record, const Token& token);
+  void flush() { file_->flush(); }
+
+ private:
+  const Setup setup_;
+  std::unique_ptr<TextFile> file_;
+  std::string line_;
+};
+
+template <class T>
+class RecordSink : public Operator<RecordSink<T>, T, Nothing> {
+ public:
+  RecordSink(NodeContext context, RecordFile::Setup setup)
+      : Operator<RecordSink, T, Nothing>(std::move(context), setup.kind), file_(std::move(setup)) {}
+
+  void receive(const T& value, Delivery& delivery) { file_.write(std::addressof(value), delivery.token()); }
+
+  void flush(Delivery& delivery) {
+    call_user(
+        *this, delivery, [&] { file_.flush(); }, [] {});
+  }
+
+ private:
+  RecordFile file_;
+};
+
+}  // namespace penstock::detail

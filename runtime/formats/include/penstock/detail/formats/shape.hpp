@@ -1,0 +1,244 @@
+// Describes a C++ type to the readers and writers of CSV and JSON, so that they are compiled only once.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <typeinfo>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/formats/member_names.hpp"
+
+namespace penstock::detail {
+
+struct Shape;
+using ShapeOf = const Shape& (*)();  // a function, because a struct may contain a vector of itself
+
+struct MemberShape {
+  std::string_view name;  // empty in a tuple
+  ShapeOf shape;
+  std::ptrdiff_t offset;
+};
+
+struct Shape {
+  enum class Kind : std::uint8_t {
+    // These fit into a cell.
+    kBool,
+    kChar,
+    kSigned,
+    kUnsigned,
+    kFloat,
+    kString,
+    kTime,
+    kDate,  // year_month_day
+    kOptional,
+    // These do not.
+    kList,
+    kArray,
+    kMap,
+    kStruct,
+    kTuple,
+    kJson,  // nlohmann::json
+    kText,  // a path or a string_view, which is only written
+    kOther,
+  };
+  using Fill = absl::FunctionRef<void(void* key, void* item)>;
+  using Visit = absl::FunctionRef<void(const void* key, const void* item)>;
+
+  Kind kind = Kind::kOther;
+  std::size_t size = 0;    // in bytes: of a number, of the ticks of a time, or of an item of an array
+  std::int64_t count = 0;  // the nanoseconds of a tick, or the items of an array
+  ShapeOf item = nullptr;
+  ShapeOf key = nullptr;
+  std::span<const MemberShape> (*members)() = nullptr;
+  // For optionals, lists and maps.
+  void (*clear)(void* all) = nullptr;
+  void (*add)(void* all, Fill fill) = nullptr;
+  void (*each)(const void* all, Visit visit) = nullptr;
+  // For kJson and kText.
+  std::string (*text)(const void* value) = nullptr;
+  void (*parse)(void* value, std::string_view text) = nullptr;
+  const std::type_info* type = nullptr;  // for kOther
+};
+
+// kDescribe is for dead letters: it accepts every type.
+enum class ShapeUse : std::uint8_t { kRead, kWrite, kDescribe };
+
+template <class T, ShapeUse kUse>
+const Shape& shape_of();
+
+template <class T>
+concept SystemTime =
+    kIs<T, std::chrono::time_point> && std::same_as<typename T::clock, std::chrono::system_clock> &&
+    std::signed_integral<typename T::rep> && std::ratio_divide<typename T::period, std::nano>::den == 1;
+template <class T>
+concept JsonValue = requires(const T& value, std::string_view text) {
+  T::error_handler_t::replace;
+  { value.dump() } -> std::same_as<std::string>;
+  { T::parse(text) } -> std::same_as<T>;
+};
+
+template <class T>
+inline constexpr bool kHasReferences = false;
+template <template <class...> class Tuple, class... Parts>
+inline constexpr bool kHasReferences<Tuple<Parts...>> = (std::is_reference_v<Parts> || ...);
+
+template <class T>
+consteval Shape::Kind shape_kind() {
+  using Is = Shape::Kind;
+  if constexpr (std::is_enum_v<T>) {
+    return std::is_signed_v<std::underlying_type_t<T>> ? Is::kSigned : Is::kUnsigned;
+  } else if constexpr (kIsDuration<T>) {
+    return shape_kind<typename T::rep>();
+  } else if constexpr (std::is_arithmetic_v<T>) {
+    if (sizeof(T) > sizeof(std::uint64_t)) return Is::kOther;
+    if (std::is_floating_point_v<T>) return Is::kFloat;
+    return std::is_same_v<T, bool>   ? Is::kBool
+           : std::is_same_v<T, char> ? Is::kChar
+           : std::is_signed_v<T>     ? Is::kSigned
+                                     : Is::kUnsigned;
+  } else if constexpr (!std::is_class_v<T>) {
+    return Is::kOther;
+  } else if constexpr (OneOf<T, std::string, std::chrono::year_month_day> || SystemTime<T>) {
+    return std::is_same_v<T, std::string> ? Is::kString : SystemTime<T> ? Is::kTime : Is::kDate;
+  } else if constexpr (kIs<T, std::optional> || kIsStdArray<T>) {
+    return kIsStdArray<T> ? Is::kArray : Is::kOptional;
+  } else if constexpr (kIs<T, std::tuple> || kIs<T, std::pair>) {
+    return kHasReferences<T> ? Is::kOther : Is::kTuple;
+  } else if constexpr (JsonValue<T> || PathLike<T> || std::is_same_v<T, std::string_view>) {
+    return JsonValue<T> ? Is::kJson : Is::kText;
+  } else if constexpr (MapLike<T>) {
+    const Shape::Kind key = shape_kind<typename T::key_type>();
+    return key == Is::kString || key == Is::kSigned || key == Is::kUnsigned || key == Is::kChar ? Is::kMap : Is::kOther;
+  } else if constexpr (SetLike<T> || SequenceLike<T>) {
+    return Is::kList;
+  } else {
+    return HasMemberNames<T> ? Is::kStruct : Is::kOther;
+  }
+}
+
+template <class T>
+inline constexpr bool kIsCell = shape_kind<T>() < Shape::Kind::kOptional;
+template <class T>
+inline constexpr bool kIsCell<std::optional<T>> = shape_kind<T>() < Shape::Kind::kOptional;
+
+template <class T>
+constexpr auto tie_members(const T& value) {
+  if constexpr (shape_kind<T>() == Shape::Kind::kTuple) {
+    return std::apply([](const auto&... members) { return std::tie(members...); }, value);
+  } else {
+    return tie_fields(value);
+  }
+}
+template <class T>
+using MembersOf = decltype(tie_members(std::declval<const T&>()));
+template <class T, std::size_t kIndex>
+using MemberOf = std::remove_cvref_t<std::tuple_element_t<kIndex, MembersOf<T>>>;
+
+template <class T, std::size_t kIndex>
+std::string_view name_of_member() {
+  if constexpr (shape_kind<T>() == Shape::Kind::kTuple) {
+    return {};
+  } else {
+    return member_name_in(signature_with<T, member_address<T, kIndex>()>());
+  }
+}
+
+// Only the addresses of the sample are used, so it is not constructed.
+template <class T, ShapeUse kUse, std::size_t... kIndex>
+std::span<const MemberShape> members_of() {
+  alignas(T) static char sample[sizeof(T)];
+  [[maybe_unused]] const auto members = tie_members(*reinterpret_cast<const T*>(sample));
+  static const std::array<MemberShape, sizeof...(kIndex)> kMembers{
+      MemberShape{name_of_member<T, kIndex>(), &shape_of<MemberOf<T, kIndex>, kUse>,
+                  reinterpret_cast<const char*>(std::addressof(std::get<kIndex>(members))) - sample}...};
+  return kMembers;
+}
+
+template <class T>
+void add_item(void* to, Shape::Fill fill) {
+  T& all = *static_cast<T*>(to);
+  if constexpr (kIs<T, std::optional>) {
+    fill(nullptr, &all.emplace());
+  } else if constexpr (MapLike<T>) {
+    std::pair<typename T::key_type, typename T::mapped_type> entry{};
+    fill(&entry.first, &entry.second);
+    all.insert_or_assign(std::move(entry.first), std::move(entry.second));
+  } else {
+    typename T::value_type item{};
+    fill(nullptr, &item);
+    all.insert(all.end(), std::move(item));
+  }
+}
+
+template <class T>
+void visit_items(const void* of, Shape::Visit visit) {
+  const T& all = *static_cast<const T*>(of);
+  if constexpr (kIs<T, std::optional>) {
+    if (all) visit(nullptr, std::addressof(*all));
+  } else if constexpr (MapLike<T>) {
+    for (const auto& entry : all) visit(&entry.first, std::addressof(entry.second));
+  } else {
+    for (const typename T::value_type& item : all) visit(nullptr, std::addressof(item));
+  }
+}
+
+template <class T, ShapeUse kUse>
+consteval Shape make_shape() {
+  using Is = Shape::Kind;
+  constexpr Shape::Kind kKind = shape_kind<T>();
+  constexpr bool kFits =
+      kUse == ShapeUse::kDescribe || (kKind != Is::kOther && (kKind != Is::kText || kUse == ShapeUse::kWrite));
+  static_assert(
+      kFits,
+      "this type cannot be in a CSV or JSON record. Use numbers, bool, std::string, time points, optional, "
+      "containers, and structs without a constructor, base class, C array or bit-field: see penstock/formats.hpp");
+  Shape shape{kKind, sizeof(T)};
+  if constexpr (kKind == Is::kTime) {
+    shape.count = std::ratio_divide<typename T::period, std::nano>::num;
+  } else if constexpr (kKind == Is::kArray) {
+    shape = {kKind, sizeof(typename T::value_type), std::tuple_size_v<T>,
+             &shape_of<std::remove_cv_t<typename T::value_type>, kUse>};
+  } else if constexpr (kKind == Is::kOptional || kKind == Is::kList || kKind == Is::kMap) {
+    if constexpr (kKind == Is::kMap) {
+      shape.key = &shape_of<typename T::key_type, kUse>;
+      shape.item = &shape_of<std::remove_cv_t<typename T::mapped_type>, kUse>;
+    } else {
+      shape.item = &shape_of<std::remove_cv_t<typename T::value_type>, kUse>;
+    }
+    shape.each = &visit_items<T>;
+    if constexpr (kUse == ShapeUse::kRead) {
+      shape.clear = [](void* all) { *static_cast<T*>(all) = T(); };
+      shape.add = &add_item<T>;
+    }
+  } else if constexpr (kKind == Is::kStruct || kKind == Is::kTuple) {
+    shape.members = []<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      return &members_of<T, kUse, kIndex...>;
+    }(std::make_index_sequence<std::tuple_size_v<MembersOf<T>>>());
+  } else if constexpr (kKind == Is::kJson) {
+    shape.text = [](const void* value) {
+      return static_cast<const T*>(value)->dump(-1, ' ', false, T::error_handler_t::replace);
+    };
+    shape.parse = [](void* value, std::string_view text) { *static_cast<T*>(value) = T::parse(text); };
+  } else if constexpr (kKind == Is::kText) {
+    shape.text = [](const void* value) { return std::string(*static_cast<const T*>(value)); };
+  } else if constexpr (kKind == Is::kOther) {
+    shape.type = &typeid(T);
+  }
+  return shape;
+}
+
+template <class T, ShapeUse kUse>
+const Shape& shape_of() {
+  static constexpr Shape kShape = make_shape<T, kUse>();
+  return kShape;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,117 @@
+// from_csv<T>(path): emits each row of a CSV file as a struct.
+//
+//   file  -[id,name]-[1,tea]--[2,rice]-|
+//   out   -----------[1 tea]--[2 rice]-|
+//
+// Columns match members by name, in any order. Letter case, spaces, hyphens and underscores do not matter. Other columns
+// are ignored. formats.hpp lists the types of members. from_csv<std::vector<std::string>>() emits the cells instead,
+// unchanged and however many a row has.
+//
+// The source reads files as people save them:
+//
+// - Commas, semicolons, tabs or | between cells, any line end, and quoted cells with line breaks.
+// - UTF-8 and UTF-16. It reads other Western text as Windows-1252, which includes Latin-1, and logs a warning.
+// - Up to 100 lines above the header, empty rows, and repeated headers. It removes spaces around unquoted cells.
+// - Numbers such as 1234.5, 1234,5, 1,234.5, 1.234,5, 1 234,5, 1.2E+03, (7) and 7-. An integer may be written 12.0.
+// - true, yes, y, t, on and 1, and their opposites. For dates, see times.hpp.
+// - An empty cell is an empty optional. So are NA, N/A, #N/A, null and None, except for strings.
+//
+// To decide what 1,234 or 03/04/2026 means, the source looks at the other cells of the column, and then at the other
+// columns, up to 4 MiB ahead. If that does not decide it, the row fails. In a file without semicolons, 1.234 is then a
+// fraction.
+//
+// It reads the file like from_textfile.hpp: with a tail, from standard input ("-"), and compressed with gzip or zstd.
+// Each rotated file begins with its own header.
+//
+// Parameters:
+// - path: the file or pipe. start() opens it.
+// - columns: other names for members, such as {{"Betrag (EUR)", &Booking::amount}}. A member that is not listed is read
+//   if the file has a column with its name.
+// - options: see FromCsvOptions.
+//
+// Errors: throws Error for invalid options. A bad row fails alone with a RecordError (record_error.hpp), and the source's
+// ErrorPolicy handles it. The element of its dead letter is the row as a std::string. After a quote that is not closed,
+// the source continues with the next line. If the file cannot be read or lacks a column, the source stops and raises
+// the error, whatever its policy. A missing column of an optional member is only logged.
+//
+// Thread safety: from_csv() may be called from any thread. The source reads and parses the file on its loop.
+//
+// Example:
+//
+//   const auto trips = penstock::from_csv<Trip>("trips.csv");
+//   const auto bookings = penstock::from_csv<Booking>("bank.csv", {{"Betrag (EUR)", &Booking::amount}}, {.decimal = ','});
+#pragma once
+
+#include <chrono>
+#include <initializer_list>
+#include <string>
+#include <utility>
+
+#include "penstock/formats/column.hpp"
+#include "penstock/formats/record_error.hpp"
+#include "penstock/formats/times.hpp"
+
+namespace penstock {
+
+// Options of from_csv().
+struct FromCsvOptions {
+  // Whether a row has the names of the columns. Without it, the columns are in the order of the members. Default: true.
+  bool header = true;
+  // The number of lines to skip at the start of the file. Default: 0.
+  Size skip_rows = 0;
+  // The character between cells. Default: detected.
+  char separator = '\0';
+  // The decimal mark, '.' or ','. Default: detected.
+  char decimal = '\0';
+  // The name of the file's encoding, such as "latin1" or "cp1250". `iconv -l` lists them. Default: detected.
+  std::string encoding = {};
+  // The order of day and month in 03/04/2026. These four options are described in times.hpp.
+  DateOrder date_order = DateOrder::kDetect;
+  // The spelling of times, in the notation of strptime(). Default: any usual spelling.
+  std::string time_format = {};
+  // The zone of times without an offset, such as "Europe/Berlin". Default: UTC.
+  std::string time_zone = {};
+  // The unit of times that are numbers, such as 1ms. Default: times cannot be numbers.
+  Interval time_unit = {};
+  // Removes the apostrophe with which to_csv() guards a text such as =1+2. Default: true.
+  bool guard_formulas = true;
+  // Waits for more records at the end of the file, and follows its rotation. Default: false.
+  bool tail = false;
+  // Skips the records that exist at the first start(). Default: false.
+  bool from_end = false;
+  // The time between two checks of a tail on file systems that do not report changes. Default: 100 ms.
+  Interval poll_interval = std::chrono::milliseconds{100};
+  // The size limit of a record in bytes. Default: 1 MiB.
+  Size max_record_bytes = 1 << 20;
+  // The loop that the source runs on. Default: the loop of the graph.
+  LoopRef loop = {};
+};
+
+namespace detail {
+// Without members, the elements are of type std::vector<std::string>. Throws Error for invalid options.
+FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
+                    const FromCsvOptions& options);
+}  // namespace detail
+
+// Returns a source that emits the rows of a CSV file. start() opens the file.
+template <class T>
+Source<T> from_csv(const std::string& path, const FromCsvOptions& options = {}) {
+  static_assert(!std::is_empty_v<T>, "from_csv() needs a struct with at least one member");
+  return detail::make_file_source<T>(detail::csv_setup(path, detail::csv_members_of<T, true>(), {}, options));
+}
+
+// The same with other names for some members.
+template <class T>
+Source<T> from_csv(const std::string& path, std::initializer_list<Column<T>> columns,
+                   const FromCsvOptions& options = {}) {
+  detail::CsvMembers own = detail::csv_members_of<T, false>();
+  detail::CsvMembers listed = detail::csv_members_of(columns);
+  if (columns.size() == 0) {
+    if (own.empty() && !detail::kIsRowOfCells<T>) throw Error("from_csv(): the list of columns is empty");
+    listed.swap(own);
+    for (detail::CsvMember& member : listed) member.is_expected = true;
+  }
+  return detail::make_file_source<T>(detail::csv_setup(path, std::move(listed), own, options));
+}
+
+}  // namespace penstock

@@ -1,0 +1,69 @@
+// from_jsonl<T>(path): emits each line of a JSON Lines file as a struct.
+//
+//   file  -[{"id":1}]-[oops]-[{"id":2}]-|
+//   out   -[id 1]------------[id 2]-----|      the second line fails
+//
+// Each line is read like parse_json() of json.hpp. Empty lines are skipped. The source reads the file like
+// from_textfile.hpp: with a tail, from standard input ("-"), as UTF-8 or UTF-16, and compressed with gzip or zstd.
+//
+// Parameters:
+// - path: the file or pipe. start() opens it.
+// - options: see FromJsonlOptions.
+//
+// Errors: throws Error for invalid options. A bad line fails alone with a RecordError (record_error.hpp), and the source's
+// ErrorPolicy handles it. The element of its dead letter is the line as a std::string. If the file cannot be read, the
+// source stops and raises the error, whatever its policy.
+//
+// Thread safety: from_jsonl() may be called from any thread. The source reads and parses the file on its loop.
+//
+// Example:
+//
+//   const auto orders = penstock::from_jsonl<Order>("orders.jsonl.gz");
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "penstock/detail/formats/shape.hpp"
+#include "penstock/formats/record_error.hpp"
+#include "penstock/formats/times.hpp"
+
+namespace penstock {
+
+// Options of from_jsonl().
+struct FromJsonlOptions {
+  // The name of the file's encoding, such as "latin1". `iconv -l` lists them. Default: UTF-8 or UTF-16.
+  std::string encoding = {};
+  // The order of day and month in 03/04/2026. These four options are described in times.hpp.
+  DateOrder date_order = DateOrder::kDetect;
+  // The spelling of times, in the notation of strptime(). Default: any usual spelling.
+  std::string time_format = {};
+  // The zone of times without an offset, such as "Europe/Berlin". Default: UTC.
+  std::string time_zone = {};
+  // The unit of times that are numbers, such as 1ms. Default: times cannot be numbers.
+  Interval time_unit = {};
+  // Waits for more records at the end of the file, and follows its rotation. Default: false.
+  bool tail = false;
+  // Skips the records that exist at the first start(). Default: false.
+  bool from_end = false;
+  // The time between two checks of a tail on file systems that do not report changes. Default: 100 ms.
+  Interval poll_interval = std::chrono::milliseconds{100};
+  // The size limit of a record in bytes. Default: 1 MiB.
+  Size max_record_bytes = 1 << 20;
+  // The loop that the source runs on. Default: the loop of the graph.
+  LoopRef loop = {};
+};
+
+namespace detail {
+// Throws Error for invalid options.
+FileSetup jsonl_setup(const std::string& path, const Shape& shape, const FromJsonlOptions& options);
+}  // namespace detail
+
+// Returns a source that emits the lines of a JSON Lines file. start() opens the file.
+template <class T>
+Source<T> from_jsonl(const std::string& path, const FromJsonlOptions& options = {}) {
+  return detail::make_file_source<T>(
+      detail::jsonl_setup(path, detail::shape_of<T, detail::ShapeUse::kRead>(), options));
+}
+
+}  // namespace penstock

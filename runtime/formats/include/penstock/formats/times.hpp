@@ -1,0 +1,31 @@
+// Dates and times in CSV and JSON: the spellings that Penstock reads, and the options for others.
+//
+// Penstock writes 2026-03-04T10:20:30Z, or 2026-03-04 for sys_days and year_month_day. It reads these dates:
+//
+// - 2026-03-04, 2026/03/04, 2026.03.04 and 20260304.
+// - 4 Mar 2026, 04-Mar-26, 04/Mar/2026 and March 4, 2026, with English names and an optional day of the week. A year with
+//   two digits is between 1969 and 2068.
+// - 04.03.2026, which has the day first.
+// - 25/11/2026 and 11/25/2026, also with hyphens. 03/04/2026 needs options.date_order, unless other dates of a CSV file
+//   show the order.
+//
+// A time may follow: 10:20, 10:20:30.123 or 10:20 PM, and then Z, UTC, GMT or an offset such as +01:00. A member drops the
+// digits that it has no room for.
+//
+// Parameters:
+// - options.date_order: the order of day and month. Default: DateOrder::kDetect.
+// - options.time_format: the only spelling, in the notation of strptime(), such as "%d/%m/%Y %Hh%M". Default: any above.
+// - options.time_zone: the zone of times without an offset, such as "Europe/Berlin". Default: UTC.
+// - options.time_unit: lets times be numbers, which count this unit since 1970, such as 1s or 1ms. Default: none.
+//
+// Errors: a record fails if its date is ambiguous, or if a change of the clocks has skipped or repeated its local time.
+#pragma once
+
+#include <cstdint>
+
+namespace penstock {
+
+// The order of day and month in a date such as 03/04/2026.
+enum class DateOrder : std::uint8_t { kDetect, kDayFirst, kMonthFirst };
+
+}  // namespace penstock

@@ -1,0 +1,82 @@
+// s.pipe(to_csv(path)): writes each struct as a row of a CSV file.
+//
+//   in    -----------[1 tea]--[2 rice]-|
+//   file  -[id,name]-[1,tea]--[2,rice]--
+//
+// The header has the names of the members. formats.hpp lists their types. Elements of type std::vector<std::string> are
+// written without a header. Like sink_to_textfile(), the sink appends to an existing file, unless options.truncate is set.
+//
+// A spreadsheet would run a text that begins with =, +, - or @ as a formula. So the sink writes an apostrophe before it,
+// which from_csv() removes again.
+//
+// from_csv() reads the same values back, with two exceptions. Invalid UTF-8 becomes U+FFFD. And if all members are of
+// type std::optional<std::string> and empty, the row is empty and is skipped.
+//
+// Parameters:
+// - path: the file, or "-" for standard output. pipe() opens or creates it.
+// - columns: the names and members to write, such as to_csv<Booking>(path, {{"Betrag (EUR)", &Booking::amount}}).
+// - options: see ToCsvOptions.
+//
+// Errors: throws Error if the file cannot be opened, or begins with another header. If a record cannot be written, it fails with Unavailable
+// (error.hpp), as in sink_to_textfile.hpp.
+//
+// Thread safety: writing blocks the thread that calls emit(), or the graph's loop.
+//
+// Example:
+//
+//   totals.pipe(penstock::to_csv("totals.csv", {.truncate = true}));
+#pragma once
+
+#include <initializer_list>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/formats/record_file.hpp"
+#include "penstock/formats/column.hpp"
+
+namespace penstock {
+
+// Options of to_csv().
+struct ToCsvOptions {
+  // Removes the previous content of the file. Default: false, which appends to it.
+  bool truncate = false;
+  // Begins the file with the names of the columns. Default: true.
+  bool header = true;
+  // The character between cells. Default: ','.
+  char separator = ',';
+  // The decimal mark, '.' or ','. Default: '.'.
+  char decimal = '.';
+  // Writes an apostrophe before a text that a spreadsheet would run as a formula. Default: true.
+  bool guard_formulas = true;
+  // Begins the file with a byte order mark, without which Excel does not recognise UTF-8. Default: false.
+  bool byte_order_mark = false;
+  // "\n" or "\r\n". Default: "\n".
+  std::string end_of_line = "\n";
+  // Collects rows until they are larger than this number of bytes. Default: 0, which writes each row at once.
+  Size buffer_bytes = 0;
+};
+
+namespace detail {
+// Without members, the elements are of type std::vector<std::string>. Throws Error for invalid options.
+RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const ToCsvOptions& options);
+}  // namespace detail
+
+// Returns a sink for pipe() that writes a CSV file.
+inline auto to_csv(std::string path, ToCsvOptions options = {}) {
+  return [path = std::move(path), options = std::move(options)]<class T>(const Stream<T>& stream) {
+    static_assert(!std::is_empty_v<T>, "to_csv() needs a struct with at least one member");
+    return stream.template attach_sink<detail::RecordSink<T>>(
+        detail::csv_file(path, detail::csv_members_of<T, true>(), options));
+  };
+}
+
+// The same for exactly these columns.
+template <class T>
+auto to_csv(const std::string& path, std::initializer_list<Column<T>> columns, const ToCsvOptions& options = {}) {
+  if (columns.size() == 0) throw Error("to_csv(): the list of columns is empty");
+  return [file = detail::csv_file(path, detail::csv_members_of(columns), options)](const Stream<T>& stream) {
+    return stream.template attach_sink<detail::RecordSink<T>>(file);
+  };
+}
+
+}  // namespace penstock

@@ -1,0 +1,51 @@
+// s.pipe(to_jsonl(path)): writes each element as a line of a JSON Lines file.
+//
+//   in    -[id 1]------[id 2]-----|
+//   file  -[{"id":1}]--[{"id":2}]--
+//
+// Each line is the result of to_json() of json.hpp. Like sink_to_textfile(), the sink appends to an existing file, unless
+// options.truncate is set.
+//
+// Parameters:
+// - path: the file, or "-" for standard output. pipe() opens or creates it.
+// - options: see ToJsonlOptions.
+//
+// Errors: throws Error if the file cannot be opened. If a record cannot be written, it fails with Unavailable
+// (error.hpp), as in sink_to_textfile.hpp.
+//
+// Thread safety: writing blocks the thread that calls emit(), or the graph's loop.
+//
+// Example:
+//
+//   orders.pipe(penstock::to_jsonl("orders.jsonl"));
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "penstock/detail/formats/record_file.hpp"
+#include "penstock/detail/formats/shape.hpp"
+
+namespace penstock {
+
+// Options of to_jsonl().
+struct ToJsonlOptions {
+  // Removes the previous content of the file. Default: false, which appends to it.
+  bool truncate = false;
+  // Collects lines until they are larger than this number of bytes. Default: 0, which writes each line at once.
+  Size buffer_bytes = 0;
+};
+
+namespace detail {
+RecordFile::Setup jsonl_file(const std::string& path, const Shape& shape, const ToJsonlOptions& options);
+}  // namespace detail
+
+// Returns a sink for pipe() that writes a JSON Lines file.
+inline auto to_jsonl(std::string path, ToJsonlOptions options = {}) {
+  return [path = std::move(path), options]<class T>(const Stream<T>& stream) {
+    const detail::Shape& shape = detail::shape_of<T, detail::ShapeUse::kWrite>();
+    return stream.template attach_sink<detail::RecordSink<T>>(detail::jsonl_file(path, shape, options));
+  };
+}
+
+}  // namespace penstock

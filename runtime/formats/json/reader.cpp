@@ -1,0 +1,254 @@
+#include "runtime/formats/json/reader.hpp"
+
+#include <simdjson.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <string>
+
+#include "penstock/formats/json.hpp"
+#include "runtime/formats/cells.hpp"
+#include "runtime/formats/numbers.hpp"
+#include "runtime/formats/record_text.hpp"
+
+namespace penstock::detail {
+namespace {
+
+namespace dom = simdjson::dom;
+
+static_assert(RecordText::kPadding >= simdjson::SIMDJSON_PADDING);
+
+// A parser that has read a larger text is not kept for the next parse_json().
+constexpr std::size_t kLargestKeptText = std::size_t{1} << 20;
+
+// The path grows while the exception leaves the nested values.
+struct Mismatch {
+  std::string why;
+  std::string path = {};
+};
+
+[[noreturn]] void refuse(dom::element value, Refusal why) {
+  std::string_view text;
+  const bool is_string = value.get(text) == simdjson::SUCCESS;
+  throw Mismatch{quoted_start(is_string ? std::string(text) : simdjson::minify(value)) + " " + why};
+}
+
+class ValueReader {
+ public:
+  explicit ValueReader(const Spelling& spelling) : spelling_(spelling) {}
+
+  void read(dom::element value, const Shape& shape, void* to) const {
+    using Is = Shape::Kind;
+    if (shape.kind == Is::kJson) return shape.parse(to, simdjson::minify(value));
+    if (shape.clear != nullptr) shape.clear(to);
+    if (shape.kind == Is::kOptional) {
+      if (!is_nothing(value, shape.item())) shape.add(to, [&](void*, void* item) { read(value, shape.item(), item); });
+    } else if (value.is_null()) {
+      refuse(value, "is not allowed. To allow it, make the member a std::optional");
+    } else if (shape.kind < Is::kOptional) {
+      if (const Refusal why = read_scalar(value, shape, to)) refuse(value, why);
+    } else if (dom::object object; shape.kind == Is::kStruct || shape.kind == Is::kMap) {
+      if (value.get(object) != simdjson::SUCCESS) refuse(value, "is not an object");
+      shape.kind == Is::kMap ? read_map(object, shape, to)
+                             : read_struct(object, shape.members(), static_cast<char*>(to));
+    } else {
+      read_array(value, shape, static_cast<char*>(to));
+    }
+  }
+
+ private:
+  static bool is_nothing(dom::element value, const Shape& item) {
+    std::string_view text;
+    return value.is_null() || (item.kind < Shape::Kind::kOptional && !is_text(item) &&
+                               value.get(text) == simdjson::SUCCESS && means_nothing(text));
+  }
+
+  Refusal read_text(std::string_view text, const Shape& shape, void* to) const {
+    Habits habits{.assumed = Habits::kLikelyPoint};
+    const Refusal why = read_cell(text, shape, to, spelling_, habits);
+    return why == kAmbiguousNumber
+               ? "is ambiguous, because it may be a fraction or have a thousands separator. Write it as a JSON number"
+               : why;
+  }
+
+  Refusal read_scalar(dom::element value, const Shape& shape, void* to) const {
+    using Is = Shape::Kind;
+    const bool is_number = shape.kind == Is::kSigned || shape.kind == Is::kUnsigned || shape.kind == Is::kFloat;
+    const bool is_time = shape.kind == Is::kTime || shape.kind == Is::kDate;
+    switch (value.type()) {
+      case dom::element_type::STRING:
+        return read_text(value.get_string().value_unsafe(), shape, to);
+      case dom::element_type::INT64:
+        return is_number ? store_integer(value.get_int64().value_unsafe(), shape, to)
+                         : read_digits(value.get_int64().value_unsafe(), shape, to);
+      case dom::element_type::UINT64:
+        return is_number ? store_integer(value.get_uint64().value_unsafe(), shape, to)
+                         : read_digits(value.get_uint64().value_unsafe(), shape, to);
+      case dom::element_type::DOUBLE:
+        if (is_number) return store_real(value.get_double().value_unsafe(), shape, to);
+        if (is_time) return read_digits(value.get_double().value_unsafe(), shape, to, std::chars_format::fixed);
+        break;
+      case dom::element_type::BOOL:
+        if (shape.kind != Is::kBool) break;
+        *static_cast<bool*>(to) = value.get_bool().value_unsafe();
+        return nullptr;
+      default:
+        break;
+    }
+    return is_number        ? "is not a number"
+           : is_time        ? "is not a date or time"
+           : is_text(shape) ? "is not a string"
+                            : "is neither true nor false";
+  }
+
+  template <class Number, class... Format>
+  Refusal read_digits(Number number, const Shape& shape, void* to, Format... format) const {
+    std::array<char, 40> text{};
+    const auto [end, error] = std::to_chars(text.data(), text.data() + text.size(), number, format...);
+    return error == std::errc() ? read_text({text.data(), end}, shape, to) : kOutOfRange;
+  }
+
+  void read_member(std::string_view key, dom::element value, const Shape& shape, void* to) const {
+    try {
+      read(value, shape, to);
+    } catch (Mismatch& mismatch) {
+      mismatch.path = std::string(key) + (mismatch.path.empty() || mismatch.path[0] == '[' ? "" : ".") + mismatch.path;
+      throw;
+    }
+  }
+
+  void read_item(std::size_t index, dom::element value, const Shape& shape, void* to) const {
+    try {
+      read(value, shape, to);
+    } catch (Mismatch& mismatch) {
+      mismatch.path = "[" + std::to_string(index) + "]" +
+                      (mismatch.path.empty() || mismatch.path[0] == '[' ? "" : ".") + mismatch.path;
+      throw;
+    }
+  }
+
+  void read_struct(dom::object object, std::span<const MemberShape> members, char* to) const {
+    std::uint64_t found = 0;
+    bool has_other_keys = false;
+    std::size_t next = 0;  // keys are usually in the order of the members
+    for (const auto [key, value] : object) {
+      if (next >= members.size() || members[next].name != key) {
+        next = static_cast<std::size_t>(std::ranges::find(members, key, &MemberShape::name) - members.begin());
+        has_other_keys = has_other_keys || next == members.size();
+        if (next == members.size()) continue;
+      }
+      read_member(key, value, members[next].shape(), to + members[next].offset);
+      found |= std::uint64_t{1} << next++;
+    }
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      if ((found >> i & 1U) != 0 || (has_other_keys && read_loosely(object, members, members[i], to))) continue;
+      const Shape& shape = members[i].shape();
+      if (shape.kind != Shape::Kind::kOptional) {
+        throw Mismatch{"the key is missing. To allow that, make the member a std::optional",
+                       std::string(members[i].name)};
+      }
+      shape.clear(to + members[i].offset);
+    }
+  }
+
+  // Returns false if no other key resembles the name.
+  bool read_loosely(dom::object object, std::span<const MemberShape> members, const MemberShape& member,
+                    char* to) const {
+    const std::string name = loose_name(member.name);
+    std::optional<std::string_view> used;
+    for (const auto [key, value] : object) {
+      if (loose_name(key) != name || std::ranges::find(members, key, &MemberShape::name) != members.end()) continue;
+      if (used && *used != key) {
+        throw Mismatch{"it is ambiguous, because the object has " + quoted_start(*used) + " and " + quoted_start(key),
+                       std::string(member.name)};
+      }
+      used = key;
+      read_member(key, value, member.shape(), to + member.offset);
+    }
+    return used.has_value();
+  }
+
+  void read_map(dom::object object, const Shape& shape, void* to) const {
+    for (const dom::key_value_pair entry : object) {
+      shape.add(to, [&](void* key, void* item) {
+        if (const Refusal why = read_text(entry.key, shape.key(), key))
+          throw Mismatch{"the key " + quoted_start(entry.key) + " " + why};
+        read_member(entry.key, entry.value, shape.item(), item);
+      });
+    }
+  }
+
+  void read_array(dom::element value, const Shape& shape, char* to) const {
+    dom::array array;
+    if (value.get(array) != simdjson::SUCCESS) refuse(value, "is not an array");
+    const auto members = shape.kind == Shape::Kind::kTuple ? shape.members() : std::span<const MemberShape>();
+    const std::size_t length =
+        shape.kind == Shape::Kind::kTuple ? members.size() : static_cast<std::size_t>(shape.count);
+    if (shape.kind != Shape::Kind::kList && array.size() != length) {
+      refuse(value, ("does not have " + std::to_string(length) + " items").c_str());
+    }
+    std::size_t index = 0;
+    for (const dom::element item : array) {
+      if (shape.kind == Shape::Kind::kList) {
+        shape.add(to, [&](void*, void* added) { read_item(index, item, shape.item(), added); });
+      } else if (shape.kind == Shape::Kind::kArray) {
+        read_item(index, item, shape.item(), to + index * shape.size);
+      } else {
+        read_item(index, item, members[index].shape(), to + members[index].offset);
+      }
+      ++index;
+    }
+  }
+
+  const Spelling& spelling_;
+};
+
+std::string why_invalid(simdjson::error_code error, const JsonReader::Text& text) {
+  const bool is_line = text.line > 0;
+  if (error == simdjson::UTF8_ERROR)
+    return is_line ? "it is not UTF-8. Set the option encoding, such as \"latin1\"" : "it is not UTF-8";
+  if (error == simdjson::DEPTH_ERROR) return "it has more than 1024 levels";
+  if (error == simdjson::NUMBER_ERROR) return "it is not valid JSON, or has a number that is too large";
+  const bool is_open = text.json.ends_with('[') || text.json.ends_with('{') || text.json.ends_with(',');
+  return is_line && is_open
+             ? "it is not valid JSON. JSON Lines has one whole value on each line, without commas between them"
+             : "it is not valid JSON";
+}
+
+}  // namespace
+
+struct JsonReader::Parser : dom::parser {};
+
+JsonReader::JsonReader() : parser_(std::make_unique<Parser>()) {}
+JsonReader::~JsonReader() = default;
+
+void JsonReader::read(const Text& text, const Shape& shape, void* to, const Spelling& spelling) {
+  dom::element root;
+  if (const auto error = parser_->parse(text.json.data(), text.json.size(), !text.is_padded).get(root)) {
+    throw text.origin.error(text.line, text.json, "", why_invalid(error, text));
+  }
+  if (text.line > 0 && root.is_array() && shape.kind == Shape::Kind::kStruct) {
+    throw text.origin.error(text.line, text.json, "",
+                            "it is an array, but JSON Lines has one object on each line. `jq -c .[]` converts it");
+  }
+  try {
+    ValueReader(spelling).read(root, shape, to);
+  } catch (const Mismatch& mismatch) {
+    throw text.origin.error(text.line, text.json, mismatch.path, mismatch.why);
+  }
+}
+
+void read_json(std::string_view text, const Shape& shape, void* value, const ParseJsonOptions* options) {
+  static const auto& origin = *new RecordOrigin{"parse_json()", "", "key"};
+  static const auto& usual = *new Spelling;
+  static thread_local JsonReader kept;
+  std::optional<JsonReader> own;
+  JsonReader& reader = text.size() <= kLargestKeptText ? kept : own.emplace();
+  const JsonReader::Text given{text.empty() ? "" : text, false, origin, 0};
+  if (options == nullptr) return reader.read(given, shape, value, usual);
+  reader.read(given, shape, value, Spelling(origin.subject, *options));
+}
+
+}  // namespace penstock::detail

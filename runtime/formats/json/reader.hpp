@@ -1,0 +1,35 @@
+// Reads JSON into values of any shape.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "penstock/detail/formats/shape.hpp"
+#include "runtime/formats/record_origin.hpp"
+#include "runtime/formats/spelling.hpp"
+
+namespace penstock::detail {
+
+// Keeps its memory between texts. Not thread-safe.
+class JsonReader {
+ public:
+  struct Text {
+    std::string_view json;
+    bool is_padded;  // RecordText::kPadding bytes after it may be read
+    const RecordOrigin& origin;
+    std::uint64_t line;
+  };
+
+  JsonReader();
+  ~JsonReader();
+
+  // Throws RecordError.
+  void read(const Text& text, const Shape& shape, void* to, const Spelling& spelling);
+
+ private:
+  struct Parser;
+  const std::unique_ptr<Parser> parser_;
+};
+
+}  // namespace penstock::detail

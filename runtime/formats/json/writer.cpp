@@ -1,0 +1,117 @@
+// to_json() and to_jsonl().
+#include <cmath>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/tasks/module.hpp"
+#include "penstock/detail/utf8.hpp"
+#include "penstock/formats/json.hpp"
+#include "penstock/formats/to_jsonl.hpp"
+#include "runtime/formats/cells.hpp"
+#include "runtime/formats/numbers.hpp"
+
+namespace penstock::detail {
+namespace {
+
+void write_string(std::string_view text, std::string& out) {
+  if (!is_utf8(text)) return write_string(valid_utf8(text), out);
+  out += '"';
+  for (const char c : text) {
+    if (static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\') {
+      out += c;
+    } else if (const std::size_t at = std::string_view("\"\\\n\r\t").find(c); at != std::string_view::npos) {
+      out.append({'\\', "\"\\nrt"[at]});
+    } else {
+      out.append("\\u00").append({"01"[c / 16], "0123456789abcdef"[c % 16]});
+    }
+  }
+  out += '"';
+}
+
+void write_as_string(const Shape& shape, const void* value, std::string& out) {
+  if (shape.kind == Shape::Kind::kString) return write_string(*static_cast<const std::string*>(value), out);
+  std::string text;
+  write_cell(shape, value, text);
+  write_string(text, out);
+}
+
+void write_real(const Shape& shape, const void* value, std::string& out) {
+  const double real = load_real(shape, value);
+  if (!std::isfinite(real)) return write_string(std::isnan(real) ? "NaN" : real > 0 ? "Infinity" : "-Infinity", out);
+  write_number(shape, value, out);
+  if (real == 0 && std::signbit(real)) out += ".0";  // an integer would lose the sign
+}
+
+// Each part is followed by a comma, and this replaces the last one.
+void close_with(char bracket, std::string& out) {
+  if (out.back() == ',') out.pop_back();
+  out += bracket;
+}
+
+void write_parts(const Shape& shape, const void* value, std::string& out) {
+  const auto* const bytes = static_cast<const char*>(value);
+  const auto write_item = [&](const void* key, const void* item) {
+    if (key != nullptr) {
+      write_as_string(shape.key(), key, out);
+      out += ':';
+    }
+    write_json(shape.item(), item, out);
+    out += ',';
+  };
+  if (shape.each != nullptr) return shape.each(value, write_item);
+  for (std::size_t i = 0; i < static_cast<std::size_t>(shape.count); ++i) write_item(nullptr, bytes + i * shape.size);
+  if (shape.members == nullptr) return;
+  for (const MemberShape& member : shape.members()) {
+    if (!member.name.empty()) out.append("\"").append(member.name).append("\":");
+    write_json(member.shape(), bytes + member.offset, out);
+    out += ',';
+  }
+}
+
+}  // namespace
+
+void write_json(const Shape& shape, const void* value, std::string& out) {
+  using Is = Shape::Kind;
+  switch (shape.kind) {
+    case Is::kBool:
+    case Is::kSigned:
+    case Is::kUnsigned:
+      return write_cell(shape, value, out);
+    case Is::kFloat:
+      return write_real(shape, value, out);
+    case Is::kChar:
+    case Is::kString:
+    case Is::kTime:
+    case Is::kDate:
+      return write_as_string(shape, value, out);
+    case Is::kOptional: {
+      const std::size_t before = out.size();
+      shape.each(value, [&](const void*, const void* item) { write_json(shape.item(), item, out); });
+      if (out.size() == before) out += "null";
+      return;
+    }
+    case Is::kList:
+    case Is::kArray:
+    case Is::kTuple:
+      write_parts(shape, value, out += '[');
+      return close_with(']', out);
+    case Is::kMap:
+    case Is::kStruct:
+      write_parts(shape, value, out += '{');
+      return close_with('}', out);
+    case Is::kJson:
+      out += shape.text(value);
+      return;
+    case Is::kText:
+      return write_string(shape.text(value), out);
+    case Is::kOther:
+      return write_string("<" + name_of_class(*shape.type, "") + ">", out);
+  }
+}
+
+RecordFile::Setup jsonl_file(const std::string& path, const Shape& shape, const ToJsonlOptions& options) {
+  return {"to_jsonl", path, options.truncate, options.buffer_bytes,
+          [&shape](const void* record, std::string& line) { write_json(shape, record, line); }};
+}
+
+}  // namespace penstock::detail

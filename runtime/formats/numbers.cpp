@@ -1,0 +1,214 @@
+#include "runtime/formats/numbers.hpp"
+
+#include <fast_float/fast_float.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <cstring>
+
+#include "absl/strings/str_replace.h"
+
+namespace penstock::detail {
+namespace {
+
+constexpr char kNoNumber[] = "is not a number";
+constexpr char kOtherDecimal[] = "is not a number with the mark that the option decimal names";
+constexpr char kGroupMark = '_';
+
+bool is_digit(char c) { return c >= '0' && c <= '9'; }
+bool are_digits(std::string_view text) { return std::ranges::all_of(text, is_digit); }
+
+// Groups of three digits. In India, the groups before the last one have two.
+bool is_grouped(std::string_view whole, char mark) {
+  std::size_t end = whole.find(mark);
+  if (end == 0 || end > 3 || whole[0] == '0' || !are_digits(whole.substr(0, end))) return false;
+  while (end != std::string_view::npos) {
+    whole.remove_prefix(end + 1);
+    end = whole.find(mark);
+    const std::string_view group = whole.substr(0, end);
+    if (!are_digits(group) || !(group.size() == 3 || (group.size() == 2 && end != std::string_view::npos)))
+      return false;
+  }
+  return true;
+}
+
+// A number without its spelling: digits x 10^exponent.
+struct Decimal {
+  bool is_negative = false;
+  std::string digits;
+  int exponent = 0;
+};
+
+std::string_view without_sign(std::string_view text, bool& is_negative) {
+  is_negative = true;
+  if (text.starts_with('(') && text.ends_with(')')) return text.substr(1, text.size() - 2);
+  if (text.starts_with('-')) return text.substr(1);
+  if (text.ends_with('-')) return text.substr(0, text.size() - 1);
+  is_negative = false;
+  return text.starts_with('+') ? text.substr(1) : text;
+}
+
+// Removes the exponent. Returns false if it is invalid.
+bool take_exponent(std::string_view& text, int& exponent) {
+  const std::size_t letter = text.find_first_of("eE");
+  if (letter == std::string_view::npos) return true;
+  std::string_view digits = text.substr(letter + 1);
+  const bool is_negative = digits.starts_with('-');
+  if (is_negative || digits.starts_with('+')) digits.remove_prefix(1);
+  if (digits.empty() || digits.size() > 4 || !are_digits(digits)) return false;
+  std::from_chars(digits.begin(), digits.end(), exponent);
+  if (is_negative) exponent = -exponent;
+  text = text.substr(0, letter);
+  return true;
+}
+
+// Returns the decimal mark that the number shows, which it need not contain, or '\0'.
+char shown_mark(std::string_view number) {
+  const std::size_t last = number.find_last_of(".,");
+  if (last == std::string_view::npos) return '\0';
+  const bool is_repeated = number.find(number[last]) != last;
+  return !is_repeated ? number[last] : number[last] == '.' ? ',' : '.';
+}
+
+Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Habits& habits, Decimal& out) {
+  if (given.find(kGroupMark) != std::string_view::npos) return kNoNumber;
+  const std::string plain = absl::StrReplaceAll(
+      absl::string_view(given.data(), given.size()),
+      {{"\u2212", "-"}, {" ", "_"}, {"\u00A0", "_"}, {"\u202F", "_"}, {"\u2009", "_"}, {"'", "_"}, {"\u2019", "_"}});
+  std::string_view text = without_sign(plain, out.is_negative);
+  const bool is_ambiguous = is_ambiguous_number(text);
+  if (!take_exponent(text, out.exponent)) return kNoNumber;
+  char mark = option != '\0' ? option : shown_mark(text);
+  if (option == '\0' && is_ambiguous) {
+    const bool is_likely = mark == '.' && is_fraction && (habits.assumed & Habits::kLikelyPoint) != 0;
+    if ((habits.assumed & (Habits::kPoint | Habits::kComma)) == 0 && !is_likely) return kAmbiguousNumber;
+    mark = (habits.assumed & Habits::kComma) != 0 ? ',' : '.';
+  }
+  const std::size_t at = mark == '\0' ? text.size() : std::min(text.find(mark), text.size());
+  const std::string_view whole = text.substr(0, at);
+  const std::string_view fraction = text.substr(std::min(at + 1, text.size()));
+  const std::size_t group = whole.find_first_of(".,_");
+  if ((whole.empty() && fraction.empty()) || !are_digits(fraction) ||
+      !(group == std::string_view::npos ? are_digits(whole) : is_grouped(whole, whole[group]))) {
+    const bool has_other_mark = option != '\0' && text.find(option == '.' ? ',' : '.') != std::string_view::npos;
+    return has_other_mark ? kOtherDecimal : kNoNumber;
+  }
+  if (mark != '\0' && !is_ambiguous) habits.shown |= mark == '.' ? Habits::kPoint : Habits::kComma;
+  std::ranges::copy_if(text, std::back_inserter(out.digits), is_digit);
+  out.exponent -= static_cast<int>(fraction.size());
+  return nullptr;
+}
+
+Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
+  if (shape.kind == Shape::Kind::kFloat) {
+    const std::string text = (number.is_negative ? "-" : "") + number.digits + "e" + std::to_string(number.exponent);
+    double value = 0;
+    fast_float::from_chars(text.data(), text.data() + text.size(), value);
+    return std::isinf(value) ? kOutOfRange : store_real(value, shape, to);
+  }
+  std::string& digits = number.digits;
+  digits.erase(0, std::min(digits.find_first_not_of('0'), digits.size()));
+  for (; number.exponent < 0 && digits.ends_with('0'); ++number.exponent) digits.pop_back();
+  if (digits.empty()) return store_integer(0, shape, to);
+  if (number.exponent < 0) return kNotWhole;
+  if (digits.size() + static_cast<std::size_t>(number.exponent) > 20) return kOutOfRange;
+  WideInteger value = 0;
+  for (const char digit : digits.append(static_cast<std::size_t>(number.exponent), '0'))
+    value = value * 10 + (digit - '0');
+  return store_integer(number.is_negative ? -value : value, shape, to);
+}
+
+// The usual case, in which the text has no doubtful mark.
+template <class Real>
+bool read_plain_real(std::string_view text, void* to, char decimal, const Habits& habits) {
+  Real value = 0;
+  const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
+  if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
+  const bool knows_point =
+      decimal == '.' || (decimal == '\0' && (habits.assumed & (Habits::kPoint | Habits::kLikelyPoint)) != 0);
+  if (!knows_point && text.find('.') != std::string_view::npos) return false;
+  std::memcpy(to, &value, sizeof value);
+  return true;
+}
+
+}  // namespace
+
+bool is_ambiguous_number(std::string_view text) {
+  if (text.starts_with('-')) text.remove_prefix(1);
+  if (text.size() < 5 || text.size() > 7) return false;
+  const char mark = text[text.size() - 4];
+  return (mark == '.' || mark == ',') && text.find(mark) == text.size() - 4 && is_grouped(text, mark);
+}
+
+Refusal read_number(std::string_view text, const Shape& shape, void* to, char decimal, Habits& habits) {
+  const bool is_fraction = shape.kind == Shape::Kind::kFloat;
+  if (is_fraction) {
+    if ((shape.size == sizeof(double) ? read_plain_real<double> : read_plain_real<float>)(text, to, decimal, habits))
+      return nullptr;
+  } else {
+    std::int64_t value = 0;
+    const auto [end, error] = std::from_chars(text.begin(), text.end(), value);
+    if (end == text.end() && error == std::errc()) return store_integer(value, shape, to);
+  }
+  Decimal number;
+  const Refusal refusal = parse_decimal(text, decimal, is_fraction, habits, number);
+  return refusal != nullptr ? refusal : store_decimal(std::move(number), shape, to);
+}
+
+// Penstock runs only on little-endian machines, so the first bytes of a number are its low ones.
+Refusal store_integer(WideInteger value, const Shape& shape, void* to) {
+  if (shape.kind == Shape::Kind::kFloat) return store_real(static_cast<double>(value), shape, to);
+  const WideInteger all = WideInteger{1} << (8 * shape.size);
+  const WideInteger least = shape.kind == Shape::Kind::kUnsigned ? 0 : -all / 2;
+  if (value < least || value >= least + all) return kOutOfRange;
+  shape.size == sizeof(std::int64_t) ? std::memcpy(to, &value, sizeof(std::int64_t))
+                                     : std::memcpy(to, &value, shape.size);
+  return nullptr;
+}
+
+Refusal store_real(double value, const Shape& shape, void* to) {
+  constexpr double kLargestExact = 9007199254740992.0;
+  if (shape.kind != Shape::Kind::kFloat) {
+    if (value != std::trunc(value)) return kNotWhole;
+    return std::abs(value) <= kLargestExact ? store_integer(static_cast<WideInteger>(value), shape, to) : kOutOfRange;
+  }
+  const auto narrow = static_cast<float>(value);
+  if (shape.size == sizeof narrow && std::isinf(narrow) && !std::isinf(value)) return kOutOfRange;
+  shape.size == sizeof narrow ? std::memcpy(to, &narrow, sizeof narrow) : std::memcpy(to, &value, sizeof value);
+  return nullptr;
+}
+
+WideInteger load_integer(const Shape& shape, const void* from) {
+  WideInteger value = 0;
+  std::memcpy(&value, from, shape.size);
+  const WideInteger all = WideInteger{1} << (8 * shape.size);
+  return shape.kind != Shape::Kind::kUnsigned && value >= all / 2 ? value - all : value;
+}
+
+double load_real(const Shape& shape, const void* from) {
+  return shape.size == sizeof(float) ? *static_cast<const float*>(from) : *static_cast<const double*>(from);
+}
+
+// Writes the shortest text that reads back as the same value. Large reals get an exponent, because readers of JSON would
+// take them for integers that do not fit.
+void write_number(const Shape& shape, const void* from, std::string& out) {
+  std::array<char, 48> text{};
+  char* const first = text.data();
+  char* const last = first + text.size();
+  const auto real = [&](auto value) {
+    return std::abs(value) < 1e18 ? std::to_chars(first, last, value)
+                                  : std::to_chars(first, last, value, std::chars_format::scientific);
+  };
+  if (shape.kind == Shape::Kind::kFloat) {
+    const double value = load_real(shape, from);
+    out.append(first, (shape.size == sizeof(float) ? real(static_cast<float>(value)) : real(value)).ptr);
+  } else if (const WideInteger value = load_integer(shape, from); value < 0) {
+    out.append(first, std::to_chars(first, last, static_cast<std::int64_t>(value)).ptr);
+  } else {
+    out.append(first, std::to_chars(first, last, static_cast<std::uint64_t>(value)).ptr);
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,63 @@
+#include "penstock/detail/formats/record_file.hpp"
+
+#include <optional>
+#include <string_view>
+
+#include "penstock/error.hpp"
+#include "runtime/formats/names.hpp"
+#include "runtime/sources/followed_file.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::string_view kUtf8Mark = "\xEF\xBB\xBF";
+
+// Rows must not be appended below the names of other columns.
+void check_header(const RecordFile::Setup& setup, std::string_view start) {
+  if (start.starts_with(kUtf8Mark)) start.remove_prefix(kUtf8Mark.size());
+  if (start.starts_with(setup.header) &&
+      start.substr(setup.header.size(), 1).find_first_not_of("\r\n") == std::string::npos)
+    return;
+  throw Error(std::string(setup.kind) + "(): cannot append to '" + setup.path + "', because it begins with " +
+              quoted_start(start.substr(0, start.find_first_of("\r\n"))) + " instead of " + quoted_start(setup.header) +
+              ". Use another file, or {.truncate = true}");
+}
+
+// Returns the text that must come before the first record.
+std::string start_of(const RecordFile::Setup& setup) {
+  const auto status = setup.path == "-" ? std::nullopt : FileStatus::of(setup.path);
+  if (!status || status->size == 0) {
+    return std::string(setup.byte_order_mark ? kUtf8Mark : "") +
+           (setup.header.empty() ? "" : setup.header + setup.end_of_line);
+  }
+  try {
+    const auto file = FollowedFile::open(setup.path, false);
+    if (!setup.header.empty()) check_header(setup, file->read());
+    file->go_to(status->size - 1);
+    return file->read(1) == "\n" ? "" : setup.end_of_line;
+  } catch (const FileError&) {
+    return "";  // the program may only write it
+  }
+}
+
+}  // namespace
+
+RecordFile::RecordFile(Setup setup) : setup_(std::move(setup)) {
+  const std::string kind = setup_.kind;
+  setup_.buffer_bytes.at_least(0, kind + "(): buffer_bytes");
+  if (setup_.path.ends_with(".gz") || setup_.path.ends_with(".zst")) {
+    throw Error(kind + "() does not compress, so it cannot write '" + setup_.path +
+                "'. Write to \"-\", and pipe the output into gzip or zstd");
+  }
+  file_ = setup_.path == "-" ? std::make_unique<TextFile>(setup_.kind)
+                             : std::make_unique<TextFile>(setup_.path, setup_.truncate, setup_.kind);
+  file_->append(start_of(setup_), "", {}, 0);
+}
+
+void RecordFile::write(const void* record, const Token& token) {
+  line_.clear();
+  setup_.format(record, line_);
+  file_->append(line_, setup_.end_of_line, token, setup_.buffer_bytes);
+}
+
+}  // namespace penstock::detail

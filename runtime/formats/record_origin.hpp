@@ -1,0 +1,22 @@
+// Makes the errors of records.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "penstock/formats/record_error.hpp"
+
+namespace penstock::detail {
+
+struct RecordOrigin {
+  std::string subject;  // such as "from_csv('a.csv')"
+  std::string file;
+  const char* part;  // "column" or "key"
+
+  // Without a column, the message shows the record.
+  RecordError error(std::uint64_t line, std::string_view record, const std::string& column,
+                    const std::string& why) const;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,150 @@
+#include "runtime/formats/record_text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "penstock/detail/utf8.hpp"
+#include "penstock/log.hpp"
+#include "runtime/formats/names.hpp"
+#include "runtime/sources/file_parser.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr char kNeverInUtf8 = '\xFF';
+// Western words have no more accented letters in a row. Cyrillic and Chinese words do.
+constexpr std::size_t kLongestWesternRun = 3;
+constexpr std::size_t kLongestRun = std::size_t{64} << 10;
+
+struct OtherFormat {
+  std::string_view start;
+  const char* advice;
+};
+constexpr std::array<OtherFormat, 5> kOtherFormats{{
+    {"PK\x03\x04", "a ZIP archive or an Excel workbook. Unpack it, or save it as CSV"},
+    {"\xD0\xCF\x11\xE0", "an Excel workbook. Save it as CSV"},
+    {"\xFD\x37zXZ", "compressed with xz. Pipe the output of xzcat into the path \"-\""},
+    {"BZh91AY&", "compressed with bzip2. Pipe the output of bzcat into the path \"-\""},
+    {"PAR1\x15", "a Parquet file. Convert it to CSV or JSON Lines"},
+}};
+constexpr std::size_t kFormatBytes = 8;
+
+bool is_above_ascii(char byte) { return (byte & 0x80) != 0; }
+
+std::size_t ascii_prefix(std::string_view text) {
+  std::size_t at = 0;
+  for (std::uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {
+    std::memcpy(&word, text.data() + at, sizeof word);
+    if ((word & 0x8080808080808080) != 0) break;
+  }
+  while (at < text.size() && !is_above_ascii(text[at])) ++at;
+  return at;
+}
+
+}  // namespace
+
+RecordText::RecordText(std::string subject, const std::string& encoding, bool checks)
+    : subject_(std::move(subject)), checks_(checks) {
+  if (encoding.empty()) return;
+  guess_ = Guess::kOther;
+  given_ = converter_from(encoding);
+  if (!given_) given_ = converter_from(loose_name(encoding));  // such as "latin-1"
+  if (!given_)
+    throw Error(subject_ + ": the encoding " + quoted_start(encoding) + " is unknown. `iconv -l` lists the names");
+}
+
+RecordText::Converter RecordText::converter_from(const std::string& encoding) {
+  void* const converter = iconv_open("UTF-8", encoding.c_str());
+  return Converter(reinterpret_cast<std::intptr_t>(converter) == -1 ? nullptr : converter);
+}
+
+// Leaves an incomplete character in `input`. An invalid byte becomes invalid UTF-8, so that its record fails.
+void RecordText::convert(const Converter& converter, std::string& input, std::string& output) {
+  char* in = input.data();
+  std::size_t left = input.size();
+  for (bool is_incomplete = false; left > 0 && !is_incomplete;) {
+    std::array<char, 4096> piece;
+    char* out = piece.data();
+    std::size_t room = piece.size();
+    const int error = iconv(converter.get(), &in, &left, &out, &room) == static_cast<std::size_t>(-1) ? errno : 0;
+    output.append(piece.data(), out);
+    is_incomplete = error == EINVAL;
+    if (error != EILSEQ) continue;
+    output += kNeverInUtf8;
+    ++in;
+    --left;
+  }
+  input.erase(0, input.size() - left);
+}
+
+void RecordText::append(std::string_view bytes) {
+  is_at_end_ = false;
+  refuse_other_formats(bytes);
+  if (!given_) return add(decoder_.decode(bytes));
+  std::string converted;
+  convert(given_, unconverted_.append(bytes), converted);
+  add(decoder_.decode(converted));
+}
+
+void RecordText::end() {
+  is_at_end_ = true;
+  add(decoder_.finish());
+  if (!std::exchange(unconverted_, {}).empty()) add({&kNeverInUtf8, 1});
+}
+
+void RecordText::refuse_other_formats(std::string_view bytes) {
+  if (start_.size() == kFormatBytes) return;
+  start_.append(bytes.substr(0, kFormatBytes - start_.size()));
+  for (const OtherFormat& format : kOtherFormats) {
+    if (start_.starts_with(format.start)) throw UnreadableFile(subject_ + ": the file is " + format.advice);
+  }
+}
+
+// Erases only if the rest is smaller than the erased part, so that the total cost stays linear.
+void RecordText::add(std::string_view decoded) {
+  if (consumed_ >= text_.size() - consumed_) {
+    text_.erase(0, consumed_);
+    erased_ += std::exchange(consumed_, 0);
+  }
+  while (checks_ && !decoded.empty()) {
+    const std::size_t ascii = ascii_prefix(decoded);
+    if (ascii > 0) add_run();
+    text_.append(decoded.substr(0, ascii));
+    const auto* const run = decoded.begin() + ascii;
+    const auto* const after = std::find_if_not(run, decoded.end(), is_above_ascii);
+    run_.append(run, after);
+    decoded = {after, decoded.end()};
+  }
+  text_.append(decoded);
+  if (is_at_end_ || run_.size() > kLongestRun) add_run();
+  if (text_.capacity() < text_.size() + kPadding) text_.reserve(text_.size() + kPadding);
+}
+
+// Western text can be valid UTF-8 by chance, such as "é»". So once it is Western, only the usual accents count as UTF-8.
+void RecordText::add_run() {
+  if (run_.empty()) return;
+  const bool is_short = run_.size() <= kLongestWesternRun;
+  const bool is_valid = is_utf8(run_) && !(guess_ == Guess::kWestern && is_short && (run_[0] & 0xFE) != 0xC2);
+  if (is_valid || !is_short || guess_ == Guess::kOther) {
+    if (guess_ == Guess::kNone) guess_ = Guess::kOther;
+    has_invalid_bytes_ = has_invalid_bytes_ || !is_valid;
+    text_ += run_;
+    return run_.clear();
+  }
+  if (std::exchange(guess_, Guess::kWestern) == Guess::kNone) {
+    western_ = converter_from("WINDOWS-1252");
+    if (!western_) throw UnreadableFile(subject_ + ": the file is not UTF-8, and this system cannot convert it");
+    log(LogLevel::kWarning, "stream",
+        subject_ +
+            ": the file is not UTF-8, so it is read as Windows-1252 (Latin-1). Set the option encoding to confirm or "
+            "change that");
+  }
+  const std::size_t before = text_.size();
+  convert(western_, run_, text_);
+  has_invalid_bytes_ = has_invalid_bytes_ || text_.find(kNeverInUtf8, before) != std::string::npos;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,67 @@
+// Collects the text of a file with records, as UTF-8.
+#pragma once
+
+#include <iconv.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "runtime/sources/text_decoder.hpp"
+
+namespace penstock::detail {
+
+// Not thread-safe.
+class RecordText {
+ public:
+  // So many bytes after the text may be read. simdjson needs that.
+  static constexpr std::size_t kPadding = 128;
+
+  // With `checks`, it notices invalid UTF-8, and reads Western text as Windows-1252 unless there is an `encoding`. Throws
+  // Error if that is unknown.
+  RecordText(std::string subject, const std::string& encoding, bool checks);
+
+  // Throws UnreadableFile if the file is no text.
+  void append(std::string_view bytes);
+  void end();
+
+  // The text that has not been consumed. Valid until append() or end().
+  std::string_view unread() const { return std::string_view(text_).substr(consumed_); }
+  void consume(std::size_t bytes) { consumed_ += bytes; }
+  // The number of bytes that have been consumed.
+  std::uint64_t position() const { return erased_ + consumed_; }
+  bool is_at_end() const { return is_at_end_; }
+  bool has_invalid_bytes() const { return has_invalid_bytes_; }
+
+ private:
+  enum class Guess : std::uint8_t { kNone, kWestern, kOther };
+  struct Close {
+    void operator()(void* converter) const { iconv_close(converter); }
+  };
+  using Converter = std::unique_ptr<void, Close>;
+
+  static Converter converter_from(const std::string& encoding);
+  static void convert(const Converter& converter, std::string& input, std::string& output);
+  void refuse_other_formats(std::string_view bytes);
+  void add(std::string_view decoded);
+  void add_run();
+
+  const std::string subject_;
+  const bool checks_;
+  Converter given_;
+  Converter western_;
+  TextDecoder decoder_;
+  std::string start_;        // of the file
+  std::string unconverted_;  // an incomplete character
+  std::string run_;          // bytes above ASCII whose end has not arrived
+  std::string text_;
+  std::size_t consumed_ = 0;
+  std::uint64_t erased_ = 0;
+  Guess guess_ = Guess::kNone;
+  bool is_at_end_ = false;
+  bool has_invalid_bytes_ = false;
+};
+
+}  // namespace penstock::detail

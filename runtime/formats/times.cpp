@@ -1,0 +1,327 @@
+#include "runtime/formats/times.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdio>
+#include <limits>
+#include <optional>
+#include <span>
+
+#include "absl/strings/ascii.h"
+#include "absl/time/civil_time.h"
+#include "runtime/formats/numbers.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr char kNoTime[] = "is not a valid date or time. For another spelling, set the option time_format";
+constexpr char kOtherFormat[] = "does not match the option time_format";
+constexpr char kNumberAsTime[] =
+    "is a number, not a date. If it counts from 1970, set the option time_unit, such as 1s or 1ms. A spreadsheet's day "
+    "number must be saved as a date";
+constexpr char kSkippedTime[] = "does not exist in the option time_zone, because the clocks were put forward";
+constexpr char kRepeatedTime[] =
+    "is ambiguous in the option time_zone, because the clocks were put back. It needs an offset";
+
+constexpr std::int64_t kSecond = 1'000'000'000;
+constexpr std::int64_t kDay = 86'400 * kSecond;
+constexpr absl::CivilSecond kEpoch{1970, 1, 1};
+
+constexpr std::array<std::string_view, 12> kMonths{"january",   "february", "march",    "april",
+                                                   "may",       "june",     "july",     "august",
+                                                   "september", "october",  "november", "december"};
+constexpr std::array<std::string_view, 7> kWeekdays{"monday", "tuesday",  "wednesday", "thursday",
+                                                    "friday", "saturday", "sunday"};
+
+WideInteger floor_divide(WideInteger value, std::int64_t by) { return value / by - (value % by < 0 ? 1 : 0); }
+
+class TimeScanner {
+ public:
+  struct Number {
+    std::int64_t value = 0;
+    std::size_t digits = 0;
+  };
+
+  explicit TimeScanner(std::string_view text) : rest_(text) {}
+
+  bool is_over() const { return rest_.empty(); }
+
+  bool take(char c) {
+    if (!rest_.starts_with(c)) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+  // Returns the character, or '\0' if the text begins with none of them.
+  char take_one_of(std::string_view all) {
+    const auto* const found = std::ranges::find_if(all, [this](char c) { return take(c); });
+    return found != all.end() ? *found : '\0';
+  }
+  // In any letter case.
+  bool take_word(std::string_view word) {
+    const auto same = [](char a, char b) { return absl::ascii_tolower(static_cast<unsigned char>(a)) == b; };
+    if (!std::ranges::equal(rest_.substr(0, word.size()), word, same)) return false;
+    rest_.remove_prefix(word.size());
+    return true;
+  }
+  void skip_spaces() {
+    while (take(' ') || take_word("\u00A0") || take_word("\u202F")) {
+    }
+  }
+
+  Number number(std::size_t most_digits) {
+    Number number;
+    for (; number.digits < most_digits && !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; ++number.digits) {
+      number.value = 10 * number.value + (rest_[0] - '0');
+      rest_.remove_prefix(1);
+    }
+    return number;
+  }
+  // Takes one of the names, or at least its first three letters. Returns its number from 1, or 0.
+  int name(std::span<const std::string_view> names) {
+    if (rest_.empty() || !absl::ascii_isalpha(static_cast<unsigned char>(rest_[0]))) return 0;
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      for (std::size_t size = names[i].size(); size >= 3; --size) {
+        if (take_word(names[i].substr(0, size))) return static_cast<int>(i) + 1;
+      }
+    }
+    return 0;
+  }
+  // Returns the digits after a decimal mark as nanoseconds.
+  std::optional<std::int64_t> fraction() {
+    if (take_one_of(".,") == '\0') return 0;
+    Number part = number(9);
+    if (part.digits == 0) return std::nullopt;
+    for (; part.digits < 9; ++part.digits) part.value *= 10;
+    while (number(9).digits > 0) {
+    }
+    return part.value;
+  }
+
+ private:
+  std::string_view rest_;
+};
+
+// Parses one text into its parts.
+class WrittenTime {
+ public:
+  WrittenTime(std::string_view text, DateOrder order, unsigned assumed) : in_(text), order_(order), assumed_(assumed) {}
+
+  bool parse() {
+    if (!date() || !clock() || !zone() || !in_.is_over()) return false;
+    civil = absl::CivilSecond(year_, month_, day_, hour_, minute_, 0);
+    const bool exists =
+        civil.month() == month_ && civil.day() == day_ && civil.hour() == hour_ && civil.minute() == minute_;
+    civil += second_;
+    return exists && second_ <= 60;
+  }
+
+  absl::CivilSecond civil;
+  std::int64_t nanoseconds = 0;
+  std::optional<std::int64_t> offset;  // in seconds
+  unsigned shown = 0;
+  bool is_ambiguous = false;
+  bool has_clock = false;
+
+ private:
+  bool date() {
+    if (in_.name(kWeekdays) != 0) skip_marks();
+    if ((month_ = in_.name(kMonths)) != 0) {
+      skip_marks();
+      day_ = in_.number(2).value;
+      skip_ordinal();
+      return skip_marks() && last_year();
+    }
+    const bool is_before_christ = in_.take('-');
+    const TimeScanner::Number first = in_.number(11);
+    if (first.digits == 0 || first.digits == 3 || (is_before_christ && first.digits < 4)) return false;
+    if (first.digits <= 2) return day_or_month_first(first.value);
+    const char mark = in_.take_one_of("-/.");
+    year_ = is_before_christ ? -first.value : first.value;
+    if (mark == '\0') return compact_date();
+    if ((month_ = in_.name(kMonths)) == 0) month_ = in_.number(2).value;
+    if (!in_.take(mark)) return false;
+    day_ = in_.number(2).value;
+    return true;
+  }
+
+  bool compact_date() {
+    day_ = year_ % 100;
+    month_ = year_ / 100 % 100;
+    year_ /= 10'000;
+    is_compact_ = true;
+    return year_ >= 1900 && year_ < 2200;
+  }
+
+  bool day_or_month_first(std::int64_t first) {
+    skip_ordinal();
+    const char mark = in_.take_one_of("-/.");
+    in_.skip_spaces();
+    day_ = first;
+    if ((month_ = in_.name(kMonths)) != 0) {
+      skip_marks();
+      return last_year();
+    }
+    month_ = in_.number(2).value;
+    if (mark == '\0' || !in_.take(mark)) return false;
+    in_.skip_spaces();
+    if (!last_year() || (mark == '-' && has_short_year_)) return false;  // 26-03-04 may begin with the year
+    if (is_month_first(mark)) std::swap(day_, month_);
+    return true;
+  }
+
+  bool is_month_first(char mark) {
+    if (order_ != DateOrder::kDetect) return order_ == DateOrder::kMonthFirst;
+    if (mark == '.' || day_ == month_) return false;
+    if (day_ > 12 || month_ > 12) shown = day_ > 12 ? Habits::kDayFirst : Habits::kMonthFirst;
+    const unsigned known = shown != 0 ? shown : assumed_ & (Habits::kDayFirst | Habits::kMonthFirst);
+    is_ambiguous = known == 0;
+    return known == Habits::kMonthFirst;
+  }
+
+  bool last_year() {
+    const TimeScanner::Number year = in_.number(4);
+    has_short_year_ = year.digits == 2;
+    year_ = !has_short_year_ ? year.value : year.value + (year.value < 69 ? 2000 : 1900);
+    return has_short_year_ || year.digits == 4;
+  }
+
+  bool skip_marks() {
+    bool any = false;
+    while (in_.take_one_of(" ,.-/") != '\0') any = true;
+    return any;
+  }
+  void skip_ordinal() {
+    static_cast<void>(in_.take_word("st") || in_.take_word("nd") || in_.take_word("rd") || in_.take_word("th"));
+  }
+
+  bool clock() {
+    if (in_.take_one_of("Tt ,:") == '\0') return true;
+    has_clock = true;
+    in_.skip_spaces();
+    const TimeScanner::Number hour = in_.number(2);
+    const bool has_colons = in_.take(':');
+    const TimeScanner::Number minute = in_.number(2);
+    if (hour.digits == 0 || minute.digits != 2 || (!has_colons && !is_compact_)) return false;
+    hour_ = hour.value;
+    minute_ = minute.value;
+    if (!has_colons || in_.take(':')) {
+      const TimeScanner::Number second = in_.number(2);
+      const auto fraction = in_.fraction();
+      if (second.digits != 2 || !fraction) return false;
+      second_ = second.value;
+      nanoseconds = *fraction;
+    }
+    in_.skip_spaces();
+    const bool is_afternoon = in_.take_word("pm") || in_.take_word("p.m.");
+    if (!is_afternoon && !in_.take_word("am") && !in_.take_word("a.m.")) return true;
+    hour_ = hour.value % 12 + (is_afternoon ? 12 : 0);
+    return hour.value <= 12;
+  }
+
+  bool zone() {
+    in_.skip_spaces();
+    if (in_.take_word("z") || in_.take_word("utc") || in_.take_word("gmt")) offset = 0;
+    const char sign = has_clock ? in_.take_one_of("+-") : '\0';
+    if (sign == '\0') return true;
+    const TimeScanner::Number hours = in_.number(2);
+    const bool has_colon = in_.take(':');
+    const TimeScanner::Number minutes = in_.number(2);
+    offset = (sign == '-' ? -60 : 60) * (60 * hours.value + minutes.value);
+    return hours.digits > 0 && hours.value < 24 && minutes.value < 60 &&
+           (minutes.digits == 2 || (minutes.digits == 0 && !has_colon));
+  }
+
+  TimeScanner in_;
+  const DateOrder order_;
+  const unsigned assumed_;
+  std::int64_t year_ = 0, month_ = 0, day_ = 0, hour_ = 0, minute_ = 0, second_ = 0;
+  bool is_compact_ = false;
+  bool has_short_year_ = false;
+};
+
+bool has_only_days(const Shape& shape) { return shape.kind == Shape::Kind::kDate || shape.count % kDay == 0; }
+
+Refusal store_time(WideInteger nanoseconds, const Shape& shape, void* to) {
+  if (shape.kind == Shape::Kind::kTime) return store_integer(floor_divide(nanoseconds, shape.count), shape, to);
+  constexpr std::int64_t kMostDays = 30'000 * 365;
+  const WideInteger days = floor_divide(nanoseconds, kDay);
+  if (days > kMostDays || days < -kMostDays) return kOutOfRange;
+  *static_cast<std::chrono::year_month_day*>(to) =
+      std::chrono::sys_days(std::chrono::days(static_cast<std::int64_t>(days)));
+  return nullptr;
+}
+
+// Returns nothing if the text is not a number.
+std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
+  TimeScanner in(text);
+  const bool is_negative = in.take('-');
+  const TimeScanner::Number high = in.number(18);
+  const TimeScanner::Number low = in.number(1);
+  const auto fraction = in.fraction();
+  if (high.digits == 0 || !fraction || !in.is_over()) return std::nullopt;
+  const WideInteger whole = low.digits > 0 ? WideInteger{high.value} * 10 + low.value : high.value;
+  const WideInteger time = whole * unit.count() + WideInteger{*fraction} * unit.count() / kSecond;
+  return is_negative ? -time : time;
+}
+
+Refusal read_formatted(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
+  absl::Time time;
+  const absl::TimeZone zone = has_only_days(shape) ? absl::UTCTimeZone() : spelling.time_zone;
+  if (!absl::ParseTime(spelling.time_format, {text.data(), text.size()}, zone, &time, nullptr)) return kOtherFormat;
+  const timespec parts = absl::ToTimespec(time);
+  return store_time(WideInteger{parts.tv_sec} * kSecond + parts.tv_nsec, shape, to);
+}
+
+}  // namespace
+
+// A member without a time of day gets the date as it is written, in any zone.
+Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits) {
+  if (spelling.time_unit > Duration::zero()) {
+    if (const auto time = since_1970(text, spelling.time_unit)) return store_time(*time, shape, to);
+  }
+  if (!spelling.time_format.empty()) return read_formatted(text, shape, to, spelling);
+  WrittenTime written(text, spelling.date_order, habits.assumed);
+  if (!written.parse()) return since_1970(text, Duration(1)) ? kNumberAsTime : kNoTime;
+  if (written.is_ambiguous) return kAmbiguousDate;
+  habits.shown |= written.shown;
+  std::int64_t seconds = written.civil - kEpoch;
+  if (has_only_days(shape)) return store_time(WideInteger{seconds} * kSecond, shape, to);
+  if (written.offset) {
+    seconds -= *written.offset;
+  } else if (spelling.time_zone != absl::UTCTimeZone()) {
+    const absl::TimeZone::TimeInfo local = spelling.time_zone.At(written.civil);
+    if (written.has_clock && local.kind != local.UNIQUE)
+      return local.kind == local.SKIPPED ? kSkippedTime : kRepeatedTime;
+    seconds = absl::ToUnixSeconds(local.pre);
+  }
+  return store_time(WideInteger{seconds} * kSecond + written.nanoseconds, shape, to);
+}
+
+void write_time(const Shape& shape, const void* from, std::string& out) {
+  std::array<char, 64> text{};
+  const auto append = [&](int size) { out.append(text.data(), static_cast<std::size_t>(size)); };
+  const auto append_date = [&](long year, int month, int day) {
+    append(std::snprintf(text.data(), text.size(), "%0*ld-%02d-%02d", year < 0 ? 5 : 4, year, month, day));
+  };
+  if (shape.kind == Shape::Kind::kDate) {
+    const auto& date = *static_cast<const std::chrono::year_month_day*>(from);
+    return append_date(static_cast<int>(date.year()), static_cast<int>(static_cast<unsigned>(date.month())),
+                       static_cast<int>(static_cast<unsigned>(date.day())));
+  }
+  using Limits = std::numeric_limits<std::int64_t>;
+  const WideInteger time = load_integer(shape, from) * shape.count;
+  const WideInteger seconds = floor_divide(time, kSecond);
+  const absl::CivilSecond civil =
+      kEpoch + static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
+  append_date(civil.year(), civil.month(), civil.day());
+  if (has_only_days(shape)) return;
+  append(std::snprintf(text.data(), text.size(), "T%02d:%02d:%02d", civil.hour(), civil.minute(), civil.second()));
+  auto fraction = static_cast<int>(time - seconds * kSecond);
+  int digits = 9;
+  for (; digits > 0 && fraction % 1000 == 0; digits -= 3) fraction /= 1000;
+  if (digits > 0) append(std::snprintf(text.data(), text.size(), ".%0*d", digits, fraction));
+  out += 'Z';
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,59 @@
+// The task of a distributed map_batches().
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/nodes/batcher.hpp"
+#include "penstock/task.hpp"
+
+namespace penstock::detail {
+
+// Call it in a catch block. Throws the exception again, unless smaller batches may succeed.
+PENSTOCK_EXPORT void rethrow_unless_divisible(std::size_t elements);
+
+// Calls f(batch, extra...) and encodes each result. Returns no results if the client should split the batch. That is
+// not an error yet, so the dashboard counts only the elements that fail.
+template <class F, class T, class... Extra>
+struct [[gnu::visibility("hidden")]] BatchTask : TaskType<BatchTask<F, T, Extra...>, F, std::vector<T>, FlattenOutput> {
+  using Call = ElementCall<F, std::vector<T>, Extra...>;
+  using Element = typename BatchResult<typename Call::Result>::Element;
+  using Constants = Bound<F, Extra...>;
+
+  static std::string signature() {
+    return task_signature<F, std::vector<T>, Extra...>("each" + signature_of<Element>());
+  }
+  static auto bind(std::string_view constants, std::string& error) { return Constants::from(constants, error); }
+  static void prepare(const void* bound) { static_cast<const Constants*>(bound)->prepare_extra(); }
+
+  static void call(const void* bound, Value& value) {
+    auto& batch = value.get<std::vector<T>>();
+    const std::size_t elements = batch.size();
+    FlattenOutput output;
+    try {
+      const auto results = static_cast<const Constants*>(bound)->template apply<Call>(batch);
+      if constexpr (Known<Element>) {
+        check_batch_length(elements, results.size());
+        for (const Element& result : results) penstock::encode(result, output.items.emplace_back());
+      }
+    } catch (...) {
+      rethrow_unless_divisible(elements);
+      output.items.clear();
+    }
+    note_batch(output.items.size(), 0);
+    value.emplace<FlattenOutput>(std::move(output));
+  }
+};
+
+template <class F, class T, class... Extra>
+using batch_result_t = typename BatchTask<std::decay_t<F>, T, Stored<Extra>...>::Element;
+
+template <class T, class F, class... Extra>
+StageSpec batch_stage(const F& function, const Extra&... extra) {
+  using Task = BatchTask<std::decay_t<F>, T, Stored<Extra>...>;
+  (void)sizeof(Anchor<&Task::registered>);
+  return {&Task::entry, Task::Constants::constants(function, extra...), uses_of(extra...)};
+}
+
+}  // namespace penstock::detail

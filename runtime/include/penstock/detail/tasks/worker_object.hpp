@@ -1,0 +1,46 @@
+// The objects of per_worker() and per_thread() in this process, without their types.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <typeinfo>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/export.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::detail {
+
+// There is one for each type and list of argument types. Its address identifies them.
+struct ObjectKind {
+  const std::type_info* type;
+  bool per_thread;
+  void (*destroy)(void* object);
+};
+
+class WorkerObject;
+
+// The object lives as long as a handle in this process refers to it. On a worker, plans own such handles. Thread-safe.
+class PENSTOCK_EXPORT ObjectHandle {
+ public:
+  // Handles with the same kind and the same encoded arguments share their object. Null `arguments` equal no others.
+  ObjectHandle(const ObjectKind& kind, const std::string* arguments);
+
+  // Calls make() unless the object exists. Throws Unavailable if make() throws.
+  void* get(absl::FunctionRef<void*()> make) const;
+  const std::string& arguments() const;
+
+  // Keeps the plan of a submit(), and so the objects on its workers.
+  void keep(std::shared_ptr<const void> plan);
+
+ private:
+  const std::shared_ptr<WorkerObject> object_;
+  Mutex mutex_;
+  std::vector<std::shared_ptr<const void>> plans_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+template <class T>
+inline constexpr bool kIsWorkerObject = requires(const T& value) { value.object_handle(); };
+
+}  // namespace penstock::detail

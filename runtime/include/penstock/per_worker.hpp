@@ -1,0 +1,132 @@
+// per_worker<T>(arguments...): an extra argument for an object that each worker makes once, such as a model.
+//
+// The function gets a T& or a const T&. Each worker process calls T(arguments...) before the first task that needs the
+// object. Only the arguments are sent, so T need not be copyable or encodable. A generic lambda gets the handle, and
+// reaches the object with * or ->.
+//
+// per_thread<T>(arguments...) makes one object for each thread instead. Use it if T is not thread-safe.
+//
+// Both work with map(), map_batches(), filter(), accumulate() and submit(), and on local streams. Within a process, the
+// same T with equal arguments is the same object.
+//
+// An object is destroyed when it is no longer needed:
+//
+// - For a stream: with the stream.
+// - For submit(): a few seconds after the last task has finished and your last copy of the handle is gone.
+// - In any case: when the client closes or reconnects, when the worker stops, or when the thread of a per_thread() ends.
+//
+// Parameters:
+// - arguments...: values of any type of codec.hpp. They are sent once for each node, but with each submit(). Pass large
+//   ones as a Broadcast (broadcast.hpp).
+//
+// Errors: if the constructor throws, the task fails with Unavailable (error.hpp), which no error policy skips. The next
+// task tries again. The time of the constructor counts towards TaskOptions::timeout.
+//
+// Thread safety: all threads of a worker use the object of per_worker() at the same time. The destructor can run on any
+// thread. It must not wait for tasks, and should return within a second.
+//
+// Example:
+//
+//   const auto label = [](const Image& image, Model& model) { return model.label(image); };
+//   images.scatter().map(label, penstock::per_worker<Model>("model.bin")).gather();
+#pragma once
+
+#include <memory>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/invoke.hpp"
+#include "penstock/detail/tasks/worker_object.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock {
+
+// The result of per_worker() and per_thread(). Cheap to copy.
+template <class T, bool kPerThread, class... Arguments>
+class PerWorker {
+ public:
+  // An empty handle. Using it throws Error.
+  PerWorker() = default;
+  explicit PerWorker(std::tuple<Arguments...> arguments) {
+    if constexpr ((Encodable<Arguments> && ...)) {
+      std::string encoded;
+      encode(arguments, encoded);
+      state_ = std::make_shared<State>(&encoded, std::move(arguments));
+    } else {
+      state_ = std::make_shared<State>(nullptr, std::move(arguments));
+    }
+  }
+
+  // The object of this process or thread. Makes it if it does not exist.
+  T& operator*() const {
+    return *static_cast<T*>(state()->get([this]() -> void* { return detail::apply(Make(), state_->values); }));
+  }
+  // Accesses a member of the object.
+  T* operator->() const { return &**this; }
+  // Passes the object to a parameter of type T& or const T&.
+  operator T&() const { return **this; }  // NOLINT: implicit by design
+
+  // ---- for the library ----
+  void prepare_for_task() const { **this; }
+  std::shared_ptr<const void> uses() const { return state(); }
+  std::shared_ptr<detail::ObjectHandle> object_handle() const { return state(); }
+
+ private:
+  struct Make {
+    std::remove_const_t<T>* operator()(const Arguments&... arguments) const {
+      if constexpr (std::is_aggregate_v<T>) {
+        return new std::remove_const_t<T>{arguments...};
+      } else {
+        return new std::remove_const_t<T>(arguments...);
+      }
+    }
+  };
+  // Hidden, because types of two shared libraries may differ although they have the same name.
+  [[gnu::visibility("hidden")]] static inline constinit detail::ObjectKind kind = {
+      &typeid(T), kPerThread, [](void* object) { delete static_cast<T*>(object); }};
+
+  struct State : detail::ObjectHandle {
+    State(const std::string* encoded, std::tuple<Arguments...> given)
+        : ObjectHandle(kind, encoded), values(std::move(given)) {}
+    const std::tuple<Arguments...> values;
+  };
+  const std::shared_ptr<State>& state() const {
+    if (!state_) throw Error("this handle is empty: assign the result of per_worker() or per_thread() to it");
+    return state_;
+  }
+
+  std::shared_ptr<State> state_;
+};
+
+// Returns an extra argument that stands for one T(arguments...) in each worker process.
+template <class T, class... Arguments>
+auto per_worker(Arguments... arguments) {
+  using Values = std::tuple<detail::Stored<Arguments>...>;
+  return PerWorker<T, false, detail::Stored<Arguments>...>(Values(std::move(arguments)...));
+}
+
+// Returns an extra argument that stands for one T(arguments...) in each thread.
+template <class T, class... Arguments>
+auto per_thread(Arguments... arguments) {
+  using Values = std::tuple<detail::Stored<Arguments>...>;
+  return PerWorker<T, true, detail::Stored<Arguments>...>(Values(std::move(arguments)...));
+}
+
+// Only the arguments are sent.
+template <class T, bool kPerThread, class... Arguments>
+struct Codec<PerWorker<T, kPerThread, Arguments...>> {
+  using Handle = PerWorker<T, kPerThread, Arguments...>;
+  static void encode(const Handle& handle, std::string& out) { out += handle.object_handle()->arguments(); }
+  static bool decode(Decoder& in, Handle& out) {
+    std::tuple<Arguments...> arguments;
+    if (!in.read(arguments)) return false;
+    out = Handle(std::move(arguments));
+    return true;
+  }
+  static std::string signature() { return "object" + signature_of<std::tuple<Arguments...>>(); }
+};
+
+}  // namespace penstock

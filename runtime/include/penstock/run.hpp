@@ -1,0 +1,52 @@
+// run(sources...): starts sources, waits for their end or for a signal, and returns an exit code for main().
+//
+// When all sources have ended, or when SIGINT (Ctrl-C) or SIGTERM arrives, run() stops and closes the sources. It returns
+// when everything in flight has been delivered, including incomplete batches and windows. A second signal ends the
+// program at once. It counts only if it comes at least 0.1 s after the first, because some tools send each signal twice.
+//
+// Parameters:
+// - sources...: sources, or any nodes downstream of them. A Stream that is fed by emit() or by dead letters is closed
+//   after the sources.
+//
+// Returns:
+// - 0 if all went well. A signal is the normal end of a source that has no end, such as a tail or from_kafka().
+// - 1 if an element or a source has failed, and no policy has skipped it or made it a dead letter. The log has the error.
+// - 130 for SIGINT or 143 for SIGTERM, if the signal has stopped a file or a range before its end.
+//
+// Errors: throws Error if there is no source, and LoopError on the thread of a source's loop. A failed element does not
+// stop the sources.
+//
+// Thread safety: run() blocks. Meanwhile it replaces the program's handlers for the two signals.
+//
+// Example:
+//
+//   const auto orders = penstock::from_textfile("orders.txt", {.tail = true});
+//   orders.map(parse).sink(store);
+//   return penstock::run(orders);
+#pragma once
+
+#include <concepts>
+#include <vector>
+
+#include "penstock/detail/stream_class.hpp"
+
+namespace penstock {
+namespace detail {
+
+// With this conversion, a program's own function run(stream) is always a better match than penstock::run().
+struct FirstOfRun {
+  FirstOfRun(const NodeHandle& given) : node(given) {}  // NOLINT: implicit by design
+  const NodeHandle& node;
+};
+
+int run_sources(const std::vector<NodeHandle>& nodes);
+
+}  // namespace detail
+
+// Runs the sources until they end or a signal arrives. Returns an exit code.
+template <std::derived_from<NodeHandle>... More>
+int run(detail::FirstOfRun source, const More&... more) {
+  return detail::run_sources({source.node, more...});
+}
+
+}  // namespace penstock

@@ -1,0 +1,117 @@
+#include "penstock/detail/nodes/batcher.hpp"
+
+#include <string>
+#include <utility>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+void check_batch_options(const BatchOptions& options) {
+  options.size.at_least(1, "map_batches(): size");
+  options.timeout.not_negative("map_batches(): timeout");
+}
+
+void check_batch_length(std::size_t elements, std::size_t results) {
+  if (results == elements) return;
+  throw Error("map_batches(): the function returned " + std::to_string(results) + " results for a batch of " +
+              std::to_string(elements) + ". Return one result for each element");
+}
+
+Batcher::Batcher(NodeBase& node, const BatchOptions& options)
+    : node_(node), size_(options.size), timeout_(options.timeout) {}
+Batcher::~Batcher() = default;
+
+void Batcher::entered(Delivery& delivery) {
+  stamps_.push_back(delivery.stamp());
+  if (++open_ == size_) return close_batch(delivery);
+  if (open_ == 1) {
+    flight_ = Flight(node_.graph());
+    timer_ = node_.loop()->call_at(node_.loop()->now() + timeout_, node_.while_alive([this] {
+      is_due_ = true;
+      send_due();
+    }));
+  }
+  due_batches_.wait_while_busy(delivery);
+}
+
+void Batcher::pass_mark(Mark mark, Delivery& delivery) {
+  if (open_ > 0) close_batch(delivery);
+  retries_.pass(node_, mark, delivery);
+}
+
+void Batcher::send_due() {
+  const Method again{&node_, [](NodeBase& node) { dynamic_cast<Batcher&>(node).send_due(); }};
+  while (is_due_ && !due_batches_.busy()) {
+    due_batches_.deliver(
+        node_, {}, [this](Delivery& delivery) { close_batch(delivery); }, again);
+  }
+}
+
+void Batcher::close_batch(Delivery& delivery) {
+  node_.loop()->cancel(timer_);
+  is_due_ = false;
+  const Flight flight = std::move(flight_);
+  parts_.push_back({std::exchange(open_, 0)});
+  if (!paused_.empty()) return paused_.push_back(delivery.hold());
+  work(delivery);
+}
+
+void Batcher::work(Delivery& delivery) {
+  if (std::exchange(is_working_, true)) return;  // a node downstream has emitted into this one
+  Delivery* waiting = &delivery;                 // it takes only one error
+  while (!parts_.empty() && paused_.empty()) {
+    const Part part = parts_.front();
+    parts_.pop_front();
+    std::exception_ptr error;
+    try {
+      call_with_oldest(part.elements);
+    } catch (...) {
+      error = std::current_exception();
+    }
+    const ErrorPolicy::Retry retry = node_.retry();
+    if (!error) {
+      for (std::size_t i = 0; i < part.elements; ++i) {
+        const WithStamp own(delivery, std::move(stamps_.front()));
+        stamps_.pop_front();
+        guarded(node_, delivery, [&] { push_result(i, delivery); });
+      }
+    } else if (part.elements > 1 && !is_outage(error)) {
+      parts_.push_front({part.elements - part.elements / 2});
+      parts_.push_front({part.elements / 2});
+    } else if (part.failed < retry.times) {
+      parts_.push_front({part.elements, part.failed + 1});
+      if (retry.pause > Duration::zero()) pause(pause_after(retry.pause, part.failed + 1), delivery);
+    } else {
+      for (std::size_t i = 0; i < part.elements; ++i) fail_oldest(error, std::exchange(waiting, nullptr));
+    }
+  }
+  is_working_ = false;
+}
+
+void Batcher::fail_oldest(const std::exception_ptr& error, Delivery* waiting) {
+  Stamp stamp = std::move(stamps_.front());
+  stamps_.pop_front();
+  if (waiting != nullptr) {
+    const WithStamp own(*waiting, std::move(stamp));
+    return node_.give_up(error, take_oldest(), *waiting);
+  }
+  Delivery own(std::move(stamp));
+  node_.give_up(error, take_oldest(), own);
+  report_when_over(node_, std::move(own));
+}
+
+void Batcher::pause(Duration time, Delivery& delivery) {
+  paused_.push_back(delivery.hold());
+  retries_.entered(node_.graph());
+  node_.loop()->call_at(node_.loop()->now() + time, node_.while_alive([this] { resume(); }));
+}
+
+void Batcher::resume() {
+  std::vector<Delivery> waited = std::exchange(paused_, {});
+  work(waited.front());
+  for (std::size_t i = 1; i < waited.size() && !paused_.empty(); ++i) paused_.push_back(std::move(waited[i]));
+  retries_.left(node_);
+}
+
+}  // namespace penstock::detail

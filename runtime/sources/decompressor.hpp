@@ -1,0 +1,25 @@
+// Decompresses a file that arrives in chunks. The component `formats` implements it, so that the runtime needs neither
+// zlib nor zstd.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace penstock::detail {
+
+enum class Compression : std::uint8_t { kGzip, kZstd };
+
+class Decompressor {
+ public:
+  virtual ~Decompressor() = default;
+  // Takes bytes from the start of `input`, and returns at most 64 KiB, which are valid until the next call. If it does
+  // neither, it needs more input. Throws Error if the data is damaged.
+  virtual std::string_view take(std::string_view& input) = 0;
+  // Whether the file may end here.
+  virtual bool is_complete() const = 0;
+};
+
+// Null unless the program links penstock::formats. The caller owns the result.
+extern "C" [[gnu::weak]] Decompressor* penstock_new_decompressor(Compression compression);
+
+}  // namespace penstock::detail

@@ -1,0 +1,134 @@
+#include "runtime/sources/file_content.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace penstock::detail {
+namespace {
+
+struct Magic {
+  std::string_view bytes;
+  Compression compression;
+};
+// The last one is the skippable frame with which pzstd begins.
+constexpr std::array<Magic, 3> kMagics{{{"\x1F\x8B\x08", Compression::kGzip},
+                                        {"\x28\xB5\x2F\xFD", Compression::kZstd},
+                                        {"\x50\x2A\x4D\x18", Compression::kZstd}}};
+constexpr std::size_t kMagicBytes = 4;
+
+const Magic* magic_of(std::string_view start) {
+  const auto* const found =
+      std::ranges::find_if(kMagics, [&](const Magic& each) { return start.starts_with(each.bytes); });
+  return found != kMagics.end() ? found : nullptr;
+}
+
+}  // namespace
+
+void FileContent::skip_to(FollowedFile& file, std::uint64_t position) {
+  file.go_to(0);
+  const bool is_plain = magic_of(file.read(kMagicBytes)) == nullptr;
+  file.go_to(0);
+  if (position > 0 && is_plain && parser_->skip_to(file, position)) {
+    form_ = Form::kKnown;
+    return;
+  }
+  to_skip_ = position;
+  is_skipping_ = position > 0;
+}
+
+void FileContent::append(std::string_view bytes) {
+  if (form_ == Form::kUnreadable) return;
+  input_.erase(0, std::exchange(used_, 0));
+  input_.append(bytes);
+}
+
+bool FileContent::next(void* element) {
+  if (form_ == Form::kUnreadable) return false;
+  try {
+    do {
+      if (is_skipping_) {
+        skip_elements();
+      } else if (parser_->next(element)) {
+        return true;
+      }
+    } while (feed());
+  } catch (const UnreadableFile&) {
+    form_ = Form::kUnreadable;
+    throw;
+  }
+  return false;
+}
+
+void FileContent::skip_elements() {
+  for (bool more = true; more;) {
+    try {
+      more = parser_->next(nullptr);
+    } catch (const UnreadableFile&) {
+      throw;
+    } catch (const Error&) {  // a skipped element may be invalid
+      more = true;
+    }
+  }
+}
+
+// Returns false if the parser has got everything.
+bool FileContent::feed() {
+  if (form_ == Form::kUnknown && !detect()) return false;
+  if (feed_bytes()) return true;
+  if (is_skipping_ && to_skip_ == 0) {
+    parser_->pause();
+    skip_elements();
+    is_skipping_ = false;
+    only_skipped_ = true;
+    return true;
+  }
+  if (std::exchange(is_ending_, false)) {
+    if (decompressor_ && !decompressor_->is_complete()) {
+      throw UnreadableFile(setup_.subject() + ": the compressed file is incomplete, so its last part is missing");
+    }
+    if (!only_skipped_) parser_->end();
+    return true;
+  }
+  if (!std::exchange(is_paused_, false)) return false;
+  parser_->pause();
+  return true;
+}
+
+bool FileContent::feed_bytes() {
+  std::string_view input = std::string_view(input_).substr(used_, is_skipping_ ? to_skip_ : std::string_view::npos);
+  const std::size_t available = input.size();
+  std::string_view output;
+  try {
+    output = decompressor_ ? decompressor_->take(input) : std::exchange(input, {});
+  } catch (const Error& error) {
+    throw UnreadableFile(setup_.subject() + ": cannot decompress the file: " + error.what());
+  }
+  const std::size_t taken = available - input.size();
+  used_ += taken;
+  if (is_skipping_) to_skip_ -= taken;
+  if (output.empty()) return taken > 0;
+  only_skipped_ = false;
+  parser_->append(output);
+  return true;
+}
+
+// Returns false if more bytes may change the answer.
+bool FileContent::detect() {
+  const Magic* const magic = magic_of(input_);
+  if (magic == nullptr && !is_ending_ &&
+      std::ranges::any_of(kMagics, [&](const Magic& each) { return each.bytes.starts_with(input_); })) {
+    return false;
+  }
+  form_ = Form::kKnown;
+  if (magic == nullptr) return true;
+  if (penstock_new_decompressor != nullptr) {
+    decompressor_.reset(penstock_new_decompressor(magic->compression));
+  } else if (!setup_.may_stay_compressed) {
+    throw UnreadableFile(setup_.subject() +
+                         ": the file is compressed. Link the program with penstock::formats to read it");
+  }
+  return true;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,228 @@
+#include "penstock/detail/sources/file_source.hpp"
+
+#include <any>
+#include <mutex>
+#include <optional>
+
+#include "runtime/sources/byte_stream.hpp"
+#include "runtime/sources/change_watch.hpp"
+#include "runtime/sources/file_content.hpp"
+#include "runtime/sources/readable.hpp"
+#include "runtime/sources/tail.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Takes the elements of a tail, and looks after its files while a slow stream delivers them. A timer does that if the
+// stream makes the source wait, and next() does it if the stream blocks the loop.
+class Lookout {
+ public:
+  Lookout(std::shared_ptr<Loop> loop, Tail& tail, Duration interval)
+      : loop_(std::move(loop)), tail_(tail), interval_(interval) {
+    plan();
+  }
+  ~Lookout() { loop_->cancel(timer_); }
+  Lookout(const Lookout&) = delete;
+  Lookout& operator=(const Lookout&) = delete;
+
+  bool next(void* element) {
+    if (loop_->now() >= due_) look();
+    return tail_.next(element);
+  }
+
+ private:
+  void look() {
+    loop_->cancel(timer_);
+    tail_.look();
+    plan();
+  }
+  void plan() {
+    due_ = loop_->now() + interval_;
+    timer_ = loop_->call_at(due_, [this] { look(); });
+  }
+
+  const std::shared_ptr<Loop> loop_;
+  Tail& tail_;
+  const Duration interval_;
+  TimePoint due_;
+  Loop::Timer timer_;
+};
+
+bool is_byte_stream(const FileSetup& setup) {
+  return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
+}
+
+}  // namespace
+
+// State that survives stop(), so that the next start() continues where this one stopped.
+class FileSource::Input {
+ public:
+  explicit Input(FileSetup setup) : setup_(std::move(setup)), content_(setup_) {
+    setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
+    setup_.loop = {};  // the graph must not keep it alive
+  }
+
+  // Runs in the first start(), so that lines written after it, or a file rotated after it, are not missed.
+  void open() {
+    std::call_once(opened_, [this] {
+      is_stream_ = is_byte_stream(setup_);
+      if (is_stream_) return;
+      if (setup_.tail) return static_cast<void>(tail_.emplace(setup_));
+      if (const auto status = FileStatus::of(setup_.path); status && setup_.from_end) skipped_ = status->size;
+      try {
+        open_file();
+      } catch (const Error&) {  // emit_file() opens it again and reports the error
+        file_.reset();
+      }
+    });
+  }
+
+  asio::awaitable<void> emit(FileSource& source) {
+    // In a variable, because GCC 12 destroys the operands of ?: in a co_await expression twice.
+    asio::awaitable<void> emitting = is_stream_ ? emit_stream(source) : tail_ ? emit_tail(source) : emit_file(source);
+    try {
+      co_await std::move(emitting);
+    } catch (const FileError& error) {
+      std::rethrow_exception(explained(error));
+    }
+  }
+
+  std::exception_ptr explained(const FileError& error) const {
+    const std::string text = std::string(setup_.kind) + "(): " + error.what();
+    return setup_.has_records ? std::make_exception_ptr(Unavailable(text)) : std::make_exception_ptr(Error(text));
+  }
+
+ private:
+  void open_file() {
+    file_ = FollowedFile::open(setup_.path, false);
+    if (skipped_ > 0) content_.skip_to(*file_, skipped_);
+  }
+
+  asio::awaitable<void> emit_content(FileSource& source) {
+    const auto next = [this](void* element) { return content_.next(element); };
+    co_await source.emit_all(next);
+  }
+
+  asio::awaitable<void> emit_file(FileSource& source) {
+    if (!file_) open_file();
+    for (;;) {
+      co_await emit_content(source);
+      const auto bytes = file_->read();
+      if (bytes.empty()) break;
+      content_.append(bytes);
+      // Text without a line end never suspends in emit_all(), so let the loop run other work here.
+      co_await yield_to(*source.loop());
+    }
+    // Files in /sys are shorter than their size says, so the position alone proves nothing.
+    if (const auto size = file_->status().size; file_->position() < size && file_->status_now().size < size) {
+      source.report(
+          std::make_exception_ptr(Unavailable(setup_.subject() + ": lost " + std::to_string(size - file_->position()) +
+                                              " bytes, because the file was truncated before they were read")));
+    } else {
+      content_.end();
+      co_await emit_content(source);
+    }
+    file_.reset();
+  }
+
+  asio::awaitable<void> emit_tail(FileSource& source) {
+    const auto loop = source.context().domain->shared_loop();
+    const auto without_looking = [this](void* element) { return tail_->next(element); };
+    ChangeWait changes(loop, tail_->watch());
+    for (;;) {
+      {
+        Lookout lookout(loop, *tail_, setup_.poll_interval);
+        const auto looking = [&lookout](void* element) { return lookout.next(element); };
+        co_await source.emit_all(looking);
+      }
+      if (const auto idle = tail_->read(loop->now())) {
+        tail_->pause();
+        co_await source.emit_all(without_looking);
+        co_await changes.wait(*idle);
+      } else {
+        co_await yield_to(*loop);
+      }
+    }
+  }
+
+  // The parser hears of a pause only after the poll interval, so that results do not depend on the speed of a pipe.
+  asio::awaitable<void> emit_stream(FileSource& source) {
+    if (!stream_) stream_.emplace(setup_.path);
+    const auto loop = source.context().domain->shared_loop();
+    std::optional<asio::posix::stream_descriptor> watch;
+    std::vector<asio::posix::stream_descriptor*> watches;
+    TimePoint last_read = loop->now();
+    while (!has_stream_ended_) {
+      co_await emit_content(source);
+      if (const auto bytes = stream_->read()) {
+        has_stream_ended_ = bytes->empty();
+        has_stream_ended_ ? content_.end() : content_.append(*bytes);
+        co_await yield_to(*loop);
+        last_read = loop->now();
+        continue;
+      }
+      if (!watch) watches.push_back(&watch.emplace(loop->executor(), stream_->new_watch()));
+      std::optional<Duration> longest = setup_.poll_interval;
+      if (loop->now() - last_read >= setup_.poll_interval) {
+        content_.pause();
+        co_await emit_content(source);
+        longest = kLongestWait;
+      }
+      co_await until_readable(loop, watches, longest);
+    }
+    co_await emit_content(source);
+  }
+
+  static constexpr Duration kLongestWait = std::chrono::minutes{1};
+
+  FileSetup setup_;
+  std::once_flag opened_;
+  std::optional<Tail> tail_;
+  FileContent content_;  // without a tail
+  std::shared_ptr<FollowedFile> file_;
+  std::uint64_t skipped_ = 0;
+  bool is_stream_ = false;
+  std::optional<ByteStream> stream_;
+  bool has_stream_ended_ = false;
+};
+
+FileSource::FileSource(NodeContext context, FileSetup setup)
+    : CoroutineNode(std::move(context), setup.kind, {setup.loop, !setup.tail}),
+      input_(std::make_shared<Input>(std::move(setup))) {}
+
+FileSource::~FileSource() = default;
+
+void FileSource::start_source() {
+  input_->open();
+  CoroutineNode::start_source();
+}
+
+asio::awaitable<void> FileSource::run_body() { return input_->emit(*this); }
+
+// It suspends only if the stream makes it wait. A stop loses no element, because it ends before it takes the next one.
+asio::awaitable<void> FileSource::emit_all(Next next) {
+  for (;;) {
+    std::exception_ptr error;
+    std::any record;
+    try {
+      if (!next(fresh_element())) co_return;
+    } catch (const UnreadableFile&) {
+      throw;
+    } catch (const FileError& failed) {
+      error = input_->explained(failed);
+    } catch (const BadRecord& bad) {
+      error = std::current_exception();
+      record = bad.record();
+    } catch (const Error&) {
+      error = std::current_exception();
+    }
+    begin_emit();
+    Delivery delivery;
+    guarded(*this, delivery, [&] { error ? give_up(error, std::move(record), delivery) : push_element(delivery); });
+    if (!has_settled(delivery)) co_await settle(std::move(delivery));
+    end_emit();
+    if (is_cancelled()) throw_aborted();
+  }
+}
+
+}  // namespace penstock::detail

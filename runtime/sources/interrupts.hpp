@@ -1,0 +1,23 @@
+// Catches SIGINT and SIGTERM for run(). A second signal ends the program.
+#pragma once
+
+#include <functional>
+#include <thread>
+
+namespace penstock::detail {
+
+// The program's own handlers return when the last of these objects is destroyed.
+class Interrupts {
+ public:
+  // Calls on_signal(number) at most once, on a separate thread. Throws Error if the process has no free descriptor.
+  explicit Interrupts(std::function<void(int)> on_signal);
+  ~Interrupts();
+  Interrupts(const Interrupts&) = delete;
+  Interrupts& operator=(const Interrupts&) = delete;
+
+ private:
+  int over_fd_;
+  std::thread thread_;
+};
+
+}  // namespace penstock::detail

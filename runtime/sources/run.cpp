@@ -1,0 +1,127 @@
+#include "penstock/run.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <csignal>
+#include <string>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/waiter.hpp"
+#include "penstock/log.hpp"
+#include "runtime/sources/interrupts.hpp"
+
+namespace penstock::detail {
+
+class Runner {
+ public:
+  explicit Runner(const std::vector<NodeHandle>& nodes) {
+    std::vector<NodeHandle> all;
+    const auto add = [&all](const NodeHandle& node) {
+      if (std::ranges::find(all, node) == all.end()) all.push_back(node);
+    };
+    std::ranges::for_each(nodes, add);
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      const std::vector<NodeHandle> upstreams = all[i].upstreams();
+      NodePtr node = all[i].pin();
+      if (auto* const control = dynamic_cast<SourceControl*>(node.get())) {
+        sources_.push_back({all[i], std::move(node), control});
+      } else if (upstreams.empty() && dynamic_cast<OutletBase*>(node.get()) != nullptr) {
+        streams_.push_back({all[i], std::move(node), nullptr});
+      }
+      std::ranges::for_each(upstreams, add);
+    }
+    if (sources_.empty())
+      throw Error("run() needs a source, such as from_textfile(): '" + all[0].name() + "' has none");
+    for (const Start& source : sources_) {
+      if (const Loop* const loop = source.node->loop(); loop != nullptr && loop->on_loop_thread()) {
+        throw LoopError(
+            "run() was called on the event loop's own thread and would block it forever: use start() there");
+      }
+    }
+  }
+
+  int run() {
+    const Interrupts interrupts([this](int signal) { interrupt(signal); });
+    for (const Start& source : sources_) {
+      if (signal_ == 0) attempt([&] { source.control->start_source(); });
+    }
+    wait_for_sources();
+    for (const Start& source : sources_) source.control->stop_source();
+    const auto cut_short = std::ranges::find_if(sources_, is_cut_short);
+    close_all(sources_);
+    close_all(streams_);
+    if (error_) return fail(1, "the stream has failed: " + Failure{error_, ""}.message());
+    for (const Start& source : sources_) {
+      if (source.control->has_failed()) return fail(1, "'" + source.handle.name() + "' has failed before its end");
+    }
+    if (signal_ == 0 || cut_short == sources_.end()) return 0;
+    return fail(128 + signal_, "a signal has stopped '" + cut_short->handle.name() + "' before its end");
+  }
+
+ private:
+  struct Start {
+    NodeHandle handle;
+    NodePtr node;
+    SourceControl* control;  // null for a Stream
+  };
+
+  static OutletBase& outlet_of(const Start& start) { return dynamic_cast<OutletBase&>(*start.node); }
+  static bool is_cut_short(const Start& source) {
+    return source.control->is_finite() && !source.node->life()->refuses() &&
+           outlet_of(source).downstreams().anybody_listens();
+  }
+  static int fail(int code, const std::string& why) {
+    log(code == 1 ? LogLevel::kError : LogLevel::kWarning, "run", why);
+    return code;
+  }
+
+  void interrupt(int signal) {
+    signal_ = signal;
+    log(LogLevel::kInfo, "run", "delivering the elements in flight; a second signal ends the program at once");
+    for (const Start& source : sources_) source.control->stop_source();
+    const MutexLock lock(mutex_);
+    interrupted_.notify_all();
+  }
+
+  // Looks less often the longer it has waited.
+  void wait_for_sources() {
+    using std::chrono::milliseconds;
+    const auto is_over = [this] {
+      return signal_ != 0 ||
+             std::ranges::none_of(sources_, [](const Start& each) { return each.control->is_running(); });
+    };
+    for (int look = 0; !is_over(); look = std::min(look + 1, 1000)) {
+      for (const Start& source : sources_) {
+        if (Loop* const loop = source.node->loop(); loop != nullptr && runs_in_calls(*loop)) loop->run_until(is_over);
+      }
+      UniqueLock lock(mutex_);
+      interrupted_.wait_for(lock.native(), milliseconds(1 + look / 10), is_over);
+    }
+  }
+
+  void close_all(const std::vector<Start>& starts) {
+    for (const Start& start : starts) attempt([&] { start.handle.close_outlet(outlet_of(start)); });
+    for (const Start& start : starts) attempt([&] { start.handle.drain(); });
+  }
+
+  void attempt(absl::FunctionRef<void()> action) {
+    try {
+      action();
+    } catch (...) {
+      if (!error_) error_ = std::current_exception();
+    }
+  }
+
+  std::vector<Start> sources_;
+  std::vector<Start> streams_;
+  std::exception_ptr error_;
+  std::atomic<int> signal_{0};
+  Mutex mutex_;
+  std::condition_variable interrupted_;
+};
+
+int run_sources(const std::vector<NodeHandle>& nodes) { return Runner(nodes).run(); }
+
+}  // namespace penstock::detail

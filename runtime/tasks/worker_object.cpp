@@ -1,0 +1,157 @@
+#include "penstock/detail/tasks/worker_object.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include "penstock/detail/tasks/module.hpp"
+#include "penstock/detail/tasks/registration.hpp"
+#include "penstock/detail/tasks/shared_values.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+class WorkerObject : public std::enable_shared_from_this<WorkerObject> {
+ public:
+  WorkerObject(const ObjectKind& kind, std::string arguments) : kind_(kind), arguments_(std::move(arguments)) {}
+  ~WorkerObject();
+  WorkerObject(const WorkerObject&) = delete;
+  WorkerObject& operator=(const WorkerObject&) = delete;
+
+  const std::string& arguments() const { return arguments_; }
+  void* get(absl::FunctionRef<void*()> make) { return kind_.per_thread ? of_thread(make) : of_process(make); }
+  void forget_this_thread();
+
+ private:
+  using Object = std::unique_ptr<void, void (*)(void*)>;
+
+  void* of_process(absl::FunctionRef<void*()> make);
+  void* of_thread(absl::FunctionRef<void*()> make);
+  Object made_by(absl::FunctionRef<void*()> make) const;
+
+  const ObjectKind& kind_;
+  const std::string arguments_;
+  std::atomic<void*> only_{nullptr};
+  Mutex mutex_;
+  std::map<std::thread::id, Object> objects_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+namespace {
+
+// A handle keeps the plans of so many different functions and options.
+constexpr std::size_t kMostKeptPlans = 64;
+
+struct KnownObjects {
+  struct Entry {
+    const WorkerObject* owner;  // of the text in the key
+    std::weak_ptr<WorkerObject> object;
+  };
+  Mutex mutex;
+  std::map<std::pair<const ObjectKind*, std::string_view>, Entry> by_arguments PENSTOCK_GUARDED_BY(mutex);
+};
+
+// Never destroyed, because handles in static objects use it while the process exits.
+KnownObjects& known_objects() {
+  static auto& known = *new KnownObjects;
+  return known;
+}
+
+std::shared_ptr<WorkerObject> find_or_add(const ObjectKind& kind, const std::string& arguments) {
+  KnownObjects& known = known_objects();
+  const MutexLock lock(known.mutex);
+  if (const auto found = known.by_arguments.find({&kind, arguments}); found != known.by_arguments.end()) {
+    if (auto object = found->second.object.lock()) return object;
+    known.by_arguments.erase(found);
+  }
+  auto object = std::make_shared<WorkerObject>(kind, arguments);
+  known.by_arguments[{&kind, object->arguments()}] = {object.get(), object};
+  return object;
+}
+
+// Destroys the objects of a thread when it ends.
+class ObjectsOfThread {
+ public:
+  ~ObjectsOfThread() {
+    has_ended = true;
+    for (const auto& weak : objects_) {
+      if (const auto object = weak.lock()) object->forget_this_thread();
+    }
+  }
+
+  static void add(std::weak_ptr<WorkerObject> object) {
+    if (has_ended) return;
+    static thread_local ObjectsOfThread own;
+    std::erase_if(own.objects_, [](const auto& each) { return each.expired(); });
+    own.objects_.push_back(std::move(object));
+  }
+
+ private:
+  static inline constinit thread_local bool has_ended = false;
+  std::vector<std::weak_ptr<WorkerObject>> objects_;
+};
+
+}  // namespace
+
+WorkerObject::~WorkerObject() {
+  KnownObjects& known = known_objects();
+  const MutexLock lock(known.mutex);
+  const auto found = known.by_arguments.find({&kind_, arguments_});
+  if (found != known.by_arguments.end() && found->second.owner == this) known.by_arguments.erase(found);
+}
+
+// Other threads wait while the constructor runs.
+void* WorkerObject::of_process(absl::FunctionRef<void*()> make) {
+  if (void* const object = only_.load(std::memory_order_acquire)) return object;
+  const MutexLock lock(mutex_);
+  if (objects_.empty()) only_ = objects_.emplace(std::thread::id(), made_by(make)).first->second.get();
+  return only_;
+}
+
+void* WorkerObject::of_thread(absl::FunctionRef<void*()> make) {
+  const std::thread::id thread = std::this_thread::get_id();
+  {
+    const MutexLock lock(mutex_);
+    if (const auto found = objects_.find(thread); found != objects_.end()) return found->second.get();
+  }
+  Object object = made_by(make);
+  ObjectsOfThread::add(weak_from_this());
+  const MutexLock lock(mutex_);
+  return objects_.emplace(thread, std::move(object)).first->second.get();
+}
+
+void WorkerObject::forget_this_thread() {
+  std::map<std::thread::id, Object>::node_type own;  // destroyed without the lock
+  const MutexLock lock(mutex_);
+  own = objects_.extract(std::this_thread::get_id());
+}
+
+WorkerObject::Object WorkerObject::made_by(absl::FunctionRef<void*()> make) const {
+  try {
+    return {make(), kind_.destroy};
+  } catch (const MissingSharedValue&) {
+    throw;
+  } catch (...) {
+    const ExceptionText what = describe_exception();
+    throw Unavailable(std::string(kind_.per_thread ? "per_thread<" : "per_worker<") + name_of_class(*kind_.type, "") +
+                      ">(): the constructor threw " + what.type + ": " + what.text);
+  }
+}
+
+ObjectHandle::ObjectHandle(const ObjectKind& kind, const std::string* arguments)
+    : object_(arguments != nullptr ? find_or_add(kind, *arguments) : std::make_shared<WorkerObject>(kind, "")) {}
+
+void* ObjectHandle::get(absl::FunctionRef<void*()> make) const { return object_->get(make); }
+
+const std::string& ObjectHandle::arguments() const { return object_->arguments(); }
+
+void ObjectHandle::keep(std::shared_ptr<const void> plan) {
+  const MutexLock lock(mutex_);
+  if (std::ranges::find(plans_, plan) != plans_.end()) return;
+  if (plans_.size() == kMostKeptPlans) plans_.erase(plans_.begin());
+  plans_.push_back(std::move(plan));
+}
+
+}  // namespace penstock::detail

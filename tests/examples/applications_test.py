@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""Runs the three applications: applications_test.py trips|images|embed PROGRAM [MODEL_FOLDER]"""
+
+import collections
+import csv
+import json
+import math
+import os
+import pathlib
+import random
+import signal
+import subprocess
+import sys
+import tempfile
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+from cluster_test import descendants, wait_until
+
+
+def lines_of(path):
+    return [json.loads(line) for line in path.read_text().splitlines()]
+
+
+def trips(program, folder):
+    rng = random.Random(1)
+    rows, expected = ["Taxi trips", "Pickup;Passengers;Fare;Tip;Pickup Borough"], collections.defaultdict(list)
+    for second in range(0, 3000):
+        borough, fare = rng.choice(["Bronx", "Queens", "=Manhattan"]), rng.randrange(400) / 4
+        rows.append(f"23.03.2019 20:{second // 60:02}:{second % 60:02};1;{str(fare).replace('.', ',')};1;{borough}")
+        expected[f"2019-03-23T20:{second // 60:02}:00Z", borough.replace("=", "'=")].append(fare + 1)
+    rows[500:500] = ["23.03.2019 20:08:17;1;free;0;Bronx", "23.03.2019 20:08:17;1;5;0;", "23.03.2019 19:00:00;1;5;0;Bronx"]
+    (folder / "in.csv").write_text("\r\n".join(rows))
+    subprocess.run([program, "in.csv", "out.csv", "bad.jsonl"], cwd=folder, check=True, timeout=120)
+    totals = {(row["minute"], row["borough"]): (int(row["trips"]), float(row["income"]))
+              for row in csv.DictReader((folder / "out.csv").read_text().splitlines())}
+    assert totals == {key: (len(fares), sum(fares)) for key, fares in expected.items()}, totals
+    letters = {letter["node"]: letter["element"] for letter in lines_of(folder / "bad.jsonl")}
+    assert letters == {"trips": rows[500],
+                       "gather": {"pickup": "2019-03-23T20:08:00Z", "fare": 5, "tip": 0, "pickup_borough": ""},
+                       "per_minute": {"minute": "2019-03-23T19:00:00Z", "borough": "Bronx", "trips": 1, "income": 5}}, letters
+
+
+def images(program, folder):
+    result = subprocess.run([program, "4", "2"], cwd=folder, capture_output=True, text=True, timeout=120, check=False)
+    assert [line.split()[0] for line in result.stdout.splitlines()] == ["0", "1", "3"], result
+    assert '[1280 x 720]' in result.stdout and '"camera":"gate"' in result.stdout and result.returncode == 1, result
+    assert "Sanitizer" in result.stderr or "runtime error" in result.stderr or (
+        "Crash in measure: null pointer" in result.stderr and "images.cpp:" in result.stderr), result.stderr
+
+
+def embed(program, folder, model):
+    """Compares a run in which a worker is killed with an undisturbed one."""
+    rng = random.Random(1)
+    words = "the a small old dog cat train market rain sleeps runs falls opens in near house city morning".split()
+    texts = ["a dog runs in the park", "a puppy plays in the garden", "the central bank raises interest rates"]
+    texts += [" ".join(rng.choices(words, k=rng.randint(3, 30))) for _ in range(2997)]
+    lines = [json.dumps({"id": str(n), "text": text}) for n, text in enumerate(texts)]
+    lines[1000:1000] = ['{"id": "cut', json.dumps({"id": "long", "text": "dog " * 600})]
+    (folder / "in.jsonl").write_text("\n".join(lines))
+
+    def run(name, kills):
+        output, bad = folder / f"{name}.jsonl", folder / f"{name}.bad"
+        with subprocess.Popen([program, model, folder / "in.jsonl", output, bad], stderr=subprocess.PIPE, text=True) as process:
+            wait_until(lambda: output.exists() and output.stat().st_size > 1_000_000, "results")
+            workers = descendants(process.pid)
+            if kills:
+                os.kill(workers[0], signal.SIGKILL)
+            log = process.communicate(timeout=600)[1]
+        assert process.returncode == 0 and log.count("model loaded") == len(workers) + kills, log
+        letters = lines_of(bad)
+        assert [letter["node"] for letter in letters] == ["from_jsonl", "map_batches"], letters
+        assert letters[0]["line"] == 1001 and letters[1]["element"]["id"] == "long", letters
+        results = lines_of(output)
+        assert [result["id"] for result in results] == [str(n) for n in range(len(texts))]
+        return [result["vector"] for result in results]
+
+    def similarity(a, b):
+        return sum(x * y for x, y in zip(a, b, strict=True)) / math.hypot(*a) / math.hypot(*b)
+
+    calm, disturbed = run("calm", False), run("disturbed", True)
+    assert all(len(a) == 384 and similarity(a, b) > 0.9999 for a, b in zip(calm, disturbed, strict=True))
+    assert similarity(calm[0], calm[1]) > similarity(calm[0], calm[2]) + 0.2
+    print(f"{len(calm)} texts have the same embeddings although a worker was killed, and 2 bad lines were set aside")
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as scratch:
+        {"trips": trips, "images": images, "embed": embed}[sys.argv[1]](sys.argv[2], pathlib.Path(scratch), *sys.argv[3:])

@@ -1,0 +1,129 @@
+#include <bit>
+#include <cmath>
+#include <random>
+
+#include "tests/runtime/formats/formats_case.hpp"
+
+namespace penstock::testing {
+namespace {
+
+class ToCsv : public FormatsCase {
+ protected:
+  template <class T, class Sink>
+  void write(const std::vector<T>& all, const Sink& sink) {
+    const Stream<T> source;
+    source.pipe(sink);
+    for (const T& each : all) source.emit(each);
+    source.close();
+  }
+};
+
+TEST_F(ToCsv, KeepsTextAsText) {
+  const std::vector<Order> orders{
+      {-1, "=1+2", -0.5}, {2, "@a", {}}, {3, " +x", 1e30}, {4, "a;=b\n\"c\"", 1}, {5, "it's", 2}};
+  write(orders, to_csv(path));
+  EXPECT_EQ(content(),
+            "id,item,unit_price\n-1,\"'=1+2\",-0.5\n2,\"'@a\",\n3,\"' +x\",1e+30\n4,\"a;=b\n\"\"c\"\"\",1\n5,it's,2\n");
+  write<Order>({orders[0]}, to_csv(path, {.truncate = true, .header = false, .guard_formulas = false}));
+  EXPECT_EQ(content(), "-1,=1+2,-0.5\n");
+}
+
+TEST_F(ToCsv, WritesTheListedColumnsForASpreadsheet) {
+  write<Order>({{1, "tea", 1.234}},
+               to_csv<Order>(path, {{"Betrag (EUR)", &Order::unit_price}, {"=Nr", &Order::id}},
+                             {.separator = ';', .decimal = ',', .byte_order_mark = true, .end_of_line = "\r\n"}));
+  EXPECT_EQ(content(),
+            "\xEF\xBB\xBF"
+            "Betrag (EUR);\"'=Nr\"\r\n1,2340;1\r\n");
+}
+
+TEST_F(ToCsv, AppendsOnlyBelowItsOwnHeader) {
+  folder.write("file", "id,item,unit_price\n1,a,");
+  write<Order>({{2, "b"}}, to_csv(path));
+  EXPECT_EQ(content(), "id,item,unit_price\n1,a,\n2,b,\n");
+  folder.write("file", "id,item,unit_price,more\n");
+  EXPECT_THAT([&] { write<Order>({}, to_csv(path)); },
+              ::testing::ThrowsMessage<Error>(HasSubstr("because it begins with 'id,item,unit_price,more'")));
+  EXPECT_THROW(write<Order>({}, to_csv(path + ".gz")), Error);
+  EXPECT_THROW(write<Order>({{}}, to_csv("/dev/full", {.header = false})), Unavailable);
+}
+
+struct Everything {
+  std::string text;
+  std::optional<std::string> note;
+  std::int64_t number = 0;
+  std::uint64_t count = 0;
+  std::optional<std::int8_t> small;
+  double real = 0;
+  float narrow = 0;
+  bool flag = false;
+  std::chrono::sys_time<std::chrono::nanoseconds> time;
+  std::optional<std::chrono::sys_days> day;
+
+  friend bool operator==(const Everything&, const Everything&) = default;
+};
+
+struct Blank {
+  std::optional<std::string> note;
+  std::optional<int> number;
+};
+
+Everything random_record(std::mt19937_64& random) {
+  const auto text = [&] {
+    const Cells pieces{"a", "é", "漢", " ",  ",",  ";",  "\t", "|",  "\"",           "'",
+                       "=", "-", "@",  "\n", "\r", "\\", "1",  "NA", "\xEF\xBB\xBF", {'\0'}};
+    std::string made;
+    for (auto length = random() % 5; length > 0; --length) made += pieces[random() % pieces.size()];
+    return made;
+  };
+  const auto maybe = [&](auto value) { return random() % 3 == 0 ? std::nullopt : std::optional(value); };
+  const auto any_bits = std::bit_cast<double>(random());
+  const double real =
+      random() % 2 == 0 && !std::isnan(any_bits) ? any_bits : static_cast<double>(random() % 99'999) / 1000;
+  return {
+      text(),
+      maybe(text()),
+      static_cast<std::int64_t>(random()),
+      random(),
+      maybe(static_cast<std::int8_t>(random())),
+      real,
+      static_cast<float>(random() % 9999) / 1000,
+      random() % 2 == 0,
+      std::chrono::sys_time<std::chrono::nanoseconds>(std::chrono::nanoseconds(static_cast<std::int64_t>(random()))),
+      maybe(std::chrono::sys_days(std::chrono::days(static_cast<int>(random() % 2'000'000) - 1'000'000)))};
+}
+
+TEST_F(ToCsv, AndToJsonlWriteWhatIsReadBackAsTheSameValues) {
+  const auto values_of = [](const auto& source) {
+    auto out = source.sink_to_vector();
+    source.start();
+    source.drain();
+    return out.values();
+  };
+  for (unsigned seed = 0; seed < 300; ++seed) {
+    std::mt19937_64 random(seed);
+    std::vector<Everything> written(1 + random() % 8);
+    for (Everything& record : written) record = random_record(random);
+    write(written, to_csv(path, {.truncate = true,
+                                 .separator = ",;\t|"[seed % 4],
+                                 .decimal = ".,."[seed % 3],
+                                 .byte_order_mark = seed % 5 == 0,
+                                 .end_of_line = seed % 7 == 0 ? "\r\n" : "\n",
+                                 .buffer_bytes = seed}));
+    ASSERT_TRUE(values_of(from_csv<Everything>(path, {.loop = loop})) == written) << "seed " << seed << "\n"
+                                                                                  << content();
+    write(written, to_jsonl(path, {.truncate = true}));
+    ASSERT_TRUE(values_of(from_jsonl<Everything>(path, {.loop = loop})) == written) << "seed " << seed << "\n"
+                                                                                    << content();
+  }
+}
+
+TEST_F(ToCsv, WritesRowsWithoutValuesSoThatTheyAreRead) {
+  write<Blank>({{}, {"", {}}}, to_csv(path));
+  EXPECT_THAT(csv<Blank>(content()), ElementsAre(R"({"note":null,"number":null})", R"({"note":"","number":null})"));
+  write<Cells>({{""}, {"", "=a"}}, to_csv(path, {.truncate = true}));
+  EXPECT_THAT(csv<Cells>(content(), {.header = false}), ElementsAre(R"([""])", R"(["","=a"])"));
+}
+
+}  // namespace
+}  // namespace penstock::testing

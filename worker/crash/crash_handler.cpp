@@ -1,0 +1,174 @@
+#include "worker/crash/crash_handler.hpp"
+
+#include <pthread.h>
+#include <sys/mman.h>
+#include <ucontext.h>
+#include <unistd.h>
+#include <unwind.h>
+
+#include <atomic>
+#include <csignal>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/tasks/module.hpp"
+#include "penstock/detail/tasks/task_context.hpp"
+
+namespace penstock::worker {
+namespace {
+
+constexpr std::size_t kCrashStackBytes = std::size_t{128} << 10;
+constexpr std::uintptr_t kNullPage = 4096;
+constexpr unsigned kMostWalkedFrames = 10'000;  // a stack that has overflowed may have millions
+constexpr unsigned kRecordingSeconds = 10;      // in case the crash has left a lock of the dynamic linker locked
+
+// Written before the handler is installed.
+CrashRecord* crash_record = nullptr;
+pid_t crash_owner = 0;
+
+std::atomic<pid_t> crashing_thread{0};
+constinit thread_local std::uint32_t thread_of_tasks = 0;
+constinit thread_local std::uintptr_t stack_limit = 0;
+
+std::uint32_t note_module(CrashRecord& record, const detail::ModuleView& module,
+                          std::array<std::uintptr_t, CrashRecord::kMaxModules>& bases) {
+  for (std::uint32_t i = 0; i < record.module_count; ++i) {
+    if (bases[i] == module.base) return i;
+  }
+  if (record.module_count == CrashRecord::kMaxModules) return CrashRecord::kNoModule;
+  bases[record.module_count] = module.base;
+  CrashRecord::Module& added = record.modules[record.module_count];
+  added.build_id.assign(module.build_id);
+  added.path.assign(module.path);
+  if (module.path.empty()) {
+    added.path.size = static_cast<std::uint32_t>(
+        std::max<ssize_t>(readlink("/proc/self/exe", added.path.bytes.data(), added.path.bytes.size()), 0));
+  }
+  return record.module_count++;
+}
+
+struct StackWalk {
+  CrashRecord& record;
+  std::array<std::uintptr_t, CrashRecord::kMaxModules> bases{};
+  std::uintptr_t last = 0;
+  unsigned walked = 0;
+
+  // Writes each frame at once, because a damaged stack may end the walk with another signal.
+  _Unwind_Reason_Code visit(_Unwind_Context* context) {
+    int is_interrupted = 0;
+    const std::uintptr_t next = _Unwind_GetIPInfo(context, &is_interrupted);
+    if (walked == 0 && is_interrupted == 0) return _URC_NO_REASON;  // a frame of this handler
+    if (next == 0 || ++walked > kMostWalkedFrames) return _URC_END_OF_STACK;
+    const std::uintptr_t address = is_interrupted != 0 ? next : next - 1;
+    if (std::exchange(last, address) == address) {
+      ++record.frames[record.frame_count - 1].calls;
+      return _URC_NO_REASON;
+    }
+    if (record.frame_count == CrashRecord::kMaxFrames) return _URC_END_OF_STACK;
+    const auto module = detail::view_module_of(address);
+    record.frames[record.frame_count] = {address - (module ? module->base : 0),
+                                         module ? note_module(record, *module, bases) : CrashRecord::kNoModule, 1};
+    ++record.frame_count;
+    return _URC_NO_REASON;
+  }
+};
+
+void walk_stack(CrashRecord& record) {
+  StackWalk walk{record};
+  _Unwind_Backtrace([](_Unwind_Context* context, void* same) { return static_cast<StackWalk*>(same)->visit(context); },
+                    &walk);
+}
+
+// After a call through a bad pointer, there is no code at the program counter. The walk then begins in the caller.
+void walk_stack_of(CrashRecord& record, ucontext_t& context, std::uintptr_t bad_address) {
+  const mcontext_t before = context.uc_mcontext;
+#if defined(__x86_64__)
+  greg_t* const registers = context.uc_mcontext.gregs;
+  if (static_cast<std::uintptr_t>(registers[REG_RIP]) == bad_address) {
+    registers[REG_RIP] = *reinterpret_cast<const greg_t*>(registers[REG_RSP]) - 1;
+    registers[REG_RSP] += sizeof(greg_t);
+  }
+#elif defined(__aarch64__)
+  if (context.uc_mcontext.pc == bad_address) context.uc_mcontext.pc = context.uc_mcontext.regs[30] - 4;
+#endif
+  walk_stack(record);
+  context.uc_mcontext = before;
+}
+
+CrashRecord::Cause cause_of(std::uintptr_t bad_address) {
+  constexpr std::uintptr_t kLargeFrame = std::size_t{1} << 20;
+  if (bad_address < kNullPage) return CrashRecord::Cause::kNullPointer;
+  const bool is_below_stack =
+      stack_limit != 0 && bad_address < stack_limit + kNullPage && bad_address + kLargeFrame > stack_limit;
+  return is_below_stack ? CrashRecord::Cause::kStackOverflow : CrashRecord::Cause::kUnknown;
+}
+
+void record_crash(CrashRecord& record, int signal, const siginfo_t& info, ucontext_t& context) {
+  const bool has_address = signal == SIGSEGV && (info.si_code == SEGV_MAPERR || info.si_code == SEGV_ACCERR);
+  const auto address = has_address ? reinterpret_cast<std::uintptr_t>(info.si_addr) : ~std::uintptr_t{0};
+  record.cause = has_address ? cause_of(address) : CrashRecord::Cause::kUnknown;
+  record.thread = thread_of_tasks;
+  record.signal = signal;
+  if (const std::string* const function = detail::running_function()) record.function.assign(*function);
+  alarm(kRecordingSeconds);
+  walk_stack_of(record, context, address);
+  alarm(0);
+}
+
+void handle_crash(int signal, siginfo_t* info, void* context) {
+  const bool is_own_fault = info->si_code > 0 || (info->si_code == SI_TKILL && info->si_pid == getpid());
+  if (getpid() == crash_owner && is_own_fault) {  // not a child of a task, and not `kill -SEGV`
+    if (pid_t first = 0; crashing_thread.compare_exchange_strong(first, gettid())) {
+      record_crash(*crash_record, signal, *info, *static_cast<ucontext_t*>(context));
+    } else if (first != gettid()) {
+      sleep(kRecordingSeconds);  // the first thread ends the process
+    }
+  }
+  std::signal(signal, SIG_DFL);
+  // A faulty instruction runs again when this function returns, so that a core dump has its address.
+  if (info->si_code <= 0 || signal == SIGTRAP) raise(signal);
+}
+
+}  // namespace
+
+void record_crashes(CrashRecord& record) {
+  crash_record = &record;
+  crash_owner = getpid();
+  _Unwind_Backtrace([](_Unwind_Context*, void*) { return _URC_END_OF_STACK; }, nullptr);  // initialises the unwinder
+  struct sigaction action {};
+  action.sa_sigaction = handle_crash;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+  for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT}) {
+    struct sigaction before {};
+    if (sigaction(signal, nullptr, &before) == 0 && before.sa_handler == SIG_DFL) sigaction(signal, &action, nullptr);
+  }
+}
+
+CrashStack::CrashStack(std::uint32_t thread) {
+  if (crash_record == nullptr) return;
+  thread_of_tasks = thread + 1;
+  if (pthread_attr_t attributes; pthread_getattr_np(pthread_self(), &attributes) == 0) {
+    void* lowest = nullptr;
+    std::size_t size = 0;
+    pthread_attr_getstack(&attributes, &lowest, &size);
+    pthread_attr_destroy(&attributes);
+    stack_limit = reinterpret_cast<std::uintptr_t>(lowest);
+  }
+  stack_t stack{};
+  if (sigaltstack(nullptr, &stack) != 0 || (stack.ss_flags & SS_DISABLE) == 0) return;  // a sanitizer has made one
+  void* const memory =
+      mmap(nullptr, kCrashStackBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
+  if (memory == MAP_FAILED) return;
+  memory_ = memory;
+  stack = {memory, 0, kCrashStackBytes};
+  sigaltstack(&stack, nullptr);
+}
+
+CrashStack::~CrashStack() {
+  if (memory_ == nullptr) return;
+  const stack_t none{nullptr, SS_DISABLE, 0};
+  sigaltstack(&none, nullptr);
+  munmap(memory_, kCrashStackBytes);
+}
+
+}  // namespace penstock::worker

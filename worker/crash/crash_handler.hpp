@@ -1,0 +1,25 @@
+// Records the stack when a worker process crashes. The process then dies of the same signal, with a core dump if enabled.
+#pragma once
+
+#include <cstdint>
+
+#include "worker/crash/crash_record.hpp"
+
+namespace penstock::worker {
+
+// Call it once. It leaves alone the signals for which the program or a sanitizer has a handler.
+void record_crashes(CrashRecord& record);
+
+// While it exists, the handler knows the number of this thread, and can run after its stack has overflowed.
+class CrashStack {
+ public:
+  explicit CrashStack(std::uint32_t thread);
+  ~CrashStack();
+  CrashStack(const CrashStack&) = delete;
+  CrashStack& operator=(const CrashStack&) = delete;
+
+ private:
+  void* memory_ = nullptr;
+};
+
+}  // namespace penstock::worker

@@ -1,0 +1,143 @@
+#include "worker/crash/crash_text.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "penstock/detail/tasks/module.hpp"
+#include "penstock/detail/utf8.hpp"
+#include "worker/crash/symbols.hpp"
+
+namespace penstock::worker {
+namespace {
+
+// The dashboard shows 2,000 bytes of an error.
+constexpr std::size_t kLongestStack = 1600;
+constexpr std::size_t kLongestFunction = 120;
+constexpr std::chrono::seconds kLookupTime{5};
+
+struct StackLine {
+  std::string function;
+  std::string location;
+  std::uint32_t calls = 1;
+};
+
+std::string_view cause_text(CrashRecord::Cause cause) {
+  if (cause == CrashRecord::Cause::kNullPointer) return ": null pointer";
+  return cause == CrashRecord::Cause::kStackOverflow ? ": stack overflow" : "";
+}
+
+// The code between the worker and the user's function says nothing about the crash.
+bool is_task_machinery(const StackLine& line) {
+  return line.function.starts_with("penstock::detail::") ||
+         line.location.find("include/penstock/detail/") != std::string::npos ||
+         line.location.find("include/penstock/task.hpp") != std::string::npos;
+}
+
+class StackReader {
+ public:
+  StackReader(const CrashRecord& record, const std::string& program) : record_(record), program_(program) {}
+
+  std::vector<StackLine> read() {
+    const auto deadline = std::chrono::steady_clock::now() + kLookupTime;
+    std::vector<StackLine> stack;
+    for (std::size_t i = 0; i < std::min<std::size_t>(record_.frame_count, CrashRecord::kMaxFrames); ++i) {
+      for (StackLine& line : lines_of(record_.frames[i], std::chrono::steady_clock::now() < deadline)) {
+        if (line.function == "penstock::detail::BoundPlan::run") return stack;
+        if (line.function == "abort" || line.function == "__GI_abort") stack.clear();  // the signal that it raises
+        if (stack.empty() || !is_task_machinery(line)) stack.push_back(std::move(line));
+      }
+    }
+    return stack;
+  }
+
+  bool has_lines() const { return has_lines_; }
+
+ private:
+  std::vector<StackLine> lines_of(const CrashRecord::Frame& frame, bool has_time) {
+    if (frame.module >= CrashRecord::kMaxModules)
+      return {{"?", absl::StrCat("0x", absl::Hex(frame.address)), frame.calls}};
+    const std::string path(record_.modules[frame.module].path.view());
+    const std::string offset = absl::StrCat(path.substr(path.rfind('/') + 1), "+0x", absl::Hex(frame.address));
+    Symbols* const symbols = has_time ? symbols_of(frame.module) : nullptr;
+    std::vector<StackLine> lines;
+    for (const SourceLine& source :
+         symbols != nullptr ? symbols->lines_at(frame.address) : std::vector<SourceLine>(1)) {
+      const bool is_mangled = source.function.starts_with("_Z");
+      const std::string name = brief_name(is_mangled ? detail::demangle(source.function.c_str()) : source.function);
+      has_lines_ = has_lines_ || source.line > 0;
+      lines.push_back({name.empty() ? "?" : name.substr(0, kLongestFunction),
+                       source.line > 0 ? absl::StrCat(source.file, ":", source.line) : offset});
+    }
+    lines.back().calls = frame.calls;
+    return lines;
+  }
+
+  Symbols* symbols_of(std::uint32_t number) {
+    const auto [entry, is_new] = symbols_.try_emplace(number);
+    const CrashRecord::Module& module = record_.modules[number];
+    if (is_new) entry->second = Symbols::open(std::string(module.path.view()), module.build_id.view());
+    if (is_new && !entry->second && !module.build_id.view().empty())
+      entry->second = Symbols::open(program_, module.build_id.view());
+    return entry->second.get();
+  }
+
+  const CrashRecord& record_;
+  const std::string& program_;
+  std::map<std::uint32_t, std::unique_ptr<Symbols>> symbols_;
+  bool has_lines_ = false;
+};
+
+}  // namespace
+
+std::string brief_name(std::string_view name) {
+  constexpr std::string_view kOperator = "operator";
+  std::string brief;
+  int depth = 0;
+  for (std::size_t i = 0; i < name.size(); ++i) {
+    const char c = name[i];
+    if (name.substr(i).starts_with(kOperator) && (i == 0 || name[i - 1] == ':' || name[i - 1] == ' ')) {
+      const std::string_view rest = name.substr(i + kOperator.size());
+      const std::size_t symbol = rest.starts_with("()") ? 2 : std::min(rest.find_first_not_of("<>=-"), rest.size());
+      const std::size_t size = kOperator.size() + (rest.starts_with(' ') ? 1 : symbol);
+      if (depth == 0) brief += name.substr(i, size);
+      i += size - 1;
+    } else if (c == '<' || c == '(' || c == '[') {
+      ++depth;
+    } else if (c == '>' || c == ')' || c == ']') {
+      depth = std::max(depth - 1, 0);
+      if (depth == 0 && c == ']' && name[i - 1] == '[') brief += "[]";
+    } else if (depth == 0 && name.substr(i).starts_with(" const")) {
+      i += 5;
+    } else if (depth == 0 && c == ' ') {
+      if (i + 1 < name.size() && name[i + 1] != '[' && name[i + 1] != '&' && name[i + 1] != '<') brief.clear();
+    } else if (depth == 0 && c == '@') {
+      break;  // the version of a symbol
+    } else if (depth == 0 && !(c == ':' && (brief.empty() || brief.ends_with("::")))) {
+      brief += c;
+    }
+  }
+  return brief;
+}
+
+std::string crash_text(const CrashRecord& record, const std::string& program) {
+  const std::string_view function = record.function.view();
+  std::string text =
+      function.empty() ? "Crash outside of a task's function" : "Crash in " + detail::printable(function);
+  text += cause_text(record.cause);
+  StackReader reader(record, program);
+  for (const StackLine& line : reader.read()) {
+    const std::string next = "\n  at " + detail::printable(line.function + " (" + line.location + ")") +
+                             (line.calls > 1 ? absl::StrCat(", at least ", line.calls, " times") : "");
+    if (text.size() + next.size() > kLongestStack) return text + "\n  ...";
+    text += next;
+  }
+  if (!Symbols::are_available())
+    return text + "\n  Install libdw (Debian: libdw1) on the worker's machine to see names and lines";
+  return reader.has_lines() ? text : text + "\n  Compile with -g to see files and lines";
+}
+
+}  // namespace penstock::worker

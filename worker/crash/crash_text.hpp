@@ -1,0 +1,24 @@
+// Describes a crash for people.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "worker/crash/crash_record.hpp"
+
+namespace penstock::worker {
+
+// Returns lines such as these, without a newline at the end:
+//
+//   Crash in measure: null pointer
+//     at Calibration::gain (images.cpp:20)
+//     at measure (images.cpp:55)
+//
+// `program` is a path of the worker's program that is still valid if its file was replaced. It can take seconds to read
+// large debug information.
+std::string crash_text(const CrashRecord& record, const std::string& program);
+
+// Removes the return type, and the arguments of the function and of templates, from a demangled name.
+std::string brief_name(std::string_view name);
+
+}  // namespace penstock::worker

@@ -1,0 +1,178 @@
+#include "worker/crash/symbols.hpp"
+
+#if __has_include(<elfutils/libdwfl.h>)
+#include <dlfcn.h>
+#include <dwarf.h>
+#include <elfutils/libdwfl.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <optional>
+
+namespace penstock::worker {
+namespace {
+
+struct Libdw {
+  void* const library = dlopen("libdw.so.1", RTLD_NOW | RTLD_LOCAL);
+  bool is_complete = library != nullptr;
+
+  void* find(const char* name) {
+    void* const function = is_complete ? dlsym(library, name) : nullptr;
+    is_complete = function != nullptr;
+    return function;
+  }
+
+#define PENSTOCK_FROM_LIBDW(name) decltype(&::name) const name = reinterpret_cast<decltype(&::name)>(find(#name))
+  PENSTOCK_FROM_LIBDW(dwfl_begin);
+  PENSTOCK_FROM_LIBDW(dwfl_end);
+  PENSTOCK_FROM_LIBDW(dwfl_build_id_find_debuginfo);
+  PENSTOCK_FROM_LIBDW(dwfl_report_elf);
+  PENSTOCK_FROM_LIBDW(dwfl_report_end);
+  PENSTOCK_FROM_LIBDW(dwfl_module_getelf);
+  PENSTOCK_FROM_LIBDW(dwfl_module_build_id);
+  PENSTOCK_FROM_LIBDW(dwfl_module_addrname);
+  PENSTOCK_FROM_LIBDW(dwfl_module_addrdie);
+  PENSTOCK_FROM_LIBDW(dwfl_module_nextcu);
+  PENSTOCK_FROM_LIBDW(dwarf_haspc);
+  PENSTOCK_FROM_LIBDW(dwarf_tag);
+  PENSTOCK_FROM_LIBDW(dwarf_child);
+  PENSTOCK_FROM_LIBDW(dwarf_siblingof);
+  PENSTOCK_FROM_LIBDW(dwarf_attr_integrate);
+  PENSTOCK_FROM_LIBDW(dwarf_formstring);
+  PENSTOCK_FROM_LIBDW(dwarf_formudata);
+  PENSTOCK_FROM_LIBDW(dwarf_getsrc_die);
+  PENSTOCK_FROM_LIBDW(dwarf_linesrc);
+  PENSTOCK_FROM_LIBDW(dwarf_lineno);
+  PENSTOCK_FROM_LIBDW(dwarf_getsrcfiles);
+  PENSTOCK_FROM_LIBDW(dwarf_filesrc);
+#undef PENSTOCK_FROM_LIBDW
+};
+
+const Libdw& libdw() {
+  static const Libdw loaded;
+  return loaded;
+}
+
+std::string text_or_empty(const char* text) { return text != nullptr ? text : ""; }
+
+class DwarfSymbols final : public Symbols {
+ public:
+  ~DwarfSymbols() override { dw_.dwfl_end(session_); }
+
+  // Takes the descriptor.
+  bool read(int file, const std::string& path, std::string_view build_id) {
+    if (session_ != nullptr) module_ = dw_.dwfl_report_elf(session_, path.c_str(), path.c_str(), file, 0, true);
+    if (module_ == nullptr) {
+      close(file);
+      return false;
+    }
+    dw_.dwfl_report_end(session_, nullptr, nullptr);
+    const unsigned char* id = nullptr;
+    GElf_Addr ignored = 0;
+    dw_.dwfl_module_getelf(module_, &ignored);
+    const int size = std::max(dw_.dwfl_module_build_id(module_, &id, &ignored), 0);
+    return std::string_view(reinterpret_cast<const char*>(id), static_cast<std::size_t>(size)) == build_id;
+  }
+
+  std::vector<SourceLine> lines_at(std::uint64_t address) override {
+    std::vector<SourceLine> lines(1);
+    Dwarf_Addr bias = 0;
+    if (Dwarf_Die* const unit = unit_at(address, bias)) {
+      if (Dwarf_Line* const line = dw_.dwarf_getsrc_die(unit, address - bias)) {
+        lines.back().file = text_or_empty(dw_.dwarf_linesrc(line, nullptr, nullptr));
+        dw_.dwarf_lineno(line, &lines.back().line);
+      }
+      std::vector<Dwarf_Die> inlined;
+      static_cast<void>(find_scopes(*unit, address - bias, false, inlined) ||
+                        find_scopes(*unit, address - bias, true, inlined));
+      for (Dwarf_Die& function : inlined) {
+        lines.back().function = name_of(function);
+        lines.push_back(call_of(function, unit));
+      }
+    }
+    lines.back().function = text_or_empty(dw_.dwfl_module_addrname(module_, address));
+    return lines;
+  }
+
+ private:
+  // clang writes no index of the addresses.
+  Dwarf_Die* unit_at(Dwarf_Addr address, Dwarf_Addr& bias) {
+    Dwarf_Die* unit = dw_.dwfl_module_addrdie(module_, address, &bias);
+    if (unit != nullptr && dw_.dwarf_haspc(unit, address - bias) > 0) return unit;
+    for (unit = nullptr; (unit = dw_.dwfl_module_nextcu(module_, unit, &bias)) != nullptr;) {
+      if (dw_.dwarf_haspc(unit, address - bias) > 0) break;
+    }
+    return unit;
+  }
+
+  // Appends the inlined functions at the address, the innermost first. Returns whether a child has the address. Code can be
+  // in a namespace, and that of a lambda in another function, where dwarf_getscopes() does not look.
+  bool find_scopes(Dwarf_Die parent, Dwarf_Addr address, bool is_thorough, std::vector<Dwarf_Die>& inlined) {
+    Dwarf_Die child;
+    for (int end = dw_.dwarf_child(&parent, &child); end == 0; end = dw_.dwarf_siblingof(&child, &child)) {
+      const int tag = dw_.dwarf_tag(&child);
+      const bool is_code = tag == DW_TAG_subprogram || tag == DW_TAG_inlined_subroutine || tag == DW_TAG_lexical_block;
+      if (is_code && dw_.dwarf_haspc(&child, address) > 0) {
+        find_scopes(child, address, false, inlined);
+        if (tag == DW_TAG_inlined_subroutine) inlined.push_back(child);
+        return true;
+      }
+      if (is_thorough && find_scopes(child, address, true, inlined)) return true;
+    }
+    return false;
+  }
+
+  std::string name_of(Dwarf_Die& function) {
+    Dwarf_Attribute value;
+    const char* const name = dw_.dwarf_formstring(dw_.dwarf_attr_integrate(&function, DW_AT_linkage_name, &value));
+    return text_or_empty(
+        name != nullptr ? name : dw_.dwarf_formstring(dw_.dwarf_attr_integrate(&function, DW_AT_name, &value)));
+  }
+
+  std::optional<Dwarf_Word> number_of(Dwarf_Die& entry, unsigned name) {
+    Dwarf_Attribute value;
+    Dwarf_Word number = 0;
+    if (dw_.dwarf_formudata(dw_.dwarf_attr_integrate(&entry, name, &value), &number) != 0) return std::nullopt;
+    return number;
+  }
+
+  SourceLine call_of(Dwarf_Die& inlined, Dwarf_Die* unit) {
+    Dwarf_Files* files = nullptr;
+    const auto file = number_of(inlined, DW_AT_call_file);
+    if (!file || dw_.dwarf_getsrcfiles(unit, &files, nullptr) != 0) return {};
+    return {"", text_or_empty(dw_.dwarf_filesrc(files, *file, nullptr, nullptr)),
+            static_cast<int>(number_of(inlined, DW_AT_call_line).value_or(0))};
+  }
+
+  const Libdw& dw_ = libdw();
+  // Finds separate debug files by their build-id. The standard function would also ask servers for them.
+  const Dwfl_Callbacks callbacks_{nullptr, dw_.dwfl_build_id_find_debuginfo, nullptr, nullptr};
+  Dwfl* const session_ = dw_.dwfl_begin(&callbacks_);
+  Dwfl_Module* module_ = nullptr;
+};
+
+}  // namespace
+
+bool Symbols::are_available() { return libdw().is_complete; }
+
+std::unique_ptr<Symbols> Symbols::open(const std::string& path, std::string_view build_id) {
+  struct stat status {};
+  if (!are_available() || stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return nullptr;
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (file < 0) return nullptr;
+  auto symbols = std::make_unique<DwarfSymbols>();
+  return symbols->read(file, path, build_id) ? std::move(symbols) : nullptr;
+}
+
+}  // namespace penstock::worker
+
+#else
+
+bool penstock::worker::Symbols::are_available() { return false; }
+std::unique_ptr<penstock::worker::Symbols> penstock::worker::Symbols::open(const std::string&, std::string_view) {
+  return nullptr;
+}
+
+#endif

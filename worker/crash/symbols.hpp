@@ -1,0 +1,33 @@
+// Looks up the functions and lines of code in a file, with libdw of elfutils.
+//
+// The library is loaded when it is first needed. So programs do not depend on it, and start on machines that lack it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace penstock::worker {
+
+struct SourceLine {
+  std::string function;  // may be mangled; empty if unknown
+  std::string file;      // empty without debug information
+  int line = 0;
+};
+
+// Not thread-safe.
+class Symbols {
+ public:
+  // Whether libdw is installed.
+  static bool are_available();
+  // Returns null if the file cannot be read or has another build-id.
+  static std::unique_ptr<Symbols> open(const std::string& path, std::string_view build_id);
+
+  virtual ~Symbols() = default;
+  // Returns at least one line. Functions that were inlined come before their callers.
+  virtual std::vector<SourceLine> lines_at(std::uint64_t address) = 0;
+};
+
+}  // namespace penstock::worker
