@@ -25,25 +25,30 @@ RUNTIME = pathlib.Path("runtime/include/penstock")
 CLIENT = pathlib.Path("client/include/penstock")
 WORKER = pathlib.Path("worker/include/penstock")
 CONNECTORS = pathlib.Path("runtime/connectors/include/penstock/connectors")
+FORMATS = pathlib.Path("runtime/formats/include/penstock")
 
 GROUPS = {
     "Guide": [], "Core": [],
-    "Transform": "map map_async starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
+    "Transform": "map map_async map_batches starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
     "Filter": "filter remove unique slice",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
     "Time and flow": "buffer rate_limit delay latest debounce throttle",
     "Joins": "zip zip_latest combine_latest union_with",
     "Sources": "from_iterable from_coroutine from_periodic from_queue filenames",
     "Sinks": "sink sink_to_vector sink_to_textfile",
-    "Distributed": [], "Project": [], "Files": [],
+    "Records": [], "Distributed": [], "Project": [], "Files": [],
 }
 CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "Queue", "token": "Token",
         "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
         "loop": "Loop", "virtual_loop": "VirtualLoop",
         "aggregates": "Aggregates", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
-        "codec": "Encoding"}
+        "run": "run", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
+        "codecs/nlohmann_json": "nlohmann::json"}
+RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": None, "formats/from_jsonl": None,
+           "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
+           "formats/times": "Dates and times", "formats/column": "Column", "formats/record_error": "RecordError"}
 DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
-               "broadcast": "Broadcast", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
+               "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
 PROJECT = {"README.md": "README", "docs/installing.md": "Installing", "docs/upgrading.md": "Upgrading",
            "docs/benchmarks.md": "Benchmarks",
@@ -102,6 +107,8 @@ class Site:
         for path in sorted(found, key=lambda p: order.get(p.stem, len(order))):
             group = by_name.get(path.stem) or self.group_of(path)
             self.add(path.relative_to(ROOT), group)
+        for name, title in RECORDS.items():
+            self.add(FORMATS / f"{name}.hpp", "Records", title)
         for name, title in DISTRIBUTED.items():
             folder = next(each for each in (CLIENT, WORKER, RUNTIME) if (ROOT / each / f"{name}.hpp").exists())
             self.add(folder / f"{name}.hpp", "Distributed", title)
@@ -168,7 +175,7 @@ class Site:
         is_node = page.path.parent.name == "nodes"
         called = [*(members if is_node else []),
                   *(d for d in own if any(n == page.path.stem or n.startswith(("from_", "to_")) for n in d.names))]
-        if called and page.path.parent.name in ("nodes", "sources", "connectors"):
+        if called and page.path.parent.name in ("nodes", "sources", "connectors", "formats"):
             parts.append(signature(called))
             own = [d for d in own if d not in called]
         parts += description

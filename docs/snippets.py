@@ -5,6 +5,7 @@ Each block becomes a function, and the test runs it. If a ```text block follows,
 comment in the line before a block changes this:
 
     <!-- snippet: declarations -->   declarations for the blocks after it
+    <!-- snippet: global -->         the same, outside of any namespace
     <!-- snippet: continued -->      a part of the previous function
     <!-- snippet: compiled -->       not run, because it needs a server
     <!-- snippet: connectors -->     not run, and compiled only if the connectors are built
@@ -43,7 +44,9 @@ def generate(page):
         code = found[group]
         includes += re.findall(r"^#include .*$", code, re.M)
         code = place(found, group, re.sub(r"^#include .*$", "", code, flags=re.M))
-        if group == "preamble" or found["kind"] == "declarations":
+        if found["kind"] == "global":
+            includes.append(code)
+        elif group == "preamble" or found["kind"] == "declarations":
             out.append(code)
         elif found["kind"] == "continued":
             functions[-1]["code"].append(code)

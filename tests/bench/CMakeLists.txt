@@ -9,6 +9,12 @@ if(PENSTOCK_BUILD_CLUSTER)
   target_link_libraries(workers_bench PRIVATE penstock::penstock penstock_worker fmt::fmt)
 endif()
 
+if(TARGET penstock_formats)
+  find_package(simdjson REQUIRED)
+  penstock_program(records_bench records_bench.cpp)
+  target_link_libraries(records_bench PRIVATE penstock::formats simdjson::simdjson)
+endif()
+
 penstock_program(idle_bench idle_bench.cpp)
 target_link_libraries(idle_bench PRIVATE penstock_runtime)
 

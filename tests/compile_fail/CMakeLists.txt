@@ -20,6 +20,7 @@ set(compile_fail_cases
   client_include
   combine_latest_move_only
   control
+  csv_nested
   distributed_accumulate_fraction
   distributed_buffer_loop
   distributed_connect
@@ -37,8 +38,10 @@ set(compile_fail_cases
   distributed_zip_local
   filter_no_predicate
   flatten_no_range
+  foreign_type
   from_coroutine_body
   join_other_type
+  json_pointer
   key_not_callable
   key_not_copyable
   key_without_hash
@@ -95,7 +98,7 @@ set(compile_fail_cases
   wrong_call_argument
   wrong_extra_argument)
 set(compile_fail_flags -std=c++20 -DASIO_STANDALONE -DASIO_SEPARATE_COMPILATION -I${PROJECT_SOURCE_DIR}/runtime/include
-    -I${PROJECT_SOURCE_DIR}/client/include)
+    -I${PROJECT_SOURCE_DIR}/client/include -I${PROJECT_SOURCE_DIR}/runtime/formats/include)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   list(APPEND compile_fail_flags -DASIO_HAS_CO_AWAIT)
 endif()

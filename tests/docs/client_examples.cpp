@@ -205,6 +205,18 @@ Image inverted(const Image& image) {
   return {image.width, image.height, pixels};
 }
 
+namespace per_worker {
+struct Model {
+  explicit Model(const std::string& path);
+  int label(const Image& image);
+};
+
+void example(penstock::Stream<Image> images) {
+  const auto label = [](const Image& image, Model& model) { return model.label(image); };
+  images.scatter().map(label, penstock::per_worker<Model>("model.bin")).gather();
+}
+}  // namespace per_worker
+
 }  // namespace examples
 
 int main() {

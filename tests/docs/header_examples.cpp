@@ -204,6 +204,18 @@ void from_textfile() {
   lines.drain();  // waits for the end of the file
 }
 
+int run() {
+  const auto orders = penstock::from_textfile("orders.txt", {.tail = true});
+  orders.map(parse).sink(store);
+  return penstock::run(orders);
+}
+
+std::vector<int> embed_all(const std::vector<std::string>& texts);
+
+void map_batches(penstock::Stream<std::string> texts) {
+  texts.map_batches(embed_all, {.size = 16, .timeout = 50ms}).sink(store);
+}
+
 void stream() {
   penstock::Stream<int> source;
   source.map([](int x) { return x + 1; }).sink([](int x) { std::cout << x << '\n'; });

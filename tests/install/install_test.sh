@@ -26,9 +26,13 @@ expect local_consumer "$("$work/build/local_consumer")" "0 1 4 9 16 "
 expect host "$("$work/build/host" "$work/build/libtasks.so")" "42 "
 expect net_consumer "$("$work/build/net_consumer")" "sent and received "
 expect dashboard_consumer "$("$work/build/dashboard_consumer")" "http://127.0.0.1:"
-if ldd "$work/build/local_consumer" "$work/build/dashboard_consumer" | grep -E 'grpc|protobuf'; then
-  echo "a program with local streams only links gRPC or Protobuf"
+if ldd "$work/build/local_consumer" "$work/build/dashboard_consumer" | grep -E 'grpc|protobuf|simdjson|zstd'; then
+  echo "a program with local streams only links libraries of other components"
   exit 1
+fi
+if [ -e "$work/prefix/include/penstock/formats.hpp" ]; then
+  expect formats_consumer "$(printf 'Price;Product\n3,5;tea\n' | gzip | "$work/build/formats_consumer")" '{"product":"tea","price":3.5}'
+  expect "the network libraries of formats_consumer" "$(ldd "$work/build/formats_consumer" | grep -E 'grpc|protobuf')" ""
 fi
 
 # Builds and runs the README's first program with the commands that the README shows.

@@ -10,6 +10,7 @@
 #include "client/plans.cpp"
 #include "client/published.cpp"
 #include "client/streams/ordered_queue.cpp"
+#include "client/streams/remote_batches.cpp"
 #include "client/streams/remote_nodes.cpp"
 #include "client/streams/scatter_gate.cpp"
 #include "client/streams/stream_reports.cpp"

@@ -18,8 +18,10 @@
 #include "runtime/loop/loop_domain.cpp"
 #include "runtime/loop/virtual_loop.cpp"
 #include "runtime/nodes/join_wait.cpp"
+#include "runtime/sources/interrupts.cpp"
 #include "runtime/tasks/module.cpp"
 #include "runtime/tasks/shared_values.cpp"
+#include "runtime/tasks/worker_object.cpp"
 
 #if __has_include(<boost/asio.hpp>)  // only the connectors need Boost
 #include "runtime/connectors/net/loop_executor.cpp"

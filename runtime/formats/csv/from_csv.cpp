@@ -321,8 +321,9 @@ FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMember
   for (const CsvMember& member : unlisted) {
     if (std::ranges::find(members, member.offset, &CsvMember::offset) == members.end()) members.push_back(member);
   }
-  const auto settings = std::make_shared<CsvSettings>(
-      CsvSettings{{subject, path, "column"}, std::move(members), Spelling(subject, options), options});
+  const RecordOrigin origin{subject, path, "column"};  // g++ 12 would destroy nested braces twice if Spelling throws
+  const auto settings =
+      std::make_shared<CsvSettings>(CsvSettings{origin, std::move(members), Spelling(subject, options), options});
   settings->spelling.decimal = options.decimal;
   settings->options.loop = {};  // the graph must not keep it alive
   setup.make_parser = [settings] { return std::make_unique<CsvParser>(settings); };

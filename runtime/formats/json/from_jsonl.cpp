@@ -85,11 +85,9 @@ class JsonlParser final : public FileParser {
 FileSetup jsonl_setup(const std::string& path, const Shape& shape, const FromJsonlOptions& options) {
   FileSetup setup{"from_jsonl", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
   const std::string subject = setup.subject();
+  const RecordOrigin origin{subject, path, "key"};  // g++ 12 would destroy nested braces twice if a later member throws
   const auto settings = std::make_shared<const JsonlSettings>(
-      JsonlSettings{{subject, path, "key"},
-                    shape,
-                    Spelling(subject, options),
-                    options.encoding,
+      JsonlSettings{origin, shape, Spelling(subject, options), options.encoding,
                     options.max_record_bytes.at_least(1, subject + ": max_record_bytes")});
   setup.make_parser = [settings] { return std::make_unique<JsonlParser>(settings); };
   return setup;

@@ -1,4 +1,4 @@
-// What the three sources of files share: compression, pipes, tails and rotation.
+// Tests compression, pipes, tails and rotation, which the three sources of files share.
 #include <unistd.h>
 
 #include <cstdlib>

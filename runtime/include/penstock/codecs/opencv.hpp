@@ -20,6 +20,7 @@ namespace penstock {
 template <>
 struct Codec<cv::Mat> {
   static constexpr bool kHasNoTemporaries = true;
+  static constexpr std::size_t kMaxDimensions = 32;  // CV_MAX_DIM, which is only in the C interface
 
   static void encode(const cv::Mat& matrix, std::string& out) {
     penstock::encode(matrix.type(), out);
@@ -39,7 +40,7 @@ struct Codec<cv::Mat> {
     std::vector<int> sizes;
     if (!in.read(type) || !in.read(sizes)) return false;
     const auto is_negative = [](int size) { return size < 0; };
-    if (type != CV_MAT_TYPE(type) || sizes.size() > CV_MAX_DIM || std::ranges::any_of(sizes, is_negative)) {
+    if (type != CV_MAT_TYPE(type) || sizes.size() > kMaxDimensions || std::ranges::any_of(sizes, is_negative)) {
       return in.fail("invalid type or size of a cv::Mat");
     }
     double bytes = sizes.empty() ? 0 : CV_ELEM_SIZE(type);

@@ -18,7 +18,7 @@
 //
 // Example:
 //
-//   lines.scatter().map(penstock::parse_json<Order>).map(price).gather().map(penstock::to_json).sink(publish);
+//   lines.scatter().map(penstock::parse_json<Order>).map(price).gather().map(penstock::to_json<Order>).sink(publish);
 #pragma once
 
 #include <string>
