@@ -122,13 +122,17 @@ Refusal store_decimal(Decimal number, const Shape& shape, void* to) {
 
 // The usual case, in which the text has no doubtful mark.
 template <class Real>
-bool read_plain_real(std::string_view text, void* to, char decimal, const Habits& habits) {
+bool read_plain_real(std::string_view text, void* to, char decimal, Habits& habits) {
   Real value = 0;
   const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
   if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
   const bool knows_point =
       decimal == '.' || (decimal == '\0' && (habits.assumed & (Habits::kPoint | Habits::kLikelyPoint)) != 0);
   if (!knows_point && text.find('.') != std::string_view::npos) return false;
+  if (decimal == '\0' && (habits.shown & Habits::kPoint) == 0 && text.find('.') != std::string_view::npos &&
+      !is_ambiguous_number(text.substr(text.starts_with('+') ? 1 : 0))) {
+    habits.shown |= Habits::kPoint;
+  }
   std::memcpy(to, &value, sizeof value);
   return true;
 }
@@ -153,8 +157,11 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, char de
     if (end == text.end() && error == std::errc()) return store_integer(value, shape, to);
   }
   Decimal number;
-  const Refusal refusal = parse_decimal(text, decimal, is_fraction, habits, number);
-  return refusal != nullptr ? refusal : store_decimal(std::move(number), shape, to);
+  Habits learned = habits;  // a bad cell must not change how the others are read
+  Refusal refusal = parse_decimal(text, decimal, is_fraction, learned, number);
+  if (refusal == nullptr) refusal = store_decimal(std::move(number), shape, to);
+  if (refusal == nullptr) habits = learned;
+  return refusal;
 }
 
 // Penstock runs only on little-endian machines, so the first bytes of a number are its low ones.

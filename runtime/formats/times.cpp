@@ -196,7 +196,8 @@ class WrittenTime {
   }
 
   bool clock() {
-    if (in_.take_one_of("Tt ,:") == '\0') return true;
+    // Web servers write 04/Mar/2026:10:20:30. But in "Mar 4 10:20:30", 10 is not the year.
+    if (in_.take_one_of(has_short_year_ ? "Tt ," : "Tt ,:") == '\0') return true;
     has_clock = true;
     in_.skip_spaces();
     const TimeScanner::Number hour = in_.number(2);
@@ -266,10 +267,24 @@ std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
 }
 
 Refusal read_formatted(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
-  absl::Time time;
-  const absl::TimeZone zone = has_only_days(shape) ? absl::UTCTimeZone() : spelling.time_zone;
-  if (!absl::ParseTime(spelling.time_format, {text.data(), text.size()}, zone, &time, nullptr)) return kOtherFormat;
-  const timespec parts = absl::ToTimespec(time);
+  const auto parse_in = [&](absl::TimeZone zone) -> std::optional<absl::Time> {
+    absl::Time time;
+    if (!absl::ParseTime(spelling.time_format, {text.data(), text.size()}, zone, &time, nullptr)) return std::nullopt;
+    return time;
+  };
+  const absl::TimeZone utc = absl::UTCTimeZone();
+  std::optional<absl::Time> time = parse_in(utc);
+  if (!time) return kOtherFormat;
+  if (!has_only_days(shape) && spelling.time_zone != utc) {
+    const absl::CivilSecond civil = absl::ToCivilSecond(*time, utc);
+    const absl::TimeZone::TimeInfo local = spelling.time_zone.At(civil);
+    // A text with its own offset means the same in any zone, and one without a clock means the start of its day.
+    if (local.kind != local.UNIQUE && civil != absl::CivilDay(civil) && parse_in(absl::FixedTimeZone(3600)) != time)
+      return local.kind == local.SKIPPED ? kSkippedTime : kRepeatedTime;
+    time = parse_in(spelling.time_zone);
+  }
+  if (!time) return kOtherFormat;
+  const timespec parts = absl::ToTimespec(*time);
   return store_time(WideInteger{parts.tv_sec} * kSecond + parts.tv_nsec, shape, to);
 }
 

@@ -96,6 +96,11 @@ bool Tail::read_rotated(TimePoint now) {
       bytes.reset();  // it was read to its end, and a network file system refuses a deleted file
     }
     if (bytes && append(*part, *bytes, now)) return true;
+    if (bytes && std::exchange(part->needs_pause, false)) {
+      lines_ = part->lines;
+      lines_->pause();
+      return true;
+    }
     const bool expired = part->file->status().deleted && now - part->last_read >= kKeepDeleted;
     const bool evicted =
         rotated_.size() > kMaxRotated && part == std::ranges::min_element(rotated_, {}, &Part::last_read);
@@ -133,6 +138,7 @@ bool Tail::read_current(TimePoint now) {
 bool Tail::append(Part& part, std::string_view bytes, TimePoint now) {
   if (bytes.empty()) return false;
   part.lines->append(bytes);
+  part.needs_pause = true;
   part.last_read = now;
   lines_ = part.lines;
   return true;

@@ -54,6 +54,7 @@ class Tail {
     std::shared_ptr<FollowedFile> file;
     std::shared_ptr<FileContent> lines = {};  // null while the file waits
     bool is_copy = false;                     // a copy does not grow
+    bool needs_pause = false;                 // it has got bytes since its parser was last told to pause
     TimePoint last_read = {};
     std::optional<TimePoint> at_end = {};  // the time of the last read, if that found nothing
   };

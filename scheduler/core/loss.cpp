@@ -72,11 +72,12 @@ void Core::State::lose_worker(Worker& worker, std::string_view why) {
   if (worker.leaving) {
     settle_leaving(worker);
   } else if (fresh_report && worker.exit_report->stack_follows) {
-    wait_for_stack(suspect(worker), *std::move(worker.exit_report));
+    LostWorker& lost = suspect(worker, &*worker.exit_report);
+    wait_for_stack(lost, *std::move(worker.exit_report));
   } else if (fresh_report) {
     settle_with_report(worker, *worker.exit_report);
   } else if (worker.supervised) {
-    suspect(worker);
+    suspect(worker, nullptr);
   } else {
     settle_without_report(worker);
   }
@@ -126,7 +127,15 @@ void Core::State::settle_without_report(Worker& worker) {
   }
 }
 
-LostWorker& Core::State::suspect(Worker& worker) {
+std::set<TaskId> Core::State::named_in_first_reports() const {
+  std::set<TaskId> named;
+  for (const auto& [key, lost] : lost_workers) {
+    if (lost.first_report) named.insert(lost.first_report->running.begin(), lost.first_report->running.end());
+  }
+  return named;
+}
+
+LostWorker& Core::State::suspect(Worker& worker, const WorkerExited* report) {
   while (lost_workers.size() >= options.max_workers) settle(lost_workers.begin()->second, nullptr);
   LostWorker& lost = lost_workers[{worker.name, ++losses}];
   lost.name = worker.name;
@@ -134,8 +143,10 @@ LostWorker& Core::State::suspect(Worker& worker) {
   lost.at = now;
   lost.deadline = deadlines.add(now + options.exit_report_timeout, ExitReportOverdue{&lost});
   PresumedRunning was_running(worker);
+  // Such a task must not kill one worker after the other while its stack is being looked up.
+  const std::set<TaskId> has_crashed = named_in_first_reports();
   while (Task* task = worker.assigned.front()) {
-    if (!was_running(*task)) {
+    if (report != nullptr ? !names(*report, task->id()) : !was_running(*task) && !has_crashed.contains(task->id())) {
       lost.requeued.push_back(task->id());
       settle(*task, false, worker.name, nullptr);
       continue;

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -116,7 +117,8 @@ struct Core::State {
   void settle_leaving(Worker& worker);
   void settle_with_report(Worker& worker, const WorkerExited& report);
   void settle_without_report(Worker& worker);
-  LostWorker& suspect(Worker& worker);
+  LostWorker& suspect(Worker& worker, const WorkerExited* report);
+  std::set<TaskId> named_in_first_reports() const;
   void wait_for_stack(LostWorker& lost, WorkerExited report);
   void settle(LostWorker& lost, const WorkerExited* report);
   // Back to the queue, or the end of a task that was running on too many lost workers.

@@ -193,6 +193,27 @@ TEST_F(Loss, WaitsForTheStackOfACrashWhicheverComesFirst) {
   }
 }
 
+TEST_F(Loss, HoldsBackATaskThatHasCrashedWhileItsStackIsAwaited) {
+  const auto dispatched_to = [&](std::uint64_t worker) {
+    taken();
+    join_worker(worker, {.supervised = true});
+    std::string inputs;
+    for (const std::string& action : taken())
+      inputs += action.starts_with("run") ? action.substr(action.size() - 2, 1) : "";
+    return inputs;
+  };
+  for (const bool report_is_first : {false, true}) {
+    restart({});
+    have_three_tasks_at_worker(true);
+    if (!report_is_first) worker_left(1);
+    handle(WorkerExited{.name = "w1", .signal = 11, .running = {task_id(2)}, .stack_follows = true});
+    if (report_is_first) worker_left(1);
+    EXPECT_EQ(dispatched_to(2), report_is_first ? "ab" : "bc");
+    worker_left(2);
+    EXPECT_EQ(dispatched_to(3), report_is_first ? "b" : "");
+  }
+}
+
 TEST_F(Loss, UsesTheFirstReportIfTheStackDoesNotCome) {
   restart({.silence = 1h, .max_lost_workers = 1});
   have_three_tasks_at_worker(true);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/names.hpp"
@@ -10,6 +11,7 @@ namespace penstock::detail {
 namespace {
 
 constexpr std::size_t kMostListed = 100;
+constexpr unsigned kMarks = Habits::kPoint | Habits::kComma;
 
 bool is_optional(const CsvMember& member) { return member.shape().kind == Shape::Kind::kOptional; }
 
@@ -117,7 +119,9 @@ std::optional<CsvColumns::Mistake> CsvColumns::read(const CsvRow& row, void* rec
     const unsigned before = bound.habits.shown;
     if (const Refusal why = read_member(bound, cell, static_cast<char*>(record) + bound.member->offset)) {
       const std::string text = cell.text.empty() ? "the cell" : quoted_start(cell.plain(scratch_));
-      return Mistake{names_[bound.column], text + " " + why, why == kAmbiguousNumber || why == kAmbiguousDate};
+      return Mistake{names_[bound.column], text + " " + why, why == kAmbiguousNumber || why == kAmbiguousDate,
+                     why == kAmbiguousNumber && bound.shape->kind == Shape::Kind::kFloat &&
+                         cell.text.find('.') != std::string_view::npos};
     }
     if (bound.habits.shown != before) reconsider();
   }
@@ -148,15 +152,20 @@ void CsvColumns::learn_from(const CsvRow& row) {
   }
 }
 
-void CsvColumns::expect_points() {
-  expects_points_ = true;
+bool CsvColumns::expect_points() {
+  if ((shown_in_file() & kMarks) != 0 || std::exchange(expects_points_, true)) return false;
   reconsider();
+  return true;
+}
+
+unsigned CsvColumns::shown_in_file() const {
+  unsigned shown = 0;
+  for (const Bound& bound : bound_) shown |= bound.habits.shown;
+  return shown;
 }
 
 void CsvColumns::reconsider() {
-  constexpr unsigned kMarks = Habits::kPoint | Habits::kComma;
-  unsigned of_file = 0;
-  for (const Bound& bound : bound_) of_file |= bound.habits.shown;
+  const unsigned of_file = shown_in_file();
   for (Bound& bound : bound_) {
     bound.habits.assumed = habit_among(kMarks, bound.habits.shown, of_file) |
                            habit_among(Habits::kDayFirst | Habits::kMonthFirst, bound.habits.shown, of_file) |

@@ -21,6 +21,7 @@ class CsvColumns {
     std::string column;  // empty if it is in the whole row
     std::string why;
     bool is_ambiguous = false;
+    bool may_be_fraction = false;  // like 1.234
   };
 
   // Without a header, the columns are in the order of the members. `members` and `spelling` must outlive it.
@@ -44,8 +45,8 @@ class CsvColumns {
 
   // Notes how the row spells numbers and dates.
   void learn_from(const CsvRow& row);
-  // From now on, 1.234 is a fraction unless the file shows otherwise.
-  void expect_points();
+  // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
+  bool expect_points();
 
  private:
   struct Bound {
@@ -60,6 +61,7 @@ class CsvColumns {
   void match(bool exactly);
   bool is_bound(const CsvMember& member) const;
   Refusal read_member(Bound& bound, const CsvCell& cell, char* to);
+  unsigned shown_in_file() const;
   void reconsider();
 
   const CsvMembers* members_;

@@ -267,6 +267,14 @@ class CsvParser final : public FileParser {
       look_ahead();
       mistake = columns_->read(row_, record);
     }
+    // Programs that write decimal commas separate cells with semicolons, and sometimes with tabs.
+    if (mistake && mistake->may_be_fraction && dialect_.separator != ';' && columns_->expect_points()) {
+      if (dialect_.separator != ',') {
+        warn("numbers such as 1.234 in column " + quoted_start(mistake->column) +
+             " are read as fractions. Set the option decimal to confirm or change that");
+      }
+      mistake = columns_->read(row_, record);
+    }
     if (mistake && !columns_->is_header(row_)) {
       if (mistake->is_ambiguous && !std::exchange(has_warned_, true)) warn("rows fail, because " + mistake->why);
       fail_row(*mistake);
@@ -284,7 +292,6 @@ class CsvParser final : public FileParser {
       if (is_whole && !columns_->check_length(row)) columns_->learn_from(row);
       text.remove_prefix(is_whole ? row.size : std::min(size_of_line(text), text.size()));
     }
-    if (dialect_.separator != ';') columns_->expect_points();
   }
 
   const std::shared_ptr<const CsvSettings> settings_;

@@ -52,7 +52,7 @@ class CsvWriter {
     write_cell(shape, value, text);
     if (is_text(shape)) return write_text(text, is_optional, line);
     if (shape.kind == Shape::Kind::kFloat) {
-      if ((options_.separator == ';' || options_.decimal == ',') && is_ambiguous_number(text)) text += '0';
+      if ((options_.separator != ',' || options_.decimal == ',') && is_ambiguous_number(text)) text += '0';
       std::ranges::replace(text, '.', options_.decimal);
     }
     line += text.find(options_.separator) == std::string::npos ? text : '"' + text + '"';

@@ -54,6 +54,21 @@ TEST_F(Files, HaveAHeaderAfterEachRotation) {
   EXPECT_THAT(bad, ElementsAre("line 4, column 'id': 'x' is not a number"));
 }
 
+TEST_F(Files, DeliverALateRowOfARotatedFile) {
+  folder.write("file", "id,item\n");
+  const auto source = from_csv<Order>(path, {.tail = true, .loop = loop});
+  watch(source);
+  source.start();
+  loop.advance(1s);
+  folder.rename("file", "file.1");
+  folder.write("file", "id,item\n");
+  for (const char* piece : {"", "1,written in two piece", "s\n"}) {
+    folder.append("file.1", piece);
+    loop.advance(2s);
+  }
+  EXPECT_THAT(records, ElementsAre(HasSubstr("written in two pieces")));
+}
+
 TEST_F(Files, WithAWrongHeaderStopATail) {
   folder.write("file", "a,b\n1,2\n");
   EXPECT_EQ(run(from_csv<Order>(path, {.tail = true, .loop = loop})), 1);

@@ -56,7 +56,12 @@ TEST_F(Spellings, OfAmbiguousNumbersAreDecidedByTheFileOrAnOption) {
   EXPECT_THAT(real({"1,234", "0.5", "0,5"}), ambiguous);
   EXPECT_THAT(first_of<double>({"1.234"}, {}, ';'), ambiguous);
   EXPECT_THAT(whole({"1.000"}), ambiguous);
+  EXPECT_THAT(whole({"1,000", "1,2"}), ambiguous);
   EXPECT_EQ(real({"1.234"}), "1.234");
+  EXPECT_EQ(logged.find("are read as fractions"), std::string::npos);
+  EXPECT_EQ(first_of<double>({"1.234"}, {}, '\t'), "1.234");
+  EXPECT_THAT(logged,
+              HasSubstr("numbers such as 1.234 in column 'value' are read as fractions. Set the option decimal"));
   EXPECT_EQ(real({"1,234", "0.5"}), "1234");
   EXPECT_EQ(real({"1,234", "0,5"}), "1.234");
   EXPECT_EQ(real({"1.234", "0,5"}), "1234");
@@ -68,6 +73,17 @@ TEST_F(Spellings, OfAmbiguousNumbersAreDecidedByTheFileOrAnOption) {
   far.emplace_back("2,5");
   EXPECT_EQ(real(far), "1.234");
   EXPECT_THAT(bad, IsEmpty());
+}
+
+struct TwoReals {
+  double a;
+  double b;
+};
+
+TEST_F(Spellings, OfAColumnDoNotChangeAfterOneStrayComma) {
+  EXPECT_THAT(csv<TwoReals>("a,b\n1.5,2.5\n1,\"3,5\"\n1,1.250\n"),
+              ElementsAre(R"({"a":1.5,"b":2.5})", R"({"a":1,"b":3.5})"));
+  EXPECT_THAT(bad, ElementsAre(HasSubstr("'1.250' is ambiguous")));
 }
 
 TEST_F(Spellings, OfDatesAndTimes) {
@@ -82,7 +98,7 @@ TEST_F(Spellings, OfDatesAndTimes) {
     EXPECT_EQ(time({text}), "2026-11-25T13:20:00Z") << text;
   }
   for (const char* text : {"2026-02-30", "2026-13-01", "2026-03-04 24:00", "2026-03-04 10:20 CET", "26-03-04",
-                           "2026-03", "10:20", "2026-03-04x", "13/13/2026"}) {
+                           "2026-03", "10:20", "2026-03-04x", "13/13/2026", "Mar  3 10:20:30"}) {
     EXPECT_THAT(time({text}),
                 HasSubstr("is not a valid date or time. For another spelling, set the option time_format"))
         << text;
@@ -104,6 +120,12 @@ TEST_F(Spellings, OfAmbiguousTimesAreDecidedByTheFileOrAnOption) {
   EXPECT_EQ(time({"1700000000.5"}, {.time_unit = 1s}), "2023-11-14T22:13:20.500Z");
   EXPECT_EQ(time({"2026-07-01 12:00"}, {.time_zone = "Europe/Berlin"}), "2026-07-01T10:00:00Z");
   EXPECT_THAT(time({"2026-10-25 02:30"}, {.time_zone = "Europe/Berlin"}), HasSubstr("the clocks were put back"));
+  EXPECT_THAT(time({"2026-10-25 02h30"}, {.time_format = "%F %Hh%M", .time_zone = "Europe/Berlin"}),
+              HasSubstr("the clocks were put back"));
+  EXPECT_EQ(time({"2026-10-25 04h30"}, {.time_format = "%F %Hh%M", .time_zone = "Europe/Berlin"}),
+            "2026-10-25T03:30:00Z");
+  EXPECT_EQ(time({"2026-10-25 02h30+0000"}, {.time_format = "%F %Hh%M%z", .time_zone = "Europe/Berlin"}),
+            "2026-10-25T02:30:00Z");
 }
 
 TEST_F(Spellings, OfBool) {

@@ -1,7 +1,7 @@
 // from_csv<T>(path): emits each row of a CSV file as a struct.
 //
 //   file  -[id,name]-[1,tea]--[2,rice]-|
-//   out   -----------[1 tea]--[2 rice]-|
+//   out   -----------{1,tea}--{2,rice}-|
 //
 // Columns match members by name, in any order. Letter case, spaces, hyphens and underscores do not matter. Other columns
 // are ignored. formats.hpp lists the types of members. from_csv<std::vector<std::string>>() emits the cells instead,
@@ -11,14 +11,15 @@
 //
 // - Commas, semicolons, tabs or | between cells, any line end, and quoted cells with line breaks.
 // - UTF-8 and UTF-16. It reads other Western text as Windows-1252, which includes Latin-1, and logs a warning.
-// - Up to 100 lines above the header, empty rows, and repeated headers. It removes spaces around unquoted cells.
+// - Up to 100 lines above the header, and empty rows. It removes spaces around unquoted cells.
+// - Repeated headers, as in files that were joined. But if all members are strings, such a row is a record.
 // - Numbers such as 1234.5, 1234,5, 1,234.5, 1.234,5, 1 234,5, 1.2E+03, (7) and 7-. An integer may be written 12.0.
 // - true, yes, y, t, on and 1, and their opposites. For dates, see times.hpp.
 // - An empty cell is an empty optional. So are NA, N/A, #N/A, null and None, except for strings.
 //
 // To decide what 1,234 or 03/04/2026 means, the source looks at the other cells of the column, and then at the other
-// columns, up to 4 MiB ahead. If that does not decide it, the row fails. In a file without semicolons, 1.234 is then a
-// fraction.
+// columns, up to 4 MiB ahead. If that does not decide it, the row fails. The exception is 1.234 for a float or double:
+// it is a fraction if commas separate the cells. With tabs, | or only one column, it is too, and the source logs a warning.
 //
 // It reads the file like from_textfile.hpp: with a tail, from standard input ("-"), and compressed with gzip or zstd.
 // Each rotated file begins with its own header.

@@ -1,7 +1,7 @@
 // from_jsonl<T>(path): emits each line of a JSON Lines file as a struct.
 //
-//   file  -[{"id":1}]-[oops]-[{"id":2}]-|
-//   out   -[id 1]------------[id 2]-----|      the second line fails
+//   file  -[id:1]-[oops]-[id:2]-|
+//   out   -{1}-----------{2}----|      the second line fails
 //
 // Each line is read like parse_json() of json.hpp. Empty lines are skipped. The source reads the file like
 // from_textfile.hpp: with a tail, from standard input ("-"), as UTF-8 or UTF-16, and compressed with gzip or zstd.

@@ -1,6 +1,6 @@
 // s.pipe(to_csv(path)): writes each struct as a row of a CSV file.
 //
-//   in    -----------[1 tea]--[2 rice]-|
+//   in    -----------{1,tea}--{2,rice}-|
 //   file  -[id,name]-[1,tea]--[2,rice]--
 //
 // The header has the names of the members. formats.hpp lists their types. Elements of type std::vector<std::string> are

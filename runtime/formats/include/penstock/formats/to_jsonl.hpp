@@ -1,7 +1,7 @@
 // s.pipe(to_jsonl(path)): writes each element as a line of a JSON Lines file.
 //
-//   in    -[id 1]------[id 2]-----|
-//   file  -[{"id":1}]--[{"id":2}]--
+//   in    -{1}-----{2}----|
+//   file  -[id:1]--[id:2]--
 //
 // Each line is the result of to_json() of json.hpp. Like sink_to_textfile(), the sink appends to an existing file, unless
 // options.truncate is set.
