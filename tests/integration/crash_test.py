@@ -49,7 +49,8 @@ def names_the_line_of_a_crash(cluster):
         process = crash(cluster, kind)
         assert re.search(".*".join(map(re.escape, parts)), process.out(), re.S), (parts, process.out())
         assert "penstock::" not in process.out(), process.out()
-        assert process.log().count("Crash ") == 1 and "crashes.cpp:" in process.log(), process.log()
+        logged = re.findall(r"warning worker: \S+ Crash .*(?:\n +\|.*)*", process.log())
+        assert len(logged) == 1 and "crashes.cpp:" in logged[0], process.log()
     if has_sanitizer(cluster):
         assert re.search("Sanitizer|runtime error|Crash in crash", crash(cluster, "null").log())
 
