@@ -31,6 +31,7 @@ penstock_public_library(penstock_formats
   times.cpp
   csv/columns.cpp
   csv/from_csv.cpp
+  csv/plain_row.cpp
   csv/rows.cpp
   csv/separator.cpp
   csv/to_csv.cpp

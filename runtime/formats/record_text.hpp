@@ -27,7 +27,7 @@ class RecordText {
   void append(std::string_view bytes);
   void end();
 
-  // The text that has not been consumed. Valid until append() or end().
+  // The text that has not been consumed. A zero byte follows it. Valid until append() or end().
   std::string_view unread() const { return std::string_view(text_).substr(consumed_); }
   void consume(std::size_t bytes) { consumed_ += bytes; }
   // The number of bytes that have been consumed.

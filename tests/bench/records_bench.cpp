@@ -13,6 +13,7 @@
 #include <fstream>
 #include <iomanip>
 #include <iostream>
+#include <map>
 #include <penstock/formats.hpp>
 #include <random>
 #include <string>
@@ -30,11 +31,40 @@ struct Event {
   double reading;
 };
 
-// The work of both programs: for each sensor, the sum of its readings in even minutes.
-using Sums = std::unordered_map<std::string, double>;
-void add(Sums& sums, std::int64_t time, const std::string& sensor, double reading) {
-  sums[sensor] += time / 60'000 % 2 == 0 ? reading : 0;
-}
+// The work of both programs: the number and the sum of the readings of each sensor in each minute.
+class Sums {
+ public:
+  void add(std::int64_t time, const std::string& sensor, double reading) {
+    Sum& sum = minutes_[time / 60'000][sensor];
+    ++sum.count;
+    sum.readings += reading;
+    if (minutes_.size() > 2) write_first();
+  }
+
+  // Returns a hash of all rows.
+  std::size_t finish() {
+    while (!minutes_.empty()) write_first();
+    return hash_;
+  }
+
+ private:
+  struct Sum {
+    std::int64_t count = 0;
+    double readings = 0;
+  };
+
+  void write_first() {
+    const auto minute = minutes_.extract(minutes_.begin());
+    for (const auto& [sensor, sum] : std::map(minute.mapped().begin(), minute.mapped().end())) {
+      const double mean = sum.readings / static_cast<double>(sum.count);
+      hash_ =
+          31 * hash_ + std::hash<std::string>()(sensor + "," + std::to_string(sum.count) + "," + std::to_string(mean));
+    }
+  }
+
+  std::map<std::int64_t, std::unordered_map<std::string, Sum>> minutes_;
+  std::size_t hash_ = 0;
+};
 
 void write_events(const std::string& stem, std::int64_t count) {
   std::ofstream csv(stem + ".csv");
@@ -67,15 +97,15 @@ void for_each_line(const std::string& path, F handle) {
 }
 
 // For CSV, it relies on the order of the columns, and handles neither quotes nor errors.
-Sums with_a_loop(const std::string& path) {
+std::size_t with_a_loop(const std::string& path) {
   Sums sums;
   if (path.ends_with(".jsonl")) {
     simdjson::dom::parser parser;
     for_each_line(path, [&](std::string_view line) {
       const simdjson::dom::object event = parser.parse(line.data(), line.size(), false);
-      add(sums, event["time"], std::string(event["sensor"].get_string().value()), event["reading"]);
+      sums.add(event["time"], std::string(event["sensor"].get_string().value()), event["reading"]);
     });
-    return sums;
+    return sums.finish();
   }
   for_each_line(path, [&](std::string_view line) {
     const char* const end = line.data() + line.size();
@@ -85,17 +115,17 @@ Sums with_a_loop(const std::string& path) {
     if (error != std::errc()) return;  // the header
     const char* const after_sensor = std::find(after_time + 1, end, ',');
     fast_float::from_chars(after_sensor + 1, end, reading);
-    add(sums, time, std::string(after_time + 1, after_sensor), reading);
+    sums.add(time, std::string(after_time + 1, after_sensor), reading);
   });
-  return sums;
+  return sums.finish();
 }
 
-Sums with_penstock(const std::string& path) {
+std::size_t with_penstock(const std::string& path) {
   Sums sums;
   const auto events = path.ends_with(".jsonl") ? penstock::from_jsonl<Event>(path) : penstock::from_csv<Event>(path);
-  events.sink([&](const Event& event) { add(sums, event.time, event.sensor, event.reading); });
+  events.sink([&](const Event& event) { sums.add(event.time, event.sensor, event.reading); });
   penstock::run(events);
-  return sums;
+  return sums.finish();
 }
 
 double median(std::vector<double> values) {
@@ -115,10 +145,10 @@ bool compare(const std::string& path, std::int64_t count) {
   std::vector<double> library;
   const auto timed = [&](auto read, std::vector<double>& rates) {
     const auto begin = std::chrono::steady_clock::now();
-    Sums sums = read(path);
+    const std::size_t hash = read(path);
     const std::chrono::duration<double, std::micro> time = std::chrono::steady_clock::now() - begin;
     rates.push_back(static_cast<double>(count) / time.count());
-    return sums;
+    return hash;
   };
   for (int round = 0; round < kRounds; ++round) {
     if (timed(with_a_loop, loop) != timed(with_penstock, library)) return false;

@@ -181,6 +181,7 @@ TEST_F(Loss, WaitsForTheStackOfACrashWhicheverComesFirst) {
     have_three_tasks_at_worker(true);
     WorkerExited report{.name = "w1", .signal = 11, .running = {task_id(1)}, .stack_follows = true};
     if (!report_is_first) worker_left(1);
+    taken();
     handle(WorkerExited(report));
     if (report_is_first) worker_left(1);
     advance(3s);
@@ -206,6 +207,7 @@ TEST_F(Loss, HoldsBackATaskThatHasCrashedWhileItsStackIsAwaited) {
     restart({});
     have_three_tasks_at_worker(true);
     if (!report_is_first) worker_left(1);
+    taken();
     handle(WorkerExited{.name = "w1", .signal = 11, .running = {task_id(2)}, .stack_follows = true});
     if (report_is_first) worker_left(1);
     EXPECT_EQ(dispatched_to(2), report_is_first ? "ab" : "bc");
@@ -218,8 +220,11 @@ TEST_F(Loss, UsesTheFirstReportIfTheStackDoesNotCome) {
   restart({.silence = 1h, .max_lost_workers = 1});
   have_three_tasks_at_worker(true);
   worker_left(1);
+  taken();
   handle(WorkerExited{.name = "w1", .signal = 11, .running = {task_id(1)}, .stack_follows = true});
+  taken();
   advance(10s);
+  EXPECT_THAT(taken(), ::testing::Contains(HasSubstr("died while running square: signal 11")));
   EXPECT_EQ(snapshot().exits.at(0).reason, "signal 11 (SIGSEGV)");
 }
 

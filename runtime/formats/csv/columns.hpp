@@ -43,6 +43,10 @@ class CsvColumns {
   // For a row of the right length.
   std::optional<Mistake> read(const CsvRow& row, void* record);
 
+  // Splits and reads the first row in one pass, which is twice as fast. Returns its size without the line end. Returns 0
+  // if the row has anything unusual, such as a quote or a mistake. A zero byte must follow the text.
+  std::size_t read_plain(std::string_view text, char separator, void* record);
+
   // Notes how the row spells numbers and dates.
   void learn_from(const CsvRow& row);
   // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
@@ -62,6 +66,7 @@ class CsvColumns {
   bool is_bound(const CsvMember& member) const;
   Refusal read_member(Bound& bound, const CsvCell& cell, char* to);
   unsigned shown_in_file() const;
+  const char* read_plain_cell(Bound& bound, const char* at, const char* end, char separator, char* to);
   void reconsider();
 
   const CsvMembers* members_;

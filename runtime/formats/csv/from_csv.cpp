@@ -47,6 +47,7 @@ class CsvParser final : public FileParser {
 
   bool next(void* element) override {
     if (!has_layout_ && !(has_layout_ = find_layout())) return false;
+    if (element != nullptr && read_plain_row(element)) return true;
     while (split_row()) {
       if (is_empty_row() || std::exchange(skips_header_, false)) {
         consume_row();
@@ -253,6 +254,20 @@ class CsvParser final : public FileParser {
     std::string scratch;
     cells.reserve(row_.cells.size());
     for (const CsvCell& cell : row_.cells) cells.emplace_back(text_of(cell, options_.guard_formulas, scratch));
+  }
+
+  bool read_plain_row(void* record) {
+    const char separator = dialect_.separator == CsvDialect::kOneColumn ? '\n' : static_cast<char>(dialect_.separator);
+    const bool is_usual =
+        separator == ',' || separator == ';' || separator == '\t' || separator == '|' || separator == '\n';
+    if (!columns_ || !is_usual || tried_bytes_ > 0 || text_.has_invalid_bytes()) return false;
+    const std::string_view text = unread();
+    const std::size_t size = is_overlong_ ? 0 : columns_->read_plain(text, separator, record);
+    if (size == 0 || size >= options_.max_record_bytes) return false;
+    follows_return_ = text[size] == '\r';
+    text_.consume(size + 1);
+    ++line_;
+    return true;
   }
 
   Outcome read_record(void* record) {
