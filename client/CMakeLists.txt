@@ -20,6 +20,7 @@ penstock_public_library(penstock_client
   wire.cpp
   streams/batch_call.cpp
   streams/in_order.cpp
+  streams/inner_watermarks.cpp
   streams/ordered_queue.cpp
   streams/remote_accumulate.cpp
   streams/remote_batches.cpp

@@ -35,8 +35,10 @@ penstock_public_library(penstock_runtime
   graph/progress.cpp
   graph/shape.cpp
   graph/stream.cpp
+  graph/timing.cpp
   graph/token.cpp
   graph/waiter.cpp
+  graph/watermarks.cpp
   loop/coroutine.cpp
   loop/interval.cpp
   loop/loop.cpp
@@ -79,7 +81,16 @@ penstock_public_library(penstock_runtime
   tasks/shared_values.cpp
   tasks/task_registry.cpp
   tasks/this_task.cpp
-  tasks/worker_object.cpp)
+  tasks/worker_object.cpp
+  time/folds.cpp
+  time/grid.cpp
+  time/join_node.cpp
+  time/key_timers.cpp
+  time/nanos.cpp
+  time/partition_times.cpp
+  time/partitions.cpp
+  time/timed_node.cpp
+  time/watermark_maker.cpp)
 target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
   absl::function_ref ${CMAKE_DL_LIBS})

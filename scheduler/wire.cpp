@@ -63,6 +63,11 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   shown.failed = from.failed();
   shown.held = from.held();
   shown.ready = from.ready();
+  if (from.has_event_time()) {
+    const auto& time = from.event_time();
+    shown.event_time = {time.watermark_ns(), time.clock_ns(),  time.open(),
+                        time.late(),         time.partition(), static_cast<double>(time.ahead_ns()) / 1e9};
+  }
   shown.used = from.in_flight().used();
   shown.limit = from.in_flight().limit();
   shown.run_times.assign(from.run_times().begin(), from.run_times().end());

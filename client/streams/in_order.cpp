@@ -36,7 +36,7 @@ void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit
 
 }  // namespace
 
-// The elements of the run that the node is delivering.
+// The elements of the run that the node is delivering, or an element that waits for the watermark before it.
 struct InOrder::Rest {
   OrderedQueue::Item run;
   std::atomic<std::size_t> elements{0};
@@ -73,7 +73,7 @@ void InOrder::receive(RemoteElement element, Delivery&) {
   queue_->push(std::move(element.ticket), std::move(cell), key);
 }
 
-void InOrder::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
+void InOrder::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, hold_of(mark, *this, delivery)); }
 
 void InOrder::pump() {
   for (int turn = 0; turn < kTurn; ++turn) {
@@ -83,15 +83,14 @@ void InOrder::pump() {
     }
     auto item = queue_->pop();
     if (!item) return;
-    if (!item->cell) {
+    if (!item->cell && item->mark.is_watermark()) {
+      if (!deliver_watermark(item->mark)) return;
+    } else if (!item->cell) {
       pass_down(item->mark, item->delivery);
-      continue;
-    }
-    item->ticket.observe(item->cell->outcome());
-    if (item->is_run()) {
+    } else {
+      item->ticket.observe(item->cell->outcome());
       rest_->run = *std::move(item);
-    } else if (!is_dropped(item->cell->outcome())) {
-      if (!deliver_one(item->ticket, [&](Delivery& d) { emit_settled(item->ticket, item->cell, d); })) return;
+      if (!deliver_of_run()) return;
     }
   }
   loop()->post(while_alive([this] { pump(); }));
@@ -99,6 +98,14 @@ void InOrder::pump() {
 
 bool InOrder::deliver_of_run() {
   OrderedQueue::Item& run = rest_->run;
+  if (const auto before = run.overtakes ? std::nullopt : watermarks_.before(run.ticket, *this)) {
+    if (!deliver_watermark(*before)) return false;
+  }
+  if (!run.is_run()) {
+    OrderedQueue::Item one = std::exchange(run, {});
+    return is_dropped(one.cell->outcome()) ||
+           deliver_one(one.ticket, [&](Delivery& d) { emit_settled(one.ticket, one.cell, d); });
+  }
   const Values left = run.values();
   const Values values = left.first(at_once(left));
   const CellPtr last = values.size() == left.size() ? std::move(run.cell) : nullptr;
@@ -107,6 +114,12 @@ bool InOrder::deliver_of_run() {
   rest_->elements.store(left.size() - values.size(), std::memory_order_relaxed);
   if (values.size() == 1 && values.front().empty()) return true;  // dropped
   return deliver_one(ticket, [&](Delivery& d) { emit_values(ticket, values, last ? last : run.cell, d); });
+}
+
+bool InOrder::deliver_watermark(Mark mark) {
+  watermarks_.note(mark);
+  return deliver(
+      *this, {}, [&](Delivery& d) { pass_down(mark, d); }, [this] { pump(); });
 }
 
 // Returns false if the delivery is not complete. Then it takes the ticket, and calls pump() later.

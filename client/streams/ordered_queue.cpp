@@ -23,10 +23,22 @@ void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
     } else {
       ++last_number_;
       if (order_ == Order::kCompletion) key = last_number_;
+      item.overtakes = true;
+      if (item.ticket.stamp().time != kUntimed) {
+        item.overtakes = !is_behind_watermark(item.ticket);
+        turns_.emplace(item.turn = last_number_, Turn{.key = key});
+      }
       pending_.emplace(std::pair{key, last_number_}, std::move(item));
     }
   }
   watch(cell, key);
+}
+
+bool OrderedQueue::is_behind_watermark(const Ticket& ticket) const {
+  for (std::size_t i = 0; i < ticket.size(); ++i) {
+    if (ticket.stamp(i).time < std::max(watermark_, ticket.origin(i).watermark)) return true;
+  }
+  return false;
 }
 
 void OrderedQueue::watch(const CellPtr& cell, std::uint64_t key) {
@@ -39,33 +51,85 @@ void OrderedQueue::watch(const CellPtr& cell, std::uint64_t key) {
 
 // The cell of an element or a run with this key has settled.
 void OrderedQueue::completed(std::uint64_t key) {
-  std::vector<std::pair<CellPtr, std::uint64_t>> added;  // parts of a run, which complete separately
+  Added added;                 // parts of a run, which complete separately
+  std::vector<Item> replaced;  // watermarks; destroyed without the lock
   {
     const MutexLock lock(mutex_);
-    auto first = pending_.lower_bound({key, 0});
-    while (first != pending_.end() && first->first.first == key && first->second.cell->settled()) {
-      Item item = std::move(first->second);
-      first = pending_.erase(first);
-      const std::vector<Run::Part> parts = parts_of(item.cell, item.ticket.size());
-      for (const Run::Part& part : parts) {
-        added.emplace_back(part.cell, ++last_number_);
-        pending_.emplace(std::pair{last_number_, last_number_}, Item{item.ticket.take(part.elements), part.cell});
-      }
-      if (!parts.empty()) break;
-      auto marks = items_.end();  // they follow all elements
-      while (marks != items_.begin() && std::prev(marks)->cell == nullptr) --marks;
-      items_.insert(marks, std::move(item));
+    release_finished(key, added, replaced);
+    // The oldest element may have waited only for its turn.
+    for (std::uint64_t tried = 0; !turns_.empty() && turns_.begin()->first != tried;) {
+      tried = turns_.begin()->first;
+      release_finished(turns_.begin()->second.key, added, replaced);
     }
   }
   for (const auto& [cell, number] : added) watch(cell, number);
   look();
 }
 
+void OrderedQueue::release_finished(std::uint64_t key, Added& added, std::vector<Item>& replaced) {
+  auto first = pending_.lower_bound({key, 0});
+  while (first != pending_.end() && first->first.first == key && first->second.cell->settled()) {
+    if (!first->second.overtakes && turns_.begin()->first != first->second.turn) return;
+    Item item = std::move(first->second);
+    first = pending_.erase(first);
+    const std::uint64_t turn = item.turn;
+    const auto parts = item.overtakes ? parts_of(item.cell, item.ticket.size()) : std::vector<Run::Part>();
+    for (const Run::Part& part : parts) {
+      added.emplace_back(part.cell, ++last_number_);
+      pending_.emplace(
+          std::pair{last_number_, last_number_},
+          Item{.ticket = item.ticket.take(part.elements), .cell = part.cell, .turn = turn, .overtakes = true});
+    }
+    if (!parts.empty()) {
+      if (turn != 0) turns_.at(turn).parts += parts.size() - 1;
+      return;
+    }
+    release(std::move(item));
+    if (turn != 0) end_turn(turn, replaced);
+  }
+}
+
+void OrderedQueue::end_turn(std::uint64_t number, std::vector<Item>& replaced) {
+  const auto turn = turns_.find(number);
+  if (--turn->second.parts > 0) return;
+  if (turn->second.watermark && turn == turns_.begin()) {
+    release(*std::move(turn->second.watermark));
+  } else if (turn->second.watermark) {
+    auto earlier = std::exchange(std::prev(turn)->second.watermark, std::move(turn->second.watermark));
+    if (earlier) replaced.push_back(*std::move(earlier));
+  }
+  turns_.erase(turn);
+}
+
+void OrderedQueue::release(Item item) {
+  auto marks = items_.end();  // those that follow all elements
+  while (marks != items_.begin() && std::prev(marks)->cell == nullptr && !std::prev(marks)->mark.is_watermark())
+    --marks;
+  items_.insert(marks, std::move(item));
+}
+
 void OrderedQueue::push_state(std::string value) {
   append({{}, std::make_shared<Cell>(Outcome{std::move(value), nullptr, {}}), {}, {}, true});
 }
 
-void OrderedQueue::push_mark(Mark mark, Delivery delivery) { append({{}, nullptr, std::move(delivery), mark}); }
+void OrderedQueue::push_mark(Mark mark, Delivery delivery) {
+  Item item{{}, nullptr, std::move(delivery), mark};
+  if (!mark.is_watermark()) return append(std::move(item));
+  std::optional<Item> replaced;  // destroyed without the lock
+  {
+    const MutexLock lock(mutex_);
+    if (abandoned_) return;
+    watermark_ = mark.time;
+    if (!turns_.empty()) {
+      replaced = std::exchange(turns_.rbegin()->second.watermark, std::move(item));
+    } else if (!items_.empty() && items_.back().cell == nullptr && items_.back().mark.is_watermark()) {
+      replaced = std::exchange(items_.back(), std::move(item));
+    } else {
+      items_.push_back(std::move(item));
+    }
+  }
+  look();
+}
 
 void OrderedQueue::append(Item item) {
   {
@@ -79,7 +143,7 @@ void OrderedQueue::append(Item item) {
 bool OrderedQueue::first_is_settled() const {
   if (items_.empty()) return false;
   const auto& first = items_.front();
-  return first.cell == nullptr ? pending_.empty() : first.cell->settled();
+  return first.cell == nullptr ? first.mark.is_watermark() || pending_.empty() : first.cell->settled();
 }
 
 void OrderedQueue::look() {
@@ -158,6 +222,9 @@ std::vector<CellPtr> OrderedQueue::abandon() {
     items.swap(items_);
     for (auto& [key, item] : pending_) items.push_back(std::move(item));
     pending_.clear();
+    for (auto& [number, turn] : std::exchange(turns_, {})) {
+      if (turn.watermark) items.push_back(*std::move(turn.watermark));
+    }
   }
   for (auto& item : items) {
     if (item.cell) cells.push_back(item.cell);

@@ -31,14 +31,19 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
     CellPtr cell;            // null for a mark
     Delivery delivery = {};  // of the mark
     Mark mark = {};
-    bool is_state = false;  // added by push_state(), not an element
-    std::size_t first = 0;  // the ticket begins with this element of the cell's run
+    bool is_state = false;   // added by push_state(), not an element
+    std::size_t first = 0;   // the ticket begins with this element of the cell's run
+    std::uint64_t turn = 0;  // its entry in turns_, if it has one
+    bool overtakes = false;  // it may have overtaken earlier elements
 
     bool is_run() const { return cell != nullptr && cell->outcome().many != nullptr; }
     RunValues values() const { return RunValues(cell->outcome().many->values).subspan(first, ticket.size()); }
     // Moves the first elements of a run into an item of their own. At least one must stay.
     Item take(std::size_t elements) {
-      return {.ticket = ticket.take(elements), .cell = cell, .first = std::exchange(first, first + elements)};
+      return {.ticket = ticket.take(elements),
+              .cell = cell,
+              .first = std::exchange(first, first + elements),
+              .overtakes = overtakes};
     }
   };
 
@@ -47,7 +52,8 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
 
   // The cell is that of one element or a run. `key` is used with Order::kKey only, and a run has the keys of its ticket.
   void push(Ticket ticket, CellPtr cell, std::uint64_t key = 0);
-  // In the orders kKey and kCompletion, later elements may overtake a mark.
+  // In the orders kKey and kCompletion, later elements may overtake a mark. But an element whose time is behind the
+  // watermark waits for all earlier ones, because its position decides whether it is late.
   void push_mark(Mark mark, Delivery delivery);
   // Adds a value that is not an element and is returned in order.
   void push_state(std::string value);
@@ -67,6 +73,18 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   std::vector<CellPtr> abandon();
 
  private:
+  // An unfinished element or run with a time, in the orders kKey and kCompletion.
+  struct Turn {
+    std::size_t parts = 1;
+    std::uint64_t key = 0;               // in pending_
+    std::optional<Item> watermark = {};  // that follows it
+  };
+  using Added = std::vector<std::pair<CellPtr, std::uint64_t>>;
+
+  void release_finished(std::uint64_t key, Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void end_turn(std::uint64_t number, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void release(Item item) PENSTOCK_REQUIRES(mutex_);
+  bool is_behind_watermark(const Ticket& ticket) const PENSTOCK_REQUIRES(mutex_);
   void append(Item item);
   void watch(const CellPtr& cell, std::uint64_t key);
   std::vector<CellPtr> divide_first() PENSTOCK_REQUIRES(mutex_);
@@ -82,6 +100,8 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   // Elements that wait for their cell or for an earlier element, by key and number. With Order::kCompletion, each has a
   // different key.
   std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_ PENSTOCK_GUARDED_BY(mutex_);
+  std::map<std::uint64_t, Turn> turns_ PENSTOCK_GUARDED_BY(mutex_);  // by number
+  EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;
   std::uint64_t last_number_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   bool announced_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool abandoned_ PENSTOCK_GUARDED_BY(mutex_) = false;

@@ -107,7 +107,9 @@ void RemoteAccumulateNode::set_name(std::string name) {
   NodeBase::set_name(std::move(name));
 }
 
-void RemoteAccumulateNode::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
+void RemoteAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
+  queue_->push_mark(mark, hold_of(mark, *this, delivery));
+}
 
 void RemoteAccumulateNode::pump() {
   while (!busy_ && collect()) run_batch();

@@ -35,7 +35,9 @@ void RemoteBatchNode::receive(RemoteElement element, Delivery&) {
   queue_->push(std::move(element.ticket), std::move(cell));
 }
 
-void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, delivery.hold()); }
+void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) {
+  queue_->push_mark(mark, hold_of(mark, *this, delivery));
+}
 
 void RemoteBatchNode::report(NodeReport& report) const {
   report.on_workers = true;
@@ -69,6 +71,10 @@ void RemoteBatchNode::pump() {
   for (int turn = 0; turn < kBatchedInARow; ++turn) {
     auto item = queue_->pop(1);
     if (!item) return;
+    if (!item->cell && item->mark.is_watermark() && !waiting_.empty()) {
+      watermarks_[waiting_.size()] = item->mark.time;
+      continue;
+    }
     if (!item->cell) {
       close_batch();
       pass_down(item->mark, item->delivery);
@@ -100,9 +106,13 @@ void RemoteBatchNode::close_batch() {
     loop()->cancel(timer_);
     submit_batch({port_, plan(), name()}, std::exchange(batch_, {}));
   }
+  const auto watermarks = std::exchange(watermarks_, {});
+  std::size_t passed = 0;
   for (RemoteElement& element : std::exchange(waiting_, {})) {
     Delivery delivery(element.ticket.stamp());
     guarded(*this, delivery, [&] { push_down(std::move(element), delivery); });
+    if (const auto next = watermarks.find(++passed); next != watermarks.end())
+      pass_down(Mark::watermark(next->second), delivery);
     if (!report_if_over(*this, delivery)) report_when_over(*this, std::move(delivery));
   }
 }

@@ -1,6 +1,7 @@
 // map_batches() of distributed streams.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -50,7 +51,8 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
 
   // On the client's loop only.
   std::vector<BatchElement> batch_;
-  std::vector<RemoteElement> waiting_;  // the elements of the batch, and the failed ones between them
+  std::vector<RemoteElement> waiting_;            // the elements of the batch, and the failed ones between them
+  std::map<std::size_t, EventNanos> watermarks_;  // by the number of those that come before them
   Loop::Timer timer_;
   Flight flight_;
 };

@@ -155,6 +155,7 @@ void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
   port_->loop()->post(while_alive([this, element = std::move(element), held = delivery.hold()]() mutable {
     const std::size_t elements = element.ticket.size();
     for (CellPtr& cell : elements == 1 ? std::vector{element.cell} : cells_of_each(element.cell, elements)) {
+      if (const auto before = watermarks_.before(element.ticket, *this)) pass_down(*before, held);
       const WithStamp own(held, elements == 1 && held.token() ? held.stamp() : element.ticket.stamp());
       push_down(RemoteElement{element.ticket.take(1), {}, std::move(cell), nullptr}, held);
     }
@@ -162,7 +163,8 @@ void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
 }
 
 void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
-  port_->loop()->post(while_alive([this, mark, held = delivery.hold()]() mutable { pass_down(mark, held); }));
+  port_->loop()->post(
+      while_alive([this, mark, held = hold_of(mark, *this, delivery)]() mutable { pass_down(mark, held); }));
 }
 
 // ---- settled ------------------------------------------------------------------------------------

@@ -67,6 +67,7 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
 
  private:
   const PortPtr port_;
+  InnerWatermarks watermarks_;
 };
 
 // accumulate(): runs one task at a time, over all elements that are ready by then. Each task returns the new state, so

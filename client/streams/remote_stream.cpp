@@ -47,6 +47,8 @@ Scatter::Scatter(NodeContext context, const Client& client, const ScatterOptions
       gate_(ScatterGate::create(
           limits_of(options), client.port(), graph(),
           [this](RemoteElement&& element, Delivery& delivery) {
+            const EventNanos before = element.ticket.origin().watermark;
+            if (before != kUntimed) pass_down(Mark::watermark(before), delivery);
             if (element.ticket.size() > 1) count_more(element.ticket.size() - 1);
             push_down(std::move(element), delivery);
           },
@@ -79,6 +81,7 @@ std::shared_ptr<const std::any> Scatter::kept(std::any element) {
 }
 
 void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
+  origin.watermark = watermark_.load(std::memory_order_relaxed);
   // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
   const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
   struct Return {
@@ -100,7 +103,11 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
   gate_->enter(std::move(value), std::move(origin), delivery);
 }
 
-void Scatter::enter(Mark mark, Delivery& delivery) { gate_->enter(mark, delivery); }
+void Scatter::enter(Mark mark, Delivery& delivery) {
+  if (!mark.is_watermark()) return gate_->enter(mark, delivery);
+  watermark_.store(mark.time, std::memory_order_relaxed);
+  gate_->enter_watermark(mark.time);
+}
 
 // ---- the stream ---------------------------------------------------------------------------------
 

@@ -67,6 +67,16 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     pass_(mark, delivery);
   }
 
+  void enter_watermark(EventNanos watermark) override {
+    {
+      const MutexLock lock(mutex_);
+      watermark_ = watermark;
+      if (!flight_) flight_.emplace(graph_);
+      if (!open_.empty() || !waiting_.empty() || !begin_passing()) return;
+    }
+    pass(Which::kReady);
+  }
+
   // Another thread may be passing the elements. That takes only a moment, because the nodes just submit tasks.
   void flush() override {
     const std::uint64_t readied = pass_open_run();
@@ -354,6 +364,8 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
           has_emit = true;
           if (!next.mark) element = let_in(std::move(next.bytes), std::move(next.origin), next.delivery);
           if (element && !ready_.empty()) make_ready(*std::exchange(element, std::nullopt));
+        } else if (watermark_ && open_.empty() && waiting_.empty()) {
+          next.mark = Mark::watermark(*std::exchange(watermark_, std::nullopt));
         } else {
           passer_ = {};
           landed = flight_if_over();
@@ -399,6 +411,7 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   std::optional<Flight> flight_ PENSTOCK_GUARDED_BY(mutex_);  // while elements are in flight or wait
   std::size_t tickets_ PENSTOCK_GUARDED_BY(mutex_) = 0;       // of single elements and runs that are in flight
 
+  std::optional<EventNanos> watermark_ PENSTOCK_GUARDED_BY(mutex_);  // that has not passed yet
   OpenRun open_ PENSTOCK_GUARDED_BY(mutex_);
   std::deque<RemoteElement> ready_ PENSTOCK_GUARDED_BY(mutex_);  // have their slots, and come before the open run
   std::uint64_t readied_ PENSTOCK_GUARDED_BY(mutex_) = 0;        // the entries that ready_ has had

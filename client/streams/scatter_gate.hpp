@@ -61,6 +61,8 @@ class ScatterGate : public SlotOwner {
   virtual bool join_run(std::string_view bytes, Origin& origin, const Delivery& delivery) = 0;
   virtual void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) = 0;
   virtual void enter(Mark mark, Delivery& delivery) = 0;
+  // It passes when no element is left in the gate. Until then, each later element has it in its Origin.
+  virtual void enter_watermark(EventNanos watermark) = 0;
   // Takes slots for results of elements that have entered before, even if the limit is reached. They share a ticket.
   virtual void admit(std::size_t elements) = 0;
   // Returns when all elements that have a slot have passed. Call it before the nodes after the gate change or end,

@@ -48,6 +48,15 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   }
   to.set_held(from.held);
   to.set_ready(from.ready);
+  if (from.time) {
+    v1::EventTimeReport& time = *to.mutable_event_time();
+    time.set_watermark_ns(from.time->watermark);
+    time.set_clock_ns(std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count());
+    time.set_open(from.time->open);
+    time.set_ahead_ns(from.time->ahead_ns);
+    time.set_late(from.time->late);
+    time.set_partition(shortened(from.time->partition));
+  }
   if (from.in_flight.limit == 0) return;
   v1::InFlightReport& in_flight = *to.mutable_in_flight();
   in_flight.set_used(from.in_flight.used);

@@ -24,6 +24,8 @@ void Attempts::take(std::any element, Delivery& delivery, unsigned failed) {
   backlog_.entered();
 }
 
+void Attempts::keep(Mark mark, Delivery& delivery) { backlog_.keep(inlet_.node(), mark, delivery); }
+
 std::exception_ptr Attempts::attempt(const std::any& element, Delivery& delivery) {
   return inlet_.attempt(receive_, element, delivery);
 }
@@ -44,7 +46,7 @@ void Attempts::go_on() {
     }
     const Item done = std::move(item);  // destroyed last, because that may complete an emit(), which may emit again
     waiting_.pop_front();
-  } while (backlog_.left([this](Mark mark, Delivery& delivery) { inlet_.mark_now(mark, delivery); }));
+  } while (backlog_.left([this](Mark mark, Delivery& delivery) { inlet_.arrive(mark, delivery); }));
 }
 
 }  // namespace penstock::detail

@@ -29,8 +29,8 @@ class Attempts {
   void failed(std::exception_ptr error, std::any element, Delivery& delivery);
   // Queues an element after those that wait.
   void take(std::any element, Delivery& delivery, unsigned failed = 0);
-  // The same for a mark, which then arrives through Upstreams::mark_now(). Must be busy().
-  void keep(Mark mark, Delivery& delivery) { backlog_.keep(mark, delivery); }
+  // The same for a mark, which then arrives through Upstreams::arrive(). Must be busy().
+  void keep(Mark mark, Delivery& delivery);
 
  private:
   struct Item {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/node.hpp"
+#include "runtime/graph/passage.hpp"
 
 namespace penstock::detail {
 
@@ -13,7 +14,8 @@ struct Backlog::Marks {
     Delivery delivery;
     std::uint64_t turn;  // the value of `left` at which the elements before it have left
   };
-  std::deque<Waiting> waiting;
+  NodeBase& node;
+  std::deque<Waiting> waiting = {};
   std::uint64_t left = 0;
 };
 
@@ -22,15 +24,20 @@ Backlog::~Backlog() = default;
 
 bool Backlog::left(Pass pass) {
   const bool more = --size_ > 0;
-  if (!more) flight_ = {};
+  const Flight last = more ? Flight() : std::move(flight_);  // drain() also waits for the results of watermarks
   if (marks_) ++marks_->left;
   while (marks_) {
     Marks::Waiting& first = marks_->waiting.front();
     if (first.turn > marks_->left || (more && first.mark.is_end() && end_ == End::kLast)) break;
     Marks::Waiting next = std::move(first);
     marks_->waiting.pop_front();
+    NodeBase& node = marks_->node;
     if (marks_->waiting.empty()) marks_.reset();
-    pass(next.mark, next.delivery);
+    if (next.mark.is_watermark()) {
+      InputTimes::pass_detached(node, [&](Delivery& own) { pass(next.mark, own); });
+    } else {
+      pass(next.mark, next.delivery);
+    }
   }
   return more;
 }
@@ -41,12 +48,16 @@ bool Backlog::left_slowly(NodeBase& node) {
 
 void Backlog::pass(NodeBase& node, Mark mark, Delivery& delivery) {
   if (empty()) return node.pass_down(mark, delivery);
-  keep(mark, delivery);
+  keep(node, mark, delivery);
 }
 
-void Backlog::keep(Mark mark, Delivery& delivery) {
-  if (!marks_) marks_.reset(new Marks);
-  marks_->waiting.push_back({mark, delivery.hold(), marks_->left + size_});
+void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
+  if (!marks_) marks_.reset(new Marks{node});
+  auto& waiting = marks_->waiting;
+  const std::uint64_t turn = marks_->left + size_;
+  if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)
+    waiting.pop_back();
+  waiting.push_back({mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});
 }
 
 Delivery* Backlog::waiting_end() {

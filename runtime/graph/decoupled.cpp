@@ -16,6 +16,14 @@ void report_when_over(NodeBase& node, Delivery delivery) {
   });
 }
 
+Delivery hold_of(Mark mark, NodeBase& node, Delivery& delivery) {
+  if (!mark.is_watermark()) return delivery.hold();
+  Delivery own;
+  Delivery held = own.hold();
+  report_when_over(node, std::move(own));
+  return held;
+}
+
 void run_on_behalf_of_nobody(NodeBase& node, absl::AnyInvocable<void(Delivery&)> action) {
   auto run = [&node, action = std::move(action)]() mutable {
     Delivery delivery;

@@ -10,7 +10,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/mutex.hpp"
-#include "runtime/graph/attempts.hpp"
+#include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
 
 namespace penstock::detail {
@@ -184,6 +184,11 @@ std::vector<Upstreams*> Downstreams::inlets() const {
   return all;
 }
 
+bool Downstreams::closes_cycle(Upstreams* inlet) const {
+  const Several* const several = several_.load();
+  return several != nullptr && several->edges->closing_cycles.contains(inlet);
+}
+
 void Downstreams::add_deaf(int change) {
   if (Several* const several = several_.load()) several->edges->deaf += change;
 }
@@ -200,9 +205,11 @@ bool Downstreams::update_listening() {
 
 void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   if (mark.is_end() ? ended_.exchange(true) : ended_.load()) return;
+  NodeBase& node = outlet.node();
   each([&](Upstreams& inlet, bool, bool closes_cycle) {
-    if (mark.is_end() || !closes_cycle) inlet.pass(mark, delivery);
+    if (mark.is_end() || !closes_cycle) inlet.pass(mark, node, delivery);
   });
+  node.pass_to_dead_letter(mark, delivery);
   if (mark.is_end()) tell_sources(outlet);
 }
 
@@ -348,30 +355,16 @@ void Upstreams::add_dead_letter_of(NodeBase& node) { more().dead_letters_of.inse
 
 void Upstreams::remove_dead_letter_of(NodeBase& node) { more_->dead_letters_of.erase(&node); }
 
-void Upstreams::pass(Mark mark, Delivery& delivery) {
-  if (!mark.is_end() || ++ended_ == upstreams_) pass_after_retries(mark, delivery);
-}
-
-void Upstreams::pass_after_retries(Mark mark, Delivery& delivery) {
-  if (attempts_ && attempts_->busy()) return attempts_->keep(mark, delivery);
-  mark_now(mark, delivery);
-}
-
-void Upstreams::mark_now(Mark mark, Delivery& delivery) {
-  if (mark.is_end()) return end_now(delivery);
-  node().pass_down(mark, delivery);
-}
-
 void Upstreams::end_now(Delivery& delivery) { node().pass_down(kEndMark, delivery); }
 
 void Upstreams::take_carefully(const AnyElement& element, Delivery& delivery) noexcept {
   try {
     std::any value = element.to_any(element.value, element.may_move);
-    if (attempts_ && attempts_->busy()) return attempts_->take(std::move(value), delivery);
+    if (passage_ && passage_->retries()) return passage_->attempts->take(std::move(value), delivery);
     auto error = attempt(element.push, value, delivery);
     if (!error) return;
-    if (!attempts_) attempts_.reset(new Attempts(*this, element.push));
-    attempts_->failed(std::move(error), std::move(value), delivery);
+    if (!passage().attempts) passage_->attempts.emplace(*this, element.push);
+    passage_->attempts->failed(std::move(error), std::move(value), delivery);
   } catch (...) {
     node().handle_error(std::current_exception(), delivery);
   }

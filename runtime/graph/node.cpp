@@ -149,7 +149,13 @@ ErrorPolicy::Retry NodeBase::retry() const {
 }
 
 void NodeBase::pass_down(Mark mark, Delivery& delivery) {
-  if (auto* const outlet = dynamic_cast<OutletBase*>(this)) outlet->downstreams().pass(mark, delivery, *outlet);
+  auto* const outlet = dynamic_cast<OutletBase*>(this);
+  outlet != nullptr ? outlet->downstreams().pass(mark, delivery, *outlet) : pass_to_dead_letter(mark, delivery);
+}
+
+void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
+  Inlet<Failure>* const errors = dead_letter();
+  if (errors != nullptr && !dead_letter_closes_cycle()) errors->pass_along_errors(mark, *this, delivery);
 }
 
 void NodeBase::handle_error(std::exception_ptr error, Delivery& delivery) {

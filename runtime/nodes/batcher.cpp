@@ -24,9 +24,9 @@ Batcher::~Batcher() = default;
 
 void Batcher::entered(Delivery& delivery) {
   stamps_.push_back(delivery.stamp());
+  backlog_.entered(node_.graph());
   if (++open_ == size_) return close_batch(delivery);
   if (open_ == 1) {
-    flight_ = Flight(node_.graph());
     timer_ = node_.loop()->call_at(node_.loop()->now() + timeout_, node_.while_alive([this] {
       is_due_ = true;
       send_due();
@@ -36,12 +36,13 @@ void Batcher::entered(Delivery& delivery) {
 }
 
 void Batcher::pass_mark(Mark mark, Delivery& delivery) {
-  if (open_ > 0) close_batch(delivery);
-  retries_.pass(node_, mark, delivery);
+  if (open_ > 0 && !mark.is_watermark()) close_batch(delivery);
+  backlog_.pass(node_, mark, delivery);
 }
 
 void Batcher::send_due() {
   const Method again{&node_, [](NodeBase& node) { dynamic_cast<Batcher&>(node).send_due(); }};
+  const Flight flight(node_.graph());
   while (is_due_ && !due_batches_.busy()) {
     due_batches_.deliver(
         node_, {}, [this](Delivery& delivery) { close_batch(delivery); }, again);
@@ -51,7 +52,6 @@ void Batcher::send_due() {
 void Batcher::close_batch(Delivery& delivery) {
   node_.loop()->cancel(timer_);
   is_due_ = false;
-  const Flight flight = std::move(flight_);
   parts_.push_back({std::exchange(open_, 0)});
   if (!paused_.empty()) return paused_.push_back(delivery.hold());
   work(delivery);
@@ -72,9 +72,12 @@ void Batcher::work(Delivery& delivery) {
     const ErrorPolicy::Retry retry = node_.retry();
     if (!error) {
       for (std::size_t i = 0; i < part.elements; ++i) {
-        const WithStamp own(delivery, std::move(stamps_.front()));
-        stamps_.pop_front();
-        guarded(node_, delivery, [&] { push_result(i, delivery); });
+        {
+          const WithStamp own(delivery, std::move(stamps_.front()));
+          stamps_.pop_front();
+          guarded(node_, delivery, [&] { push_result(i, delivery); });
+        }
+        backlog_.left(node_);
       }
     } else if (part.elements > 1 && !is_outage(error)) {
       parts_.push_front({part.elements - part.elements / 2});
@@ -83,7 +86,10 @@ void Batcher::work(Delivery& delivery) {
       parts_.push_front({part.elements, part.failed + 1});
       if (retry.pause > Duration::zero()) pause(pause_after(retry.pause, part.failed + 1), delivery);
     } else {
-      for (std::size_t i = 0; i < part.elements; ++i) fail_oldest(error, std::exchange(waiting, nullptr));
+      for (std::size_t i = 0; i < part.elements; ++i) {
+        fail_oldest(error, std::exchange(waiting, nullptr));
+        backlog_.left(node_);
+      }
     }
   }
   is_working_ = false;
@@ -103,15 +109,14 @@ void Batcher::fail_oldest(const std::exception_ptr& error, Delivery* waiting) {
 
 void Batcher::pause(Duration time, Delivery& delivery) {
   paused_.push_back(delivery.hold());
-  retries_.entered(node_.graph());
   node_.loop()->call_at(node_.loop()->now() + time, node_.while_alive([this] { resume(); }));
 }
 
 void Batcher::resume() {
+  const Flight flight(node_.graph());
   std::vector<Delivery> waited = std::exchange(paused_, {});
   work(waited.front());
   for (std::size_t i = 1; i < waited.size() && !paused_.empty(); ++i) paused_.push_back(std::move(waited[i]));
-  retries_.left(node_);
 }
 
 }  // namespace penstock::detail

@@ -54,6 +54,7 @@ CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Option
       winds_down_(options.winds_down),
       on_start_(options.on_start),
       on_stop_(options.on_stop),
+      partitions_(options.partitions),
       is_ending_(std::make_shared<std::atomic<bool>>(false)) {
   if (options.loop) need_loop(options.loop);
 }

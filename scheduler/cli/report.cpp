@@ -1,5 +1,6 @@
 #include "scheduler/cli/report.hpp"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -159,6 +160,23 @@ std::string escaped(const std::string& text) {
 
 }  // namespace
 
+// Empty if no stream has event time.
+std::string event_times(const json& overview) {
+  std::vector<Row> rows = {{"STREAM", "WATERMARK", ">BEHIND", ">OPEN WINDOWS", ">LATE"}};
+  for (const json& stream : overview["streams"]) {
+    if (!stream.contains("event_time")) continue;
+    const json& time = stream["event_time"];
+    const bool runs = !time["watermark"].is_null();
+    const std::string watermark =
+        runs                ? fmt::format("{:%FT%TZ}", fmt::gmtime(time["watermark"].get<std::time_t>() / 1000))
+        : time["has_ended"] ? "ended"
+                            : "none yet";
+    rows.push_back({clean(stream["name"]), watermark, runs ? age(time["behind"]) : "-", time["open_windows"].dump(),
+                    time["late"].dump()});
+  }
+  return rows.size() > 1 ? "\n" + table(std::move(rows)) : "";
+}
+
 std::string streams(const json& overview) {
   std::vector<Row> rows = {{"STREAM", "PROGRAM", "STATE", ">IN/S", ">DONE/S", ">IN FLIGHT", ">OLDEST", ">ERRORS"}};
   for (const json& stream : overview["streams"]) {
@@ -166,7 +184,7 @@ std::string streams(const json& overview) {
     rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]), clean(stream["words"]), rate(stream["in"]),
                     rate(stream["done"]), in_flight["used"].dump(), age(stream["oldest"]), stream["failed"].dump()});
   }
-  return rows.size() > 1 ? table(std::move(rows)) + left_out_note(overview)
+  return rows.size() > 1 ? table(std::move(rows)) + event_times(overview) + left_out_note(overview)
                          : "No streams. A stream appears after its first scatter().\n";
 }
 

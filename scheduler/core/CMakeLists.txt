@@ -22,6 +22,7 @@ penstock_library(penstock_scheduler_core
   snapshot.cpp
   statistics.cpp
   stream_tasks.cpp
+  stream_time.cpp
   streams.cpp
   task_index.cpp
   task_table.cpp

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <string>
 
+#include "scheduler/core/stream_time.hpp"
 #include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
@@ -67,6 +68,18 @@ StreamVerdict held_for_order(const StreamSnapshot& stream) {
               (task.empty() ? "" : " in " + in_quotes(task)) + ", and " +
               counted(stream.in_flight.held, "later result") +
               " wait behind it. Set a timeout for the task, or use Order::kCompletion."};
+}
+
+StreamVerdict waits_for_input(const StreamSnapshot& stream, const SlowInput& input) {
+  const std::string& partition = input.node->event_time->partition;
+  const auto behind = std::chrono::duration<double>(std::min(input.seconds_behind, 9e9));
+  return {State::kWaitsForInput, input.node->id, "waits for " + (partition.empty() ? input.name : partition),
+          stream.name + " waits for " + (partition.empty() ? "" : "the partition " + in_quotes(partition) + " of ") +
+              in_quotes(input.name) + ", which holds the watermark back: it " +
+              (input.seconds_behind > 0
+                   ? "is " + age(std::chrono::duration_cast<Duration>(behind)) + " behind the fastest input"
+                   : "has had no element yet") +
+              ". If it is often silent, set idle_after of event_time()."};
 }
 
 // Finished elements wait for the thread that delivers them.
@@ -162,6 +175,7 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   if (in_flight.limit > 0 && (is_full || stream.blocked > 0.5 || falls_behind)) return piles_up(stream, other);
   const StreamNode* const here = busiest(stream, [](const StreamNode& node) { return !node.on_workers; });
   if (here != nullptr && here->busy >= kAtLimit) return waits_for(stream, *here);
+  if (const std::optional<SlowInput> input = slow_input_of(stream)) return waits_for_input(stream, *input);
   const StreamNode* const most = busiest(stream, [](const StreamNode&) { return true; });
   const std::uint64_t slowest = most != nullptr ? most->id : 0;
   if (stream.in == 0 && in_flight.used == 0) {

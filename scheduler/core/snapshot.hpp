@@ -193,6 +193,22 @@ struct Obstacle {
   std::string text = {};  // the reason, and what to do
 };
 
+// Of a node for event time, or of all those of a stream.
+struct StreamTime {
+  std::int64_t watermark = INT64_MIN;  // in ns since 1970
+  std::int64_t clock = 0;              // of the client
+  std::uint64_t open = 0;              // windows
+  std::uint64_t late = 0;              // elements
+  std::string partition = {};          // that holds the watermark of an event_time() back
+  double ahead_seconds = 0;            // how far the fastest partition is ahead of that one
+
+  bool has_begun() const { return watermark != INT64_MIN; }
+  bool has_ended() const { return watermark == INT64_MAX; }
+  bool is_running() const { return has_begun() && !has_ended(); }
+  double watermark_seconds() const { return static_cast<double>(watermark) / 1e9; }
+  double seconds_behind() const { return static_cast<double>(clock) / 1e9 - watermark_seconds(); }
+};
+
 struct StreamNode {
   std::uint64_t id = 0;
   std::string name;
@@ -218,6 +234,7 @@ struct StreamNode {
   std::vector<StreamError> errors;       // the last ones
   std::vector<std::pair<std::string, StageSnapshot>> workers;  // by worker
   Obstacle obstacle;
+  std::optional<StreamTime> event_time = {};
 };
 
 struct StreamEdge {
@@ -250,7 +267,8 @@ struct StreamVerdict {
     kStalled,
     kNoWorkers,
     kNoFittingWorker,
-    kWaitsAtLimit
+    kWaitsAtLimit,
+    kWaitsForInput
   };
   State state = State::kIdle;
   std::uint64_t node = 0;  // that holds the stream up, or else the busiest one; 0: none
@@ -278,6 +296,7 @@ struct StreamSnapshot {
   std::uint64_t total_done = 0;
   std::uint64_t failed = 0;
   StreamInFlight in_flight;
+  std::optional<StreamTime> event_time;
   std::vector<StreamNode> nodes;
   std::vector<StreamEdge> edges;
   std::uint64_t left_out = 0;   // nodes of a very large graph

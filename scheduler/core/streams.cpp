@@ -1,5 +1,7 @@
 #include "scheduler/core/streams.hpp"
 
+#include "scheduler/core/stream_time.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -182,7 +184,7 @@ Streams::Totals Streams::renew_on_workers(StreamNode& node, OfClient& client, co
 
 Streams::Totals Streams::renew_in_client(StreamReport::Node& node, InClient& before) {
   // Nothing measures what enters a source or a gather(), or what a program emits into the middle of a stream.
-  const bool counts_output = node.taken == 0 || node.shown.kind == "stream";
+  const bool counts_output = node.taken == 0 || node.shown.kind == "stream" || node.shown.kind == "late";
   const Totals totals{counts_output ? node.emitted : node.taken, busy_sum(node.busy, node.running)};
   if (node.taken == 0) return totals;
   RunTimes& run_times = node.shown.run_times;
@@ -255,6 +257,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   const auto is_known = [&](std::uint64_t node) { return sample.nodes.contains(node); };
   std::erase_if(shown.edges, [&](const StreamEdge& edge) { return !is_known(edge.from) || !is_known(edge.to); });
   if (shown.edges.size() > kMostEdges) shown.edges.resize(kMostEdges);
+  shown.event_time = event_time_of(shown);
   shown.total_in = sample.in;
   shown.total_done = sample.done;
 

@@ -241,6 +241,12 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
                                 "1 if something holds the stream up. The label says what, as the dashboard does.");
   MetricFamily busy = family("penstock_node_busy_threads", MetricType::Gauge, "Threads that a node keeps busy.");
   MetricFamily run = family("penstock_node_run_seconds", MetricType::Histogram, "Run time of a node for one element.");
+  MetricFamily watermark =
+      family("penstock_stream_watermark_seconds", MetricType::Gauge, "The smallest watermark, since 1970.");
+  MetricFamily behind = family("penstock_stream_watermark_behind_seconds", MetricType::Gauge,
+                               "How far the watermark is behind the clock.");
+  MetricFamily open = family("penstock_stream_open_windows", MetricType::Gauge, "Open windows in event time.");
+  MetricFamily late = family("penstock_stream_late_total", MetricType::Counter, "Elements that came too late.");
   std::map<std::string, UniqueNames> streams;
   for (const StreamSnapshot& stream : snapshot.streams) {
     const std::string client = detail::valid_utf8(stream.client_name);
@@ -256,6 +262,12 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
     add(oldest, std::chrono::duration<double>(stream.oldest).count());
     add(held_up, stream.verdict.is_held_up() ? 1 : 0);
     held_up.metric.back().label.push_back({"verdict", detail::valid_utf8(stream.verdict.words)});
+    if (const auto& time = stream.event_time) {
+      if (time->is_running()) add(watermark, time->watermark_seconds());
+      if (time->is_running()) add(behind, time->seconds_behind());
+      add(open, static_cast<double>(time->open));
+      add(late, static_cast<double>(time->late));
+    }
     UniqueNames nodes;
     for (const StreamNode& node : stream.nodes) {
       const ClientMetric::Label label{"node", nodes(node.name)};
@@ -267,7 +279,8 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       run.metric.back().label.push_back(label);
     }
   }
-  for (MetricFamily* all : {&in, &done, &failed, &in_flight, &oldest, &held_up, &busy, &run}) {
+  for (MetricFamily* all :
+       {&in, &done, &failed, &in_flight, &oldest, &held_up, &watermark, &behind, &open, &late, &busy, &run}) {
     if (!all->metric.empty()) out.push_back(std::move(*all));
   }
 }

@@ -45,6 +45,8 @@ const char* name_of(State state) {
       return "no_fitting_worker";
     case State::kWaitsAtLimit:
       return "waits_at_limit";
+    case State::kWaitsForInput:
+      return "waits_for_input";
   }
   return "unknown";
 }
@@ -52,7 +54,7 @@ const char* name_of(State state) {
 const char* level_of(const StreamVerdict& verdict) {
   if (!verdict.is_held_up()) return "good";
   const bool moves = verdict.state == State::kWaitsForNode || verdict.state == State::kWaitsForWorkers ||
-                     verdict.state == State::kWaitsAtLimit;
+                     verdict.state == State::kWaitsAtLimit || verdict.state == State::kWaitsForInput;
   return moves ? "warn" : "bad";
 }
 
@@ -61,6 +63,15 @@ bool belongs_to(const ErrorSample& error, const StreamNode& node, const StreamSn
   if (error.client_id != stream.client || (error.failure.kind == FailureKind::kRaised && node.failed == 0))
     return false;
   return std::find(error.nodes.begin(), error.nodes.end(), node.id) != error.nodes.end();
+}
+
+// The watermark is null before the first one and after the end.
+json event_time_json(const StreamTime& time) {
+  return {{"watermark", time.is_running() ? json(time.watermark / 1'000'000) : json()},
+          {"behind", time.is_running() ? json(std::round(1000 * time.seconds_behind())) : json()},
+          {"has_ended", time.has_ended()},
+          {"open_windows", time.open},
+          {"late", time.late}};
 }
 
 class Writer {
@@ -131,6 +142,7 @@ class Writer {
                 {"failed", one.failed},
                 {"joined", at(one.joined)},
                 {"history", history(one.history, history_step)}};
+    if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     const StreamInFlight& in_flight = one.in_flight;
     if (in_flight.limit == 0) return out;
     out["in_flight"] = {{"used", in_flight.used},       {"limit", in_flight.limit}, {"waiting", in_flight.waiting},

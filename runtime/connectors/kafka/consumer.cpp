@@ -32,6 +32,13 @@ void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers,
   }).detach();
 }
 
+// A window in event time holds its messages until later ones close it. So the usual limit would stop many streams forever.
+std::size_t most_outstanding(const KafkaSourceOptions& options, bool has_event_time) {
+  constexpr std::size_t kWithEventTime = 10'000'000;
+  const std::size_t given = options.max_outstanding;
+  return has_event_time && given == KafkaSourceOptions().max_outstanding ? kWithEventTime : given;
+}
+
 void do_not_wake(const Queue& queue) { rd_kafka_queue_io_event_enable(queue.get(), -1, nullptr, 0); }
 
 }  // namespace
@@ -48,12 +55,14 @@ std::shared_ptr<Consumer> Consumer::join(std::shared_ptr<const ConsumerSetup> se
 Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext context)
     : setup_(std::move(setup)),
       context_(std::move(context)),
-      offsets_(std::make_shared<TrackedOffsets>(setup_->options.max_outstanding, messages_ready_)),
+      offsets_(
+          std::make_shared<TrackedOffsets>(most_outstanding(setup_->options, assigned_.is_wanted()), messages_ready_)),
       brokers_(
           std::make_shared<Brokers>(setup_->call, setup_->options.brokers, setup_->options.reconnect, events_ready_)),
       messages_wait_(messages_ready_->descriptor(context_.executor)),
       events_wait_(events_ready_->descriptor(context_.executor)) {
   Conf conf = setup_->configure();
+  if (assigned_.is_wanted()) rd_kafka_conf_set(conf.get(), "enable.partition.eof", "true", nullptr, 0);
   // The broker removes a member that does not poll within max_poll_interval.
   tick_ = std::min<Duration>(setup_->options.commit_interval, setup_->max_poll_interval() / 3);
   brokers_->watch(conf.get());
@@ -132,6 +141,8 @@ std::optional<Consumer::Taken> Consumer::take() {
     }
     const Message message(rd_kafka_consume_queue(messages_.get(), 0));
     if (!message) return std::nullopt;
+    if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message->rkt != nullptr)
+      assigned_.note(rd_kafka_topic_name(message->rkt), message->partition, true);
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
       handle_error(message->err, error_text_of(*message));
       continue;
@@ -142,6 +153,7 @@ std::optional<Consumer::Taken> Consumer::take() {
     });
     if (!position) continue;  // another member has the partition now
     taken.position = *position;
+    taken.partition = assigned_.note(taken.message.topic, taken.message.partition, false);
     return taken;
   }
 }

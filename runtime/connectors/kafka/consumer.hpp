@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "penstock/token.hpp"
+#include "runtime/connectors/kafka/assigned_partitions.hpp"
 #include "runtime/connectors/kafka/brokers.hpp"
 #include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/consumer_setup.hpp"
@@ -26,6 +27,7 @@ struct ConsumerContext {
   std::shared_ptr<Loop> loop;
   asio::any_io_executor executor;
   std::function<void(std::exception_ptr)> report;
+  std::shared_ptr<detail::Partitions> partitions;
 };
 
 // Use it on the loop's thread. It handles rebalances, errors and commits immediately, even while the stream is slow,
@@ -35,6 +37,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   struct Taken {
     KafkaMessage message;
     OffsetTracker::Position position;
+    std::uint64_t partition = 0;  // its id for event_time()
   };
 
   // Joins the group. Throws Error if that is not possible.
@@ -86,6 +89,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
 
   const std::shared_ptr<const ConsumerSetup> setup_;
   const ConsumerContext context_;
+  AssignedPartitions assigned_{context_.partitions};
   const std::shared_ptr<EventFd> messages_ready_ = std::make_shared<EventFd>();
   const std::shared_ptr<EventFd> events_ready_ = std::make_shared<EventFd>();
   const std::shared_ptr<TrackedOffsets> offsets_;

@@ -120,6 +120,7 @@ void Consumer::rebalance(rd_kafka_event_t* event) {
 void Consumer::assign(const rd_kafka_topic_partition_list_t* partitions) {
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
     offsets_->with([&](OffsetTracker& tracker) { tracker.assign(part.topic, part.partition); });
+    assigned_.assign(part.topic, part.partition);
     // Must happen before messages are fetched. Otherwise they would enter the queue of events, which is read even while
     // the stream is slow.
     const Queue queue(rd_kafka_queue_get_partition(client_, part.topic, part.partition));
@@ -138,6 +139,7 @@ void Consumer::revoke(const rd_kafka_topic_partition_list_t* partitions) {
   }
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
     offsets_->with([&](OffsetTracker& tracker) { tracker.revoke(part.topic, part.partition); });
+    assigned_.revoke(part.topic, part.partition);
   });
   if (!is_cooperative()) {
     rd_kafka_assign(client_, nullptr);

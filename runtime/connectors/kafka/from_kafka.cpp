@@ -1,6 +1,7 @@
 #include "penstock/connectors/from_kafka.hpp"
 
 #include <asio/this_coro.hpp>
+#include <map>
 #include <system_error>
 
 #include "penstock/sources/from_coroutine.hpp"
@@ -15,7 +16,7 @@ using SetupPtr = std::shared_ptr<const ConsumerSetup>;
 template <class T>
 std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup) {
   const auto report = [out](std::exception_ptr error) { out.report(std::move(error)); };
-  return Consumer::join(std::move(setup), {out.loop(), out.executor(), report});
+  return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions()});
 }
 
 // Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
@@ -32,6 +33,7 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
     co_await go_on_unless_stopped();
     if (auto taken = consumer.take()) {
       Token token = consumer.token(taken->position);
+      out.node().set_partition(taken->partition);
       co_await out.emit(std::move(taken->message), std::move(token));
     } else {
       co_await consumer.ready();
@@ -39,21 +41,32 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
   }
 }
 
+struct MessageBatch {
+  std::vector<KafkaMessage> messages;
+  std::vector<OffsetTracker::Position> positions;
+};
+
+// An element has only one partition for event_time(). Without that node, all ids are 0.
+std::map<std::uint64_t, MessageBatch> by_partition(std::vector<Consumer::Taken> taken) {
+  std::map<std::uint64_t, MessageBatch> batches;
+  for (auto& each : taken) {
+    MessageBatch& batch = batches[each.partition];
+    batch.messages.push_back(std::move(each.message));
+    batch.positions.push_back(each.position);
+  }
+  return batches;
+}
+
 asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer& consumer) {
   for (;;) {
     std::vector<Consumer::Taken> taken = co_await consumer.take_batch();
-    co_await go_on_unless_stopped();
-    std::vector<KafkaMessage> messages;
-    std::vector<OffsetTracker::Position> positions;
-    messages.reserve(taken.size());
-    positions.reserve(taken.size());
-    for (auto& each : taken) {
-      messages.push_back(std::move(each.message));
-      positions.push_back(each.position);
+    auto batches = by_partition(std::move(taken));
+    for (auto& batch : batches) {
+      co_await go_on_unless_stopped();
+      Token token = consumer.token(std::move(batch.second.positions));
+      out.node().set_partition(batch.first);
+      co_await out.emit(std::move(batch.second.messages), std::move(token));
     }
-    taken = {};
-    Token token = consumer.token(std::move(positions));
-    co_await out.emit(std::move(messages), std::move(token));
   }
 }
 
@@ -77,9 +90,9 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup) {
 template <class T>
 Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
-  return detail::make_coroutine_source<T>(kind,
-                                          [setup = std::move(setup)](Emitter<T> out) { return consume(out, setup); },
-                                          {.loop = loop, .winds_down = true});
+  return detail::make_coroutine_source<T>(
+      kind, [setup = std::move(setup)](Emitter<T> out) { return consume(out, setup); },
+      {.loop = loop, .winds_down = true, .partitions = std::make_shared<detail::Partitions>()});
 }
 
 SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceOptions options) {

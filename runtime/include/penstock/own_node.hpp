@@ -15,6 +15,10 @@
 // emits the element later with deliver(node, token, ...) or, for a token of its own choice, with WithToken(delivery,
 // token).
 //
+// Event time: times and watermarks (event_time.hpp) pass through a node that stores no elements. Otherwise store
+// delivery.stamp() instead of the token, and give it to deliver(). Watermarks overtake the elements that a node stores, so
+// these may become late.
+//
 // End of stream: flush(delivery) is called when all streams upstream have ended, before the streams downstream end.
 //
 // Errors: if receive(), flush() or a function called with call_user() throws, the node's ErrorPolicy decides what

@@ -3,7 +3,7 @@
 
 import {LatencyPlot, RatesPlot, TimePlot} from "./plots.js";
 import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
-import {ago, count, counted, duration, in_flight_text, rate, share} from "./words.js";
+import {age, ago, count, counted, duration, in_flight_text, rate, share} from "./words.js";
 import {Graph} from "./graph.js";
 
 // The elements in flight, by what they wait for.
@@ -164,6 +164,8 @@ export class StreamPage {
     this.pill = make("span", "pill");
     this.verdict = make("p", "verdict");
     this.figures = {in: figure("In", "/s"), done: figure("Done", "/s"), oldest: figure("Oldest"), failed: figure("Errors")};
+    this.times = {watermark: figure("Watermark"), behind: figure("Behind"), open: figure("Open windows"), late: figure("Late")};
+    this.event_time = make("dl", "figures event-time", ...Object.values(this.times));
     this.rates = plot(RatesPlot, "Elements in and done, each second");
     this.places = bar();
     this.places.classList.add("places");
@@ -175,7 +177,7 @@ export class StreamPage {
     const back = link("#/", "Streams");
     const head = make("section", "card stream-head",
                       make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client), this.verdict),
-                      make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.window),
+                      make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.event_time, this.window),
                       make("div", "rates", make("h3", "", "Elements per second ", make("span", "key in", "in"), make("span", "key done", "done")), this.rates));
     this.graph = new Graph((id) => this.choose(id));
     this.graph_card = card("Where the time goes", "", this.graph.element, legend());
@@ -222,6 +224,7 @@ export class StreamPage {
     this.figures.done.show(rate(stream.done));
     this.figures.oldest.show(duration(stream.oldest));
     this.figures.failed.show(count(stream.failed));
+    this.show_event_time(stream.event_time);
     this.show_window(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - stream.at) / 1000, taken, done]));
     set_text(this.graph_card.note, counted(stream.nodes, "node") + (stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
@@ -242,6 +245,20 @@ export class StreamPage {
   history_of(id, now) {
     return this.seen.filter(([, nodes]) => nodes.has(id))
         .map(([at, nodes]) => [(at - now) / 1000, nodes.get(id).busy, nodes.get(id).waits]);
+  }
+
+  show_event_time(time) {
+    this.event_time.hidden = !time;
+    if (!time) return;
+    if (time.watermark === null) {
+      this.times.watermark.show(time.has_ended ? "ended" : "none yet");
+    } else {
+      const [day, hour] = new Date(time.watermark).toISOString().split(/[T.]/);
+      this.times.watermark.show(hour, day + " UTC");
+    }
+    this.times.behind.show(time.behind === null ? "–" : age(time.behind));
+    this.times.open.show(count(time.open_windows));
+    this.times.late.show(count(time.late));
   }
 
   show_window(stream) {

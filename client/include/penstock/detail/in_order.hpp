@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/inner_watermarks.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
 
@@ -43,12 +44,14 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement> {
   struct Rest;
   void pump();
   bool deliver_of_run();
+  bool deliver_watermark(Mark mark);
   bool deliver_one(Ticket& ticket, absl::FunctionRef<void(Delivery&)> emit);
 
   const PortPtr port_;
   const Want want_;  // for large values
   std::shared_ptr<OrderedQueue> queue_;
   const std::shared_ptr<Rest> rest_;
+  InnerWatermarks watermarks_;
 };
 extern template class Receiver<InOrder, RemoteElement>;
 

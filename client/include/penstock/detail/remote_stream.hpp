@@ -46,6 +46,7 @@ class Scatter : public NodeBase, public RemoteOutlet {
  private:
   std::shared_ptr<ScatterGate> gate_;
   std::atomic<bool> keeps_elements_{false};
+  std::atomic<EventNanos> watermark_{kUntimed};
   std::atomic<bool> spare_is_taken_{false};
   std::string spare_;
 };

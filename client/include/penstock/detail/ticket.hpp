@@ -17,6 +17,7 @@ namespace penstock::detail {
 struct Origin {
   std::uint64_t key = 0;                         // a hash of the key given to scatter_by(); 0 without one
   std::shared_ptr<const std::any> element = {};  // only if a dead-letter stream after gather() needs it
+  EventNanos watermark = kUntimed;               // the last one before the element. So a watermark need not end a run.
 };
 
 // Gives out slots. Thread-safe.

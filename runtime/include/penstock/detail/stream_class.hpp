@@ -21,6 +21,7 @@
 #include "penstock/detail/nodes/local_call.hpp"
 #include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/error.hpp"
+#include "penstock/event_time/options.hpp"
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/nodes/options.hpp"
@@ -37,6 +38,14 @@ namespace detail {
 class Runner;
 template <class T>
 struct ScatterDoor;
+template <class T>
+struct TimeDoor;
+template <class Door>
+auto time_door() {
+  static_assert(
+      requires { sizeof(Door); }, "the nodes for event time need #include <penstock/event_time.hpp>");
+  return Door();
+}
 // The work of an emit(), close() or flush(). It runs on the thread where elements pass.
 using StreamAction = absl::AnyInvocable<void(const NodeLife&, Delivery&)>;
 using StreamActionRef = absl::FunctionRef<void(const NodeLife&, Delivery&)>;
@@ -426,6 +435,45 @@ class Stream : public NodeHandle {
   template <class B, class C>
   auto zip_latest(const B& b, const C& c, const ZipOptions& options) const {
     return zip_latest<B, C, ZipOptions>(b, c, options);
+  }
+
+  // Gives each element the time time_of(x), and makes watermarks. See event_time.hpp.
+  template <class F = Itself, class Door = detail::TimeDoor<T>>
+  auto event_time(F time_of, const EventTimeOptions& options = {}) const {
+    return detail::time_door<Door>().event_time(*this, std::move(time_of), options);
+  }
+  // Computes aggregates of windows that follow each other in event time: tumbling(1min).count(). See event_time/windows.hpp.
+  template <class Door = detail::TimeDoor<T>>
+  auto tumbling(Interval size, const EventWindowOptions& options = {}) const {
+    return detail::time_door<Door>().grid(*this, "tumbling", size, size, options);
+  }
+  // Computes aggregates of windows in event time that begin at every step. See event_time/windows.hpp.
+  template <class Door = detail::TimeDoor<T>>
+  auto hopping(Interval size, Interval step, const EventWindowOptions& options = {}) const {
+    return detail::time_door<Door>().grid(*this, "hopping", size, step, options);
+  }
+  // Computes aggregates of elements that are less than `gap` apart in event time. See event_time/windows.hpp.
+  template <class Door = detail::TimeDoor<T>>
+  auto session(Interval gap, const SessionOptions& options = {}) const {
+    return detail::time_door<Door>().session(*this, gap, options);
+  }
+  // Pairs each element with the latest one of another stream, in event time. See event_time/as_of.hpp.
+  template <class B, class Door = detail::TimeDoor<T>>
+  auto as_of(const Stream<B>& right, Interval tolerance, const EventJoinOptions& options = {}) const {
+    return detail::time_door<Door>().as_of(*this, right, tolerance, options);
+  }
+  // Pairs the elements of two streams whose event times are close. See event_time/interval_join.hpp.
+  template <class B, class Door = detail::TimeDoor<T>>
+  auto interval_join(const Stream<B>& right, Interval lower, Interval upper,
+                     const EventJoinOptions& options = {}) const {
+    return detail::time_door<Door>().interval_join(*this, right, lower, upper, options);
+  }
+  // Calls your functions in the order of event time, with a state and timers for each key. See event_time/keyed_process.hpp.
+  template <class Out, class K = Function, class State, class E = Function, class W = Function,
+            class Door = detail::TimeDoor<T>>
+  auto keyed_process(K key, State start, E on_element, W on_timer, const KeyedProcessOptions& options = {}) const {
+    return detail::time_door<Door>().template keyed_process<Out>(*this, std::move(key), std::move(start),
+                                                                 std::move(on_element), std::move(on_timer), options);
   }
 
   // Calls function(x, extra...) for each element. Ends a pipeline. See nodes/sink.hpp.

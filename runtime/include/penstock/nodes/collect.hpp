@@ -53,11 +53,14 @@ class CollectNode : public Operator<CollectNode<T>, T, std::vector<T>> {
     if (!ended_ || elements_.size() > 0) flush_now(delivery);
   }
 
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override { return elements_.limit(watermark); }
+
  private:
   void flush_now(Delivery& delivery) {
     Batch<T> batch = elements_.take();
-    const WithToken all(delivery, std::move(batch.token));
+    const WithStamp all(delivery, std::move(batch.stamp));
     this->push_down(std::move(batch.elements), delivery);
+    this->release_watermark(delivery);
   }
 
   AllElements<T> elements_;

@@ -71,6 +71,8 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
     if (only_ended_are_connected(Indices{})) this->end_down(delivery);
   }
 
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = watermark; }
+
  private:
   template <std::size_t... kIndex>
   bool only_ended_are_connected(std::index_sequence<kIndex...>) {
@@ -83,6 +85,8 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
     if (!(std::get<kIndex>(latest_).has_one(this->template port<kIndex>().deserted()) && ...)) return;
     Stamp stamps;
     (stamps.add(std::get<kIndex>(latest_).stamp), ...);
+    stamps.time = time_of_tuple(delivery.event_time(), stamps.time, watermark_);
+    stamps.partition = delivery.partition();
     const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::tuple<T...>(*std::get<kIndex>(latest_).value...), delivery);
   }
@@ -99,6 +103,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   }
 
   std::tuple<Latest<T>...> latest_;
+  EventNanos watermark_ = kUntimed;
   std::array<bool, sizeof...(T)> causes_;
 };
 

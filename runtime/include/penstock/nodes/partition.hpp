@@ -59,7 +59,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
   void receive(U&& value, Delivery& delivery) {
     if (batch_.empty()) batch_.reserve(n_ < 1024 ? n_ : 1024);
     batch_.push_back(std::forward<U>(value));
-    tokens_.add(delivery.token());
+    tokens_.add(delivery);
     if (batch_.size() == n_) return flush(delivery);
     if (!options_.timeout) return;
     if (batch_.size() == 1) start_clock();
@@ -71,11 +71,18 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
     if (options_.timeout) this->loop()->cancel(timer_);
     due_ = false;
     const auto flight = std::move(flight_);
-    const WithToken all(delivery, tokens_.take());
-    this->push_down(std::exchange(batch_, {}), delivery);
+    const WithStamp all(delivery, tokens_.take());
+    send(delivery);
   }
 
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override { return tokens_.limit(watermark); }
+
  private:
+  void send(Delivery& delivery) {
+    this->push_down(std::exchange(batch_, {}), delivery);
+    this->release_watermark(delivery);
+  }
+
   // With a timeout, an incomplete batch is in flight, so drain() waits for it. Without one, it is state.
   void start_clock() {
     flight_ = Flight(this->graph());
@@ -93,8 +100,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
       due_ = false;
       const auto flight = std::move(flight_);
       due_batches_.deliver(
-          *this, tokens_.take(), [this](Delivery& d) { this->push_down(std::exchange(batch_, {}), d); },
-          method<&PartitionNode::send_due>(this));
+          *this, tokens_.take(), [this](Delivery& d) { send(d); }, method<&PartitionNode::send_due>(this));
     }
   }
 

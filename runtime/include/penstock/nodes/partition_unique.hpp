@@ -51,9 +51,12 @@ class PartitionUniqueNode : public Operator<PartitionUniqueNode<T, Key>, T, std:
   void flush(Delivery& delivery) {
     if (elements_.size() == 0) return;
     Batch<T> batch = elements_.take();
-    const WithToken all(delivery, std::move(batch.token));
+    const WithStamp all(delivery, std::move(batch.stamp));
     this->push_down(std::move(batch.elements), delivery);
+    this->release_watermark(delivery);
   }
+
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override { return elements_.limit(watermark); }
 
  private:
   const std::size_t n_;

@@ -117,8 +117,9 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   void emit_window() {
     if (window_.size() == 0) backlog_.entered(this->graph());
     Batch<T> window = take();
+    if (window.elements.empty()) window.stamp.time = this->input_watermark();
     const bool delivered = windows_.deliver(
-        *this, std::move(window.token), [&](Delivery& d) { this->push_down(std::move(window.elements), d); },
+        *this, std::move(window.stamp), [&](Delivery& d) { this->push_down(std::move(window.elements), d); },
         method<&TimedWindowNode::delivered_now>(this));
     if (delivered) delivered_now();
   }
@@ -137,7 +138,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   void send_now(Delivery& delivery) {
     {
       Batch<T> window = take();
-      const WithToken all(delivery, std::move(window.token));
+      const WithStamp all(delivery, std::move(window.stamp));
       this->push_down(std::move(window.elements), delivery);
     }
     left();

@@ -81,6 +81,11 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
         detail::apply([&](const auto&... side) { return (side.any_waits(options_.maxsize) || ...); }, sides_);
     return {.why = any ? "waits for its other inputs" : nullptr};
   }
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override {
+    detail::apply([&](const auto&... side) { ((watermark = side.limit(watermark)), ...); }, sides_);
+    return watermark;
+  }
+
   bool refuse_vain_waits() override {
     return detail::apply([&](auto&... side) { return (side.refuse_waiting(options_.maxsize, *this) | ...); }, sides_);
   }
@@ -123,6 +128,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     }();
     const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::move(out), delivery);
+    this->release_watermark(delivery);
     end_if_over(delivery);
   }
 

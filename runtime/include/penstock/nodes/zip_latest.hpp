@@ -85,6 +85,8 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
   NodeBase::Holdup holdup() const override {
     return {.why = lossless_.any_waits(options_.maxsize) ? "waits for a first element of its other inputs" : nullptr};
   }
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = lossless_.limit(watermark); }
+
   bool refuse_vain_waits() override { return lossless_.refuse_waiting(options_.maxsize, *this); }
 
  private:
@@ -96,7 +98,9 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
 
   void emit_waiting(Delivery& delivery) {
     if (emitting_) return;
+    const bool has_waited = !lossless_.empty();
     emit_queue(delivery);
+    if (has_waited) this->renew_watermark(delivery);
     end_if_over(delivery);
   }
 
@@ -134,6 +138,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
         [&](const auto&... latest) {
           Stamp stamps = stamp;
           (stamps.add(latest.stamp), ...);
+          stamps.time = time_of_tuple(stamp.time, stamps.time, watermark_);
           const WithStamp all(delivery, std::move(stamps));
           this->push_down(std::tuple<T, Others...>(std::forward<U>(value), *latest.value...), delivery);
         },
@@ -153,6 +158,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
   Side<T> lossless_;
   JoinWait wait_;
   std::tuple<Latest<Others>...> latest_;
+  EventNanos watermark_ = kUntimed;
   bool emitting_ = false;
   bool over_ = false;
 };

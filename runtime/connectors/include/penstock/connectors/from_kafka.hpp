@@ -27,6 +27,9 @@
 // The source also pauses when max_outstanding messages cannot be committed yet. If a node collects more elements than
 // that before it emits, such as a window of 100,000, the stream never continues. Raise max_outstanding in this case.
 //
+// If an event_time() (event_time.hpp) follows the source, each partition has its own watermark. The default of max_outstanding is
+// then 10 million, because windows hold their messages. And each vector of from_kafka_batched() is from one partition.
+//
 // Before your program exits, call source.stop() and then source.drain() or source.close(). After stop(), the source
 // waits for the elements in flight, commits them, and leaves the group. drain() and close() wait for that. Messages in
 // an incomplete window are committed only by close(), which emits the window. Without either call, the source leaves

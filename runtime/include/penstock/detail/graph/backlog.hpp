@@ -44,8 +44,8 @@ class Backlog {
 
   // Passes the mark to the nodes downstream of `node`, now or when the elements before it have left.
   void pass(NodeBase& node, Mark mark, Delivery& delivery);
-  // Must not be empty(). The mark waits until left() passes it on.
-  void keep(Mark mark, Delivery& delivery);
+  // Must not be empty(). The mark waits until left() passes it on. A watermark does not make its emit() wait.
+  void keep(NodeBase& node, Mark mark, Delivery& delivery);
 
   // The delivery of the end while it waits, or null.
   Delivery* waiting_end();

@@ -19,6 +19,9 @@ void guarded(NodeBase& node, Delivery& delivery, absl::FunctionRef<void()> actio
 // Finishes a delivery that nobody waits for. It stays in flight until it is complete, and an error goes to the graph.
 void report_when_over(NodeBase& node, Delivery delivery);
 
+// Returns the delivery for a mark in a queue. For a watermark, only drain() waits for it, and not the emit().
+Delivery hold_of(Mark mark, NodeBase& node, Delivery& delivery);
+
 // Calls action(delivery) on the node's thread, immediately if possible.
 void run_on_behalf_of_nobody(NodeBase& node, absl::AnyInvocable<void(Delivery&)> action);
 

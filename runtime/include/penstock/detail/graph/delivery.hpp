@@ -23,13 +23,19 @@ class Delivery {
 
   Delivery() = default;
   // The delivery of an element that has this stamp or token.
-  explicit Delivery(Stamp stamp) : token_(std::move(stamp.token)) {}
-  Delivery(Delivery&& other) noexcept : state_(std::exchange(other.state_, nullptr)), token_(std::move(other.token_)) {}
+  explicit Delivery(Stamp stamp) : token_(std::move(stamp.token)), time_(stamp.time), partition_(stamp.partition) {}
+  Delivery(Delivery&& other) noexcept
+      : state_(std::exchange(other.state_, nullptr)),
+        token_(std::move(other.token_)),
+        time_(other.time_),
+        partition_(other.partition_) {}
   Delivery& operator=(Delivery&& other) noexcept {
     if (this != &other) {
       release();
       state_ = std::exchange(other.state_, nullptr);
       token_ = std::move(other.token_);
+      time_ = other.time_;
+      partition_ = other.partition_;
     }
     return *this;
   }
@@ -43,7 +49,10 @@ class Delivery {
 
   // The token of the element; usually empty.
   const Token& token() const { return token_; }
-  Stamp stamp() const { return token_; }
+  // kUntimed unless an event_time() is upstream.
+  EventNanos event_time() const { return time_; }
+  std::uint64_t partition() const { return partition_; }
+  Stamp stamp() const { return {token_, time_, partition_}; }
 
   // Stores the error for the emit() to throw. Only the first error counts.
   void fail(std::exception_ptr error);
@@ -113,9 +122,12 @@ class Delivery {
   void release() PENSTOCK_NOT_ANALYSED;
 
   friend class WithToken;
+  friend class WithTime;
 
   State* state_ = nullptr;  // usually null, so that one comparison is enough for success
   Token token_;
+  EventNanos time_ = kUntimed;
+  std::uint64_t partition_ = 0;
 };
 
 // Replaces the token of a delivery while this object exists, for example with the joined token of a window.
@@ -132,10 +144,32 @@ class WithToken {
   Token before_;
 };
 
-// The same for the whole stamp, of an element that a node has stored.
-class WithStamp : WithToken {
+// The same for the time and the partition.
+class WithTime {
  public:
-  WithStamp(Delivery& delivery, Stamp stamp) : WithToken(delivery, std::move(stamp.token)) {}
+  WithTime(Delivery& delivery, EventNanos time, std::uint64_t partition = 0)
+      : delivery_(delivery), time_(delivery.time_), partition_(delivery.partition_) {
+    delivery.time_ = time;
+    delivery.partition_ = partition;
+  }
+  ~WithTime() {
+    delivery_.time_ = time_;
+    delivery_.partition_ = partition_;
+  }
+  WithTime(const WithTime&) = delete;
+  WithTime& operator=(const WithTime&) = delete;
+
+ private:
+  Delivery& delivery_;
+  const EventNanos time_;
+  const std::uint64_t partition_;
+};
+
+// The same for the whole stamp, of an element that a node has stored.
+class WithStamp : WithToken, WithTime {
+ public:
+  WithStamp(Delivery& delivery, Stamp stamp)
+      : WithToken(delivery, std::move(stamp.token)), WithTime(delivery, stamp.time, stamp.partition) {}
 };
 
 }  // namespace penstock::detail

@@ -40,6 +40,7 @@ class Downstreams {
   bool anybody_listens() const { return anybody_listens_; }
 
   std::vector<Upstreams*> inlets() const PENSTOCK_REQUIRES(shape_mutex());
+  bool closes_cycle(Upstreams* inlet) const PENSTOCK_REQUIRES(shape_mutex());
   bool remove(Upstreams* inlet, OutletBase& outlet) PENSTOCK_REQUIRES(shape_mutex());
   // Changes the number of edges to inlets that need no more elements.
   void add_deaf(int change) PENSTOCK_REQUIRES(shape_mutex());

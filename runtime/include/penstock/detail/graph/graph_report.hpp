@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "penstock/detail/graph/description.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/stamp.hpp"
 
 namespace penstock::detail {
 
@@ -23,6 +25,15 @@ struct InFlightReport {
   std::uint64_t oldest_ns = 0;   // the age of the oldest element, to about a second
 };
 
+// Of a node for event time.
+struct TimeReport {
+  EventNanos watermark = kUntimed;
+  std::uint64_t open = 0;      // windows, or keys of keyed_process()
+  std::uint64_t late = 0;      // elements
+  std::string partition = {};  // of an event_time(): the one that holds its watermark back
+  std::uint64_t ahead_ns = 0;  // how far the fastest partition is ahead of that one
+};
+
 struct NodeReport {
   Description::Node node;
   NodeMeter::Figures figures = {};
@@ -33,6 +44,7 @@ struct NodeReport {
   // Adds figures that need other locks. Called without shape_mutex(), so it must not refer to the node.
   std::function<void(NodeReport&)> rest = nullptr;
   bool is_scatter = false;
+  std::optional<TimeReport> time = {};
 };
 
 struct GraphReport {

@@ -18,10 +18,10 @@
 
 namespace penstock::detail {
 
-class Attempts;
 class NodeBase;
 class OutletBase;
 class Upstreams;
+struct InputTimes;
 
 // An element of any type, with its operations.
 struct AnyElement {
@@ -39,7 +39,13 @@ class Upstreams {
   Upstreams& operator=(const Upstreams&) = delete;
 
   // Takes a mark from an upstream. The end reaches the node when all upstreams have ended.
-  void pass(Mark mark, Delivery& delivery);
+  void pass(Mark mark, NodeBase& from, Delivery& delivery);
+  // For a dead-letter edge, which carries watermarks but not the end.
+  void pass_along_errors(Mark mark, NodeBase& from, Delivery& delivery);
+  // Gives a mark to the node. No element waits before it any more.
+  void arrive(Mark mark, Delivery& delivery);
+  // The last watermark that has arrived. Call it on the node's thread.
+  EventNanos input_watermark() const;
   // For a new node. Ends the stream, on the node's thread, if all upstreams had ended before they were connected.
   void end_if_all_had_ended();
   // The number of upstreams that had not ended when they were connected. Thread-safe.
@@ -58,7 +64,7 @@ class Upstreams {
   virtual NodeBase& node() = 0;
 
   // Called when a mark reaches the node, after all retries. A node that queues elements overrides it: see Backlog. By
-  // default, the end goes to end_now(), and both pass their mark on.
+  // default, the end goes to end_now() and a watermark to NodeBase::on_watermark(), and the mark is passed on.
   virtual void mark_now(Mark mark, Delivery& delivery);
   virtual void end_now(Delivery& delivery);
 
@@ -102,6 +108,9 @@ class Upstreams {
 
  private:
   struct More;
+  struct Passage;
+  friend struct InputTimes;
+  Passage& passage();
   void pass_after_retries(Mark mark, Delivery& delivery);
   More& more() PENSTOCK_REQUIRES(shape_mutex());
 
@@ -110,10 +119,11 @@ class Upstreams {
   std::atomic<bool> destroyed_{false};
   std::atomic<bool> deserted_{false};
   bool attempting_ = false;
+  bool end_has_arrived_ = false;
   bool listens_ PENSTOCK_GUARDED_BY(shape_mutex()) = true;
   OutletBase* first_from_ PENSTOCK_GUARDED_BY(shape_mutex()) = nullptr;
   Owned<More> more_ PENSTOCK_GUARDED_BY(shape_mutex());  // usually null, because most inlets have one upstream
-  Owned<Attempts> attempts_;                             // null until an element fails
+  Owned<Passage> passage_;                               // null until an element fails or a watermark comes
 };
 
 // Accepts elements of type T, on the graph's loop, or on the emitting thread if there is no loop. push() does not

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "penstock/detail/graph/stamp.hpp"
+
 namespace penstock::detail {
 
 // Downstreams and Upstreams pass marks from node to node. A node that queues elements keeps marks in a Backlog, or in
@@ -10,12 +12,16 @@ namespace penstock::detail {
 // rules of its own.
 struct Mark {
   enum class Kind : std::uint8_t {
-    kEnd,  // of the stream
+    kEnd,        // of the stream
+    kWatermark,  // all elements before `time` have come: see runtime/graph/watermarks.cpp
   };
 
   Kind kind = Kind::kEnd;
+  EventNanos time = kUntimed;
 
+  static Mark watermark(EventNanos time) { return {Kind::kWatermark, time}; }
   bool is_end() const { return kind == Kind::kEnd; }
+  bool is_watermark() const { return kind == Kind::kWatermark; }
 };
 
 inline constexpr Mark kEndMark{Mark::Kind::kEnd};

@@ -26,6 +26,7 @@ namespace penstock::detail {
 
 class NodeMeter;
 struct NodeReport;
+struct Timing;
 
 class NodeBase {
  public:
@@ -59,6 +60,18 @@ class NodeBase {
   // Returns false if none wait.
   virtual bool refuse_vain_waits() { return false; }
 
+  // Called when the smallest watermark of the inputs has advanced, and sometimes again with the same one. Returns the
+  // watermark to pass on: an earlier one if the node holds elements back, or kUntimed.
+  virtual EventNanos on_watermark(EventNanos watermark, Delivery&) { return watermark; }
+  // Call it after elements that have held the watermark back were pushed with this delivery.
+  void release_watermark(Delivery& delivery) {
+    if (delivery.event_time() != kUntimed) [[unlikely]]
+      renew_watermark(delivery);
+  }
+  void renew_watermark(Delivery& delivery);
+  // For nodes whose output has other times than their input. Called with shape_mutex(), on any thread.
+  virtual void change_timing(Timing&) const {}
+
   // Adds the figures that only the node knows to a report for the dashboard. Called with shape_mutex(), on any thread.
   virtual void report(NodeReport&) const {}
   // Null unless somebody watches the node.
@@ -91,11 +104,13 @@ class NodeBase {
   // Null removes the dead-letter stream.
   void replace_dead_letter(Inlet<Failure>* inlet) PENSTOCK_REQUIRES(shape_mutex());
   Inlet<Failure>* dead_letter() const;
+  bool dead_letter_closes_cycle() const { return is_careful() && care_.load()->closes_cycle; }
   // Whether the policy needs the failed element, for a retry or a dead-letter stream. See runtime/graph/attempts.hpp.
   bool is_careful() const { return care_.load(std::memory_order_relaxed) != nullptr; }
 
   // Passes a mark to the downstream nodes, if there are any.
   void pass_down(Mark mark, Delivery& delivery);
+  void pass_to_dead_letter(Mark mark, Delivery& delivery);
 
   // Applies the node's error policy. Thread-safe.
   void handle_error(std::exception_ptr error, Delivery& delivery);

@@ -1,9 +1,12 @@
 // The interface through which start() and stop() control a source.
 #pragma once
 
+#include <memory>
+
 namespace penstock::detail {
 
 class Delivery;
+class Partitions;
 
 class SourceControl {
  public:
@@ -16,6 +19,8 @@ class SourceControl {
   virtual bool is_running() const = 0;
   virtual bool is_finite() const = 0;
   virtual bool has_failed() const { return false; }  // since the last start()
+  // Null unless the source has partitions.
+  virtual std::shared_ptr<Partitions> partitions() const { return nullptr; }
   // Called by close(), on the thread where elements pass. Returns true if the source has more to do. It then holds the
   // delivery, and ends its stream itself.
   virtual bool ends_later(Delivery& /*delivery*/) { return false; }

@@ -1,24 +1,36 @@
 // The data that travels with an element, besides its value.
 #pragma once
 
+#include <cstdint>
 #include <utility>
 
 #include "penstock/token.hpp"
 
 namespace penstock::detail {
 
+// An event time or a watermark, in nanoseconds since 1970. The times of elements are between the two constants.
+using EventNanos = std::int64_t;
+inline constexpr EventNanos kUntimed = INT64_MIN;  // also the watermark before the first one
+inline constexpr EventNanos kEndOfTime = INT64_MAX;
+
 // A node that stores an element stores Delivery::stamp() too, and gives it back with deliver() or WithStamp.
 struct Stamp {
   Stamp() = default;
   Stamp(Token its_token)
       : token(std::move(its_token)) {}  // NOLINT(google-explicit-constructor): custom nodes pass tokens
+  Stamp(Token its_token, EventNanos its_time, std::uint64_t its_partition = 0)
+      : token(std::move(its_token)), time(its_time), partition(its_partition) {}
 
   // For an element that is made of several: adds the stamp of one more part.
   void add(const Stamp& part) {
     if (part.token) token = Token::join(std::move(token), part.token);
+    if (part.time > time) time = part.time;
+    if (partition == 0) partition = part.partition;
   }
 
   Token token;
+  EventNanos time = kUntimed;
+  std::uint64_t partition = 0;  // of its source, for event_time(): see detail/time/partitions.hpp
 };
 
 }  // namespace penstock::detail

@@ -13,11 +13,11 @@
 
 namespace penstock::detail {
 
-// The elements of one batch, with their joined token.
+// The elements of one batch, with their joined token and their latest time.
 template <class T>
 struct Batch {
   std::vector<T> elements;
-  Token token;
+  Stamp stamp;
 };
 
 // Collects all elements.
@@ -27,10 +27,11 @@ class AllElements {
   template <class U>
   bool add(NodeBase&, U&& value, Delivery& delivery) {
     elements_.push_back(std::forward<U>(value));
-    tokens_.add(delivery.token());
+    tokens_.add(delivery);
     return true;
   }
   std::size_t size() const { return elements_.size(); }
+  EventNanos limit(EventNanos watermark) const { return tokens_.limit(watermark); }
   Batch<T> take() { return {std::exchange(elements_, {}), tokens_.take()}; }
 
  private:
@@ -58,21 +59,23 @@ class DistinctElements {
     bool added = false;
     call_key(node, delivery, key_, std::as_const(value),
              [&](const K& key) { added = add_with(key, std::forward<U>(value), delivery.token()); });
+    if (added) tokens_.add({}, delivery.event_time());
     return added;
   }
   std::size_t size() const { return items_.size(); }
+  EventNanos limit(EventNanos watermark) const { return tokens_.limit(watermark); }
 
   Batch<T> take() {
     Items items = std::exchange(items_, {});
     by_key_.clear();
     Batch<T> batch;
     batch.elements.reserve(items.size());
-    BatchTokens tokens;
+    BatchTokens tokens = std::move(tokens_);
     for (Item& item : items) {
       batch.elements.push_back(std::move(item.value));
-      tokens.add(item.token);
+      tokens.add(item.token, kUntimed);
     }
-    batch.token = tokens.take();
+    batch.stamp = tokens.take();
     return batch;
   }
 
@@ -102,6 +105,7 @@ class DistinctElements {
   const Key key_;
   const Keep keep_;
   Items items_;
+  BatchTokens tokens_;  // only the time
   KeyMap<K, typename Items::iterator> by_key_;
 };
 

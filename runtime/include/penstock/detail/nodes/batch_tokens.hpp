@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/owned.hpp"
-#include "penstock/token.hpp"
 
 namespace penstock::detail {
 
@@ -14,16 +14,20 @@ class BatchTokens {
   BatchTokens(BatchTokens&&) noexcept;
   ~BatchTokens();
 
-  void add(const Token& token) {
-    if (token) append(token);
+  void add(const Token& token, EventNanos time) {
+    if (token || time != kUntimed) append(token, time);
   }
-  // Removes all tokens, and returns one that holds them.
-  Token take();
+  void add(const Delivery& delivery) { add(delivery.token(), delivery.event_time()); }
+  // Removes all tokens. The result holds them, and has the latest time.
+  Stamp take();
+  // Returns the watermark that may pass the batch without making it late.
+  EventNanos limit(EventNanos watermark) const;
 
  private:
-  void append(const Token& token);
+  struct Parts;
+  void append(const Token& token, EventNanos time);
 
-  Owned<std::vector<Token>> tokens_;
+  Owned<Parts> parts_;
 };
 
 }  // namespace penstock::detail

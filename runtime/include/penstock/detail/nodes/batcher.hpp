@@ -67,9 +67,8 @@ class Batcher {
   std::size_t open_ = 0;      // the elements after them
   bool is_working_ = false;
   std::vector<Delivery> paused_;  // the emits that wait for a retry
-  Backlog retries_;
+  Backlog backlog_{Backlog::End::kInTurn};
   Loop::Timer timer_;
-  Flight flight_;
   bool is_due_ = false;
   OneByOne due_batches_;
 };

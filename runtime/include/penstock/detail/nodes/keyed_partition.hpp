@@ -18,7 +18,8 @@ struct BatchOfKey {
   BatchTokens tokens = {};
   Loop::Timer timer = {};
   bool due = false;
-  Flight flight = {};  // set if there is a timeout; without one, drain() does not wait for batches
+  EventNanos watermark = kUntimed;  // when it began
+  Flight flight = {};               // set if there is a timeout; without one, drain() does not wait for batches
 };
 
 template <class T, class Key>
@@ -52,6 +53,10 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     for (Batch& batch : rest) send(std::move(batch), delivery);
   }
 
+  EventNanos on_watermark(EventNanos watermark, Delivery&) override {
+    return batches_.empty() ? watermark : batches_.front().watermark;
+  }
+
  private:
   using Batch = BatchOfKey<T, K>;
   using Batches = std::list<Batch>;
@@ -66,16 +71,17 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       if (batch->elements.empty()) take(batch);
       throw;
     }
-    batch->tokens.add(delivery.token());
-    if (batch->elements.size() == n_) return send(take(batch), delivery);
+    batch->tokens.add(delivery);
+    if (batch->elements.size() == n_) return send_one(batch, delivery);
     if (batch->elements.size() == 1 && options_.timeout) start_clock(batch);
-    if (options_.max_keys && by_key_.size() > *options_.max_keys) return send(take(batches_.begin()), delivery);
+    if (options_.max_keys && by_key_.size() > *options_.max_keys) return send_one(batches_.begin(), delivery);
     due_batches_.wait_while_busy(delivery);
   }
 
   typename Batches::iterator begin(const K& key) {
     Batches begun(1);
     const auto batch = begun.begin();
+    batch->watermark = this->input_watermark();
     batch->key = &by_key_.emplace(key, batch).first->first;
     batches_.splice(batches_.end(), begun);
     return batch;
@@ -90,8 +96,13 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   }
 
   void send(Batch batch, Delivery& delivery) {
-    const WithToken all(delivery, batch.tokens.take());
+    const WithStamp all(delivery, batch.tokens.take());
     this->push_down(std::move(batch.elements), delivery);
+  }
+
+  void send_one(typename Batches::iterator batch, Delivery& delivery) {
+    send(take(batch), delivery);
+    this->release_watermark(delivery);
   }
 
   void start_clock(typename Batches::iterator batch) {
@@ -108,7 +119,11 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     while (!due_batches_.busy() && !batches_.empty() && batches_.front().due) {
       Batch batch = take(batches_.begin());
       due_batches_.deliver(
-          *this, batch.tokens.take(), [&](Delivery& d) { this->push_down(std::move(batch.elements), d); },
+          *this, batch.tokens.take(),
+          [&](Delivery& d) {
+            this->push_down(std::move(batch.elements), d);
+            this->release_watermark(d);
+          },
           method<&KeyedPartitionNode::send_due>(this));
     }
   }

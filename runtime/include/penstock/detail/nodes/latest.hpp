@@ -9,6 +9,12 @@
 
 namespace penstock::detail {
 
+// A tuple has the time of the element that causes it. If that has none, it gets the latest one that is not late.
+inline EventNanos time_of_tuple(EventNanos of_cause, EventNanos of_others, EventNanos watermark) {
+  if (of_cause != kUntimed) return of_cause;
+  return watermark > of_others && watermark != kEndOfTime ? watermark : of_others;
+}
+
 template <class T>
 struct Latest {
   std::optional<T> value;

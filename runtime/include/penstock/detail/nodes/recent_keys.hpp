@@ -39,6 +39,12 @@ class RecentKeys {
     return found->second.value;
   }
 
+  // Returns null for an unknown key. It does not count as a use.
+  const Value* find(const Key& key) const {
+    const auto found = table_.find(key);
+    return found != table_.end() ? &found->second.value : nullptr;
+  }
+
   // Both require that the map is not empty.
   Value& oldest() { return oldest_->value; }
   void drop_oldest() {

@@ -65,6 +65,13 @@ class Side {
   }
 
   bool any_waits(std::size_t maxsize) const { return items_.size() > maxsize; }
+  // Returns the watermark that may pass the elements without making them late.
+  EventNanos limit(EventNanos watermark) const {
+    for (const Item& item : items_) {
+      if (item.stamp.time != kUntimed && item.stamp.time < watermark) watermark = item.stamp.time;
+    }
+    return watermark;
+  }
   // Removes the elements of waiting emits, which fail. Returns false if there are none.
   bool refuse_waiting(std::size_t maxsize, NodeBase& join) {
     if (!any_waits(maxsize)) return false;
@@ -101,6 +108,7 @@ class Side<Literal<V>> {
   Delivery pop(std::size_t) { return {}; }
   void drop() {}
   bool any_waits(std::size_t) const { return false; }
+  EventNanos limit(EventNanos watermark) const { return watermark; }
   bool refuse_waiting(std::size_t, NodeBase&) { return false; }
 
  private:

@@ -35,6 +35,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
     // cancelling the coroutine, possibly before its first statement. The coroutine must then accept nothing more, emit
     // what it has, and return. It is still cancelled if the source is destroyed or nothing downstream listens.
     std::function<void()> on_stop = {};
+    std::shared_ptr<Partitions> partitions = {};
   };
 
   CoroutineNode(NodeContext context, const char* kind, const Options& options);
@@ -46,6 +47,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool is_running() const override { return wanted_ || *is_ending_; }
   bool is_finite() const override { return finite_; }
   bool has_failed() const override { return has_failed_; }
+  std::shared_ptr<Partitions> partitions() const override { return partitions_; }
   bool ends_later(Delivery& delivery) override;
   void dismantle() override;
 
@@ -60,6 +62,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const std::exception_ptr& failure() const { return failure_; }
   void report(std::exception_ptr error);
   using NodeBase::report;
+  // The id of the partition that the next elements are from.
+  void set_partition(std::uint64_t id) { partition_ = id; }
+  std::uint64_t partition() const { return partition_; }
 
  protected:
   // These belong to emit(), in this order.
@@ -99,6 +104,8 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const bool winds_down_;
   const std::function<void()> on_start_;
   const std::function<void()> on_stop_;
+  const std::shared_ptr<Partitions> partitions_;
+  std::uint64_t partition_ = 0;
   std::atomic<bool> wanted_{false};
   std::atomic<bool> has_failed_{false};
   const std::shared_ptr<std::atomic<bool>> is_ending_;  // until the end has been delivered, which may outlast the node
@@ -130,7 +137,7 @@ class CoroutineSource : public CoroutineNode, public Outlet<T> {
   // Called by the Emitter.
   asio::awaitable<void> emit(T value, Token token) {
     begin_emit();
-    Delivery delivery(std::move(token));
+    Delivery delivery(Stamp(std::move(token), kUntimed, partition()));
     guarded(*this, delivery, [&] { this->push_down(std::move(value), delivery); });
     if (!has_settled(delivery)) co_await settle(std::move(delivery));
     end_emit();

@@ -1,0 +1,54 @@
+// Tells the event_time() nodes after a source which partitions its consumer reads.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/time/partitions.hpp"
+
+namespace penstock::kafka {
+
+// Use it on the loop's thread. It does nothing unless the list is wanted when it is created.
+class AssignedPartitions {
+ public:
+  explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list)
+      : list_(list->is_wanted() ? list : nullptr) {}
+  ~AssignedPartitions() {
+    for (const auto& [key, partition] : all_) list_->remove(partition.id);
+  }
+  AssignedPartitions(const AssignedPartitions&) = delete;
+  AssignedPartitions& operator=(const AssignedPartitions&) = delete;
+
+  bool is_wanted() const { return list_ != nullptr; }
+
+  void assign(const std::string& topic, std::int32_t number) {
+    if (list_ && !all_.contains({number, topic}))
+      all_[{number, topic}].id = list_->add(topic + " [" + std::to_string(number) + "]");
+  }
+  void revoke(const std::string& topic, std::int32_t number) {
+    if (const auto revoked = all_.extract({number, topic})) list_->remove(revoked.mapped().id);
+  }
+  // For a message, or for the end of a partition. Returns its id, or 0.
+  std::uint64_t note(const std::string& topic, std::int32_t number, bool is_caught_up) {
+    const auto found = list_ ? all_.find({number, topic}) : all_.end();
+    if (found == all_.end()) return 0;
+    Assigned& partition = found->second;
+    if (std::exchange(partition.is_caught_up, is_caught_up) != is_caught_up)
+      list_->set_caught_up(partition.id, is_caught_up);
+    return partition.id;
+  }
+
+ private:
+  struct Assigned {
+    std::uint64_t id = 0;
+    bool is_caught_up = false;
+  };
+
+  const std::shared_ptr<detail::Partitions> list_;
+  std::map<std::pair<std::int32_t, std::string>, Assigned> all_;
+};
+
+}  // namespace penstock::kafka

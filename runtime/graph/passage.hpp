@@ -1,0 +1,54 @@
+// The state of an inlet for retries and watermarks. Most inlets never need it. Use it on the node's thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/node.hpp"
+#include "runtime/graph/attempts.hpp"
+
+namespace penstock::detail {
+
+struct InputTimes {
+  struct Feeder {
+    std::uint64_t node;
+    EventNanos watermark;
+  };
+
+  // Follows changes of the graph.
+  static InputTimes& of(Upstreams& inlet);
+  // Null unless a watermark has come.
+  static InputTimes* existing(const Upstreams& inlet);
+  // Returns the smallest watermark of the feeders if it has advanced.
+  std::optional<EventNanos> note(NodeBase& from, EventNanos watermark);
+  // Tells the node the smallest watermark of its inputs, and passes its answer on.
+  void tell(NodeBase& node, Delivery& delivery) const;
+  // Passes a watermark that no emit() waits for. Until its results have been delivered, the next watermarks of the node
+  // make their emit() wait.
+  static void pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass);
+
+  EventNanos entered = kUntimed;  // it may still wait for retries
+  EventNanos arrived = kUntimed;
+  std::size_t detached = 0;
+  std::vector<Delivery> waiting;  // for the detached ones
+
+ private:
+  void refresh(Upstreams& inlet);
+
+  std::optional<std::uint64_t> shape_;
+  std::vector<Feeder> feeders_;     // that have times
+  std::vector<Upstreams*> inputs_;  // of the node, that have times
+  OutletBase* outlet_ = nullptr;
+};
+
+struct Upstreams::Passage {
+  bool retries() const { return attempts && attempts->busy(); }
+
+  std::optional<Attempts> attempts;
+  std::optional<InputTimes> times;
+};
+
+}  // namespace penstock::detail

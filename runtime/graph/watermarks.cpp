@@ -1,0 +1,131 @@
+// Passes marks into nodes. The watermark of an inlet is the smallest one of its upstreams, and that of a node is the
+// smallest one of its inlets. Streams that have ended, have no times or close a cycle do not count.
+#include <algorithm>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/timing.hpp"
+#include "runtime/graph/passage.hpp"
+
+namespace penstock::detail {
+
+InputTimes* InputTimes::existing(const Upstreams& inlet) {
+  return inlet.passage_ && inlet.passage_->times ? &*inlet.passage_->times : nullptr;
+}
+
+InputTimes& InputTimes::of(Upstreams& inlet) {
+  InputTimes* const known = existing(inlet);
+  InputTimes& times = known != nullptr ? *known : inlet.passage().times.emplace();
+  if (times.shape_ != shape_version()) times.refresh(inlet);
+  return times;
+}
+
+void InputTimes::refresh(Upstreams& inlet) {
+  const MutexLock lock(shape_mutex());
+  shape_ = shape_version();
+  outlet_ = dynamic_cast<OutletBase*>(&inlet.node());
+  TimingWalk walk;
+  inputs_ = inlet.node().inlets();
+  std::erase_if(inputs_, [&](Upstreams* input) PENSTOCK_REQUIRES(shape_mutex()) {
+    return input != &inlet && !walk.of_input(*input).some_timed;
+  });
+  const std::vector<Feeder> before = std::exchange(feeders_, {});
+  const std::vector<NodeBase*> nodes = TimingWalk::feeders_of(inlet);
+  for (NodeBase* const node : nodes) {
+    const std::uint64_t id = node->life()->id();
+    const auto* const outlet = dynamic_cast<OutletBase*>(node);
+    if (outlet != nullptr && outlet->downstreams().ended()) continue;
+    if (nodes.size() > 1 && !walk.of_output(*node).some_timed) continue;
+    const auto known = std::ranges::find(before, id, &Feeder::node);
+    feeders_.push_back({id, known != before.end() ? known->watermark : kUntimed});
+  }
+}
+
+std::optional<EventNanos> InputTimes::note(NodeBase& from, EventNanos watermark) {
+  EventNanos smallest = kEndOfTime;
+  for (Feeder& feeder : feeders_) {
+    if (feeder.node == from.life()->id()) feeder.watermark = std::max(feeder.watermark, watermark);
+    smallest = std::min(smallest, feeder.watermark);
+  }
+  const bool is_disconnected = feeders_.empty() && watermark != kEndOfTime;
+  if (smallest <= entered || is_disconnected) return std::nullopt;
+  return entered = smallest;
+}
+
+void InputTimes::tell(NodeBase& node, Delivery& delivery) const {
+  EventNanos smallest = kEndOfTime;
+  for (const Upstreams* const input : inputs_) {
+    if (!input->end_has_arrived_ || input->open()) smallest = std::min(smallest, input->input_watermark());
+  }
+  if (smallest == kUntimed) return;
+  const Mark passed = Mark::watermark(node.on_watermark(smallest, delivery));
+  if (passed.time == kUntimed) return;
+  outlet_ != nullptr ? outlet_->downstreams().pass(passed, delivery, *outlet_) : node.pass_down(passed, delivery);
+}
+
+void InputTimes::pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass) {
+  Delivery delivery;
+  guarded(node, delivery, [&] { pass(delivery); });
+  if (report_if_over(node, delivery)) return;
+  std::vector<InputTimes*> all;
+  for (Upstreams* const inlet : node.inlets()) ++all.emplace_back(&of(*inlet))->detached;
+  finish_later(node, std::move(delivery), [all = std::move(all)] {
+    for (InputTimes* const times : all) {
+      if (--times->detached == 0) std::exchange(times->waiting, {}).clear();  // their emit() calls may emit again
+    }
+  });
+}
+
+void NodeBase::renew_watermark(Delivery& delivery) {
+  for (Upstreams* const inlet : inlets()) {
+    if (inlet->input_watermark() != kUntimed) return InputTimes::of(*inlet).tell(*this, delivery);
+  }
+}
+
+Upstreams::Passage& Upstreams::passage() {
+  if (!passage_) passage_.reset(new Passage);
+  return *passage_;
+}
+
+EventNanos Upstreams::input_watermark() const {
+  const InputTimes* const times = InputTimes::existing(*this);
+  return times != nullptr ? times->arrived : kUntimed;
+}
+
+void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
+  if (mark.is_end() && ++ended_ != upstreams_) return pass_along_errors(mark, from, delivery);
+  if (mark.is_watermark()) {
+    InputTimes& times = InputTimes::of(*this);
+    const std::optional<EventNanos> smallest = times.note(from, mark.time);
+    if (!smallest) return;
+    mark.time = *smallest;
+    if (times.detached > 0 && !delivery.came_round()) times.waiting.push_back(delivery.hold());
+  }
+  pass_after_retries(mark, delivery);
+}
+
+void Upstreams::pass_along_errors(Mark mark, NodeBase& from, Delivery& delivery) {
+  if (mark.is_watermark()) return pass(mark, from, delivery);
+  if (mark.is_end() && InputTimes::existing(*this) != nullptr) pass(Mark::watermark(kEndOfTime), from, delivery);
+}
+
+void Upstreams::pass_after_retries(Mark mark, Delivery& delivery) {
+  if (passage_ && passage_->retries()) return passage_->attempts->keep(mark, delivery);
+  arrive(mark, delivery);
+}
+
+void Upstreams::arrive(Mark mark, Delivery& delivery) {
+  if (mark.is_watermark()) InputTimes::of(*this).arrived = mark.time;
+  end_has_arrived_ = end_has_arrived_ || mark.is_end();
+  mark_now(mark, delivery);
+}
+
+void Upstreams::mark_now(Mark mark, Delivery& delivery) {
+  if (mark.is_watermark()) return InputTimes::of(*this).tell(node(), delivery);
+  if (!mark.is_end()) return node().pass_down(mark, delivery);
+  end_now(delivery);
+  // The other inputs of a join no longer wait for this one.
+  if (dynamic_cast<Upstreams*>(&node()) != this) node().renew_watermark(delivery);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,156 @@
+// Folds compute the value of a window in event time. Each has these members:
+//
+//   Input input(element, time)   everything that may fail because of the element; called once for all its windows
+//   State first(input)
+//   void add(state, input)
+//   void merge(older, newer)     for sessions; may move from `newer`
+//   Result result(state, last)   may move from the state if it is the last result
+#pragma once
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "penstock/aggregates.hpp"
+#include "penstock/detail/graph/stamp.hpp"
+#include "penstock/nodes/window.hpp"
+
+namespace penstock::detail {
+
+template <class A, class P>
+struct Measure {
+  A aggregate;
+  P projection;
+};
+
+// Stands for collect().
+struct CollectAll {};
+
+// Reorders the values. They must not be empty.
+double quantile_of(std::vector<double>& values, double q);
+long double quantile_of(std::vector<long double>& values, double q);
+
+template <class Item>
+void move_to_end(std::vector<Item>& older, std::vector<Item>& newer) {
+  for (auto&& item : newer) older.push_back(std::move(item));
+}
+
+// kMerges says whether windows merge.
+template <class T, class M, bool kMerges>
+struct Fold;
+
+template <class T, class A, class P, bool kMerges>
+struct Fold<T, Measure<A, P>, kMerges> {
+  using State = std::remove_cvref_t<decltype(std::declval<const A&>().of(std::declval<const ProjectionOf<P, T>&>()))>;
+  using Input = State;
+  using Result = std::remove_cvref_t<decltype(std::declval<const A&>().result(std::declval<const State&>()))>;
+
+  Input input(const T& element, EventNanos /*time*/) const {
+    return of.aggregate.of(detail::invoke(of.projection, element));
+  }
+  State first(const Input& input) const { return input; }
+  void add(State& state, const Input& input) const { state = of.aggregate.combine(state, input); }
+  void merge(State& older, State& newer) const { add(older, newer); }
+  Result result(State& state, bool /*last*/) const { return of.aggregate.result(state); }
+
+  Measure<A, P> of;
+};
+
+template <class T, class P, bool kMerges>
+struct Fold<T, Measure<aggregates::Quantile, P>, kMerges> {
+  using Input = Real<ProjectionOf<P, T>>;
+  using State = std::vector<Input>;
+  using Result = Input;
+
+  Input input(const T& element, EventNanos /*time*/) const {
+    return of.aggregate.of(detail::invoke(of.projection, element));
+  }
+  State first(Input input) const { return {input}; }
+  void add(State& state, Input input) const { state.push_back(input); }
+  void merge(State& older, State& newer) const { move_to_end(older, newer); }
+  Result result(State& state, bool /*last*/) const { return quantile_of(state, of.aggregate.q); }
+
+  Measure<aggregates::Quantile, P> of;
+};
+
+// Windows that merge have no order of arrival, so their elements are sorted by time.
+template <class T, bool kMerges>
+struct Fold<T, CollectAll, kMerges> {
+  static_assert(kCopyable<T>, "collect() of a window copies the elements: map() others to a std::shared_ptr");
+  using Input = std::pair<const T*, EventNanos>;
+  struct State {
+    std::vector<T> elements;
+    std::vector<EventNanos> times;  // only with kMerges
+  };
+  using Result = std::vector<T>;
+
+  Input input(const T& element, EventNanos time) const { return {std::addressof(element), time}; }
+  State first(const Input& input) const {
+    State state;
+    add(state, input);
+    return state;
+  }
+  void add(State& state, const Input& input) const {
+    state.elements.push_back(*input.first);
+    if constexpr (kMerges) state.times.push_back(input.second);
+  }
+  void merge(State& older, State& newer) const {
+    move_to_end(older.elements, newer.elements);
+    move_to_end(older.times, newer.times);
+  }
+  Result result(State& state, bool last) const {
+    if (std::ranges::is_sorted(state.times)) return last ? std::move(state.elements) : Result(state.elements);
+    std::vector<std::pair<EventNanos, std::size_t>> order;
+    order.reserve(state.times.size());
+    for (const EventNanos time : state.times) order.emplace_back(time, order.size());
+    std::ranges::sort(order);
+    Result sorted;
+    sorted.reserve(order.size());
+    for (const auto& [time, index] : order) sorted.push_back(state.elements[index]);
+    return sorted;
+  }
+
+  CollectAll of;
+};
+
+template <class T, class... M, bool kMerges>
+struct Fold<T, std::tuple<M...>, kMerges> {
+  using Input = std::tuple<typename Fold<T, M, kMerges>::Input...>;
+  using State = std::tuple<typename Fold<T, M, kMerges>::State...>;
+  using Result = std::tuple<typename Fold<T, M, kMerges>::Result...>;
+
+  explicit Fold(const std::tuple<M...>& measures)
+      : folds(detail::apply([](const M&... each) { return std::tuple(Fold<T, M, kMerges>{each}...); }, measures)) {}
+
+  Input input(const T& element, EventNanos time) const {
+    return each<Input>([&](const auto& fold, auto) { return fold.input(element, time); });
+  }
+  State first(const Input& input) const {
+    return each<State>([&](const auto& fold, auto i) { return fold.first(std::get<i>(input)); });
+  }
+  void add(State& state, const Input& input) const {
+    each([&](const auto& fold, auto i) { fold.add(std::get<i>(state), std::get<i>(input)); });
+  }
+  void merge(State& older, State& newer) const {
+    each([&](const auto& fold, auto i) { fold.merge(std::get<i>(older), std::get<i>(newer)); });
+  }
+  Result result(State& state, bool last) const {
+    return each<Result>([&](const auto& fold, auto i) { return fold.result(std::get<i>(state), last); });
+  }
+
+  template <class All = void, class F>
+  All each(F call) const {
+    return [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      if constexpr (std::is_void_v<All>) {
+        (call(std::get<kIndex>(folds), std::integral_constant<std::size_t, kIndex>()), ...);
+      } else {
+        return All{call(std::get<kIndex>(folds), std::integral_constant<std::size_t, kIndex>())...};
+      }
+    }(std::index_sequence_for<M...>());
+  }
+
+  std::tuple<Fold<T, M, kMerges>...> folds;
+};
+
+}  // namespace penstock::detail

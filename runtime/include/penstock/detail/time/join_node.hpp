@@ -1,0 +1,103 @@
+// The base class of the joins in event time, and the object that by() is called on.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/time/timed_node.hpp"
+
+namespace penstock {
+namespace detail {
+
+// The right time minus the left time must be between `lower` and `upper`.
+struct JoinSetup {
+  // Throws Error for invalid options, or if the elements of an input have no times.
+  JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Duration its_lower, Duration its_upper,
+            const EventJoinOptions& options);
+
+  const char* kind;
+  std::int64_t lower;
+  std::int64_t upper;
+  std::size_t max_elements;
+};
+
+// Derived has take<kSide>(key, value, delivery), stored<kSide>() and close_until(watermark, delivery).
+template <class Derived, class Result, class A, class B, class KeyA, class KeyB>
+class EventJoinNode : public Join<Derived, Result, A, B> {
+ public:
+  using Out = Result;
+  using K = KeyOf<KeyA, A>;
+  static_assert(std::is_convertible_v<KeyOf<KeyB, B>, K>, "by() of a join needs two keys of the same type");
+
+  EventJoinNode(const NodeContext& context, const JoinSetup& setup, KeyA left, KeyB right)
+      : Join<Derived, Result, A, B>(context, setup.kind), setup_(setup), keys_(std::move(left), std::move(right)) {}
+
+  template <std::size_t kSide, class U>
+  void receive(U&& value, Delivery& delivery) {
+    using T = std::conditional_t<kSide == 0, A, B>;
+    auto& self = static_cast<Derived&>(*this);
+    const EventNanos watermark = std::max(this->template port<kSide>().input_watermark(), figures_.watermark());
+    if (required_time(*this, delivery) < watermark)
+      return late_[kSide].template take<T>(*this, std::forward<U>(value), watermark, delivery);
+    if (self.template stored<kSide>() >= setup_.max_elements)
+      refuse_more(*this, kSide == 0 ? "left elements" : "right elements", "max_elements", setup_.max_elements);
+    K key = detail::invoke(std::get<kSide>(keys_), std::as_const(value));
+    checked_key(key);
+    self.template take<kSide>(std::move(key), keep<T>(std::forward<U>(value)), delivery);
+  }
+
+  template <std::size_t kSide>
+  void input_ended(Delivery& delivery) {
+    late_[kSide].finish(*this);
+    has_ended_[kSide] = true;
+    if (!has_ended_[1 - kSide]) return;
+    on_watermark(kEndOfTime, delivery);
+    this->end_down(delivery);
+  }
+
+  EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
+    if (figures_.advance(watermark)) static_cast<Derived&>(*this).close_until(watermark, delivery);
+    return watermark;
+  }
+  void report(NodeReport& report) const override { figures_.report(report, late_[0].count() + late_[1].count()); }
+  LateElements& late(std::size_t side) { return late_[side]; }
+
+ protected:
+  const JoinSetup setup_;
+
+ private:
+  const std::tuple<KeyA, KeyB> keys_;
+  TimeFigures figures_;
+  std::array<LateElements, 2> late_{LateElements("late_left()"), LateElements("late_right()")};
+  std::array<bool, 2> has_ended_{};
+};
+
+}  // namespace detail
+
+// The result of as_of() and interval_join(). It is not a node yet: by() creates one.
+template <template <class, class, class, class> class Node, class A, class B>
+class EventJoin {
+ public:
+  EventJoin(const Stream<A>& left, const Stream<B>& right, const detail::JoinSetup& setup)
+      : left_(left), right_(right), setup_(setup) {}
+
+  // Pairs elements with equal keys. Each key is a function of the element or a pointer to a member.
+  template <class KeyA = detail::OverloadedFunctionNeedsALambda, class KeyB = detail::OverloadedFunctionNeedsALambda>
+  auto by(KeyA left, KeyB right) const {
+    using Made = Node<A, B, KeyA, KeyB>;
+    const auto pairs = detail::join_streams<Made>(std::tie(left_, right_), setup_, std::move(left), std::move(right));
+    auto& node = static_cast<Made&>(pairs.outlet());
+    return EventResults<typename Made::Out, A, B>(pairs, &node.late(0), &node.late(1));
+  }
+
+ private:
+  Stream<A> left_;
+  Stream<B> right_;
+  detail::JoinSetup setup_;
+};
+
+}  // namespace penstock

@@ -1,0 +1,129 @@
+// s.event_time(time_of, options): gives each element the time at which it happened, and makes watermarks.
+//
+//   in         -5--7--6--9--|      the times
+//   out        -5--7--6--9--|
+//   watermark  -3--5-----7--|      max_delay is 2
+//
+// Include this header for all nodes that use event time: windows.hpp, as_of.hpp, interval_join.hpp and keyed_process.hpp.
+//
+// The watermark says that all elements with an earlier time have come. It is the newest time minus max_delay, rounded down to
+// the resolution, and follows the element that has advanced it. So results depend on the data, and not on the speed of the
+// machine. event_time() itself passes all elements on, and replaces the times and watermarks of an earlier event_time().
+//
+// After from_kafka(), each partition has its own watermark, and the smallest one counts. Add the node before you start the
+// source.
+//
+// Without new elements, the watermark stands still and the last windows stay open. With options.idle_after, it follows the
+// clock minus max_delay after that much silence, in steps of 100 ms. This happens only if the newest element was at most
+// max_delay old when it arrived, so never for old data. A Kafka partition stops counting if it is read to its end and has been
+// silent for between one and two times idle_after.
+//
+// Parameters:
+// - time_of: a function of the element or a pointer to a member. It returns a time point of std::chrono::system_clock.
+// - options: see EventTimeOptions.
+//
+// Errors: throws Error for invalid options. The node's error policy (failure.hpp) applies if time_of throws, if the time is
+// outside of the years 1678 to 2261, or if it exceeds max_ahead or max_jump. Such an element does not move the watermark.
+//
+// Thread safety: time_of runs on the graph's loop or, without a loop, on the thread that calls emit(). With idle_after, a graph
+// without a loop gets default_loop().
+//
+// Example:
+//
+//   hits.event_time(&Hit::time, {.max_delay = 10s, .idle_after = 30s}).tumbling(1min).by(&Hit::url).count().sink(print);
+#pragma once
+
+#include <chrono>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/time/watermark_maker.hpp"
+#include "penstock/event_time/as_of.hpp"
+#include "penstock/event_time/interval_join.hpp"
+#include "penstock/event_time/keyed_process.hpp"
+#include "penstock/event_time/windows.hpp"
+#include "penstock/stream.hpp"
+
+namespace penstock::detail {
+
+template <class T, class F>
+class EventTimeNode : public WatermarkMaker, public Receiver<EventTimeNode<T, F>, T>, public Outlet<T> {
+ public:
+  EventTimeNode(const NodeContext& context, F time_of, const EventTimeOptions& options)
+      : WatermarkMaker(context, options), time_of_(std::move(time_of)) {}
+  NodeBase& node() override { return *this; }
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) {
+    const EventNanos time = nanos_of(detail::invoke(time_of_, std::as_const(value)));
+    check(time);
+    {
+      const WithTime own(delivery, time, delivery.partition());
+      this->push_down(std::forward<U>(value), delivery);
+    }
+    passed(time, delivery);
+  }
+
+  void end_now(Delivery& delivery) override {
+    ended();
+    this->end_down(delivery);
+  }
+
+ private:
+  const F time_of_;
+};
+
+// Implements the members of Stream<T> for event time.
+template <class T>
+struct TimeDoor {
+  template <class F>
+  static Stream<T> event_time(const Stream<T>& stream, F time_of, const EventTimeOptions& options) {
+    constexpr bool kGivesTime =
+        requires(const F& function, const T& element) { nanos_of(detail::invoke(function, element)); };
+    static_assert(
+        kGivesTime || !Known<T>,
+        "event_time() needs a function or a member that gives a time point of std::chrono::system_clock. For a "
+        "number, return penstock::EventTime(std::chrono::milliseconds(number))");
+    if constexpr (kGivesTime) {
+      auto& node = stream.template attach<EventTimeNode<T, F>>(std::move(time_of), options);
+      node.find_partitions();
+      return stream.handle(node);
+    } else {
+      return stream;
+    }
+  }
+
+  static auto grid(const Stream<T>& stream, const char* kind, Interval size, Interval step,
+                   const EventWindowOptions& options) {
+    return EventWindows<T, Grid>(stream, Grid(kind, *stream.pin(), size, step, options));
+  }
+
+  static auto session(const Stream<T>& stream, Interval gap, const SessionOptions& options) {
+    return EventWindows<T, Gap>(stream, Gap(*stream.pin(), gap, options));
+  }
+
+  template <class B>
+  static auto as_of(const Stream<T>& left, const Stream<B>& right, Interval tolerance,
+                    const EventJoinOptions& options) {
+    const Duration lower = -tolerance.not_negative("as_of(): the tolerance");
+    return EventJoin<AsOfNode, T, B>(left, right, JoinSetup("as_of", *left.pin(), *right.pin(), lower, {}, options));
+  }
+
+  template <class B>
+  static auto interval_join(const Stream<T>& left, const Stream<B>& right, Interval lower, Interval upper,
+                            const EventJoinOptions& options) {
+    return EventJoin<IntervalJoinNode, T, B>(
+        left, right, JoinSetup("interval_join", *left.pin(), *right.pin(), lower, upper, options));
+  }
+
+  template <class Out, class K, class State, class E, class W>
+  static auto keyed_process(const Stream<T>& stream, K key, State start, E on_element, W on_timer,
+                            const KeyedProcessOptions& options) {
+    require_times("keyed_process", *stream.pin());
+    auto& node = stream.template attach<KeyedProcessNode<T, Out, K, State, E, W>>(
+        std::move(key), std::move(start), std::move(on_element), std::move(on_timer), options);
+    return EventResults<Out, T>(stream.handle(node), &node.late());
+  }
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,115 @@
+// a.as_of(b, tolerance).by(key_a, key_b): pairs each element of a with the latest element of b at its event time.
+//
+//   a    ----3-------6-----|      the times
+//   b    -1-----2--5----8--|
+//   out  ------------[3,2]-[6,5]|
+//
+// It emits a std::pair<A, std::optional<B>>. The right element has the same key, and the greatest time that is not after the
+// left time. Of equal times, the last to arrive counts. The optional is empty if there is no such element within the tolerance.
+//
+// A pair is emitted when the watermarks of both streams have passed the left time, which is also the time of the pair. Pairs
+// are ordered by that time, and then by arrival.
+//
+// Both streams need event_time() before them: see event_time.hpp. An element is late if it is behind the watermark of its
+// own stream. It then joins nothing, and goes to late_left() or late_right() of the results. Without these, late elements are
+// counted and logged. So the pairs do not depend on which stream is read faster. The node stores the elements of the faster
+// stream until the slower one has caught up.
+//
+// Parameters:
+// - tolerance: how much older the right element may be. At least 0.
+// - options.max_elements: the number of elements that the node can store for each input. Default: 10 million.
+// - the keys of by(): functions of the elements, or pointers to members. Their results need std::hash and ==, or <.
+//
+// Errors: throws Error for invalid arguments, or if the elements have no event time. The node's error policy (failure.hpp)
+// applies if a key function throws, and to an element that would exceed max_elements.
+//
+// Thread safety: the key functions run on the graph's loop. Without a loop, they run on the thread that calls emit(), and
+// only one thread at a time may emit into the two streams.
+//
+// Example:
+//
+//   trades.event_time(&Trade::time).as_of(quotes.event_time(&Quote::time), 1s).by(&Trade::symbol, &Quote::symbol).sink(store);
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/time/join_node.hpp"
+
+namespace penstock::detail {
+
+// Both inputs wait for the watermark, and then are merged in the order of their times.
+template <class A, class B, class KeyA, class KeyB>
+class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, std::optional<B>>, A, B, KeyA, KeyB> {
+  using Base = EventJoinNode<AsOfNode, std::pair<A, std::optional<B>>, A, B, KeyA, KeyB>;
+  using K = typename Base::K;
+  static_assert(kCopyable<B>, "as_of() emits a right element several times: map() others to a std::shared_ptr");
+
+ public:
+  using Base::Base;
+
+  template <std::size_t kSide>
+  std::size_t stored() const {
+    return std::get<kSide>(waiting_).size() + (kSide == 1 ? latest_.size() : 0);
+  }
+
+  template <std::size_t kSide, class T>
+  void take(K key, T value, Delivery& delivery) {
+    auto& waiting = std::get<kSide>(waiting_);
+    waiting.emplace_hint(waiting.end(), delivery.event_time(),
+                         Item<T>{std::move(key), std::move(value), delivery.token()});
+  }
+
+  void close_until(EventNanos watermark, Delivery& delivery) {
+    auto& lefts = std::get<0>(waiting_);
+    while (!lefts.empty() && lefts.begin()->first < watermark) {
+      auto left = lefts.extract(lefts.begin());
+      take_rights_before(left.key() + 1);
+      const WithStamp own(delivery, {std::move(left.mapped().token), left.key()});
+      guarded(*this, delivery, [&] { emit(left.mapped(), delivery); });
+    }
+    take_rights_before(watermark);
+    while (latest_.size() > 0 && (watermark == kEndOfTime || is_too_old(latest_.oldest(), watermark)))
+      latest_.drop_oldest();
+  }
+
+ private:
+  template <class T>
+  struct Item {
+    K key;
+    T value;
+    Token token;
+  };
+  template <class T>
+  using ByTime = std::multimap<EventNanos, Item<T>>;
+  using Right = typename ByTime<B>::node_type;
+
+  bool is_too_old(const Right& right, EventNanos time) const {
+    return right.key() < time_plus(time, this->setup_.lower);
+  }
+
+  void take_rights_before(EventNanos time) {
+    auto& rights = std::get<1>(waiting_);
+    while (!rights.empty() && rights.begin()->first < time) {
+      Right right = rights.extract(rights.begin());
+      latest_.use(right.mapped().key, [] { return Right(); }).swap(right);
+    }
+  }
+
+  void emit(Item<A>& left, Delivery& delivery) {
+    const Right* const right = latest_.find(left.key);
+    if (right == nullptr || is_too_old(*right, delivery.event_time()))
+      return this->push_down(typename Base::Out(std::move(left.value), std::nullopt), delivery);
+    const WithToken both(delivery, Token::join(delivery.token(), right->mapped().token));
+    this->push_down(typename Base::Out(std::move(left.value), right->mapped().value), delivery);
+  }
+
+  std::tuple<ByTime<A>, ByTime<B>> waiting_;
+  RecentKeys<K, Right> latest_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,210 @@
+// s.keyed_process<Out>(key, start, on_element, on_timer): runs your functions with a state and timers for each key.
+//
+//   in   -1--2-------9--|      the times of one key
+//   out  ------------7--[14]|      an alert 5 after the last element
+//
+// Use it for rules that windows and joins cannot express, such as "alert if a sensor is silent for five minutes".
+//
+// The stream needs event_time() before it: see event_time.hpp. Elements wait until the watermark has passed them. So the
+// functions get elements and timers in the order of their times, whatever the order of arrival. At equal times, timers
+// come first. An element that is behind the watermark goes to late() of the results. Without it, such elements are
+// counted and logged.
+//
+// At the end of the stream, the remaining timers fire, and context.has_ended() is true for them. They cannot set new timers.
+//
+// Parameters:
+// - Out: the type of the elements that the functions emit.
+// - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <.
+// - start: the state of a new key. A key stays until a function calls context.forget().
+// - on_element: a function void(State&, const T&, KeyContext<K, Out>&).
+// - on_timer: a function void(State&, KeyContext<K, Out>&).
+// - options: see KeyedProcessOptions.
+//
+// Errors: throws Error for invalid options, or if the elements have no event time. The node's error policy (failure.hpp)
+// applies if a function throws or would exceed a limit. The elements that this call has emitted are dropped, but its changes
+// of the state and the timers stay. retry() is not possible.
+//
+// Thread safety: the functions run on the graph's loop or, without a loop, on the thread that calls emit().
+//
+// Example:
+//
+//   readings.event_time(&Reading::time).keyed_process<std::string>(
+//       &Reading::sensor, 0,
+//       [](int&, const Reading&, auto& context) {
+//         context.cancel_timers();
+//         context.wake_at(context.time() + 5min);
+//       },
+//       [](int&, auto& context) {
+//         if (!context.has_ended()) context.emit(context.key() + " is silent");
+//         context.forget();
+//       });
+#pragma once
+
+#include <any>
+#include <cstddef>
+#include <map>
+#include <utility>
+
+#include "penstock/detail/time/key_timers.hpp"
+#include "penstock/detail/time/timed_node.hpp"
+
+namespace penstock {
+
+// The last argument of the functions of keyed_process(). It is valid during the call.
+template <class K, class Out>
+class KeyContext {
+ public:
+  // Returns the key of the element or timer.
+  const K& key() const { return key_; }
+  // Returns the time of the element or timer.
+  EventTime time() const { return detail::event_time_of(stamp_.time); }
+  // Returns whether the timer fires only because the stream has ended.
+  bool has_ended() const { return has_ended_; }
+
+  // Emits an element with the event time time(), after the function has returned.
+  void emit(Out value) { due_.add(std::move(value), stamp_); }
+  // Sets a timer, unless the key has one for this time. Throws Error if the time is not after time().
+  void wake_at(EventTime time) {
+    if (!has_ended_) timers_.set(own_, time.time_since_epoch().count(), stamp_.time);
+  }
+  // Removes all timers of the key.
+  void cancel_timers() { timers_.cancel(own_); }
+  // Removes the state and the timers of the key, after the function has returned.
+  void forget() { forgets_ = true; }
+
+ private:
+  template <class, class, class, class, class, class>
+  friend class detail::KeyedProcessNode;
+
+  KeyContext(const K& key, detail::KeyTimers& timers, detail::KeyTimers::Own& own, detail::Stamp stamp, bool has_ended)
+      : key_(key), timers_(timers), own_(own), stamp_(std::move(stamp)), has_ended_(has_ended) {}
+
+  const K& key_;
+  detail::KeyTimers& timers_;
+  detail::KeyTimers::Own& own_;
+  const detail::Stamp stamp_;
+  const bool has_ended_;
+  bool forgets_ = false;
+  detail::DueResults<Out> due_;
+};
+
+namespace detail {
+
+template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
+class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, OnElement, OnTimer>, T, Out> {
+  using K = KeyOf<Key, T>;
+  using Context = KeyContext<K, Out>;
+  static_assert(std::is_invocable_v<const OnElement&, State&, const T&, Context&> &&
+                    std::is_invocable_v<const OnTimer&, State&, Context&>,
+                "keyed_process() needs the functions on_element(State& state, const T& element, auto& context) and "
+                "on_timer(State& state, auto& context)");
+
+ public:
+  KeyedProcessNode(const NodeContext& context, Key key, State start, OnElement on_element, OnTimer on_timer,
+                   const KeyedProcessOptions& options)
+      : Operator<KeyedProcessNode, T, Out>(context, "keyed_process"),
+        key_(std::move(key)),
+        start_(std::move(start)),
+        on_element_(std::move(on_element)),
+        on_timer_(std::move(on_timer)),
+        max_keys_(options.max_keys.at_least(1, "keyed_process(): max_keys")),
+        max_elements_(options.max_elements.at_least(1, "keyed_process(): max_elements")),
+        timers_(*this, options.max_timers.at_least(1, "keyed_process(): max_timers")) {}
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) {
+    const EventNanos time = required_time(*this, delivery);
+    if (time < figures_.watermark())
+      return late_.take<T>(*this, std::forward<U>(value), figures_.watermark(), delivery);
+    if (waiting_.size() >= max_elements_) refuse_more(*this, "elements that wait", "max_elements", max_elements_);
+    waiting_.emplace_hint(waiting_.end(), time, Item{keep<T>(std::forward<U>(value)), delivery.token()});
+  }
+
+  EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
+    if (!figures_.advance(watermark)) return watermark;
+    for (;;) {
+      const bool has_element = !waiting_.empty() && waiting_.begin()->first < watermark;
+      if (const auto timer = timers_.take_until(has_element ? waiting_.begin()->first : watermark)) {
+        wake(static_cast<Slot&>(*timer->own), timer->time, !has_element && watermark == kEndOfTime, delivery);
+      } else if (has_element) {
+        process_first(delivery);
+      } else {
+        return watermark;
+      }
+    }
+  }
+  void flush(Delivery& delivery) {
+    on_watermark(kEndOfTime, delivery);
+    late_.finish(*this);
+  }
+
+  const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
+  void report(NodeReport& report) const override { figures_.report(report, late_.count()); }
+  LateElements& late() { return late_; }
+
+ private:
+  struct Item {
+    T value;
+    Token token;
+  };
+  struct Slot : KeyTimers::Own {
+    explicit Slot(const State& start) : state(start) {}
+    State state;
+    const K* key = nullptr;
+  };
+
+  void process_first(Delivery& delivery) {
+    auto first = waiting_.extract(waiting_.begin());
+    T& value = first.mapped().value;
+    const WithStamp own(delivery, {std::move(first.mapped().token), first.key()});
+    try {
+      call(slot_of(detail::invoke(key_, std::as_const(value))), false, delivery,
+           [&](State& state, Context& context) { detail::invoke(on_element_, state, std::as_const(value), context); });
+    } catch (...) {
+      std::any element;
+      if constexpr (kRetriable<T>) element = Carefully<T>::to_any(std::addressof(value), true);
+      this->give_up(std::current_exception(), std::move(element), delivery);
+    }
+  }
+
+  void wake(Slot& slot, EventNanos time, bool has_ended, Delivery& delivery) {
+    const WithStamp own(delivery, {{}, time});
+    guarded(*this, delivery, [&] { call(slot, has_ended, delivery, on_timer_); });
+  }
+
+  Slot& slot_of(const K& key) {
+    if (const auto found = slots_.find(checked_key(key)); found != slots_.end()) return found->second;
+    if (slots_.size() >= max_keys_) refuse_more(*this, "keys", "max_keys, call context.forget()", max_keys_);
+    auto& [own_key, slot] = *slots_.try_emplace(key, start_).first;
+    slot.key = &own_key;
+    figures_.set_open(slots_.size());
+    return slot;
+  }
+
+  template <class F>
+  void call(Slot& slot, bool has_ended, Delivery& delivery, const F& function) {
+    Context context(*slot.key, timers_, slot, delivery.stamp(), has_ended);
+    detail::invoke(function, slot.state, context);
+    if (context.forgets_) {
+      timers_.cancel(slot);
+      slots_.erase(slots_.find(*slot.key));
+      figures_.set_open(slots_.size());
+    }
+    context.due_.push(*this, delivery);
+  }
+
+  const Key key_;
+  const State start_;
+  const OnElement on_element_;
+  const OnTimer on_timer_;
+  const std::size_t max_keys_;
+  const std::size_t max_elements_;
+  std::multimap<EventNanos, Item> waiting_;
+  KeyMap<K, Slot> slots_;
+  KeyTimers timers_;
+  TimeFigures figures_;
+  LateElements late_{"late()"};
+};
+
+}  // namespace detail
+}  // namespace penstock

@@ -1,0 +1,63 @@
+// The options of the nodes for event time. Pass them in braces: s.event_time(&Hit::time, {.max_delay = 5s}).
+#pragma once
+
+#include <chrono>
+#include <optional>
+
+#include "penstock/interval.hpp"
+#include "penstock/size.hpp"
+
+namespace penstock {
+
+// The time at which something happened. It covers the years 1678 to 2261.
+using EventTime = std::chrono::sys_time<std::chrono::nanoseconds>;
+
+// The options of event_time().
+struct EventTimeOptions {
+  // How far an element may be behind the newest one without being late. Default: 0.
+  Interval max_delay = {};
+  // After this time without an element, the watermark of a live stream follows the clock. Default: never.
+  std::optional<Interval> idle_after = {};
+  // The watermark is a multiple of it. Default: 1 ms.
+  Interval resolution = std::chrono::milliseconds{1};
+  // An element fails if its time is further ahead of the clock. Default: unlimited.
+  std::optional<Interval> max_ahead = {};
+  // An element fails if its time is further ahead of the newest element. For old data. Default: unlimited.
+  std::optional<Interval> max_jump = {};
+};
+
+// The options of tumbling() and hopping().
+struct EventWindowOptions {
+  // How long after its end a window still takes elements, and emits its result again for each. Default: 0.
+  Interval allowed_lateness = {};
+  // Moves the starts of all windows. Default: 0, so that a window starts on 1970-01-01 at midnight UTC.
+  Interval offset = {};
+  // The number of windows that can be open, for all keys together. Default: 10 million.
+  Size max_windows = 10'000'000;
+};
+
+// The options of session().
+struct SessionOptions {
+  // How far an element may be behind the watermark. It can then revise a session that was emitted. Default: 0.
+  Interval allowed_lateness = {};
+  // The number of sessions that can be open, for all keys together. Default: 10 million.
+  Size max_windows = 10'000'000;
+};
+
+// The options of as_of() and interval_join().
+struct EventJoinOptions {
+  // The number of elements that the node can store for each input. Default: 10 million.
+  Size max_elements = 10'000'000;
+};
+
+// The options of keyed_process().
+struct KeyedProcessOptions {
+  // The number of keys that can have a state. Default: 10 million.
+  Size max_keys = 10'000'000;
+  // The number of timers that can be set, for all keys together. Default: 10 million.
+  Size max_timers = 10'000'000;
+  // The number of elements that can wait for the watermark. Default: 10 million.
+  Size max_elements = 10'000'000;
+};
+
+}  // namespace penstock

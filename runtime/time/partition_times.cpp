@@ -1,0 +1,93 @@
+#include "runtime/time/partition_times.hpp"
+
+#include <algorithm>
+#include <unordered_set>
+#include <utility>
+
+#include "penstock/detail/graph/source_control.hpp"
+
+namespace penstock::detail {
+
+std::unique_ptr<PartitionTimes> PartitionTimes::before(NodeBase& node) {
+  auto times = std::make_unique<PartitionTimes>();
+  std::unordered_set<const NodeBase*> seen;
+  for (std::vector<NodePtr> next = upstreams_of(node); !next.empty();) {
+    const NodePtr upstream = std::move(next.back());
+    next.pop_back();
+    if (!seen.insert(upstream.get()).second) continue;
+    const auto* const source = dynamic_cast<SourceControl*>(upstream.get());
+    if (auto partitions = source != nullptr ? source->partitions() : nullptr) {
+      partitions->want();
+      times->sources_.push_back(std::move(partitions));
+    }
+    for (NodePtr& further : upstreams_of(*upstream)) next.push_back(std::move(further));
+  }
+  return times->sources_.empty() ? nullptr : std::move(times);
+}
+
+void PartitionTimes::follow_sources() {
+  std::uint64_t version = 0;
+  for (const auto& source : sources_) version += source->version();
+  if (std::exchange(version_, version) == version) return;
+  std::map<std::uint64_t, Lane> before = std::exchange(lanes_, {});
+  for (const auto& source : sources_) {
+    for (const auto& [id, partition] : source->all()) lanes_[id] = before[id];
+  }
+  find_slowest();
+}
+
+void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
+  follow_sources();
+  if (time > fastest_) fastest_.store(time, std::memory_order_relaxed);
+  const auto advance = [time](Lane& lane) { lane = {.newest = std::max(lane.newest, time)}; };
+  if (partition == 0) {
+    for (auto& [id, lane] : lanes_) advance(lane);
+    if (lanes_.empty()) newest_ = fastest_.load();
+    return find_slowest();
+  }
+  const auto found = lanes_.find(partition);
+  if (found == lanes_.end()) return;  // another consumer has it now
+  const bool may_be_slowest = found->second.is_idle || partition == slowest_;
+  advance(found->second);
+  if (may_be_slowest) find_slowest();
+}
+
+bool PartitionTimes::find_idle() {
+  follow_sources();
+  for (const auto& source : sources_) {
+    for (const auto& [id, partition] : source->all()) {
+      const auto lane = lanes_.find(id);
+      if (lane != lanes_.end())
+        lane->second.is_idle = !std::exchange(lane->second.has_moved, false) && partition.is_caught_up;
+    }
+  }
+  find_slowest();
+  return !lanes_.empty() && slowest_ == 0;
+}
+
+void PartitionTimes::find_slowest() {
+  std::uint64_t slowest = 0;
+  EventNanos least = kEndOfTime;
+  EventNanos most = newest_;
+  for (const auto& [id, lane] : lanes_) {
+    most = std::max(most, lane.newest);
+    if (lane.is_idle || lane.newest >= least) continue;
+    least = lane.newest;
+    slowest = id;
+  }
+  slowest_ = slowest;
+  newest_ = slowest != 0 ? least : most;
+}
+
+void PartitionTimes::report(TimeReport& report) const {
+  const EventNanos slowest = newest_;
+  const EventNanos fastest = fastest_;
+  if (fastest <= slowest) return;
+  report.ahead_ns = static_cast<std::uint64_t>(fastest) - static_cast<std::uint64_t>(slowest);
+  for (const auto& source : sources_) {
+    const Partitions::ById all = source->all();
+    if (const auto found = all.find(slowest_); found != all.end()) report.partition = found->second.name;
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,48 @@
+// Follows the newest time of each partition before an event_time().
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/time/partitions.hpp"
+
+namespace penstock::detail {
+
+// Use it on the node's thread, except for report().
+class PartitionTimes {
+ public:
+  // Returns null if no source before the node has partitions.
+  static std::unique_ptr<PartitionTimes> before(NodeBase& node);
+
+  // An element without a partition, such as a batch of several, counts for all of them.
+  void note(std::uint64_t partition, EventNanos time);
+  // A partition becomes idle if it is caught up and has had no element since the last call. Returns whether all are idle.
+  bool find_idle();
+  // The newest time of the slowest partition that is not idle. If all are idle, that of the fastest.
+  EventNanos newest() const { return newest_; }
+  void report(TimeReport& report) const;
+
+ private:
+  struct Lane {
+    EventNanos newest = kUntimed;
+    bool has_moved = true;
+    bool is_idle = false;
+  };
+
+  void follow_sources();
+  void find_slowest();
+
+  std::vector<std::shared_ptr<Partitions>> sources_;
+  std::uint64_t version_ = 0;
+  std::map<std::uint64_t, Lane> lanes_;
+  std::atomic<EventNanos> newest_{kUntimed};
+  std::atomic<std::uint64_t> slowest_{0};
+  std::atomic<EventNanos> fastest_{kUntimed};  // its newest time
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,141 @@
+#include "penstock/detail/time/watermark_maker.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/timing.hpp"
+#include "penstock/log.hpp"
+#include "runtime/time/partition_times.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr Duration kSuspiciouslyAhead = std::chrono::hours{24};
+constexpr Duration kIdleStep = std::chrono::milliseconds{100};
+
+const EventTimeOptions& checked_options(const EventTimeOptions& options) {
+  options.max_delay.not_negative("event_time(): max_delay");
+  options.resolution.positive("event_time(): resolution");
+  if (options.idle_after) options.idle_after->positive("event_time(): idle_after");
+  if (options.max_ahead) options.max_ahead->not_negative("event_time(): max_ahead");
+  if (options.max_jump) options.max_jump->positive("event_time(): max_jump");
+  return options;
+}
+
+}  // namespace
+
+WatermarkMaker::WatermarkMaker(const NodeContext& context, const EventTimeOptions& options)
+    : NodeBase(context, "event_time"), options_(checked_options(options)), sees_all_(options.idle_after.has_value()) {
+  if (options.idle_after) need_loop({});
+}
+
+WatermarkMaker::~WatermarkMaker() = default;
+
+void WatermarkMaker::find_partitions() {
+  own_partitions_ = PartitionTimes::before(*this);
+  partitions_ = own_partitions_.get();
+  if (own_partitions_) sees_all_ = true;
+}
+
+void WatermarkMaker::change_timing(Timing& timing) const {
+  timing = {.some_timed = true, .resolutions = {options_.resolution}};
+}
+
+void WatermarkMaker::report(NodeReport& report) const {
+  report.time = {.watermark = watermark_};
+  if (const PartitionTimes* const partitions = partitions_; partitions != nullptr && watermark_ != kEndOfTime)
+    partitions->report(*report.time);
+}
+
+EventNanos WatermarkMaker::wall_time() const {
+  return nanos_of(loop() != nullptr ? loop()->wall_time() : std::chrono::system_clock::now());
+}
+
+// Reads the clock only when a time exceeds the limit that the last reading gave.
+void WatermarkMaker::check_ahead(EventNanos time) {
+  EventNanos limit = kEndOfTime;
+  const auto require = [&](EventNanos base, Duration most, const char* option, const char* base_name) {
+    limit = std::min(limit, time_plus(base, most.count()));
+    if (time <= limit) return;
+    throw Error("event_time(): the time " + text_of_time(time) + " is more than " + option + " ahead of " + base_name +
+                ", " + text_of_time(base));
+  };
+  if (options_.max_ahead) require(wall_time(), *options_.max_ahead, "max_ahead", "the clock");
+  if (options_.max_jump) {
+    require(newest_ != kUntimed ? newest_ : time, *options_.max_jump, "max_jump", "the newest element");
+  } else if (!options_.max_ahead && !has_warned_) {
+    limit = time_plus(std::max(wall_time(), nanos_of(std::chrono::system_clock::now())), kSuspiciouslyAhead.count());
+    has_warned_ = time > limit;
+    if (has_warned_) {
+      log(LogLevel::kWarning, "stream",
+          "'" + name() + "' has got the time " + text_of_time(time) +
+              ", which is in the future and makes all earlier elements late. To reject such elements, set max_ahead of "
+              "event_time()");
+    }
+  }
+  checked_until_ = limit;
+}
+
+void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
+  if (options_.idle_after) {
+    if (time >= newest_) is_live_ = time_plus(time, options_.max_delay.count()) >= wall_time();
+    last_arrival_ = loop()->now();
+    are_partitions_idle_ = false;
+    if (!std::exchange(is_watching_, true)) {
+      next_partition_check_ = last_arrival_ + *options_.idle_after;
+      wake_after(*options_.idle_after);
+    }
+  }
+  newest_ = std::max(newest_, time);
+  PartitionTimes* const partitions = partitions_;
+  if (partitions != nullptr) partitions->note(delivery.partition(), time);
+  pass_watermark(partitions != nullptr ? partitions->newest() : newest_, delivery);
+}
+
+void WatermarkMaker::pass_watermark(EventNanos newest, Delivery& delivery) {
+  const std::int64_t resolution = options_.resolution.count();
+  const EventNanos exact = time_plus(newest, -options_.max_delay.count());
+  const EventNanos watermark = time_plus(exact, -(exact % resolution + (exact % resolution < 0 ? resolution : 0)));
+  if (watermark <= watermark_.load(std::memory_order_relaxed)) return;
+  watermark_.store(watermark, std::memory_order_relaxed);
+  pass_down(Mark::watermark(watermark), delivery);
+}
+
+void WatermarkMaker::ended() {
+  watermark_ = kEndOfTime;
+  if (is_watching_) loop()->cancel(timer_);
+}
+
+// ---- idle sources
+
+void WatermarkMaker::wake_after(Duration time) {
+  if (watermark_ == kEndOfTime) return;
+  timer_ = loop()->call_at(loop()->now() + time, while_alive(method<&WatermarkMaker::look_for_silence>(this)));
+}
+
+void WatermarkMaker::look_for_silence() {
+  const TimePoint now = loop()->now();
+  const Duration until_idle = last_arrival_ + *options_.idle_after - now;
+  if (partitions_ == nullptr && until_idle > Duration::zero()) return wake_after(until_idle);
+  if (partitions_ == nullptr && !is_live_) {
+    is_watching_ = false;
+    return;
+  }
+  const auto again = [this] { wake_after(std::min<Duration>(*options_.idle_after, kIdleStep)); };
+  const auto push = [&](Delivery& delivery) {
+    if (PartitionTimes* const partitions = partitions_) {
+      if (now >= next_partition_check_) {
+        next_partition_check_ = now + *options_.idle_after;
+        are_partitions_idle_ = partitions->find_idle();
+      }
+      if (!are_partitions_idle_ || !is_live_) return pass_watermark(partitions->newest(), delivery);
+    }
+    pass_watermark(wall_time(), delivery);
+  };
+  const Flight flight(graph());
+  if (deliver(*this, {}, push, again)) again();
+}
+
+}  // namespace penstock::detail

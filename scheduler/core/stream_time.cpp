@@ -1,0 +1,92 @@
+#include "scheduler/core/stream_time.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <vector>
+
+namespace penstock::scheduler {
+namespace {
+
+// Inputs with different max_delay are always some seconds apart.
+constexpr double kFarBehindSeconds = 60;
+
+bool makes_watermarks(const StreamNode& node) { return node.event_time && node.kind == "event_time"; }
+
+class Ancestors {
+ public:
+  explicit Ancestors(const StreamSnapshot& stream) {
+    for (const StreamNode& node : stream.nodes) nodes_.emplace(node.id, &node);
+    for (const StreamEdge& edge : stream.edges) upstreams_.emplace(edge.to, edge.from);
+  }
+
+  // Returns the nearest nodes before this one that fit.
+  template <class Fits>
+  std::vector<const StreamNode*> nearest(const StreamNode& last, Fits fits) const {
+    std::vector<const StreamNode*> found;
+    std::set<std::uint64_t> seen;
+    for (std::vector<std::uint64_t> next{last.id}; !next.empty();) {
+      const auto [begin, end] = upstreams_.equal_range(next.back());
+      next.pop_back();
+      for (auto edge = begin; edge != end; ++edge) {
+        const auto node = nodes_.find(edge->second);
+        if (node == nodes_.end() || !seen.insert(node->first).second) continue;
+        fits(*node->second) ? found.push_back(node->second) : next.push_back(node->first);
+      }
+    }
+    return found;
+  }
+
+  std::string name_of_input(const StreamNode& node) const {
+    const auto sources = nearest(node, [](const StreamNode& each) { return each.role == "source"; });
+    return node.name == node.kind && sources.size() == 1 ? sources.front()->name : node.name;
+  }
+
+ private:
+  std::map<std::uint64_t, const StreamNode*> nodes_;
+  std::multimap<std::uint64_t, std::uint64_t> upstreams_;
+};
+
+}  // namespace
+
+std::optional<StreamTime> event_time_of(const StreamSnapshot& stream) {
+  std::optional<StreamTime> all;
+  for (const StreamNode& node : stream.nodes) {
+    if (!node.event_time) continue;
+    if (!all) all = {.watermark = INT64_MAX, .clock = node.event_time->clock};
+    all->watermark = std::min(all->watermark, node.event_time->watermark);
+    all->open += node.event_time->open;
+    all->late += node.event_time->late;
+  }
+  return all;
+}
+
+std::optional<SlowInput> slow_input_of(const StreamSnapshot& stream) {
+  if (!stream.event_time) return std::nullopt;
+  const Ancestors ancestors(stream);
+  for (const StreamNode& node : stream.nodes) {
+    if (!node.event_time) continue;
+    if (makes_watermarks(node)) {
+      const StreamTime& time = *node.event_time;
+      const bool lacks_partition = !time.partition.empty() && !time.has_begun();
+      if (lacks_partition || (!time.partition.empty() && time.ahead_seconds >= kFarBehindSeconds))
+        return SlowInput{&node, ancestors.name_of_input(node), lacks_partition ? 0 : time.ahead_seconds};
+      continue;
+    }
+    const StreamNode* slowest = nullptr;
+    const StreamNode* fastest = nullptr;
+    for (const StreamNode* const input : ancestors.nearest(node, makes_watermarks)) {
+      const std::int64_t watermark = input->event_time->watermark;
+      if (input->event_time->has_ended()) continue;
+      if (slowest == nullptr || watermark < slowest->event_time->watermark) slowest = input;
+      if (fastest == nullptr || watermark > fastest->event_time->watermark) fastest = input;
+    }
+    if (slowest == fastest || slowest == nullptr) continue;
+    const double behind = fastest->event_time->watermark_seconds() - slowest->event_time->watermark_seconds();
+    if (behind >= kFarBehindSeconds)
+      return SlowInput{slowest, ancestors.name_of_input(*slowest), slowest->event_time->has_begun() ? behind : 0};
+  }
+  return std::nullopt;
+}
+
+}  // namespace penstock::scheduler

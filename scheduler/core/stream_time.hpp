@@ -1,0 +1,22 @@
+// The event time of a stream, from the figures of its nodes.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "scheduler/core/snapshot.hpp"
+
+namespace penstock::scheduler {
+
+// Has the smallest watermark and the sums. Returns nothing for a stream without event time.
+std::optional<StreamTime> event_time_of(const StreamSnapshot& stream);
+
+// An input that keeps the windows or joins after it waiting, although other elements come.
+struct SlowInput {
+  const StreamNode* node;  // its event_time()
+  std::string name;        // of that node, or else of its source
+  double seconds_behind;   // the fastest input; 0 if it has no watermark yet
+};
+std::optional<SlowInput> slow_input_of(const StreamSnapshot& stream);
+
+}  // namespace penstock::scheduler
