@@ -2,30 +2,28 @@
 //
 //   example_trips trips.csv totals.csv bad.jsonl
 //
-// The input needs the columns pickup, fare, tip and pickup_borough, and must be sorted by pickup. Ctrl-C stops the
+// The input needs the columns pickup, fare, tip and pickup_borough. The trips of one year may be in any order. Ctrl-C stops the
 // program after it has written the totals of all trips that it has read.
 #include <chrono>
 #include <iostream>
-#include <map>
+#include <penstock/event_time.hpp>
 #include <penstock/formats.hpp>
-#include <penstock/own_node.hpp>
 #include <penstock/penstock.hpp>
 #include <stdexcept>
 #include <string>
-#include <utility>
 
-using Minute = std::chrono::sys_time<std::chrono::minutes>;
+using namespace std::chrono_literals;
 
 struct Trip {
-  Minute pickup;
+  penstock::EventTime pickup;
   double fare = 0, tip = 0;
   std::string pickup_borough;
 };
 
 struct Total {
-  Minute minute;
+  penstock::EventTime minute;
   std::string borough;
-  int trips = 0;
+  std::size_t trips = 0;
   double income = 0;
 };
 
@@ -33,28 +31,6 @@ Total price(const Trip& trip) {
   if (trip.pickup_borough.empty()) throw std::invalid_argument("the trip has no borough");
   return {trip.pickup, trip.pickup_borough, 1, trip.fare + trip.tip};
 }
-
-// Emits the totals of a minute when the next minute begins, or when the stream ends.
-class PerMinute : public penstock::Operator<PerMinute, Total, Total> {
- public:
-  explicit PerMinute(penstock::NodeContext context) : Operator(std::move(context), "per_minute") {}
-
-  void receive(const Total& trip, penstock::Delivery& delivery) {
-    if (trip.minute < minute_) throw std::invalid_argument("the trips are not sorted by pickup");
-    if (std::exchange(minute_, trip.minute) != trip.minute) flush(delivery);
-    Total& total = totals_.try_emplace(trip.borough, Total{trip.minute, trip.borough}).first->second;
-    total.trips += trip.trips;
-    total.income += trip.income;
-  }
-
-  void flush(penstock::Delivery& delivery) {
-    for (const auto& [borough, total] : std::exchange(totals_, {})) push_down(total, delivery);
-  }
-
- private:
-  Minute minute_ = Minute::min();
-  std::map<std::string, Total> totals_;
-};
 
 int main(int argc, char** argv) {
   penstock::init();
@@ -66,7 +42,18 @@ int main(int argc, char** argv) {
   const auto aside = penstock::dead_letter_file(argv[3], {.truncate = true});
 
   const auto trips = penstock::from_csv<Trip>(argv[1]).named("trips").on_error(aside);
-  const auto priced = trips.scatter().map(price).gather().on_error(aside);
-  priced.handle(priced.attach<PerMinute>()).on_error(aside).pipe(penstock::to_csv(argv[2], {.truncate = true}));
+  trips.event_time(&Trip::pickup, {.max_delay = std::chrono::years(1), .max_ahead = 24h})
+      .on_error(aside)
+      .scatter()
+      .map(price)
+      .gather()
+      .on_error(aside)
+      .tumbling(1min)
+      .by(&Total::borough)
+      .aggregate_all(penstock::of_window.count(), penstock::of_window.sum(&Total::income))
+      .map([](const auto& window) {
+        return Total{window.start, window.key, std::get<0>(window.value), std::get<1>(window.value)};
+      })
+      .pipe(penstock::to_csv(argv[2], {.truncate = true}));
   return penstock::run(trips);
 }

@@ -10,7 +10,8 @@
 namespace penstock::detail {
 
 InputTimes* InputTimes::existing(const Upstreams& inlet) {
-  return inlet.passage_ && inlet.passage_->times ? &*inlet.passage_->times : nullptr;
+  Upstreams::Passage* const passage = inlet.passage_if_any();
+  return passage != nullptr && passage->times ? &*passage->times : nullptr;
 }
 
 InputTimes& InputTimes::of(Upstreams& inlet) {
@@ -55,7 +56,7 @@ std::optional<EventNanos> InputTimes::note(NodeBase& from, EventNanos watermark)
 void InputTimes::tell(NodeBase& node, Delivery& delivery) const {
   EventNanos smallest = kEndOfTime;
   for (const Upstreams* const input : inputs_) {
-    if (!input->end_has_arrived_ || input->open()) smallest = std::min(smallest, input->input_watermark());
+    if (!input->is_over()) smallest = std::min(smallest, input->input_watermark());
   }
   if (smallest == kUntimed) return;
   const Mark passed = Mark::watermark(node.on_watermark(smallest, delivery));

@@ -33,9 +33,12 @@ set(compile_fail_cases
   distributed_scatter
   distributed_sink
   distributed_sink_to_vector
+  distributed_tumbling
   distributed_union_type
   distributed_window
   distributed_zip_local
+  event_time_include
+  event_time_number
   filter_no_predicate
   flatten_no_range
   foreign_type

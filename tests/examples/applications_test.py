@@ -28,7 +28,8 @@ def trips(program, folder):
         borough, fare = rng.choice(["Bronx", "Queens", "=Manhattan"]), rng.randrange(400) / 4
         rows.append(f"23.03.2019 20:{second // 60:02}:{second % 60:02};1;{str(fare).replace('.', ',')};1;{borough}")
         expected[f"2019-03-23T20:{second // 60:02}:00Z", borough.replace("=", "'=")].append(fare + 1)
-    rows[500:500] = ["23.03.2019 20:08:17;1;free;0;Bronx", "23.03.2019 20:08:17;1;5;0;", "23.03.2019 19:00:00;1;5;0;Bronx"]
+    rows[2:] = rng.sample(rows[2:], k=len(rows) - 2)
+    rows[500:500] = ["23.03.2019 20:08:17;1;free;0;Bronx", "23.03.2019 20:08:17;1;5;0;", "23.03.2219 19:00:00;1;5;0;Bronx"]
     (folder / "in.csv").write_text("\r\n".join(rows))
     subprocess.run([program, "in.csv", "out.csv", "bad.jsonl"], cwd=folder, check=True, timeout=120)
     totals = {(row["minute"], row["borough"]): (int(row["trips"]), float(row["income"]))
@@ -36,8 +37,8 @@ def trips(program, folder):
     assert totals == {key: (len(fares), sum(fares)) for key, fares in expected.items()}, totals
     letters = {letter["node"]: letter["element"] for letter in lines_of(folder / "bad.jsonl")}
     assert letters == {"trips": rows[500],
-                       "gather": {"pickup": "2019-03-23T20:08:00Z", "fare": 5, "tip": 0, "pickup_borough": ""},
-                       "per_minute": {"minute": "2019-03-23T19:00:00Z", "borough": "Bronx", "trips": 1, "income": 5}}, letters
+                       "gather": {"pickup": "2019-03-23T20:08:17Z", "fare": 5, "tip": 0, "pickup_borough": ""},
+                       "event_time": {"pickup": "2219-03-23T19:00:00Z", "fare": 5, "tip": 0, "pickup_borough": "Bronx"}}, letters
 
 
 def images(program, folder):

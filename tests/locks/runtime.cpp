@@ -12,7 +12,9 @@
 #include "runtime/graph/node_meter.cpp"
 #include "runtime/graph/progress.cpp"
 #include "runtime/graph/shape.cpp"
+#include "runtime/graph/timing.cpp"
 #include "runtime/graph/waiter.cpp"
+#include "runtime/graph/watermarks.cpp"
 #include "runtime/log.cpp"
 #include "runtime/loop/loop.cpp"
 #include "runtime/loop/loop_domain.cpp"
@@ -22,6 +24,8 @@
 #include "runtime/tasks/module.cpp"
 #include "runtime/tasks/shared_values.cpp"
 #include "runtime/tasks/worker_object.cpp"
+#include "runtime/time/partitions.cpp"
+#include "runtime/time/timed_node.cpp"
 
 #if __has_include(<boost/asio.hpp>)  // only the connectors need Boost
 #include "runtime/connectors/net/loop_executor.cpp"

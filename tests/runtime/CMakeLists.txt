@@ -31,6 +31,12 @@ penstock_test(runtime_integration_test LABEL integration BUSY
   SOURCES foreign_loops_test.cpp fork_test.cpp from_process_test.cpp group_guard_test.cpp run_test.cpp strand_test.cpp
   LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)
 
+penstock_test(event_time_test LABEL unit
+  SOURCES event_time/as_of_test.cpp event_time/event_time_test.cpp event_time/interval_join_test.cpp
+          event_time/keyed_process_test.cpp event_time/programs_test.cpp event_time/watermarks_test.cpp
+          event_time/windows_test.cpp
+  LIBRARIES penstock_runtime)
+
 if(TARGET penstock::formats)
   penstock_test(formats_test LABEL unit
     SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/from_csv_test.cpp formats/json_test.cpp

@@ -14,6 +14,7 @@ target_compile_definitions(scheduler_test PRIVATE
 
 penstock_test(scheduler_server_test LABEL integration
   SOURCES driver_test.cpp local_dashboard_test.cpp program_store_test.cpp server_test.cpp strangers_test.cpp
+          ${PROJECT_SOURCE_DIR}/scheduler/cli/report.cpp
   LIBRARIES penstock_scheduler penstock_transport penstock::dashboard penstock::penstock)
 
 # Serves the dashboard with example data.

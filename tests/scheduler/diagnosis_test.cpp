@@ -39,6 +39,17 @@ TEST(Diagnosis, AStreamKeepsUp) {
   EXPECT_FALSE(verdict.is_held_up());
 }
 
+TEST(Diagnosis, APartitionHoldsTheWatermarkBack) {
+  StreamSnapshot stream = calm_stream();
+  stream.nodes[0].kind = "event_time";
+  stream.event_time = stream.nodes[0].event_time = {.watermark = 0, .partition = "t [1]", .ahead_seconds = 5};
+  EXPECT_EQ(diagnose(stream).state, State::kKeepsUp);
+  stream.nodes[0].event_time->ahead_seconds = 600;
+  EXPECT_THAT(
+      diagnose(stream).text,
+      HasSubstr("waits for the partition 't [1]' of 'check', which holds the watermark back: it is 10 min behind"));
+}
+
 TEST(Diagnosis, AStreamIsIdle) {
   StreamSnapshot stream = calm_stream();
   stream.in = stream.done = 0;

@@ -8,9 +8,11 @@
 #include <penstock/client.hpp>
 #include <penstock/dashboard.hpp>
 #include <penstock/error.hpp>
+#include <penstock/event_time.hpp>
 #include <thread>
 
 #include "penstock/runtime.hpp"
+#include "scheduler/cli/report.hpp"
 
 namespace penstock {
 namespace {
@@ -49,6 +51,38 @@ TEST(LocalDashboard, SaysWhichNodeIsTheBottleneck) {
   EXPECT_EQ(overview["streams"][0]["name"], "orders");
   EXPECT_TRUE(overview["is_local"]);
   EXPECT_THAT(get(dashboard.url(), "/"), ::testing::HasSubstr("<title>Penstock"));
+}
+
+TEST(LocalDashboard, ShowsEventTimeAndTheInputThatHoldsItBack) {
+  using ::testing::HasSubstr;
+  Stream<EventTime> trades, quotes;
+  trades.named("trades")
+      .event_time(std::identity())
+      .union_with(quotes.named("quotes").event_time(std::identity()))
+      .tumbling(1min)
+      .count()
+      .late()
+      .sink([](EventTime) {});
+  const Dashboard dashboard(trades, {.port = 0});
+  trades.emit(EventTime(10min));
+  for (const auto time : {2min, 0min}) quotes.emit(EventTime(time));
+  const auto end = std::chrono::steady_clock::now() + 60s;
+  json overview;
+  const auto is_shown = [&] {
+    return overview["streams"][0]["words"] == "waits for quotes" && overview["streams"][0]["event_time"]["late"] == 1;
+  };
+  do {
+    std::this_thread::sleep_for(50ms);
+    overview = json::parse(get(dashboard.url(), "/api/v2/overview"));
+  } while (!is_shown() && std::chrono::steady_clock::now() < end);
+  ASSERT_TRUE(is_shown()) << overview;
+  EXPECT_THAT(overview["streams"][0]["text"].get<std::string>(),
+              HasSubstr("'quotes', which holds the watermark back: it is 8 min behind"));
+  EXPECT_THAT(cli::streams(overview), ::testing::ContainsRegex("trades +1970-01-01T00:02:00Z +[0-9]+ h +2 +1"));
+  for (const char* series :
+       {"watermark_seconds.* 120\n", "watermark_behind_seconds", "open_windows.* 2\n", "late_total.* 1\n"}) {
+    EXPECT_THAT(get(dashboard.url(), "/metrics"), ::testing::ContainsRegex(std::string("\npenstock_stream_") + series));
+  }
 }
 
 TEST(LocalDashboard, KeepsItsStreamAlive) {

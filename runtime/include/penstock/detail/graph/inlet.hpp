@@ -21,7 +21,6 @@ namespace penstock::detail {
 class NodeBase;
 class OutletBase;
 class Upstreams;
-struct InputTimes;
 
 // An element of any type, with its operations.
 struct AnyElement {
@@ -46,6 +45,11 @@ class Upstreams {
   void arrive(Mark mark, Delivery& delivery);
   // The last watermark that has arrived. Call it on the node's thread.
   EventNanos input_watermark() const;
+  bool is_over() const { return end_has_arrived_ && !open(); }
+  // See runtime/graph/passage.hpp.
+  struct Passage;
+  Passage& passage();
+  Passage* passage_if_any() const { return passage_.get(); }
   // For a new node. Ends the stream, on the node's thread, if all upstreams had ended before they were connected.
   void end_if_all_had_ended();
   // The number of upstreams that had not ended when they were connected. Thread-safe.
@@ -108,9 +112,6 @@ class Upstreams {
 
  private:
   struct More;
-  struct Passage;
-  friend struct InputTimes;
-  Passage& passage();
   void pass_after_retries(Mark mark, Delivery& delivery);
   More& more() PENSTOCK_REQUIRES(shape_mutex());
 

@@ -1,0 +1,68 @@
+// Tests event_time() after from_kafka(). The value of a message is its time in seconds.
+#include "penstock/event_time.hpp"
+#include "tests/runtime/connectors/mock_kafka.hpp"
+
+namespace penstock {
+namespace {
+
+using namespace testing;  // NOLINT: for tests
+
+struct KafkaTime : KafkaCase {
+  void count(const Stream<KafkaMessage>& messages, const EventTimeOptions& time_options = {}) {
+    const auto counts = messages
+                            .map([this](const KafkaMessage& message) {
+                              ++read;
+                              return EventTime(1s * std::stoi(message.value));
+                            })
+                            .buffer(10)
+                            .event_time(std::identity(), time_options)
+                            .tumbling(100s)
+                            .count();
+    counts.sink([this](const WindowResult<std::size_t>& window) { seen.add(std::to_string(window.value)); });
+    counts.late().sink([this](EventTime) { seen.add("late"); });
+  }
+
+  // The second partition gets its messages when the first has been read.
+  void expect_no_late_element(const NodeHandle& source) {
+    kafka.fill("t", 0, 301);
+    source.start();
+    ASSERT_TRUE(eventually([&] { return read == 301; }));
+    kafka.fill("t", 1, 201);
+    ASSERT_TRUE(eventually([&] { return seen.size() >= 2; }));
+    EXPECT_TRUE(eventually([&] { return committed(0) == 200 && committed(1) == 200; }));
+    source.stop();
+    source.drain();
+    EXPECT_EQ(seen.values(), std::vector<std::string>(2, "200"));
+  }
+
+  std::atomic<int> read{0};
+};
+
+TEST_F(KafkaTime, WaitsForTheSlowestPartition) {
+  kafka.create("t", 2);
+  const auto source = from_kafka({"t"}, options());
+  count(source);
+  expect_no_late_element(source);
+}
+
+TEST_F(KafkaTime, WaitsForTheSlowestPartitionOfBatches) {
+  kafka.create("t", 2);
+  const auto source = from_kafka_batched({"t"}, options());
+  count(source.flatten());
+  expect_no_late_element(source);
+}
+
+TEST_F(KafkaTime, DoesNotWaitForAnIdlePartition) {
+  kafka.create("t", 2);
+  kafka.fill("t", 0, 201);
+  const auto source = from_kafka({"t"}, options());
+  count(source, {.idle_after = 100ms});
+  source.start();
+  ASSERT_TRUE(eventually([&] { return seen.size() >= 2; }));
+  source.stop();
+  source.drain();
+  EXPECT_EQ(seen.values(), std::vector<std::string>(2, "100"));
+}
+
+}  // namespace
+}  // namespace penstock

@@ -1,0 +1,32 @@
+// Tests interval_join().
+#include "tests/runtime/event_time/time_case.hpp"
+
+namespace penstock::testing {
+namespace {
+
+using IntervalJoin = TimeCase;
+
+TEST_F(IntervalJoin, PairsAtOnceAndWithTheLaterTime) {
+  const auto pairs = with_time(source).interval_join(with_time(other), -1s, 3s).by(&Event::key, &Event::key);
+  pairs.sink([this](const std::pair<Event, Event>& pair) {
+    lines.push_back(std::to_string(pair.first.second) + " " + std::to_string(pair.second.second));
+  });
+  note_sums(pairs.pluck<0>().tumbling(10s), lines);
+  after({{8}});
+  EXPECT_THAT(after(other, {{6}, {7}, {9, "b"}, {11}, {12}}), ElementsAre("8 7", "8 11"));
+  EXPECT_THAT(after({{13}}), ElementsAre("13 12", "0..10 a 1"));
+}
+
+TEST_F(IntervalJoin, ForgetsElementsThatNothingCanMatch) {
+  const auto left = with_time(source);
+  left.interval_join(with_time(other), 0s, 3s).by(&Event::key, &Event::key);
+  source.emit({1}, Token([this] { lines.emplace_back("released"); }));
+  after({{9}});
+  EXPECT_THAT(after(other, {{4, "b"}}), IsEmpty());
+  EXPECT_THAT(after(other, {{5, "b"}}), ElementsAre("released"));
+  EXPECT_THAT(error_of([&] { left.interval_join(left, 1s, 0s); }), HasSubstr("must not be above the upper bound"));
+  EXPECT_THAT(error_of([&] { left.interval_join(other, 0s, 1s); }), HasSubstr("have no event time"));
+}
+
+}  // namespace
+}  // namespace penstock::testing

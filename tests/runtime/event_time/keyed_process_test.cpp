@@ -1,0 +1,67 @@
+// Tests keyed_process().
+#include "tests/runtime/event_time/time_case.hpp"
+
+namespace penstock::testing {
+namespace {
+
+struct KeyedProcess : TimeCase {
+  using Context = KeyContext<std::string, std::string>;
+
+  // Emits an alert with the number of events when a key has been silent for 5 s.
+  auto alerts(const KeyedProcessOptions& options = {}) {
+    auto results = with_time(source, 2).keyed_process<std::string>(
+        &Event::key, 0,
+        [](int& count, const Event& event, Context& context) {
+          context.cancel_timers();
+          context.wake_at(context.time() + 5s * event.value);
+          ++count;
+        },
+        [](int& count, Context& context) {
+          context.emit(context.key() + " " + std::to_string(count) + " at " + seconds_of(context.time()) +
+                       (context.has_ended() ? " end" : ""));
+          context.forget();
+        },
+        options);
+    results.sink([this](const std::string& alert) { lines.push_back(alert); });
+    results.late().sink([this](const Event&) { lines.emplace_back("late"); });
+    return results;
+  }
+};
+
+TEST_F(KeyedProcess, GetsElementsAndTimersInTheOrderOfTheirTimes) {
+  alerts();
+  EXPECT_THAT(after({{2}, {1}, {8, "b"}}), IsEmpty());
+  EXPECT_THAT(after({{9, "b"}, {6}}), ElementsAre("a 2 at 7", "late"));
+  EXPECT_THAT(after({{100, "b"}}), ElementsAre("b 2 at 14"));
+  EXPECT_THAT(after_end(), ElementsAre("b 1 at 105 end"));
+}
+
+TEST_F(KeyedProcess, SendsFailedElementsToThePolicy) {
+  const Stream<Failure> errors;
+  errors.sink([this](const Failure& failure) {
+    lines.push_back(std::any_cast<Event>(failure.element).key + " " + failure.message());
+  });
+  auto results = alerts({.max_keys = 2}).on_error(ErrorPolicy::dead_letter(errors));
+  EXPECT_THAT(after({{0}, {0, "b", 0}, {0, "c"}, {3}}),
+              ElementsAre(HasSubstr("b wake_at(): the time 1970-01-01T00:00:00Z must be after"),
+                          HasSubstr("c 'keyed_process' already has 2 keys")));
+  EXPECT_THAT(error_of([&] { results.on_error(ErrorPolicy::retry(1)); }), HasSubstr("cannot retry"));
+}
+
+TEST_F(KeyedProcess, EndsAlthoughEachTimerSetsAnother) {
+  const auto tick = [](int&, Context& context) {
+    context.emit(seconds_of(context.time()));
+    context.wake_at(context.time() + 10s);
+  };
+  const auto ticks =
+      with_time(source)
+          .keyed_process<std::string>(
+              &Event::key, 0, [](int&, const Event&, Context& context) { context.wake_at(context.time() + 10s); }, tick)
+          .sink_to_vector();
+  after({{0}, {20}});
+  source.close();
+  EXPECT_THAT(ticks.values(), ElementsAre("10", "20", "30"));
+}
+
+}  // namespace
+}  // namespace penstock::testing
