@@ -36,7 +36,7 @@ GROUPS = {
     "Joins": "zip zip_latest combine_latest union_with",
     "Sources": "from_iterable from_coroutine from_periodic from_queue filenames",
     "Sinks": "sink sink_to_vector sink_to_textfile",
-    "Records": [], "Distributed": [], "Project": [], "Files": [],
+    "Event time": [], "Records": [], "Distributed": [], "Project": [], "Files": [],
 }
 CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "Queue", "token": "Token",
         "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
@@ -44,6 +44,9 @@ CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "
         "aggregates": "Aggregates", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
         "run": "run", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
         "codecs/nlohmann_json": "nlohmann::json"}
+EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, session", "event_time/as_of": None,
+              "event_time/interval_join": None, "event_time/keyed_process": None,
+              "event_time/window_result": "WindowResult", "event_time/options": "Options for event time"}
 RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": None, "formats/from_jsonl": None,
            "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
            "formats/times": "Dates and times", "formats/column": "Column", "formats/record_error": "RecordError"}
@@ -52,7 +55,7 @@ DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "Sc
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
 PROJECT = {"README.md": "README", "docs/installing.md": "Installing", "docs/upgrading.md": "Upgrading",
            "docs/benchmarks.md": "Benchmarks",
-           "docs/differences.md": "Differences from streamz",
+           "docs/differences.md": "Differences from other libraries",
            "docs/compile-errors.md": "Compiler errors",
            "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing", "CHANGELOG.md": "Changelog",
            "docs/README.md": "About these pages"}
@@ -107,6 +110,8 @@ class Site:
         for path in sorted(found, key=lambda p: order.get(p.stem, len(order))):
             group = by_name.get(path.stem) or self.group_of(path)
             self.add(path.relative_to(ROOT), group)
+        for name, title in EVENT_TIME.items():
+            self.add(RUNTIME / f"{name}.hpp", "Event time", title)
         for name, title in RECORDS.items():
             self.add(FORMATS / f"{name}.hpp", "Records", title)
         for name, title in DISTRIBUTED.items():

@@ -359,13 +359,14 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
         if (!ready_.empty()) {
           element = std::move(ready_.front());
           ready_.pop_front();
+        } else if (watermark_ && open_.empty() &&
+                   (waiting_.empty() || (waiting_.size() == 1 && waiting_.front().mark))) {
+          next.mark = Mark::watermark(*std::exchange(watermark_, std::nullopt));
         } else if (which == Which::kAll && may_pass()) {
           next = take_waiting();
           has_emit = true;
           if (!next.mark) element = let_in(std::move(next.bytes), std::move(next.origin), next.delivery);
           if (element && !ready_.empty()) make_ready(*std::exchange(element, std::nullopt));
-        } else if (watermark_ && open_.empty() && waiting_.empty()) {
-          next.mark = Mark::watermark(*std::exchange(watermark_, std::nullopt));
         } else {
           passer_ = {};
           landed = flight_if_over();

@@ -21,6 +21,11 @@ Delivery Delivery::hold() {
   return held;
 }
 
+std::weak_ptr<void> Delivery::watch() {
+  if (!state_->watched) state_->watched = std::make_shared<char>();
+  return state_->watched;
+}
+
 void Delivery::fail(std::exception_ptr error) {
   if (state_ == nullptr) state_ = new State;
   const MutexLock lock(state_->mutex);

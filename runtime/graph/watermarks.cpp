@@ -55,10 +55,13 @@ std::optional<EventNanos> InputTimes::note(NodeBase& from, EventNanos watermark)
 
 void InputTimes::tell(NodeBase& node, Delivery& delivery) const {
   EventNanos smallest = kEndOfTime;
+  bool any_counts = false;  // otherwise an input without times may still cause output
   for (const Upstreams* const input : inputs_) {
-    if (!input->is_over()) smallest = std::min(smallest, input->input_watermark());
+    if (input->is_over()) continue;
+    any_counts = true;
+    smallest = std::min(smallest, input->input_watermark());
   }
-  if (smallest == kUntimed) return;
+  if (smallest == kUntimed || !any_counts) return;
   const Mark passed = Mark::watermark(node.on_watermark(smallest, delivery));
   if (passed.time == kUntimed) return;
   outlet_ != nullptr ? outlet_->downstreams().pass(passed, delivery, *outlet_) : node.pass_down(passed, delivery);

@@ -48,6 +48,19 @@ class Lookout {
   Loop::Timer timer_;
 };
 
+// Letting the loop run other work costs a system call, which takes as long as several short elements.
+class Turn {
+ public:
+  explicit Turn(const Loop& loop) : loop_(&loop), end_(loop.now() + kLength) {}
+  bool is_over() const { return loop_->has_virtual_time() || loop_->now() >= end_; }
+
+ private:
+  static constexpr Duration kLength = std::chrono::microseconds{100};
+
+  const Loop* loop_;
+  TimePoint end_;
+};
+
 bool is_byte_stream(const FileSetup& setup) {
   return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
 }
@@ -201,6 +214,7 @@ asio::awaitable<void> FileSource::run_body() { return input_->emit(*this); }
 
 // It suspends only if the stream makes it wait. A stop loses no element, because it ends before it takes the next one.
 asio::awaitable<void> FileSource::emit_all(Next next) {
+  Turn turn(*loop());
   for (;;) {
     std::exception_ptr error;
     std::any record;
@@ -219,7 +233,10 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
     begin_emit();
     Delivery delivery;
     guarded(*this, delivery, [&] { error ? give_up(error, std::move(record), delivery) : push_element(delivery); });
-    if (!has_settled(delivery)) co_await settle(std::move(delivery));
+    if (!has_settled(delivery) && (!delivery.immediate_success() || turn.is_over())) {
+      co_await settle(std::move(delivery));
+      turn = Turn(*loop());
+    }
     end_emit();
     if (is_cancelled()) throw_aborted();
   }

@@ -33,10 +33,9 @@ void require_times(const char* kind, NodeBase& upstream, std::initializer_list<N
 }
 
 void refuse_untimed(const NodeBase& node) {
-  throw Error(
-      "'" + node.name() +
-      "' has got an element without an event time. Call emit() before event_time(), and make custom nodes store "
-      "delivery.stamp() with their elements");
+  throw Error("'" + node.name() +
+              "' has got an element without an event time. Call emit() before event_time(), drop empty batches, and "
+              "make custom nodes store delivery.stamp() with their elements");
 }
 
 void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit) {

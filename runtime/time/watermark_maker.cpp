@@ -14,6 +14,7 @@ namespace {
 
 constexpr Duration kSuspiciouslyAhead = std::chrono::hours{24};
 constexpr Duration kIdleStep = std::chrono::milliseconds{100};
+constexpr Duration kStall = std::chrono::seconds{1};
 
 const EventTimeOptions& checked_options(const EventTimeOptions& options) {
   options.max_delay.not_negative("event_time(): max_delay");
@@ -79,19 +80,18 @@ void WatermarkMaker::check_ahead(EventNanos time) {
 }
 
 void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
-  if (options_.idle_after) {
-    if (time >= newest_) is_live_ = time_plus(time, options_.max_delay.count()) >= wall_time();
-    last_arrival_ = loop()->now();
-    are_partitions_idle_ = false;
-    if (!std::exchange(is_watching_, true)) {
-      next_partition_check_ = last_arrival_ + *options_.idle_after;
-      wake_after(*options_.idle_after);
-    }
-  }
+  if (options_.idle_after && time >= newest_) is_live_ = time_plus(time, options_.max_delay.count()) >= wall_time();
   newest_ = std::max(newest_, time);
   PartitionTimes* const partitions = partitions_;
   if (partitions != nullptr) partitions->note(delivery.partition(), time);
+  if (partitions != nullptr && delivery.partition() == 0 && !std::exchange(has_warned_of_partitions_, true)) {
+    log(LogLevel::kWarning, "stream",
+        "'" + name() +
+            "' cannot tell the partition of an element, so slow partitions may become late. Put event_time() before "
+            "partition(), timed_window() and union_with()");
+  }
   pass_watermark(partitions != nullptr ? partitions->newest() : newest_, delivery);
+  if (options_.idle_after) note_arrival(delivery);
 }
 
 void WatermarkMaker::pass_watermark(EventNanos newest, Delivery& delivery) {
@@ -110,20 +110,41 @@ void WatermarkMaker::ended() {
 
 // ---- idle sources
 
-void WatermarkMaker::wake_after(Duration time) {
+void WatermarkMaker::note_arrival(Delivery& delivery) {
+  silent_since_ = last_arrival_ = loop()->now();
+  are_partitions_idle_ = false;
+  if (!delivery.immediate()) waiting_ = delivery.watch();
+  if (std::exchange(is_watching_, true)) return;
+  next_partition_check_ = last_arrival_ + *options_.idle_after;
+  look_later();
+}
+
+void WatermarkMaker::look_later() {
   if (watermark_ == kEndOfTime) return;
-  timer_ = loop()->call_at(loop()->now() + time, while_alive(method<&WatermarkMaker::look_for_silence>(this)));
+  next_look_ = loop()->now() + std::min<Duration>(*options_.idle_after, kIdleStep);
+  timer_ = loop()->call_at(next_look_, while_alive(method<&WatermarkMaker::look_for_silence>(this)));
+}
+
+// A source is not silent while back-pressure or a blocked loop keeps it from emitting.
+void WatermarkMaker::note_stall(TimePoint now) {
+  const bool was_blocked = now - next_look_ > kStall;
+  if (was_blocked || waiting_) silent_since_ = now;
+  if (was_blocked || (waiting_ && now - last_arrival_ > kStall)) {
+    next_partition_check_ = now + *options_.idle_after;
+    are_partitions_idle_ = false;
+  }
+  if (waiting_ && waiting_->expired()) waiting_.reset();
 }
 
 void WatermarkMaker::look_for_silence() {
   const TimePoint now = loop()->now();
-  const Duration until_idle = last_arrival_ + *options_.idle_after - now;
-  if (partitions_ == nullptr && until_idle > Duration::zero()) return wake_after(until_idle);
+  note_stall(now);
   if (partitions_ == nullptr && !is_live_) {
     is_watching_ = false;
     return;
   }
-  const auto again = [this] { wake_after(std::min<Duration>(*options_.idle_after, kIdleStep)); };
+  if (partitions_ == nullptr && now - silent_since_ < *options_.idle_after) return look_later();
+  const auto again = [this] { look_later(); };
   const auto push = [&](Delivery& delivery) {
     if (PartitionTimes* const partitions = partitions_) {
       if (now >= next_partition_check_) {

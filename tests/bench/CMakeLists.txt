@@ -13,6 +13,8 @@ if(TARGET penstock_formats)
   find_package(simdjson REQUIRED)
   penstock_program(records_bench records_bench.cpp)
   target_link_libraries(records_bench PRIVATE penstock::formats simdjson::simdjson)
+  penstock_program(event_time_bench event_time/job.cpp)
+  target_link_libraries(event_time_bench PRIVATE penstock::formats simdjson::simdjson)
 endif()
 
 penstock_program(idle_bench idle_bench.cpp)

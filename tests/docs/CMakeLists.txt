@@ -14,7 +14,7 @@ set_tests_properties(docs PROPERTIES LABELS unit)
 set(pages 1-streams 2-time-and-back-pressure 3-windows 4-errors-and-drain 5-metadata-and-commits
           6-testing-with-virtual-time 7-your-own-node 8-loops 10-distributed-streams
           11-futures-and-the-client 12-recipes 13-long-running-programs 14-images-and-arrays 15-dashboard
-          16-more-machines 18-models-and-batches)
+          16-more-machines 18-models-and-batches 20-event-time)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)
@@ -48,7 +48,7 @@ penstock_sanitized_test(docs_snippets)
 add_dependencies(unit_tests docs_snippets)
 
 # Compiled but not linked, because the examples use functions that are only declared.
-add_library(docs_examples OBJECT header_examples.cpp node_examples.cpp client_examples.cpp)
+add_library(docs_examples OBJECT header_examples.cpp node_examples.cpp client_examples.cpp time_examples.cpp)
 if(connectors)
   target_sources(docs_examples PRIVATE connector_examples.cpp)
 endif()

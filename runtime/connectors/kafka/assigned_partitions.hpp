@@ -15,14 +15,25 @@ namespace penstock::kafka {
 class AssignedPartitions {
  public:
   explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list)
-      : list_(list->is_wanted() ? list : nullptr) {}
+      : list_(list->is_wanted() ? list : nullptr) {
+    await_assignment();
+  }
   ~AssignedPartitions() {
+    assignment_done();
     for (const auto& [key, partition] : all_) list_->remove(partition.id);
   }
   AssignedPartitions(const AssignedPartitions&) = delete;
   AssignedPartitions& operator=(const AssignedPartitions&) = delete;
 
   bool is_wanted() const { return list_ != nullptr; }
+
+  // In between, a placeholder keeps other sources from moving the watermark.
+  void await_assignment() {
+    if (list_ && placeholder_ == 0) placeholder_ = list_->add("not assigned yet");
+  }
+  void assignment_done() {
+    if (placeholder_ != 0) list_->remove(std::exchange(placeholder_, 0));
+  }
 
   void assign(const std::string& topic, std::int32_t number) {
     if (list_ && !all_.contains({number, topic}))
@@ -48,6 +59,7 @@ class AssignedPartitions {
   };
 
   const std::shared_ptr<detail::Partitions> list_;
+  std::uint64_t placeholder_ = 0;
   std::map<std::pair<std::int32_t, std::string>, Assigned> all_;
 };
 

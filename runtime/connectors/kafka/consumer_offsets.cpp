@@ -112,7 +112,9 @@ void Consumer::rebalance(rd_kafka_event_t* event) {
   const auto* partitions = rd_kafka_event_topic_partition_list(event);
   if (rd_kafka_event_error(event) == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
     assign(partitions);
+    assigned_.assignment_done();
   } else {
+    if (!is_cooperative()) assigned_.await_assignment();
     revoke(partitions);
   }
 }

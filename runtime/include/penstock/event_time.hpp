@@ -10,13 +10,18 @@
 // the resolution, and follows the element that has advanced it. So results depend on the data, and not on the speed of the
 // machine. event_time() itself passes all elements on, and replaces the times and watermarks of an earlier event_time().
 //
+// There are two exceptions. With idle_after, the clock decides what is late. And where several streams or partitions meet, an element
+// that exceeds its max_delay may be late in one run and not in another.
+//
 // After from_kafka(), each partition has its own watermark, and the smallest one counts. Add the node before you start the
 // source.
+// Put it before partition() and timed_window(), because their vectors mix partitions.
 //
 // Without new elements, the watermark stands still and the last windows stay open. With options.idle_after, it follows the
 // clock minus max_delay after that much silence, in steps of 100 ms. This happens only if the newest element was at most
 // max_delay old when it arrived, so never for old data. A Kafka partition stops counting if it is read to its end and has been
 // silent for between one and two times idle_after.
+// Time in which back-pressure or a blocked loop holds the source up does not count as silence.
 //
 // Parameters:
 // - time_of: a function of the element or a pointer to a member. It returns a time point of std::chrono::system_clock.

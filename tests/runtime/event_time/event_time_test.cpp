@@ -36,6 +36,14 @@ TEST_F(EventTimes, FollowTheClockWhileALiveSourceIsIdle) {
   loop.run();  // no timer is left
 }
 
+TEST_F(EventTimes, DoNotTakeBackPressureForSilence) {
+  const auto timed = source.event_time(&Event::time, {.max_delay = 2s, .idle_after = 30s});
+  note_sums(timed.tumbling(10s), lines);
+  timed.sink([this](const Event& event) { return pass_time(loop, event.second == 0 ? 40s : 0s); });
+  EXPECT_THAT(after({{0}, {1}}), IsEmpty());
+  EXPECT_THAT(after_end(), ElementsAre("0..10 a 2"));
+}
+
 TEST_F(EventTimes, OfOldDataNeverFollowTheClock) {
   note_sums(source.event_time(&Event::time, {.max_delay = 2s, .idle_after = 30s}).tumbling(10s), lines);
   loop.advance(3s);

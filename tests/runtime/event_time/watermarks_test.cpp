@@ -71,6 +71,14 @@ TEST_F(Watermarks, GiveTheTuplesOfCombineLatestTheTimeOfTheirCause) {
   EXPECT_THAT(after(other, {{1}, {15}}), ElementsAre("0..10 a 1"));
 }
 
+TEST_F(Watermarks, StayWhenOnlyAnInputWithoutTimesIsLeft) {
+  note_sums(with_time(source).combine_latest(other).map(first_of).tumbling(10s), lines);
+  after({{5}});
+  EXPECT_THAT(after_end(), IsEmpty());
+  EXPECT_THAT(after(other, {{0}, {0}}), IsEmpty());
+  EXPECT_THAT(after_end(other), ElementsAre("0..10 a 2"));
+}
+
 TEST_F(Watermarks, DoNotMakeABatchLate) {
   const auto timed = with_time(source).filter([](const Event& event) { return event.value == 1; });
   const auto collected = timed.collect();

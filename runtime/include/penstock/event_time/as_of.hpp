@@ -1,8 +1,8 @@
 // a.as_of(b, tolerance).by(key_a, key_b): pairs each element of a with the latest element of b at its event time.
 //
-//   a    ----3-------6-----|      the times
-//   b    -1-----2--5----8--|
-//   out  ------------[3,2]-[6,5]|
+//   a    ---3-----6--------|      the times
+//   b    -1---2-5-------8--|
+//   out  ---------[3,2]----[6,5]|
 //
 // It emits a std::pair<A, std::optional<B>>. The right element has the same key, and the greatest time that is not after the
 // left time. Of equal times, the last to arrive counts. The optional is empty if there is no such element within the tolerance.

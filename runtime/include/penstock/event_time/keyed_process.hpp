@@ -1,7 +1,7 @@
 // s.keyed_process<Out>(key, start, on_element, on_timer): runs your functions with a state and timers for each key.
 //
 //   in   -1--2-------9--|      the times of one key
-//   out  ------------7--[14]|      an alert 5 after the last element
+//   out  ------------7--|      an alert when it has been silent for 5
 //
 // Use it for rules that windows and joins cannot express, such as "alert if a sensor is silent for five minutes".
 //

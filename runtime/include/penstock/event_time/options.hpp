@@ -22,7 +22,8 @@ struct EventTimeOptions {
   Interval resolution = std::chrono::milliseconds{1};
   // An element fails if its time is further ahead of the clock. Default: unlimited.
   std::optional<Interval> max_ahead = {};
-  // An element fails if its time is further ahead of the newest element. For old data. Default: unlimited.
+  // An element fails if its time is further ahead of the newest element. For old data. It must exceed the longest real gap, or all
+  // elements after that gap fail. Default: unlimited.
   std::optional<Interval> max_jump = {};
 };
 

@@ -1,7 +1,7 @@
 // s.tumbling(size), s.hopping(size, step), s.session(gap): compute aggregates of windows in event time.
 //
-//   in   -1--3--2--5--4--7--|      the times; event_time() has a max_delay of 2
-//   out  ----------------3--[3]|      tumbling(4).count(): the times 0 to 3, then 4 to 7
+//   in   -1--3--5--2--6--|      the times; event_time() has a max_delay of 2
+//   out  -------------3--2|      tumbling(4).count(): the times 0 to 3, then 4 to 7
 //
 // - tumbling(size): each element is in one window.
 // - hopping(size, step): a window starts at every step, so an element can be in several. If the step is larger than the

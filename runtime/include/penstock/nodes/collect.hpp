@@ -58,6 +58,7 @@ class CollectNode : public Operator<CollectNode<T>, T, std::vector<T>> {
  private:
   void flush_now(Delivery& delivery) {
     Batch<T> batch = elements_.take();
+    if (batch.elements.empty()) batch.stamp.time = this->input_watermark();
     const WithStamp all(delivery, std::move(batch.stamp));
     this->push_down(std::move(batch.elements), delivery);
     this->release_watermark(delivery);

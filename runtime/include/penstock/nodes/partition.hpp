@@ -11,6 +11,8 @@
 // The end of the stream emits the remaining elements, the oldest vector first. Without a timeout, drain() does not wait
 // for incomplete vectors. Each vector carries the tokens (token.hpp) of all its elements.
 //
+// An incomplete vector holds the watermark (event_time.hpp) back. So set a timeout if a key can be rare.
+//
 // Parameters:
 // - n: the number of elements in each vector. At least 1.
 // - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <. The node uses no

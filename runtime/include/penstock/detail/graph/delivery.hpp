@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <exception>
+#include <memory>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -62,6 +63,9 @@ class Delivery {
     return state_ != nullptr ? static_cast<const void*>(state_) : static_cast<const void*>(this);
   }
 
+  // The result expires when the emit() is complete. Requires !immediate(). Call it only on the graph's loop.
+  std::weak_ptr<void> watch();
+
   // Whether the delivery is complete: no node has ever held it, and no round is left.
   bool immediate() const {
     return state_ == nullptr || (!state_->held.load(std::memory_order_relaxed) && !state_->rounds);
@@ -113,6 +117,7 @@ class Delivery {
     Mutex mutex;
     std::exception_ptr error PENSTOCK_GUARDED_BY(mutex);
     Done done;
+    std::shared_ptr<void> watched;
     Owned<Rounds> rounds;  // used on the emitting thread only; usually null
   };
 

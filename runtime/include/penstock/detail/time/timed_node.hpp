@@ -1,4 +1,4 @@
-// What windows, joins and keyed_process() share: checks, figures, late elements, and the handle of their results.
+// Common parts of windows, joins and keyed_process(): checks, figures, late elements, and the handle of their results.
 #pragma once
 
 #include <atomic>

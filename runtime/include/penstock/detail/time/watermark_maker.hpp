@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/time/nanos.hpp"
@@ -41,7 +42,9 @@ class WatermarkMaker : public NodeBase {
   void advance(EventNanos time, Delivery& delivery);
   void pass_watermark(EventNanos newest, Delivery& delivery);
   EventNanos wall_time() const;
-  void wake_after(Duration time);
+  void note_arrival(Delivery& delivery);
+  void look_later();
+  void note_stall(TimePoint now);
   void look_for_silence();
 
   const EventTimeOptions options_;
@@ -52,12 +55,16 @@ class WatermarkMaker : public NodeBase {
   std::unique_ptr<PartitionTimes> own_partitions_;
   std::atomic<PartitionTimes*> partitions_{nullptr};  // elements may pass while it is set
   bool has_warned_ = false;
+  bool has_warned_of_partitions_ = false;
 
   // With idle_after:
   bool is_live_ = false;  // the newest element was recent when it arrived
   bool is_watching_ = false;
   bool are_partitions_idle_ = false;
+  std::optional<std::weak_ptr<void>> waiting_;  // the last emit(), if it had to wait
   TimePoint last_arrival_;
+  TimePoint silent_since_;
+  TimePoint next_look_;
   TimePoint next_partition_check_;
   Loop::Timer timer_;
 };
