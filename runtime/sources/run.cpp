@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <csignal>
 #include <string>
+#include <unordered_set>
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
@@ -34,6 +35,7 @@ class Runner {
     }
     if (sources_.empty())
       throw Error("run() needs a source, such as from_textfile(): '" + all[0].name() + "' has none");
+    add_other_inputs();
     for (const Start& source : sources_) {
       if (const Loop* const loop = source.node->loop(); loop != nullptr && loop->on_loop_thread()) {
         throw LoopError(
@@ -66,6 +68,25 @@ class Runner {
     NodePtr node;
     SourceControl* control;  // null for a Stream
   };
+
+  // A join would wait in vain for an input whose source nobody starts.
+  void add_other_inputs() {
+    std::vector<NodeHandle> all;
+    std::unordered_set<const NodeBase*> seen;
+    const auto add = [&](const NodeHandle& node) {
+      if (seen.insert(node.node_).second) all.push_back(node);
+    };
+    for (const Start& source : sources_) add(source.handle);
+    for (std::size_t i = 0; i < all.size(); ++i) std::ranges::for_each(all[i].downstreams(), add);
+    const std::size_t downstream = all.size();
+    for (std::size_t i = 0; i < all.size(); ++i) std::ranges::for_each(all[i].upstreams(), add);
+    for (std::size_t i = downstream; i < all.size(); ++i) {
+      NodePtr node = all[i].pin();
+      auto* const control = dynamic_cast<SourceControl*>(node.get());
+      if (control != nullptr && !control->is_running() && !node->life()->refuses())
+        sources_.push_back({all[i], std::move(node), control});
+    }
+  }
 
   static OutletBase& outlet_of(const Start& start) { return dynamic_cast<OutletBase&>(*start.node); }
   static bool is_cut_short(const Start& source) {

@@ -61,7 +61,8 @@ void WatermarkMaker::check_ahead(EventNanos time) {
     limit = std::min(limit, time_plus(base, most.count()));
     if (time <= limit) return;
     throw Error("event_time(): the time " + text_of_time(time) + " is more than " + option + " ahead of " + base_name +
-                ", " + text_of_time(base));
+                ", " + text_of_time(base) + ". If this time is right, raise " + option + ", which is " +
+                std::to_string(most / std::chrono::seconds{1}) + " s");
   };
   if (options_.max_ahead) require(wall_time(), *options_.max_ahead, "max_ahead", "the clock");
   if (options_.max_jump) {
@@ -140,7 +141,14 @@ void WatermarkMaker::look_for_silence() {
   const TimePoint now = loop()->now();
   note_stall(now);
   if (partitions_ == nullptr && !is_live_) {
+    if (now - silent_since_ < *options_.idle_after) return look_later();
     is_watching_ = false;
+    const bool seems_live = time_plus(newest_, 2 * options_.idle_after->count() + kStall.count()) >= wall_time();
+    if (seems_live && !std::exchange(has_warned_of_age_, true)) {
+      log(LogLevel::kWarning, "stream",
+          "idle_after of '" + name() +
+              "' has no effect, because the newest element was older than max_delay when it arrived. Raise max_delay");
+    }
     return;
   }
   if (partitions_ == nullptr && now - silent_since_ < *options_.idle_after) return look_later();

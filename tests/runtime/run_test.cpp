@@ -37,6 +37,13 @@ TEST_F(RunTest, ReturnsZeroWhenAllSourcesHaveEnded) {
   EXPECT_THAT(batches.values(), ElementsAre(ElementsAre(1)));
 }
 
+TEST_F(RunTest, AlsoStartsTheOtherInputOfAJoin) {
+  const auto lines = from_textfile(folder / "in");
+  auto numbers = lines.zip(from_iterable({1, 2, 3})).pluck<1>().sink_to_vector();
+  EXPECT_EQ(run(lines), 0);
+  EXPECT_THAT(numbers.values(), ElementsAre(1, 2, 3));
+}
+
 TEST_F(RunTest, DeliversEverythingAfterASignalAndRestoresTheHandlers) {
   for (const int signal : {SIGINT, SIGTERM}) {
     const auto before = std::signal(signal, SIG_IGN);

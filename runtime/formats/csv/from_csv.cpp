@@ -291,7 +291,7 @@ class CsvParser final : public FileParser {
       mistake = columns_->read(row_, record);
     }
     if (mistake && !columns_->is_header(row_)) {
-      if (mistake->is_ambiguous && !std::exchange(has_warned_, true)) warn("rows fail, because " + mistake->why);
+      if (mistake->is_ambiguous && !std::exchange(has_warned_, true)) warn("rows fail: " + mistake->why);
       fail_row(*mistake);
     }
     consume_row();

@@ -23,13 +23,14 @@ struct KafkaTime : KafkaCase {
   }
 
   // The second partition gets its messages when the first has been read.
-  void expect_no_late_element(const NodeHandle& source) {
+  void expect_no_late_element(const NodeHandle& source, bool is_batched) {
     kafka.fill("t", 0, 301);
     source.start();
     ASSERT_TRUE(eventually([&] { return read == 301; }));
     kafka.fill("t", 1, 201);
     ASSERT_TRUE(eventually([&] { return seen.size() >= 2; }));
-    EXPECT_TRUE(eventually([&] { return committed(0) == 200 && committed(1) == 200; }));
+    const auto is_committed = [&] { return committed(0) == 200 && committed(1) == 200; };
+    EXPECT_TRUE(is_batched || eventually(is_committed));  // a batch waits for the windows of all of its messages
     source.stop();
     source.drain();
     EXPECT_EQ(seen.values(), std::vector<std::string>(2, "200"));
@@ -42,14 +43,14 @@ TEST_F(KafkaTime, WaitsForTheSlowestPartition) {
   kafka.create("t", 2);
   const auto source = from_kafka({"t"}, options());
   count(source);
-  expect_no_late_element(source);
+  expect_no_late_element(source, false);
 }
 
 TEST_F(KafkaTime, WaitsForTheSlowestPartitionOfBatches) {
   kafka.create("t", 2);
   const auto source = from_kafka_batched({"t"}, options());
   count(source.flatten());
-  expect_no_late_element(source);
+  expect_no_late_element(source, true);
 }
 
 TEST_F(KafkaTime, DoesNotWaitForAnIdlePartition) {

@@ -49,6 +49,7 @@ TEST_F(EventTimes, OfOldDataNeverFollowTheClock) {
   loop.advance(3s);
   after({{0}});
   EXPECT_THAT(after_time(1h), IsEmpty());
+  EXPECT_THAT(logged, ElementsAre(HasSubstr("has no effect, because the newest element was older than max_delay")));
 }
 
 }  // namespace

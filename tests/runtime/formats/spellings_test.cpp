@@ -52,7 +52,7 @@ TEST_F(Spellings, OfAmbiguousNumbersAreDecidedByTheFileOrAnOption) {
   const auto ambiguous =
       HasSubstr("is ambiguous, because it may be a fraction or have a thousands separator. Set the option decimal");
   EXPECT_THAT(real({"1,234", "7"}), ambiguous);
-  EXPECT_THAT(logged, HasSubstr("rows fail, because '1,234' is ambiguous"));
+  EXPECT_THAT(logged, HasSubstr("rows fail: '1,234' is ambiguous"));
   EXPECT_THAT(real({"1,234", "0.5", "0,5"}), ambiguous);
   EXPECT_THAT(first_of<double>({"1.234"}, {}, ';'), ambiguous);
   EXPECT_THAT(whole({"1.000"}), ambiguous);

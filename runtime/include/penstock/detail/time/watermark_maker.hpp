@@ -56,6 +56,7 @@ class WatermarkMaker : public NodeBase {
   std::atomic<PartitionTimes*> partitions_{nullptr};  // elements may pass while it is set
   bool has_warned_ = false;
   bool has_warned_of_partitions_ = false;
+  bool has_warned_of_age_ = false;
 
   // With idle_after:
   bool is_live_ = false;  // the newest element was recent when it arrived
