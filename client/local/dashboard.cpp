@@ -34,6 +34,11 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.shown.failed = node.figures.failed;
     made.shown.run_times.assign(node.figures.run_times.begin(), node.figures.run_times.end());
     for (const auto& error : node.figures.errors) made.shown.errors.push_back({error.at, error.type, error.text});
+    if (const auto& time = node.time) {
+      const std::chrono::nanoseconds clock = std::chrono::system_clock::now().time_since_epoch();
+      made.shown.event_time = {time->watermark, clock.count(),   time->open,
+                               time->late,      time->partition, static_cast<double>(time->ahead_ns) / 1e9};
+    }
     made.taken = node.figures.taken;
     made.emitted = node.figures.emitted;
     made.busy = scheduler::Duration{static_cast<std::int64_t>(node.figures.busy_ns)};

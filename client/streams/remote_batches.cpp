@@ -13,9 +13,9 @@ constexpr int kBatchedInARow = 1024;
 
 }  // namespace
 
-RemoteBatchNode::RemoteBatchNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
-                                 TaskOptions task_options, const BatchOptions& options)
-    : Operator(std::move(context), "map_batches"),
+RemoteBatchNode::RemoteBatchNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate,
+                                 Stage stage, TaskOptions task_options, const BatchOptions& options)
+    : Operator(context, "map_batches"),
       port_(std::move(port)),
       gate_(std::move(gate)),
       options_(options),

@@ -19,7 +19,7 @@ namespace penstock::detail {
 // each with a cell for its result. They keep their tickets, and so their slots, tokens and dead letters.
 class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteElement> {
  public:
-  RemoteBatchNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
+  RemoteBatchNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
                   TaskOptions task_options, const BatchOptions& options);
   ~RemoteBatchNode() override;
 

@@ -52,8 +52,8 @@ struct SharedLetters {
 
 class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
  public:
-  DeadLetterSink(NodeContext context, std::shared_ptr<SharedLetters> letters)
-      : Operator(std::move(context), "to_dead_letter_file"), letters_(std::move(letters)) {}
+  DeadLetterSink(const NodeContext& context, std::shared_ptr<SharedLetters> letters)
+      : Operator(context, "to_dead_letter_file"), letters_(std::move(letters)) {}
 
   void receive(const Failure& failure, Delivery& delivery) {
     const MutexLock lock(letters_->mutex);

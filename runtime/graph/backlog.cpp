@@ -14,8 +14,10 @@ struct Backlog::Marks {
     Delivery delivery;
     std::uint64_t turn;  // the value of `left` at which the elements before it have left
   };
+  explicit Marks(NodeBase& owner) : node(owner) {}
+
   NodeBase& node;
-  std::deque<Waiting> waiting = {};
+  std::deque<Waiting> waiting;
   std::uint64_t left = 0;
 };
 
@@ -52,7 +54,7 @@ void Backlog::pass(NodeBase& node, Mark mark, Delivery& delivery) {
 }
 
 void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
-  if (!marks_) marks_.reset(new Marks{node});
+  if (!marks_) marks_.reset(new Marks(node));
   auto& waiting = marks_->waiting;
   const std::uint64_t turn = marks_->left + size_;
   if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)

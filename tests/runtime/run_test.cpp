@@ -39,6 +39,7 @@ TEST_F(RunTest, ReturnsZeroWhenAllSourcesHaveEnded) {
 
 TEST_F(RunTest, AlsoStartsTheOtherInputOfAJoin) {
   const auto lines = from_textfile(folder / "in");
+  folder.write("in", "a\nb\nc\n");
   auto numbers = lines.zip(from_iterable({1, 2, 3})).pluck<1>().sink_to_vector();
   EXPECT_EQ(run(lines), 0);
   EXPECT_THAT(numbers.values(), ElementsAre(1, 2, 3));
