@@ -199,8 +199,8 @@ class FileSource::Input {
   bool has_stream_ended_ = false;
 };
 
-FileSource::FileSource(NodeContext context, FileSetup setup)
-    : CoroutineNode(std::move(context), setup.kind, {setup.loop, !setup.tail}),
+FileSource::FileSource(const NodeContext& context, FileSetup setup)
+    : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail}),
       input_(std::make_shared<Input>(std::move(setup))) {}
 
 FileSource::~FileSource() = default;

@@ -43,7 +43,7 @@ class CsvColumns {
   // For a row of the right length.
   std::optional<Mistake> read(const CsvRow& row, void* record);
 
-  // Splits and reads the first row in one pass, which is twice as fast. Returns its size without the line end. Returns 0
+  // Splits and reads the first row in one pass. Returns its size without the line end. Returns 0
   // if the row has anything unusual, such as a quote or a mistake. A zero byte must follow the text.
   std::size_t read_plain(std::string_view text, char separator, void* record);
 

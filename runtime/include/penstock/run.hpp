@@ -6,7 +6,7 @@
 //
 // Parameters:
 // - sources...: sources, or any nodes downstream of them. A Stream that is fed by emit() or by dead letters is closed
-//   after the sources.
+//   after the sources. If a join has another input whose source does not run, run() starts and stops that source too.
 //
 // Returns:
 // - 0 if all went well. A signal is the normal end of a source that has no end, such as a tail or from_kafka().

@@ -33,7 +33,7 @@ struct FileSetup {
 class FileSource : public CoroutineNode {
  public:
   // Throws Error for invalid options.
-  FileSource(NodeContext context, FileSetup setup);
+  FileSource(const NodeContext& context, FileSetup setup);
   ~FileSource() override;
 
   void start_source() override;
