@@ -16,7 +16,7 @@ if [ $# = 0 ]; then
   trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 fi
 cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
-  -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
+  -DPENSTOCK_BUILD_PERSIST=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
 cmake --build --preset dev
 wait
 say "testing"

@@ -27,6 +27,7 @@ penstock_public_library(penstock_client
   streams/remote_join.cpp
   streams/remote_nodes.cpp
   streams/remote_stream.cpp
+  streams/saved_elements.cpp
   streams/scatter_gate.cpp
   streams/stream_reports.cpp
   streams/ticket.cpp)

@@ -47,6 +47,7 @@ penstock_public_library(penstock_runtime
   loop/virtual_loop.cpp
   nodes/batch_tokens.cpp
   nodes/batcher.cpp
+  nodes/cut_confirmations.cpp
   nodes/join.cpp
   nodes/join_wait.cpp
   nodes/sliding_aggregate.cpp
@@ -61,6 +62,7 @@ penstock_public_library(penstock_runtime
   sources/file_source.cpp
   sources/filenames.cpp
   sources/followed_file.cpp
+  sources/from_iterable.cpp
   sources/from_process.cpp
   sources/from_textfile.cpp
   sources/group_guard.cpp
@@ -72,8 +74,13 @@ penstock_public_library(penstock_runtime
   sources/rotated_files.cpp
   sources/rotations.cpp
   sources/run.cpp
+  sources/saved_files.cpp
   sources/tail.cpp
   sources/text_decoder.cpp
+  state/node_changes.cpp
+  state/output_ledger.cpp
+  state/saved_rows.cpp
+  state/saved_state.cpp
   tasks/elf_symbols.cpp
   tasks/function_codec.cpp
   tasks/function_name.cpp
@@ -112,4 +119,5 @@ endfunction()
 penstock_precompiled(runtime_pch penstock_runtime <penstock/runtime.hpp>)
 
 add_subdirectory(formats)  # CSV and JSON, a separate library on top of this one
+add_subdirectory(persist)  # snapshots in an SQLite file, likewise
 add_subdirectory(connectors)  # separate libraries on top of this one, which use the network

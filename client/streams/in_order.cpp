@@ -45,7 +45,10 @@ struct InOrder::Rest {
 template class Receiver<InOrder, RemoteElement>;
 
 InOrder::InOrder(NodeContext context, const char* kind, PortPtr port, Order order, Want want)
-    : NodeBase(std::move(context), kind), port_(std::move(port)), want_(want), rest_(std::make_shared<Rest>()) {
+    : NodeBase(std::move(context), Stateless{kind}),
+      port_(std::move(port)),
+      want_(want),
+      rest_(std::make_shared<Rest>()) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
       [loop = this->context().domain->shared_loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); },

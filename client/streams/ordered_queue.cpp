@@ -20,18 +20,26 @@ void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
     Item item{std::move(ticket), cell};
     if (order_ == Order::kArrival) {
       items_.push_back(std::move(item));
+    } else if (behind_cut_) {
+      behind_cut_->emplace_back(std::move(item), key);
+      return;
     } else {
-      ++last_number_;
-      if (order_ == Order::kCompletion) key = last_number_;
-      item.overtakes = true;
-      if (item.ticket.stamp().time != kUntimed) {
-        item.overtakes = !is_behind_watermark(item.ticket);
-        turns_.emplace(item.turn = last_number_, Turn{.key = key});
-      }
-      pending_.emplace(std::pair{key, last_number_}, std::move(item));
+      key = add_pending(std::move(item), key);
     }
   }
   watch(cell, key);
+}
+
+std::uint64_t OrderedQueue::add_pending(Item item, std::uint64_t key) {
+  ++last_number_;
+  if (order_ == Order::kCompletion) key = last_number_;
+  item.overtakes = true;
+  if (item.ticket.stamp().time != kUntimed) {
+    item.overtakes = !is_behind_watermark(item.ticket);
+    turns_.emplace(item.turn = last_number_, Turn{.key = key});
+  }
+  pending_.emplace(std::pair{key, last_number_}, std::move(item));
+  return key;
 }
 
 bool OrderedQueue::is_behind_watermark(const Ticket& ticket) const {
@@ -113,22 +121,49 @@ void OrderedQueue::push_state(std::string value) {
 }
 
 void OrderedQueue::push_mark(Mark mark, Delivery delivery) {
-  Item item{{}, nullptr, std::move(delivery), mark};
-  if (!mark.is_watermark()) return append(std::move(item));
-  std::optional<Item> replaced;  // destroyed without the lock
+  std::vector<Item> replaced;  // destroyed without the lock
   {
     const MutexLock lock(mutex_);
     if (abandoned_) return;
-    watermark_ = mark.time;
+    add_mark({{}, nullptr, std::move(delivery), mark}, replaced);
+  }
+  look();
+}
+
+void OrderedQueue::add_mark(Item item, std::vector<Item>& replaced) {
+  const auto is_watermark = [](const Item& other) { return other.cell == nullptr && other.mark.is_watermark(); };
+  if (behind_cut_) {
+    if (item.mark.is_watermark() && !behind_cut_->empty() && is_watermark(behind_cut_->back().first))
+      return replaced.push_back(std::exchange(behind_cut_->back().first, std::move(item)));
+    behind_cut_->emplace_back(std::move(item), 0);
+  } else if (!item.mark.is_watermark()) {
+    if (item.mark.is_cut() && order_ != Order::kArrival) behind_cut_.emplace();
+    items_.push_back(std::move(item));
+  } else {
+    watermark_ = item.mark.time;
     if (!turns_.empty()) {
-      replaced = std::exchange(turns_.rbegin()->second.watermark, std::move(item));
-    } else if (!items_.empty() && items_.back().cell == nullptr && items_.back().mark.is_watermark()) {
-      replaced = std::exchange(items_.back(), std::move(item));
+      if (auto earlier = std::exchange(turns_.rbegin()->second.watermark, std::move(item)))
+        replaced.push_back(*std::move(earlier));
+    } else if (!items_.empty() && is_watermark(items_.back())) {
+      replaced.push_back(std::exchange(items_.back(), std::move(item)));
     } else {
       items_.push_back(std::move(item));
     }
   }
-  look();
+}
+
+void OrderedQueue::open_behind_cut(Added& added, std::vector<Item>& replaced) {
+  auto waiting = *std::exchange(behind_cut_, std::nullopt);
+  for (auto& [item, key] : waiting) {
+    if (item.cell == nullptr) {
+      add_mark(std::move(item), replaced);
+    } else if (behind_cut_) {
+      behind_cut_->emplace_back(std::move(item), key);
+    } else {
+      CellPtr cell = item.cell;
+      added.emplace_back(std::move(cell), add_pending(std::move(item), key));
+    }
+  }
 }
 
 void OrderedQueue::append(Item item) {
@@ -174,7 +209,7 @@ std::optional<OrderedQueue::Item> OrderedQueue::pop(std::size_t most) {
   while (true) {
     std::vector<CellPtr> parts;
     {
-      const MutexLock lock(mutex_);
+      UniqueLock lock(mutex_);
       if (!first_is_settled()) {
         announced_ = false;
         return std::nullopt;
@@ -184,6 +219,12 @@ std::optional<OrderedQueue::Item> OrderedQueue::pop(std::size_t most) {
         if (items_.front().ticket.size() > most) return items_.front().take(most);
         Item item = std::move(items_.front());
         items_.pop_front();
+        if (!behind_cut_ || !item.mark.is_cut()) return item;
+        Added added;
+        std::vector<Item> replaced;
+        open_behind_cut(added, replaced);
+        lock.unlock();
+        for (const auto& [cell, key] : added) watch(cell, key);
         return item;
       }
     }
@@ -200,6 +241,8 @@ std::size_t OrderedQueue::count(bool only_settled) const {
   std::size_t elements = 0;
   for (const Item& item : items_) elements += elements_of(item);
   for (const auto& [key, item] : pending_) elements += elements_of(item);
+  if (!behind_cut_) return elements;
+  for (const auto& [item, key] : *behind_cut_) elements += elements_of(item);
   return elements;
 }
 
@@ -222,6 +265,9 @@ std::vector<CellPtr> OrderedQueue::abandon() {
     items.swap(items_);
     for (auto& [key, item] : pending_) items.push_back(std::move(item));
     pending_.clear();
+    if (auto behind = std::exchange(behind_cut_, std::nullopt)) {
+      for (auto& [item, key] : *behind) items.push_back(std::move(item));
+    }
     for (auto& [number, turn] : std::exchange(turns_, {})) {
       if (turn.watermark) items.push_back(*std::move(turn.watermark));
     }

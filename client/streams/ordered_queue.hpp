@@ -52,7 +52,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
 
   // The cell is that of one element or a run. `key` is used with Order::kKey only, and a run has the keys of its ticket.
   void push(Ticket ticket, CellPtr cell, std::uint64_t key = 0);
-  // In the orders kKey and kCompletion, later elements may overtake a mark. But an element whose time is behind the
+  // In the orders kKey and kCompletion, later elements may overtake a mark that is no cut. But an element whose time is behind the
   // watermark waits for all earlier ones, because its position decides whether it is late.
   void push_mark(Mark mark, Delivery delivery);
   // Adds a value that is not an element and is returned in order.
@@ -81,6 +81,10 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   };
   using Added = std::vector<std::pair<CellPtr, std::uint64_t>>;
 
+  // Returns the key to watch its cell with.
+  std::uint64_t add_pending(Item item, std::uint64_t key) PENSTOCK_REQUIRES(mutex_);
+  void add_mark(Item item, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void open_behind_cut(Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
   void release_finished(std::uint64_t key, Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
   void end_turn(std::uint64_t number, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
   void release(Item item) PENSTOCK_REQUIRES(mutex_);
@@ -101,6 +105,8 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   // different key.
   std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_ PENSTOCK_GUARDED_BY(mutex_);
   std::map<std::uint64_t, Turn> turns_ PENSTOCK_GUARDED_BY(mutex_);  // by number
+  // Set while a cut waits in those orders: everything that has come after it, with its key. Their tasks run meanwhile.
+  std::optional<std::deque<std::pair<Item, std::uint64_t>>> behind_cut_ PENSTOCK_GUARDED_BY(mutex_);
   EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;
   std::uint64_t last_number_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   bool announced_ PENSTOCK_GUARDED_BY(mutex_) = false;

@@ -6,6 +6,7 @@
 
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -80,9 +81,10 @@ Stage of_node(Stage stage, const NodeBase& node) {
 void RemoteAccumulateNode::report(NodeReport& report) const { report.on_workers = true; }
 
 RemoteAccumulateNode::RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
-                                           std::optional<std::string> start)
+                                           std::optional<std::string> start, std::string (*state_signature)())
     : Operator(std::move(context), "accumulate"),
       port_(std::move(port)),
+      state_signature_(state_signature),
       plan_(port_->make_plan({of_node(std::move(stage), *this)}, where_and_when(options))),
       state_(std::move(start)) {
   cannot_be_destroyed();
@@ -109,6 +111,14 @@ void RemoteAccumulateNode::set_name(std::string name) {
 
 void RemoteAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
   queue_->push_mark(mark, hold_of(mark, *this, delivery));
+}
+
+void RemoteAccumulateNode::saves(SavedState& saved) {
+  saved.setting("runs", "on workers");
+  const std::size_t slot = saved.encoded_type(state_signature_());
+  if (!saved.flag(state_.has_value())) return;
+  saved.text(saved.is_loading() ? state_.emplace() : *state_);
+  if (saved.is_loading()) state_ = saved.upgraded(slot, *std::move(state_));
 }
 
 void RemoteAccumulateNode::pump() {
@@ -140,6 +150,7 @@ bool RemoteAccumulateNode::collect() {
     }
     elements += item->ticket.size();
     batch_.push_back(std::move(*item));
+    if (batch_.back().mark.is_cut()) break;  // it saves the state after this batch
   }
   return !batch_.empty();
 }
@@ -254,11 +265,12 @@ void RemoteKeyedAccumulateNode::report(NodeReport& report) const { report.on_wor
 
 RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(NodeContext context, PortPtr port, Stage stage,
                                                      const TaskOptions& options, std::string start,
-                                                     std::size_t max_keys)
+                                                     std::size_t max_keys, Signatures signatures)
     : Operator(std::move(context), "keyed_accumulate"),
       port_(std::move(port)),
       start_(std::move(start)),
       max_keys_(max_keys),
+      signatures_(signatures),
       plan_(port_->make_plan({of_node(std::move(stage), *this)}, where_and_when(options))) {
   cannot_be_destroyed();
 }
@@ -287,24 +299,59 @@ void RemoteKeyedAccumulateNode::set_name(std::string name) {
   NodeBase::set_name(std::move(name));
 }
 
+void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
+  saved.setting("runs", "on workers");
+  const std::size_t keys = saved.encoded_type(signatures_.key());
+  const std::size_t states = saved.encoded_type(signatures_.state());
+  const auto write = [&](void* entry, const void*) {
+    auto& [own_key, chain] = *static_cast<Chains::value_type*>(entry);
+    std::string key = own_key;
+    saved.text(key);
+    saved.numbers(chain.last_use);
+    if (!chain.busy) return saved.text(chain.state);
+    chain.owed.push_back({chain.done + chain.running.size() + chain.waiting.size(), saved.work().later()});
+  };
+  saved.rows(rows_, chains_.size(), write, [&] {
+    std::string key;
+    saved.text(key);
+    const auto [entry, is_new] = chains_.try_emplace(saved.upgraded(keys, std::move(key)));
+    if (!is_new) throw Error("the upgrade gives two states the same key");
+    Chain& chain = entry->second;
+    saved.numbers(chain.last_use);
+    saved.text(chain.state);
+    chain.state = saved.upgraded(states, std::move(chain.state));
+    chain.idle = idle_.insert(idle_.end(), entry->first);
+    rows_.touch(chain.row, &*entry);
+  });
+  saved.numbers(uses_);
+}
+
+void RemoteKeyedAccumulateNode::on_restored(Delivery&) {
+  if (max_keys_ == SIZE_MAX) return;
+  idle_.sort(
+      [this](const std::string& a, const std::string& b) { return chains_.at(a).last_use < chains_.at(b).last_use; });
+}
+
 // Above max_keys, forgets the least recently used keys that have no elements in flight.
 RemoteKeyedAccumulateNode::Chain& RemoteKeyedAccumulateNode::chain_of(const std::string& key) {
-  const auto found = chains_.find(key);
-  if (found != chains_.end()) return found->second;
-  while (chains_.size() >= max_keys_ && !idle_.empty()) {
-    chains_.erase(idle_.front());
-    idle_.pop_front();
+  auto found = chains_.find(key);
+  if (found == chains_.end()) {
+    for (; chains_.size() >= max_keys_ && !idle_.empty(); idle_.pop_front())
+      rows_.erase(chains_.extract(idle_.front()).mapped().row);
+    found = chains_.try_emplace(key).first;
+    found->second.state = start_;
+    found->second.idle = idle_.insert(idle_.end(), key);
   }
-  Chain& chain = chains_[key];
-  chain.state = start_;
-  chain.idle = idle_.insert(idle_.end(), key);
-  return chain;
+  found->second.last_use = ++uses_;
+  rows_.touch(found->second.row, &*found);
+  return found->second;
 }
 
 void RemoteKeyedAccumulateNode::run(const std::string& key, Chain& chain) {
   if (!chain.busy) idle_.erase(chain.idle);
   chain.busy = true;
-  const std::size_t most = chain.suspects > 0 ? 1 : kBatchElements;
+  std::size_t most = chain.suspects > 0 ? 1 : kBatchElements;
+  if (!chain.owed.empty()) most = std::min<std::size_t>(most, chain.owed.front().done - chain.done);
   if (chain.suspects > 0) --chain.suspects;
   std::size_t count = 0;
   for (std::size_t bytes = 0; count < chain.waiting.size() && count < most && bytes < kBatchBytes; ++count) {
@@ -343,6 +390,9 @@ void RemoteKeyedAccumulateNode::finished(const std::string& key) {
     return run(key, chain);
   }
   if (!error) chain.state = std::move(output.state);
+  chain.done += results.size();
+  for (; !chain.owed.empty() && chain.owed.front().done == chain.done; chain.owed.pop_front())
+    chain.owed.front().state.set(chain.state);
   if (!output.worker.empty()) chain.worker = shared(std::move(output.worker));
   if (chain.waiting.empty()) {
     chain.busy = false;

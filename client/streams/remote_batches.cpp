@@ -15,7 +15,7 @@ constexpr int kBatchedInARow = 1024;
 
 RemoteBatchNode::RemoteBatchNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate,
                                  Stage stage, TaskOptions task_options, const BatchOptions& options)
-    : Operator(context, "map_batches"),
+    : Operator(context, Stateless{"map_batches"}),
       port_(std::move(port)),
       gate_(std::move(gate)),
       options_(options),

@@ -5,6 +5,7 @@
 
 #include "client/streams/remote_outcome.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/state/saving.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -168,6 +169,14 @@ void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
 }
 
 // ---- settled ------------------------------------------------------------------------------------
+
+// The cut of another input of a join may have passed already, and nothing records this way.
+void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery) {
+  if (saving() != nullptr)
+    saving()->spoil_until(around_->node().saving()->last_cut(),
+                          "a failed element was in flight to '" + around_->node().name() + "'");
+  around_->push_down(RemoteElement{ticket, {}, std::move(failed), nullptr}, delivery);
+}
 
 void RemoteSettledNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
   if (goes_around(cell->outcome())) return push_around(ticket, cell, delivery);

@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "client/streams/ordered_queue.hpp"
+#include "client/streams/saved_elements.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_join.hpp"
 #include "penstock/task.hpp"
+#include "runtime/state/node_changes.hpp"
 
 namespace penstock::detail {
 
@@ -25,7 +27,7 @@ namespace penstock::detail {
 class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElement> {
  public:
   RemoteMapNode(NodeContext context, const char* kind, PortPtr port, Stage stage, TaskOptions options)
-      : Operator(std::move(context), kind),
+      : Operator(std::move(context), Stateless{kind}),
         port_(std::move(port)),
         function_(stage.function),
         stage_(std::move(stage)),
@@ -55,9 +57,10 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
 };
 
 // Submits the element's task and passes the element on, in order, on the client's loop. Stands before timing nodes.
-class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElement> {
+class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElement>, public SavedElements {
  public:
-  RemoteHopNode(NodeContext context, PortPtr port) : Operator(std::move(context), "hop"), port_(std::move(port)) {
+  RemoteHopNode(NodeContext context, const ElementForm& form)
+      : Operator(std::move(context), Stateless{"hop"}), SavedElements(form), port_(form.port) {
     cannot_be_destroyed();
   }
 
@@ -76,7 +79,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
  public:
   // Uses only `priority`, `worker` and `resources` of the options, because a task contains many elements.
   RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
-                       std::optional<std::string> start);
+                       std::optional<std::string> start, std::string (*state_signature)());
   ~RemoteAccumulateNode() override;
 
   void receive(RemoteElement element, Delivery& delivery);
@@ -84,6 +87,8 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   void mark_now(Mark mark, Delivery& delivery) override;
 
   void report(NodeReport& report) const override;
+
+  void saves(SavedState& saved) override;
 
   // Sets the state for the elements that come from now on. Thread-safe.
   void reset(std::string state);
@@ -100,6 +105,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   void pass_on(RemoteElement element);
 
   const PortPtr port_;
+  std::string (*const state_signature_)();
   std::shared_ptr<OrderedQueue> queue_;
   // On the client's loop only.
   PlanPtr plan_;
@@ -111,36 +117,30 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   bool busy_ = false;
 };
 
-// The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes.
-class BeforeLocal : public InOrder {
+// The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes. Elements in
+// windows and joins give up their slots in the in-flight limit, because they can stay there for long.
+class BeforeLocal : public InOrder, public SavedElements {
  public:
-  // Whether elements keep their slots in the in-flight limit. Those in windows and joins give them up, because they can
-  // stay there for long.
-  enum class Slots { kHeld, kReleased };
-
   void pass_errors_to(RemoteOutlet& around) { around_ = &around; }
 
  protected:
-  BeforeLocal(NodeContext context, const char* kind, PortPtr port, Slots slots, Want want)
-      : InOrder(std::move(context), kind, std::move(port), Order::kArrival, want), slots_(slots) {}
+  BeforeLocal(NodeContext context, const char* kind, const ElementForm& form, Want want)
+      : InOrder(std::move(context), kind, form.port, Order::kArrival, want), SavedElements(form) {}
 
   // The ticket that the element has in the local nodes.
-  Ticket held(const Ticket& ticket) const { return slots_ == Slots::kHeld ? ticket : Ticket(); }
+  Ticket held(const Ticket& ticket) const { return holds_slots() ? ticket : Ticket(); }
   bool goes_around(const Outcome& outcome) const { return around_ != nullptr && outcome.error; }
-  void push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery) {
-    around_->push_down(RemoteElement{ticket, {}, std::move(failed), nullptr}, delivery);
-  }
+  void push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery);
 
  private:
-  const Slots slots_;
   RemoteOutlet* around_ = nullptr;
 };
 
 // Passes on elements when their tasks have finished.
 class RemoteSettledNode : public BeforeLocal, public RemoteOutlet {
  public:
-  RemoteSettledNode(NodeContext context, PortPtr port, Slots slots)
-      : BeforeLocal(std::move(context), "settled", std::move(port), slots, Want::kAnywhere) {}
+  RemoteSettledNode(NodeContext context, const ElementForm& form)
+      : BeforeLocal(std::move(context), "settled", form, Want::kAnywhere) {}
   NodeBase& node() override { return *this; }
 
  private:
@@ -164,20 +164,12 @@ class RemoteFlattenNode : public InOrder, public RemoteOutlet {
   const std::shared_ptr<Room> room_;
 };
 
-// An element with its encoded key, for local nodes with keys.
-struct KeyedElement {
-  std::string key;
-  RemoteElement element;
-};
-template <>
-inline constexpr bool kRetriable<KeyedElement> = false;
-
 // Splits the output of key_stage() into key and element. Failed elements always skip the local nodes, because they have
 // no key.
 class RemoteKeyNode : public BeforeLocal, public Outlet<KeyedElement> {
  public:
-  RemoteKeyNode(NodeContext context, PortPtr port, Slots slots)
-      : BeforeLocal(std::move(context), "key", std::move(port), slots, Want::kHere) {}
+  RemoteKeyNode(NodeContext context, const ElementForm& form)
+      : BeforeLocal(std::move(context), "key", form, Want::kHere) {}
   NodeBase& node() override { return *this; }
 
  private:
@@ -205,7 +197,10 @@ class RemoteAssembleVector : public RemoteAssemble, public Receiver<RemoteAssemb
 // Removes the key from an element.
 class RemoteUnkeyNode : public Operator<RemoteUnkeyNode, KeyedElement, RemoteElement> {
  public:
-  explicit RemoteUnkeyNode(NodeContext context) : Operator(std::move(context), "unkey") { cannot_be_destroyed(); }
+  explicit RemoteUnkeyNode(NodeContext context) : Operator(std::move(context), Stateless{"unkey"}) {
+    cannot_be_destroyed();
+    life()->set_names_upstream();
+  }
   void receive(const KeyedElement& keyed, Delivery& delivery) { push_down(keyed.element, delivery); }
 };
 
@@ -214,19 +209,31 @@ class RemoteUnkeyNode : public Operator<RemoteUnkeyNode, KeyedElement, RemoteEle
 // while another is idle. The state travels with each task.
 class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, KeyedElement, RemoteElement> {
  public:
+  struct Signatures {
+    std::string (*key)();
+    std::string (*state)();
+  };
+
   // See RemoteAccumulateNode.
   RemoteKeyedAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
-                            std::string start, std::size_t max_keys);
+                            std::string start, std::size_t max_keys, Signatures signatures);
   ~RemoteKeyedAccumulateNode() override;
 
   void receive(const KeyedElement& keyed, Delivery& delivery);
   void report(NodeReport& report) const override;
   void set_name(std::string name) override;
+  void saves(SavedState& saved) override;
+  void on_restored(Delivery& delivery) override;
 
  private:
   struct Waiting {
     std::string value;
     CellPtr result;
+  };
+  // A snapshot that gets the state when so many elements have been done.
+  struct Owed {
+    std::uint64_t done;
+    LaterText state;
   };
   struct Chain {
     std::string state;
@@ -234,10 +241,16 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Key
     std::vector<Waiting> running;
     std::size_t suspects = 0;  // so many of the first waiting elements run alone
     CellPtr task;
-    WorkerNamePtr worker;  // that ran the last task; null before the first
+    WorkerNamePtr worker;    // that ran the last task; null before the first
+    std::uint64_t done = 0;  // elements
+    std::uint64_t last_use = 0;
+    std::list<Owed> owed;
+    SavedRow row;
     bool busy = false;
     std::list<std::string>::iterator idle;  // its position in idle_, unless it is busy
   };
+
+  using Chains = std::unordered_map<std::string, Chain>;
 
   Chain& chain_of(const std::string& key);
   void run(const std::string& key, Chain& chain);
@@ -247,9 +260,12 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Key
   const PortPtr port_;
   const std::string start_;
   const std::size_t max_keys_;
+  const Signatures signatures_;
   // On the client's loop only.
   PlanPtr plan_;
-  std::unordered_map<std::string, Chain> chains_;
+  Chains chains_;
+  SavedRows rows_;
+  std::uint64_t uses_ = 0;
   std::list<std::string> idle_;                             // keys, the least recently used first
   std::unordered_map<std::string, WorkerNamePtr> workers_;  // lets keys share the strings
 };

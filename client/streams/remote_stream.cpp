@@ -15,8 +15,6 @@
 namespace penstock::detail {
 namespace {
 
-using Slots = BeforeLocal::Slots;
-
 // Makes the stage to send for a function. Throws Error if the function's module has no build-id.
 Stage stage_of(const StageSpec& spec) {
   auto stage = make_stage(*spec.entry, spec.constants);
@@ -43,7 +41,7 @@ NodeContext Scatter::context_for(const Client& client, const Shared<Graph>& grap
 }
 
 Scatter::Scatter(NodeContext context, const Client& client, const ScatterOptions& options)
-    : NodeBase(std::move(context), "scatter"),
+    : NodeBase(std::move(context), Stateless{"scatter"}),
       gate_(ScatterGate::create(
           limits_of(options), client.port(), graph(),
           [this](RemoteElement&& element, Delivery& delivery) {
@@ -104,6 +102,9 @@ void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origi
 }
 
 void Scatter::enter(Mark mark, Delivery& delivery) {
+  // The gate may hold the last watermark back, and a snapshot does not have it.
+  if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_cut() && last != kUntimed)
+    gate_->enter(Mark::watermark(last), delivery);
   if (!mark.is_watermark()) return gate_->enter(mark, delivery);
   watermark_.store(mark.time, std::memory_order_relaxed);
   gate_->enter_watermark(mark.time);
@@ -169,7 +170,8 @@ RemoteStream RemoteStream::add_flatten(const StageSpec& items) const {
 }
 
 RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<std::string> start) const {
-  return after(futures().attach<RemoteAccumulateNode>(port_, stage_of(step), client_->options(), std::move(start)));
+  return after(futures().attach<RemoteAccumulateNode>(port_, stage_of(step), client_->options(), std::move(start),
+                                                      step.saved_signature));
 }
 
 void RemoteStream::reset_state(std::string state) const {
@@ -208,15 +210,19 @@ NodeContext RemoteStream::local_context() const {
 // They need not wait for the tasks, except after a filter, because only the finished task says whether the element was
 // dropped.
 RemoteStream::Futures RemoteStream::singles() const {
-  if (drops_) return {hold_, &futures().attach<RemoteSettledNode>(port_, Slots::kHeld)};
+  if (drops_) return {hold_, &futures().attach<RemoteSettledNode>(form(true))};
   if (direct_) gate_->make_no_runs();
-  return {hold_, &futures().attach<RemoteHopNode>(port_)};
+  return {hold_, &futures().attach<RemoteHopNode>(form(true))};
+}
+
+ElementForm RemoteStream::form(bool holds_slots) const {
+  return {port_, holds_slots ? gate_ : nullptr, element_signature_};
 }
 
 // `local` turns a stream of futures into a stream of vectors of futures. The result has one value for each vector.
 template <class Local>
 RemoteStream RemoteStream::assembled(const Local& local, bool hold_slots) const {
-  auto& settled = make_node<RemoteSettledNode>(pin()->context(), port_, hold_slots ? Slots::kHeld : Slots::kReleased);
+  auto& settled = make_node<RemoteSettledNode>(pin()->context(), form(hold_slots));
   auto& made = local(Futures(hold_, &settled)).template attach<RemoteAssembleVector<RemoteElement>>(gate_);
   settled.pass_errors_to(made);
   connect_to(settled);
@@ -232,7 +238,9 @@ struct RemoteStream::Keys {
 RemoteStream::Keys RemoteStream::keys(const StageSpec& key, bool hold_slots) const {
   const auto before = pin();
   auto& stage = make_node<RemoteMapNode>(before->context(), "key", port_, stage_of(key), client_->options());
-  auto& node = make_node<RemoteKeyNode>(before->context(), port_, hold_slots ? Slots::kHeld : Slots::kReleased);
+  ElementForm keyed = form(hold_slots);
+  keyed.key_signature = key.saved_signature;
+  auto& node = make_node<RemoteKeyNode>(before->context(), keyed);
   stage.connect(&node);
   return {stage, node, {hold_, &node}};
 }
@@ -251,8 +259,9 @@ RemoteStream RemoteStream::add_keyed_accumulate(const StageSpec& key, const Stag
   const std::size_t max_keys = options.max_keys.at_least(1, "keyed_accumulate(): max_keys");
   Stage stage = stage_of(step);
   const Keys keys = this->keys(key, true);
-  auto& made = keys.stream.attach<RemoteKeyedAccumulateNode>(port_, std::move(stage), client_->options(),
-                                                             std::move(start), max_keys);
+  auto& made = keys.stream.attach<RemoteKeyedAccumulateNode>(
+      port_, std::move(stage), client_->options(), std::move(start), max_keys,
+      RemoteKeyedAccumulateNode::Signatures{key.saved_signature, step.saved_signature});
   keys.node.pass_errors_to(made);
   futures().outlet().connect(&keys.stage);
   return after(made);
@@ -320,7 +329,7 @@ RemoteStream RemoteStream::add_union(std::initializer_list<const RemoteStream*> 
 
 RemoteStream::Input RemoteStream::join_input() const {
   gate_->flush();
-  auto& settled = make_node<RemoteSettledNode>(pin()->context(), port_, Slots::kReleased);
+  auto& settled = make_node<RemoteSettledNode>(pin()->context(), form(false));
   return {outlet_, &settled, {hold_, &settled}};
 }
 

@@ -11,6 +11,7 @@
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/formats/json.hpp"
 #include "penstock/log.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 namespace detail {
@@ -44,24 +45,33 @@ void write_letter(const void* record, std::string& line) {
   line += '}';
 }
 
-struct SharedLetters {
-  explicit SharedLetters(RecordFile::Setup setup) : file(std::move(setup)) {}
-  Mutex mutex;
-  RecordFile file PENSTOCK_GUARDED_BY(mutex);
-};
+RecordFile::Setup letters_in(const std::string& path, bool truncate) {
+  return {"dead_letter_file", path, truncate, 0, write_letter};
+}
 
 class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
  public:
-  DeadLetterSink(const NodeContext& context, std::shared_ptr<SharedLetters> letters)
-      : Operator(context, "to_dead_letter_file"), letters_(std::move(letters)) {}
+  DeadLetterSink(const NodeContext& context, const std::string& path)
+      : Operator(context, "to_dead_letter_file"), path_(path), file_(letters_in(path, false)) {}
 
   void receive(const Failure& failure, Delivery& delivery) {
-    const MutexLock lock(letters_->mutex);
-    letters_->file.write(&failure, delivery.token());
+    const MutexLock lock(letters_mutex());
+    file_.write(&failure, delivery.token());
+  }
+  void saves(SavedState& saved) override {
+    if (saved.work().is_describing()) saved.work().form.shared_name = "dead letters in " + path_;
+    file_.saves(saved);
   }
 
  private:
-  const std::shared_ptr<SharedLetters> letters_;
+  // A pipe may mix long lines that several threads write.
+  static Mutex& letters_mutex() {
+    static auto& mutex = *new Mutex;
+    return mutex;
+  }
+
+  const std::string path_;
+  RecordFile file_;
 };
 
 }  // namespace
@@ -99,11 +109,10 @@ void KnownElement::write(const std::any& element, std::string& out) {
 
 // Each node gets its own stream, because nodes may run on different loops.
 ErrorPolicy dead_letter_file(const std::string& path, DeadLetterFileOptions options) {
-  const auto letters = std::make_shared<detail::SharedLetters>(
-      detail::RecordFile::Setup{"dead_letter_file", path, options.truncate, 0, detail::write_letter});
-  return ErrorPolicy::dead_letter_each([letters] {
+  const auto opened = std::make_shared<const detail::RecordFile>(detail::letters_in(path, options.truncate));
+  return ErrorPolicy::dead_letter_each([opened, path] {
     const Stream<Failure> errors;
-    errors.attach_sink<detail::DeadLetterSink>(letters);
+    errors.attach_sink<detail::DeadLetterSink>(path);
     return errors.named("dead letters");
   });
 }

@@ -51,7 +51,13 @@ RecordFile::RecordFile(Setup setup) : setup_(std::move(setup)) {
   }
   file_ = setup_.path == "-" ? std::make_unique<TextFile>(setup_.kind)
                              : std::make_unique<TextFile>(setup_.path, setup_.truncate, setup_.kind);
-  file_->append(start_of(setup_), "", {}, 0);
+  if (!setup_.truncate) start_of(setup_);  // checks the header
+  file_->start_with([setup = setup_] { return start_of(setup); });
+}
+
+void RecordFile::saves(SavedState& saved) {
+  if (!setup_.header.empty()) saved.setting("header", setup_.header);
+  file_->saves(saved);
 }
 
 void RecordFile::write(const void* record, const Token& token) {

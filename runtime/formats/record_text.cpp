@@ -95,6 +95,22 @@ void RecordText::end() {
   if (!std::exchange(unconverted_, {}).empty()) add({&kNeverInUtf8, 1});
 }
 
+std::optional<std::size_t> RecordText::unused_bytes() const {
+  if (given_ || guess_ == Guess::kWestern || !decoder_.is_plain()) return std::nullopt;
+  return text_.size() - consumed_ + run_.size();
+}
+
+void RecordText::resume(bool is_known_as_utf8) {
+  if (given_)
+    throw Error("its option encoding is new, so it cannot continue in the middle of the file. Remove that option");
+  decoder_.set_plain();
+  start_.assign(kFormatBytes, ' ');
+  run_.clear();
+  consumed_ = text_.size();
+  guess_ = is_known_as_utf8 ? Guess::kOther : Guess::kNone;
+  is_at_end_ = false;
+}
+
 void RecordText::refuse_other_formats(std::string_view bytes) {
   if (start_.size() == kFormatBytes) return;
   start_.append(bytes.substr(0, kFormatBytes - start_.size()));

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,12 @@ class RecordText {
   std::uint64_t position() const { return erased_ + consumed_; }
   bool is_at_end() const { return is_at_end_; }
   bool has_invalid_bytes() const { return has_invalid_bytes_; }
+
+  // The bytes of the file that have not been consumed. Nothing if the text is converted.
+  std::optional<std::size_t> unused_bytes() const;
+  bool is_known_as_utf8() const { return guess_ == Guess::kOther; }
+  // Drops all text, to continue in the middle of a file that is not converted.
+  void resume(bool is_known_as_utf8);
 
  private:
   enum class Guess : std::uint8_t { kNone, kWestern, kOther };

@@ -1,10 +1,13 @@
 #include "penstock/detail/graph/backlog.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <utility>
+#include <vector>
 
 #include "penstock/detail/graph/node.hpp"
 #include "runtime/graph/passage.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 
@@ -59,7 +62,37 @@ void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
   const std::uint64_t turn = marks_->left + size_;
   if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)
     waiting.pop_back();
-  waiting.push_back({mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});
+  // The end may wait for later elements, which must not overtake a cut.
+  const bool precedes_end = mark.is_cut() && !waiting.empty() && waiting.back().mark.is_end();
+  waiting.insert(waiting.end() - (precedes_end ? 1 : 0),
+                 {mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});
+}
+
+void Backlog::pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery) {
+  mark.is_cut() ? node.pass_down(mark, delivery) : pass(node, mark, delivery);
+}
+
+void Backlog::saves(SavedState& saved, std::size_t stored) {
+  std::vector<std::pair<std::uint64_t, EventNanos>> watermarks;  // each with the number of stored elements before it
+  if (marks_) {
+    const std::uint64_t gone = marks_->left + size_ - stored;
+    for (const Marks::Waiting& each : marks_->waiting) {
+      if (each.mark.is_watermark() && each.mark.time != kEndOfTime)
+        watermarks.emplace_back(std::max(each.turn, gone) - gone, each.mark.time);
+    }
+  }
+  watermarks.resize(saved.count(watermarks.size()));
+  for (auto& [before, time] : watermarks) saved.numbers(before, time);
+  if (!saved.is_loading()) return;
+  NodeBase& node = saved.work().node;
+  Delivery none;
+  entered(node.graph());
+  std::size_t count = 0;
+  for (const auto& [before, time] : watermarks) {
+    for (; count < std::min<std::uint64_t>(before, stored); ++count) entered();
+    keep(node, Mark::watermark(time), none);
+  }
+  for (; count < stored; ++count) entered();
 }
 
 Delivery* Backlog::waiting_end() {

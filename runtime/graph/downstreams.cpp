@@ -10,6 +10,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
 
@@ -99,6 +100,7 @@ Downstreams::Downstreams() = default;
 Downstreams::~Downstreams() { delete several_.load(); }
 
 void Downstreams::connect(Upstreams* inlet, OutletBase& outlet) {
+  check_not_persisted(outlet.node());
   {
     const MutexLock lock(shape_mutex());
     check_not_destroyed(*outlet.node().life());
@@ -143,7 +145,14 @@ void Downstreams::watch() {
   only_.store(nullptr);
 }
 
+void Downstreams::show_to_saving() {
+  need_several().watched = true;
+  is_recorded_ = true;
+  only_.store(nullptr);
+}
+
 bool Downstreams::disconnect(Upstreams* inlet, OutletBase& outlet) {
+  check_not_persisted(outlet.node());
   {
     const MutexLock lock(shape_mutex());
     if (!remove(inlet, outlet)) return false;
@@ -204,10 +213,12 @@ bool Downstreams::update_listening() {
 }
 
 void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
-  if (mark.is_end() ? ended_.exchange(true) : ended_.load()) return;
   NodeBase& node = outlet.node();
+  if (mark.is_end() && !ended_ && node.saving() != nullptr) node.saving()->input_ends(&delivery);
+  if (mark.is_end() ? ended_.exchange(true) : ended_.load() && !mark.is_cut()) return;
   each([&](Upstreams& inlet, bool, bool closes_cycle) {
-    if (mark.is_end() || !closes_cycle) inlet.pass(mark, node, delivery);
+    if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, delivery);
+    if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
   });
   node.pass_to_dead_letter(mark, delivery);
   if (mark.is_end()) tell_sources(outlet);
@@ -270,7 +281,9 @@ void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& cal
     node().meter()->emitted();
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
     if (closes_cycle) [[unlikely]]
-      return push_in_next_round(inlet, value, last && may_move, calls, delivery);
+      return push_in_next_round(inlet, node(), value, last && may_move, calls, delivery);
+    if (downstreams_.is_recorded()) [[unlikely]]
+      inlet.node().saving()->element_enters(inlet, node(), value, delivery);
     NodeMeter* const meter = watched ? inlet.node().meter() : nullptr;
     if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
     const NodeRun run(*meter);
@@ -292,6 +305,7 @@ struct Upstreams::More {
   Peers<OutletBase> from;  // all but the first
   std::unordered_set<NodeBase*> dead_letters_of;
   std::uint64_t deserted_by = 0;
+  RecordedType recorded_type = nullptr;
 };
 
 Upstreams::Upstreams() = default;
@@ -300,6 +314,13 @@ Upstreams::~Upstreams() = default;
 Upstreams::More& Upstreams::more() {
   if (!more_) more_.reset(new More());
   return *more_;
+}
+
+Upstreams::RecordedType Upstreams::recorded_type() const { return more_ ? more_->recorded_type : nullptr; }
+
+void Upstreams::set_recorded_type(RecordedType type) {
+  const MutexLock lock(shape_mutex());
+  more().recorded_type = type;
 }
 
 std::vector<OutletBase*> Upstreams::from() const {

@@ -7,6 +7,7 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/state/saving.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -45,6 +46,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
     if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
   }
   report.name = name_of(report.nodes);
+  if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
   return report;
 }
 

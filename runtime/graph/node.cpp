@@ -6,7 +6,9 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 
@@ -34,7 +36,14 @@ bool is_outage(const std::exception_ptr& error) {
 namespace detail {
 
 NodeBase::NodeBase(NodeContext context, const char* kind) : life_(new NodeLife(this, std::move(context), kind)) {}
+NodeBase::NodeBase(NodeContext context, Stateless kind) : NodeBase(std::move(context), kind.kind) {
+  life_->set_stateless();
+}
+
+void NodeBase::saves(SavedState& saved) { saved.work().form.is_declared = life_->is_stateless(); }
+
 NodeBase::~NodeBase() {
+  delete saving_.load();
   delete care_.load();
   delete meter_.load();
 }
@@ -65,29 +74,46 @@ void OutletBase::close() {
   if (node().life()->close()) on_close();
 }
 
-void push_in_next_round(Upstreams& inlet, void* value, bool last, const ElementCalls& calls, Delivery& delivery) {
+namespace {
+
+template <class Enter>
+void in_next_round(NodeBase& node, Enter enter, Delivery& delivery) {
+  if (Loop* const loop = node.loop()) {
+    loop->post(
+        node.while_alive([enter = std::move(enter), held = delivery.hold_for_next_round()]() mutable { enter(held); }));
+  } else {
+    delivery.add_round(std::move(enter));
+  }
+}
+
+}  // namespace
+
+void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last, const ElementCalls& calls,
+                        Delivery& delivery) {
   NodeBase& node = inlet.node();
   try {
-    auto enter = [&inlet, push = calls.push,
+    auto enter = [&inlet, &from, push = calls.push,
                   element =
                       std::unique_ptr<void, void (*)(void*)>(calls.keep(value, last), calls.free)](Delivery& later) {
       if (inlet.destroyed()) return;
+      if (Saving* const saving = inlet.node().saving()) saving->element_enters(inlet, from, element.get(), later);
       std::optional<NodeRun> run;
       if (NodeMeter* const meter = inlet.node().meter()) run.emplace(*meter);
       push(inlet, element.get(), true, later);
     };
-    if (Loop* const loop = node.loop()) {
-      loop->post(node.while_alive(
-          [enter = std::move(enter), held = delivery.hold_for_next_round()]() mutable { enter(held); }));
-    } else {
-      delivery.add_round(std::move(enter));
-    }
+    in_next_round(node, std::move(enter), delivery);
   } catch (...) {
     node.handle_error(std::current_exception(), delivery);
   }
 }
 
+void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark cut, Delivery& delivery) {
+  in_next_round(
+      inlet.node(), [&inlet, &from, cut](Delivery& later) { inlet.pass(cut, from, later); }, delivery);
+}
+
 void OutletBase::check_can_connect() const {
+  check_not_persisted(const_cast<OutletBase*>(this)->node());
   if (can_copy() || downstreams_.count() == 0) return;
   throw Error(
       "these elements cannot be copied, so their stream can have only one downstream node, and it has one already: "
@@ -135,6 +161,7 @@ void NodeBase::set_retry(ErrorPolicy::Retry retry) {
                           ? "is a source, which has no element to retry: set retry() on the node that fails"
                           : why_no_retry();
   if (retry.times > 0 && wrong != nullptr) throw Error("on_error(): '" + name() + "' " + wrong);
+  if (retry.pause > Duration::zero()) check_not_persisted(*this);
   if (retry.pause > Duration::zero()) need_loop({});
   if (retry.times == 0 && !is_careful()) return;
   Care& care = need_care();
@@ -149,13 +176,21 @@ ErrorPolicy::Retry NodeBase::retry() const {
 }
 
 void NodeBase::pass_down(Mark mark, Delivery& delivery) {
+  if (mark.is_cut()) saving()->cut_leaves(mark);
   auto* const outlet = dynamic_cast<OutletBase*>(this);
   outlet != nullptr ? outlet->downstreams().pass(mark, delivery, *outlet) : pass_to_dead_letter(mark, delivery);
 }
 
 void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
   Inlet<Failure>* const errors = dead_letter();
-  if (errors != nullptr && !dead_letter_closes_cycle()) errors->pass_along_errors(mark, *this, delivery);
+  if (errors == nullptr) return;
+  if (dead_letter_closes_cycle()) {
+    if (mark.is_cut()) pass_in_next_round(*errors, *this, mark, delivery);
+  } else if (mark.is_end()) {
+    errors->stop_counting(*this, delivery);
+  } else if (mark.is_watermark() || mark.is_cut()) {
+    errors->pass(mark, *this, delivery);
+  }
 }
 
 void NodeBase::handle_error(std::exception_ptr error, Delivery& delivery) {
@@ -174,6 +209,7 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
   if (meter() != nullptr) meter()->failed(error);
   if (is_outage(error)) {
     delivery.token().mark_not_done();
+    if (saving() != nullptr) saving()->element_is_lost(error);
     return delivery.fail(std::move(error));
   }
   switch (life_->error_kind()) {
@@ -193,8 +229,9 @@ void NodeBase::send_dead_letter(Failure failure, Delivery& delivery) {
   const bool destroyed = inlet == nullptr;
   if (destroyed || leads_back(inlet->node())) return delivery.fail(std::move(failure.error));
   if (care_.load()->closes_cycle) {
-    return push_in_next_round(*inlet, &failure, true, kElementCalls<Failure>, delivery);
+    return push_in_next_round(*inlet, *this, &failure, true, kElementCalls<Failure>, delivery);
   }
+  if (Saving* const saving = inlet->node().saving()) saving->element_enters(*inlet, *this, &failure, delivery);
   inlet->push(std::move(failure), delivery);
 }
 

@@ -67,6 +67,12 @@ void NodeLife::set_name(std::string name) {
   Owned<const std::string> own(new std::string(std::move(name)));
   const MutexLock lock(names_mutex());
   std::swap(name_, own);
+  notes_ |= kIsNamed;
+}
+
+void NodeLife::set_default_name(const char* name) {
+  set_name(name);
+  notes_ &= static_cast<std::uint8_t>(~kIsNamed);
 }
 
 void check_not_destroyed(const NodeLife& life) {

@@ -24,6 +24,7 @@ struct InputTimes {
   static InputTimes* existing(const Upstreams& inlet);
   // Returns the smallest watermark of the feeders if it has advanced.
   std::optional<EventNanos> note(NodeBase& from, EventNanos watermark);
+  EventNanos watermark_of(const NodeBase& from) const;
   // Tells the node the smallest watermark of its inputs, and passes its answer on.
   void tell(NodeBase& node, Delivery& delivery) const;
   // Passes a watermark that no emit() waits for. Until its results have been delivered, the next watermarks of the node

@@ -4,6 +4,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -88,6 +89,7 @@ class Neighbours {
 }  // namespace
 
 void destroy(NodeBase& node) {
+  check_not_persisted(node);
   if (!node.can_be_destroyed()) {
     throw Error("destroy(): '" + node.name() +
                 "' works with the cluster and cannot be destroyed alone, only with its whole graph");

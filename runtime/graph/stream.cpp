@@ -6,6 +6,7 @@
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "runtime/graph/async_call.hpp"
 
 namespace penstock {
@@ -74,6 +75,8 @@ void end_outlet(detail::OutletBase& outlet, const detail::NodeLife& life, detail
 }
 
 void join(const detail::NodeBase& from, const detail::NodeBase& to) {
+  detail::check_not_persisted(from);
+  detail::check_not_persisted(to);
   detail::LoopDomain::join(from.context().domain, to.context().domain);
   from.graph()->join(*to.graph());
 }
@@ -185,11 +188,12 @@ void NodeHandle::close_outlet(detail::OutletBase& outlet) const {
 }
 
 void NodeHandle::connect_outlet(detail::OutletBase& outlet, const NodeHandle& other,
-                                bool (*accepts)(detail::Upstreams*)) const {
+                                bool (*accepts)(detail::Upstreams*), detail::Upstreams::RecordedType type) const {
   const auto from = pin();
   const auto to = other.pin();
   detail::Upstreams& inlet = inlet_for("connect()", *from, *to, accepts);
   join(*from, *to);
+  inlet.set_recorded_type(type);
   const bool replaces = inlet.deserted() && to->inlets().size() > 1;  // a disconnected input of a join
   outlet.add_downstream(inlet);
   if (replaces) inlet.end_if_all_had_ended();

@@ -5,6 +5,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/timing.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "runtime/graph/passage.hpp"
 
 namespace penstock::detail {
@@ -53,6 +54,11 @@ std::optional<EventNanos> InputTimes::note(NodeBase& from, EventNanos watermark)
   return entered = smallest;
 }
 
+EventNanos InputTimes::watermark_of(const NodeBase& from) const {
+  const auto feeder = std::ranges::find(feeders_, from.life()->id(), &Feeder::node);
+  return feeder != feeders_.end() ? feeder->watermark : kUntimed;
+}
+
 void InputTimes::tell(NodeBase& node, Delivery& delivery) const {
   EventNanos smallest = kEndOfTime;
   bool any_counts = false;  // otherwise an input without times may still cause output
@@ -97,8 +103,10 @@ EventNanos Upstreams::input_watermark() const {
 }
 
 void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
-  if (mark.is_end() && ++ended_ != upstreams_) return pass_along_errors(mark, from, delivery);
+  if (mark.is_end() && ++ended_ != upstreams_) return stop_counting(from, delivery);
+  if (mark.is_cut() && !node().saving()->cut_enters(*this, from, mark)) return;
   if (mark.is_watermark()) {
+    if (Saving* const saving = node().saving()) saving->watermark_enters(*this, from, mark.time);
     InputTimes& times = InputTimes::of(*this);
     const std::optional<EventNanos> smallest = times.note(from, mark.time);
     if (!smallest) return;
@@ -108,9 +116,8 @@ void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
   pass_after_retries(mark, delivery);
 }
 
-void Upstreams::pass_along_errors(Mark mark, NodeBase& from, Delivery& delivery) {
-  if (mark.is_watermark()) return pass(mark, from, delivery);
-  if (mark.is_end() && InputTimes::existing(*this) != nullptr) pass(Mark::watermark(kEndOfTime), from, delivery);
+void Upstreams::stop_counting(NodeBase& from, Delivery& delivery) {
+  if (InputTimes::existing(*this) != nullptr) pass(Mark::watermark(kEndOfTime), from, delivery);
 }
 
 void Upstreams::pass_after_retries(Mark mark, Delivery& delivery) {

@@ -369,6 +369,8 @@ asio::any_io_executor Loop::executor() {
 
 bool Loop::run_until(absl::FunctionRef<bool()>) { return false; }
 
+bool detail::has_own_thread(const Loop& loop) { return dynamic_cast<const ThreadLoop*>(&loop) != nullptr; }
+
 Loop::Timer Loop::call_at(TimePoint at, Callback callback) { return call_at(at, std::move(callback), nullptr); }
 
 Loop::Timer Loop::call_at(TimePoint at, Callback callback, detail::OwnTimers* owner) {

@@ -20,6 +20,12 @@ void BatchTokens::append(const Token& token, EventNanos time) {
   parts_->time = std::max(parts_->time, time);
 }
 
+void BatchTokens::saves(SavedState& saved) {
+  EventNanos time = parts_ ? parts_->time : kUntimed;
+  saved.numbers(time);
+  add({}, time);
+}
+
 Stamp BatchTokens::take() {
   const auto taken = std::move(parts_);
   return taken ? Stamp(Token::join(std::move(taken->tokens)), taken->time) : Stamp();

@@ -23,10 +23,11 @@ void check_emit_on(const std::vector<std::size_t>& emit_on, std::size_t streams)
 Joined::Joined() = default;
 Joined::~Joined() = default;
 
-void Joined::add(NodePtr upstream, OutletBase& outlet) {
+void Joined::add(NodePtr upstream, OutletBase& outlet, Upstreams::RecordedType type) {
   outlet.check_can_connect();
   upstreams.push_back(std::move(upstream));
   outlets.push_back(&outlet);
+  types.push_back(type);
 }
 
 const NodeContext& Joined::join() const {
@@ -40,8 +41,11 @@ const NodeContext& Joined::join() const {
 void Joined::connect(NodeBase& node) const {
   const auto inlets = node.inlets();  // in the same order; all streams of a union share one
   try {
-    for (std::size_t i = 0; i < outlets.size(); ++i)
-      outlets[i]->add_downstream(*inlets[std::min(i, inlets.size() - 1)]);
+    for (std::size_t i = 0; i < outlets.size(); ++i) {
+      Upstreams& inlet = *inlets[std::min(i, inlets.size() - 1)];
+      inlet.set_recorded_type(types[i]);
+      outlets[i]->add_downstream(inlet);
+    }
   } catch (...) {
     destroy(node);
     throw;

@@ -1,3 +1,20 @@
 #include "penstock/detail/nodes/sliding_aggregate.hpp"
 
-template class penstock::detail::Fifo<penstock::TimePoint>;
+namespace penstock::detail {
+
+template class Fifo<TimePoint>;
+
+void WindowBounds::saves(SavedState& saved) const {
+  saved.setting(interval ? "limit" : "n", static_cast<std::int64_t>(elements));
+}
+
+void save_times(SavedState& saved, Fifo<TimePoint>& times) {
+  const std::size_t count = saved.count(times.size());
+  for (std::size_t i = 0; i < count; ++i) {
+    TimePoint time = saved.is_loading() ? TimePoint() : times[i];
+    saved.time(time);
+    if (saved.is_loading()) times.push(time);
+  }
+}
+
+}  // namespace penstock::detail

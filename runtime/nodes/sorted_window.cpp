@@ -6,6 +6,7 @@
 #include <ext/pb_ds/tree_policy.hpp>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "penstock/aggregates.hpp"
 #include "penstock/detail/nodes/fifo.hpp"
@@ -14,6 +15,21 @@ namespace penstock::detail {
 
 double square_root(double value) { return std::sqrt(value); }
 long double square_root(long double value) { return std::sqrt(value); }
+
+namespace {
+
+template <class R>
+R between(R below, R above, R fraction) {
+  return std::isinf(below) || std::isinf(above) ? below + above
+                                                : std::lerp(below, above, fraction);  // lerp() needs finite numbers
+}
+
+}  // namespace
+
+double interpolate(double below, double above, double fraction) { return between(below, above, fraction); }
+long double interpolate(long double below, long double above, long double fraction) {
+  return between(below, above, fraction);
+}
 
 // The tree comes from the policy-based data structures of libstdc++, the standard library of every supported compiler.
 template <class R>
@@ -34,9 +50,17 @@ struct SortedWindow<R>::State {
     const R below = entry->first;
     const auto fraction = static_cast<R>(position - whole);
     if (fraction == 0) return below;  // returns early, because the next value may be infinite or missing
-    const R above = (++entry)->first;
-    if (std::isinf(below) || std::isinf(above)) return below + above;  // std::lerp() is only for finite numbers
-    return std::lerp(below, above, fraction);
+    return interpolate(below, (++entry)->first, fraction);
+  }
+
+  void add(R value) {
+    order.make_room();
+    if (is_nan(value)) {
+      order.push({tree.end(), true});
+      ++nans;
+    } else {
+      order.push({tree.insert({value, number++}).first, false});
+    }
   }
 
   Tree tree;
@@ -58,13 +82,7 @@ std::size_t SortedWindow<R>::size() const {
 template <class R>
 R SortedWindow<R>::append_number(const aggregates::Quantile& quantile, R value, bool replaces_oldest) {
   State& state = *state_;
-  state.order.make_room();
-  if (is_nan(value)) {
-    state.order.push({state.tree.end(), true});
-    ++state.nans;
-  } else {
-    state.order.push({state.tree.insert({value, state.number++}).first, false});
-  }
+  state.add(value);
   if (replaces_oldest) drop_oldest(quantile);
   return state.nans > 0 ? kNan<R> : state.value_at(quantile.q);
 }
@@ -85,6 +103,18 @@ void SortedWindow<R>::clear() {
   state_->order.clear();
   state_->tree.clear();
   state_->nans = 0;
+}
+
+template <class R>
+void SortedWindow<R>::saves(SavedState& saved, const SavedValues<R>& values) {
+  const std::size_t count = saved.count(size());
+  for (std::size_t i = 0; i < count; ++i) {
+    if (saved.is_loading()) {
+      state_->add(values.read());
+    } else {
+      values.write(state_->order[i].nan ? kNan<R> : state_->order[i].entry->first);
+    }
+  }
 }
 
 template class SortedWindow<double>;

@@ -6,19 +6,64 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 #include <system_error>
 #include <utility>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/state/may_persist.hpp"
+#include "runtime/state/output_ledger.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
+
+namespace {
+
+// A persisted sink keeps so many bytes while it cannot write.
+constexpr std::size_t kMostUnwrittenBytes = std::size_t{64} << 20;
+
+bool may_persist() { return &penstock_may_persist != nullptr; }
+
+bool is_regular_file(int file) {
+  struct stat status {};
+  return ::fstat(file, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+}  // namespace
+
+// The sinks of one file share it, so that none of them removes the lines of another.
+struct TextFile::Truncation {
+  static Mutex& mutex() {
+    static auto& mutex = *new Mutex;
+    return mutex;
+  }
+
+  // Returns null if no truncation is wanted or waits.
+  static std::shared_ptr<Truncation> of(int file, bool is_wanted) {
+    static auto& all = *new std::map<std::pair<dev_t, ino_t>, std::weak_ptr<Truncation>>;
+    struct stat status {};
+    if (::fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) return nullptr;
+    const MutexLock lock(mutex());
+    std::erase_if(all, [](const auto& each) { return each.second.expired(); });
+    auto& known = all[{status.st_dev, status.st_ino}];
+    if (auto waiting = known.lock(); waiting && !waiting->is_over) return waiting;
+    auto made = is_wanted ? std::make_shared<Truncation>() : nullptr;
+    known = made;
+    return made;
+  }
+
+  bool is_over = false;
+};
 
 TextFile::TextFile(std::string path, bool truncate, const char* kind)
     : kind_(kind),
       path_(std::move(path)),
-      file_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (truncate ? O_TRUNC : 0), 0666)) {
+      file_(::open(path_.c_str(),
+                   O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (truncate && !may_persist() ? O_TRUNC : 0), 0666)) {
   if (file_ < 0) throw Error(cannot("open"));
+  if (may_persist()) truncation_ = Truncation::of(file_, truncate);
 }
 
 TextFile::TextFile(const char* kind)
@@ -34,13 +79,32 @@ TextFile::~TextFile() {
   ::close(file_);
 }
 
+void TextFile::start_with(std::function<std::string()> text) {
+  start_text_ = std::move(text);
+  if (!may_persist()) start();
+}
+
+void TextFile::start() {
+  if (truncation_) {
+    const MutexLock lock(Truncation::mutex());
+    if (!truncation_->is_over && ::ftruncate(file_, 0) != 0) throw Unavailable(cannot("truncate"));
+    truncation_->is_over = true;
+  }
+  has_started_ = true;
+  if (!start_text_) return;
+  waiting_ = start_text_();
+  flush();
+}
+
 void TextFile::append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes) {
+  if (!has_started_) start();
   const std::size_t before = waiting_.size();
   waiting_.append(text).append(end_of_line);
   if (!waiting_.empty() && waiting_.size() <= wait_bytes) {
     if (token) tokens_.push_back(token);
     return;
   }
+  if (ledger_) return append_persisted(before, token);
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   const int reason = errno;
@@ -54,7 +118,52 @@ void TextFile::append(std::string_view text, std::string_view end_of_line, const
   throw Unavailable(cannot("write to"));
 }
 
+// A line that fails would be missing after the next snapshot, so it waits until there is room.
+void TextFile::append_persisted(std::size_t before, const Token& token) {
+  if (write_waiting() == waiting_.size()) {
+    waiting_.clear();
+    has_warned_ = false;
+    return std::exchange(tokens_, {}).clear();
+  }
+  const std::string problem = cannot("write to");
+  if (waiting_.size() > kMostUnwrittenBytes) {
+    waiting_.resize(before);
+    throw Unavailable(problem);
+  }
+  if (token) tokens_.push_back(token);
+  if (!std::exchange(has_warned_, true))
+    log(LogLevel::kWarning, "stream", problem + ". Up to 64 MiB of lines wait in memory");
+}
+
+void TextFile::saves(SavedState& saved) {
+  StateWork& work = saved.work();
+  const bool is_file = path_ != "-" && !path_.starts_with("/dev/std") && is_regular_file(file_);
+  if (work.is_describing()) {
+    saved.setting("output", is_file ? "a file" : "a pipe or device");
+    work.form.needs_no_name = !is_file;
+    return;
+  }
+  if (is_file && !ledger_) ledger_ = OutputLedger::join(work, file_, path_);
+  if (saved.is_loading()) {
+    if (!ledger_ || !ledger_->load(saved)) return;
+    has_started_ = true;
+    const MutexLock lock(Truncation::mutex());
+    if (truncation_) truncation_->is_over = true;
+    return;
+  }
+  std::exception_ptr error;
+  try {
+    flush();
+  } catch (const Unavailable&) {
+    error = std::current_exception();
+  }
+  last_cut_ = work.cut;
+  if (ledger_) ledger_->save(saved);
+  if (error) std::rethrow_exception(error);
+}
+
 void TextFile::flush() {
+  if (!has_started_) start();
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   waiting_.erase(0, written);
@@ -63,6 +172,7 @@ void TextFile::flush() {
 }
 
 std::size_t TextFile::write_waiting() {
+  if (ledger_) return ledger_->write(waiting_, last_cut_) ? waiting_.size() : 0;
   std::size_t written = 0;
   while (written < waiting_.size()) {
     const auto wrote = ::write(file_, waiting_.data() + written, waiting_.size() - written);

@@ -6,6 +6,8 @@
 #include <unordered_set>
 #include <vector>
 
+#include "runtime/state/state_work.hpp"
+
 namespace penstock::detail {
 namespace {
 
@@ -48,6 +50,27 @@ bool leads_to_a_join(NodeBase& source) {
 
 }  // namespace
 
+struct CoroutineNode::OwnPosition {
+  // After stop(), a body may emit so many elements to get to its next position.
+  static constexpr std::size_t kMostAfterStop = 65'536;
+
+  std::string text() const {
+    std::int64_t wide = 0;
+    std::int32_t narrow = 0;
+    std::string name;
+    if ((signature == "i8" || signature == "u8") && decode_error(bytes, wide).empty()) return std::to_string(wide);
+    if (signature == "i4" && decode_error(bytes, narrow).empty()) return std::to_string(narrow);
+    if (signature == "s" && decode_error(bytes, name).empty()) return name;
+    return bytes.empty() ? "" : "a value of type " + signature;
+  }
+
+  bool is_used = false;
+  std::string signature;
+  std::string (*signature_from)() = nullptr;
+  std::string bytes;  // empty without a position
+  std::size_t after_stop = 0;
+};
+
 CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Options& options)
     : NodeBase(std::move(context), kind),
       finite_(options.finite),
@@ -55,8 +78,47 @@ CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Option
       on_start_(options.on_start),
       on_stop_(options.on_stop),
       partitions_(options.partitions),
+      saves_(options.saves),
+      own_position_(options.has_own_position ? new OwnPosition : nullptr),
       is_ending_(std::make_shared<std::atomic<bool>>(false)) {
   if (options.loop) need_loop(options.loop);
+}
+
+CoroutineNode::~CoroutineNode() = default;
+
+void CoroutineNode::saves(SavedState& saved) {
+  if (saves_) saves_(saved);
+  if (!own_position_) return;
+  saved.text(own_position_->signature);
+  saved.text(own_position_->bytes);
+  if (saved.work().is_saving()) saved.work().changes->position = own_position_->text();
+}
+
+const std::string* CoroutineNode::position(std::string signature) {
+  OwnPosition& own = *own_position_;
+  own.is_used = true;
+  if (own.bytes.empty()) return nullptr;
+  if (own.signature == signature) return &own.bytes;
+  throw Error("the position of '" + name() + "' has the type " + own.signature + ", and not " + signature +
+              ". Use the old type, or drop the position with {.forget = {\"" + name() + "\"}}");
+}
+
+void CoroutineNode::set_position(std::string (*signature)(), std::string bytes) {
+  OwnPosition& own = *own_position_;
+  own.is_used = true;
+  if (std::exchange(own.signature_from, signature) != signature) own.signature = signature();
+  own.bytes = std::move(bytes);
+  set_position_is_pending(false);
+  if (!wanted_) interrupt(Flight(graph()));
+}
+
+void CoroutineNode::set_position_is_pending(bool is_pending) {
+  if (saving() == nullptr || std::exchange(is_position_pending_, is_pending) == is_pending) return;
+  saving()->set_position(is_pending ? Saving::Position::kPending : Saving::Position::kExact);
+}
+
+bool CoroutineNode::awaits_own_position() const {
+  return own_position_ && is_position_pending_ && own_position_->after_stop < OwnPosition::kMostAfterStop;
 }
 
 void CoroutineNode::start_source() {
@@ -109,9 +171,13 @@ bool CoroutineNode::ends_later(Delivery& delivery) {
   if (!finishing_) return false;
   end_ = delivery.hold();
   // A join may hold an element until its other source is closed, which the program does after this close().
-  hurries_ = leads_to_a_join(*this);
-  if (auto wait = hurries_ ? wait_.lock() : nullptr) loop()->post([wait = std::move(wait)] { wait->complete(); });
+  if (leads_to_a_join(*this)) hurry();
   return true;
+}
+
+void CoroutineNode::hurry() {
+  if (std::exchange(hurries_, true)) return;
+  if (auto wait = wait_.lock()) loop()->post([wait = std::move(wait)] { wait->complete(); });
 }
 
 void CoroutineNode::dismantle() {
@@ -129,6 +195,7 @@ void CoroutineNode::begin_emit() {
   if (life()->closed() && !finishing_) throw_aborted();
   emitting_ = true;
   failure_ = nullptr;
+  if (own_position_ && own_position_->is_used) set_position_is_pending(true);
 }
 
 void CoroutineNode::report_failure(Delivery& delivery) {
@@ -151,7 +218,10 @@ void CoroutineNode::end_emit() {
   emitting_ = false;
   // If the source was stopped in the meantime, throw here. Otherwise the next emit() would throw before it sends its
   // element, and the body could not tell which element was the last one sent.
-  if (!wanted_) interrupt(Flight(graph()));
+  if (wanted_) return;
+  if (!awaits_own_position()) return interrupt(Flight(graph()));
+  ++own_position_->after_stop;
+  stop(false);  // in case the body waits for something else
 }
 
 void CoroutineNode::throw_aborted() { throw std::system_error(asio::error::operation_aborted); }
@@ -160,7 +230,9 @@ void CoroutineNode::stop(bool cuts_emit_short) {
   wanted_ = false;
   if (loop() == nullptr) return;  // never started
   loop()->post(while_alive([this, cuts_emit_short, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
-    if (!wanted_ && (cuts_emit_short || !emitting_)) interrupt(std::move(flight));  // otherwise emit() does
+    if (wanted_) return;
+    if (emitting_ && awaits_own_position()) return hurry();
+    if (cuts_emit_short || !emitting_) interrupt(std::move(flight));  // otherwise emit() does
   }));
 }
 
@@ -172,6 +244,9 @@ void CoroutineNode::begin(Flight flight) {
   running_ = true;
   stopped_ = false;
   emitting_ = false;
+  hurries_ = false;
+  if (own_position_) own_position_->after_stop = 0;
+  set_position_is_pending(false);
   cancel_.emplace();
   spawn(
       *loop(), run_body(),
@@ -198,6 +273,7 @@ void CoroutineNode::cancel(Flight flight) {
 void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
   const Flight stopping = std::move(stopping_);
   const Delivery closing = std::move(closing_);
+  if (is_position_pending_) saving()->set_position(Saving::Position::kLost);
   running_ = false;
   if (std::exchange(finishing_, false) || stopped_ || life()->closed()) {
     if (error && !is_abort(error)) {
@@ -224,7 +300,8 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
 
 void CoroutineNode::delivered() {
   delivering_ = false;
-  if (!wanted_) interrupt(Flight(graph()));  // while the element is in flight: drain() waits for the coroutine too
+  // While the element is in flight, so that drain() waits for the coroutine too.
+  if (!wanted_ && !awaits_own_position()) interrupt(Flight(graph()));
   if (!running_ && wanted_) begin(finite_ ? Flight(graph()) : Flight());
 }
 

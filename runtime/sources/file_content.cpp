@@ -25,7 +25,26 @@ const Magic* magic_of(std::string_view start) {
 
 }  // namespace
 
+const FileContent::Bookmark& FileContent::bookmark(std::uint64_t position) {
+  if (form_ != Form::kKnown || decompressor_ || is_skipping_ || to_drop_ > 0) return bookmark_;
+  if (auto place = parser_->place())
+    bookmark_ = {.offset = position - (input_.size() - used_) - place->unused_bytes, .notes = std::move(place->notes)};
+  return bookmark_;
+}
+
+void FileContent::resume(FollowedFile& file, const Bookmark& bookmark) {
+  if (!bookmark.notes.empty()) {
+    form_ = Form::kKnown;
+    parser_->resume(file, bookmark.notes);
+  }
+  file.go_to(std::max(bookmark.offset, file.start()));
+  if (bookmark.skips_to > 0) skip_to(file, bookmark.skips_to);
+  bookmark_ = bookmark;
+  to_drop_ = bookmark.taken;
+}
+
 void FileContent::skip_to(FollowedFile& file, std::uint64_t position) {
+  bookmark_.skips_to = position;
   file.go_to(0);
   const bool is_plain = magic_of(file.read(kMagicBytes)) == nullptr;
   file.go_to(0);
@@ -49,7 +68,7 @@ bool FileContent::next(void* element) {
     do {
       if (is_skipping_) {
         skip_elements();
-      } else if (parser_->next(element)) {
+      } else if (take(element)) {
         return true;
       }
     } while (feed());
@@ -58,6 +77,24 @@ bool FileContent::next(void* element) {
     throw;
   }
   return false;
+}
+
+// Elements that are dropped are parsed too, because the parser may learn from them.
+bool FileContent::take(void* element) {
+  for (;; --to_drop_, setup_.renew(element)) {
+    try {
+      if (!parser_->next(element)) return false;
+      if (to_drop_ > 0) continue;
+      ++bookmark_.taken;
+      return true;
+    } catch (const UnreadableFile&) {
+      throw;
+    } catch (const Error&) {
+      if (to_drop_ > 0) continue;
+      ++bookmark_.taken;
+      throw;
+    }
+  }
 }
 
 void FileContent::skip_elements() {

@@ -28,9 +28,23 @@ class FileContent {
   void end() { is_ending_ = true; }
   bool next(void* element);
 
+  // Another run starts to parse at `offset`, and drops `taken` elements. That is 0 unless the file is compressed or
+  // converted.
+  struct Bookmark {
+    std::uint64_t offset = 0;
+    std::uint64_t skips_to = 0;  // the position of skip_to(), if that comes first
+    std::uint64_t taken = 0;     // errors count too
+    std::string notes = {};      // of the parser; empty at the start of the file
+  };
+  // `position` is the end of the bytes that it has got.
+  const Bookmark& bookmark(std::uint64_t position);
+  // Call it first. It moves the file.
+  void resume(FollowedFile& file, const Bookmark& bookmark);
+
  private:
   enum class Form : std::uint8_t { kUnknown, kKnown, kUnreadable };
 
+  bool take(void* element);
   bool feed();
   bool feed_bytes();
   bool detect();
@@ -47,6 +61,8 @@ class FileContent {
   bool only_skipped_ = false;
   bool is_paused_ = false;
   bool is_ending_ = false;
+  Bookmark bookmark_;
+  std::uint64_t to_drop_ = 0;
 };
 
 }  // namespace penstock::detail

@@ -1,7 +1,10 @@
 // Makes elements of the bytes of one file.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "penstock/error.hpp"
@@ -33,6 +36,16 @@ class FileParser {
 
   // Skips the elements before this position without reading all of them. Returns false if the parser cannot do that.
   virtual bool skip_to(FollowedFile& /*file*/, std::uint64_t /*position*/) { return false; }
+
+  // Where the next element begins, for another run.
+  struct Place {
+    std::size_t unused_bytes;  // of those that it has got
+    std::string notes;         // for resume(); not empty
+  };
+  // Returns nothing if the parser cannot tell, for example because it converts the text.
+  virtual std::optional<Place> place() const = 0;
+  // Prepares a new parser for the bytes from that place on. It may read the start of the file.
+  virtual void resume(FollowedFile& file, std::string_view notes) = 0;
 };
 
 }  // namespace penstock::detail

@@ -1,6 +1,7 @@
 #include "penstock/detail/sources/file_source.hpp"
 
 #include <any>
+#include <deque>
 #include <mutex>
 #include <optional>
 
@@ -8,7 +9,9 @@
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/file_content.hpp"
 #include "runtime/sources/readable.hpp"
+#include "runtime/sources/saved_files.hpp"
 #include "runtime/sources/tail.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -70,7 +73,7 @@ bool is_byte_stream(const FileSetup& setup) {
 // State that survives stop(), so that the next start() continues where this one stopped.
 class FileSource::Input {
  public:
-  explicit Input(FileSetup setup) : setup_(std::move(setup)), content_(setup_) {
+  explicit Input(FileSetup setup) : setup_(std::move(setup)), content_(std::make_shared<FileContent>(setup_)) {
     setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
     setup_.loop = {};  // the graph must not keep it alive
   }
@@ -90,6 +93,19 @@ class FileSource::Input {
     });
   }
 
+  void saves(SavedState& saved) {
+    if (is_byte_stream(setup_)) {
+      saved.setting("input", "a pipe");
+      if (saved.work().is_describing()) saved.work().form.needs_no_name = true;
+      return;
+    }
+    if (saved.is_loading()) return continue_with(load_files(saved, setup_));
+    if (saved.work().is_saving()) open();
+    save_files(saved, tail_   ? tail_->files()
+                      : file_ ? std::vector<OpenFile>{{file_, content_}}
+                              : std::vector<OpenFile>());
+  }
+
   asio::awaitable<void> emit(FileSource& source) {
     // In a variable, because GCC 12 destroys the operands of ?: in a co_await expression twice.
     asio::awaitable<void> emitting = is_stream_ ? emit_stream(source) : tail_ ? emit_tail(source) : emit_file(source);
@@ -106,23 +122,43 @@ class FileSource::Input {
   }
 
  private:
+  void continue_with(LoadedFiles loaded) {
+    std::call_once(opened_, [] {});
+    if (setup_.tail) return static_cast<void>(tail_.emplace(setup_, std::move(loaded)));
+    if (!loaded.current.file) return;
+    file_ = std::move(loaded.current.file);
+    content_ = std::move(loaded.current.content);
+    later_.assign(loaded.later.begin(), loaded.later.end());
+  }
+
   void open_file() {
     file_ = FollowedFile::open(setup_.path, false);
-    if (skipped_ > 0) content_.skip_to(*file_, skipped_);
+    if (skipped_ > 0) content_->skip_to(*file_, skipped_);
   }
 
   asio::awaitable<void> emit_content(FileSource& source) {
-    const auto next = [this](void* element) { return content_.next(element); };
+    const auto next = [this](void* element) { return content_->next(element); };
     co_await source.emit_all(next);
   }
 
   asio::awaitable<void> emit_file(FileSource& source) {
     if (!file_) open_file();
+    co_await emit_to_end(source);
+    while (!later_.empty()) {
+      file_ = std::move(later_.front());
+      later_.pop_front();
+      content_ = std::make_shared<FileContent>(setup_);
+      co_await emit_to_end(source);
+    }
+    if (source.saving() == nullptr) file_.reset();
+  }
+
+  asio::awaitable<void> emit_to_end(FileSource& source) {
     for (;;) {
       co_await emit_content(source);
       const auto bytes = file_->read();
       if (bytes.empty()) break;
-      content_.append(bytes);
+      content_->append(bytes);
       // Text without a line end never suspends in emit_all(), so let the loop run other work here.
       co_await yield_to(*source.loop());
     }
@@ -132,10 +168,11 @@ class FileSource::Input {
           std::make_exception_ptr(Unavailable(setup_.subject() + ": lost " + std::to_string(size - file_->position()) +
                                               " bytes, because the file was truncated before they were read")));
     } else {
-      content_.end();
+      // The last line may be unfinished, so the next run must read it again.
+      if (source.saving() != nullptr && later_.empty()) source.saving()->input_ends(nullptr);
+      content_->end();
       co_await emit_content(source);
     }
-    file_.reset();
   }
 
   asio::awaitable<void> emit_tail(FileSource& source) {
@@ -148,7 +185,10 @@ class FileSource::Input {
         const auto looking = [&lookout](void* element) { return lookout.next(element); };
         co_await source.emit_all(looking);
       }
-      if (const auto idle = tail_->read(loop->now())) {
+      source.set_position_is_pending(false);
+      const auto idle = tail_->read(loop->now());
+      source.set_position_is_pending(tail_->is_switching());
+      if (idle) {
         tail_->pause();
         co_await source.emit_all(without_looking);
         co_await changes.wait(*idle);
@@ -169,7 +209,7 @@ class FileSource::Input {
       co_await emit_content(source);
       if (const auto bytes = stream_->read()) {
         has_stream_ended_ = bytes->empty();
-        has_stream_ended_ ? content_.end() : content_.append(*bytes);
+        has_stream_ended_ ? content_->end() : content_->append(*bytes);
         co_await yield_to(*loop);
         last_read = loop->now();
         continue;
@@ -177,7 +217,7 @@ class FileSource::Input {
       if (!watch) watches.push_back(&watch.emplace(loop->executor(), stream_->new_watch()));
       std::optional<Duration> longest = setup_.poll_interval;
       if (loop->now() - last_read >= setup_.poll_interval) {
-        content_.pause();
+        content_->pause();
         co_await emit_content(source);
         longest = kLongestWait;
       }
@@ -191,7 +231,8 @@ class FileSource::Input {
   FileSetup setup_;
   std::once_flag opened_;
   std::optional<Tail> tail_;
-  FileContent content_;  // without a tail
+  std::shared_ptr<FileContent> content_;             // without a tail
+  std::deque<std::shared_ptr<FollowedFile>> later_;  // to which the file was rotated between two runs
   std::shared_ptr<FollowedFile> file_;
   std::uint64_t skipped_ = 0;
   bool is_stream_ = false;
@@ -209,6 +250,8 @@ void FileSource::start_source() {
   input_->open();
   CoroutineNode::start_source();
 }
+
+void FileSource::saves(SavedState& saved) { input_->saves(saved); }
 
 asio::awaitable<void> FileSource::run_body() { return input_->emit(*this); }
 

@@ -15,13 +15,15 @@ namespace {
 struct NamesFound {
   NamesFound(std::string chosen, Duration interval) : pattern(std::move(chosen)), poll_interval(interval) {}
 
+  detail::NameFinder& need_finder() { return finder ? *finder : finder.emplace(pattern); }
+
   const std::string pattern;
   const Duration poll_interval;
   std::optional<detail::NameFinder> finder;
 };
 
 asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<NamesFound> names) {
-  auto& finder = names->finder ? *names->finder : names->finder.emplace(names->pattern);
+  auto& finder = names->need_finder();
   detail::ChangeWait changes(out.loop(), finder.watch());
   for (;;) {
     finder.look();
@@ -40,12 +42,10 @@ Source<std::string> filenames(const std::string& pattern, FilenamesOptions optio
     throw Error("filenames(): ** is not supported: * matches any name in one folder, as in \"/data/*/*.csv\"");
   }
   const LoopRef loop = std::exchange(options.loop, {});
+  const auto names = std::make_shared<NamesFound>(pattern, options.poll_interval);
   return detail::make_coroutine_source<std::string>(
-      "filenames",
-      [names = std::make_shared<NamesFound>(pattern, options.poll_interval)](Emitter<std::string> out) {
-        return emit_filenames(out, names);
-      },
-      {loop, false});
+      "filenames", [names](Emitter<std::string> out) { return emit_filenames(out, names); },
+      {.loop = loop, .saves = [names](SavedState& saved) { names->need_finder().saves(saved); }});
 }
 
 }  // namespace penstock

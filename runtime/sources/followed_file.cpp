@@ -109,6 +109,26 @@ void FollowedFile::start_again() {
   check();
 }
 
+FollowedFile::Samples FollowedFile::samples() const {
+  return {path_,
+          status_.id.second,
+          start_,
+          position_,
+          first_bytes_.empty() ? bytes_at(start_, kSampleBytes) : first_bytes_,
+          last_bytes_};
+}
+
+bool FollowedFile::continue_from(const Samples& samples) {
+  if (samples.position > status_.size || samples.last_bytes.size() > samples.position ||
+      bytes_at(samples.start, samples.first_bytes.size()) != samples.first_bytes ||
+      bytes_at(samples.position - samples.last_bytes.size(), samples.last_bytes.size()) != samples.last_bytes)
+    return false;
+  start_ = samples.start;
+  first_bytes_ = samples.first_bytes;
+  go_to(samples.position);
+  return true;
+}
+
 std::string_view FollowedFile::fetch(std::size_t most) {
   chunk_.resize(kChunkBytes);
   for (;;) {

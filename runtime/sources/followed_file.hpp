@@ -71,6 +71,20 @@ class FollowedFile {
   // Goes to the start of the new content after a truncation.
   void start_again();
 
+  // Enough to recognise the file in another run.
+  struct Samples {
+    std::string path;
+    std::uint64_t inode = 0;
+    std::uint64_t start = 0;
+    std::uint64_t position = 0;
+    std::string first_bytes;
+    std::string last_bytes;
+  };
+  Samples samples() const;
+  // Goes to the position of the samples. Returns false if the file has another content.
+  bool continue_from(const Samples& samples);
+  std::uint64_t start() const { return start_; }
+
  private:
   std::string_view fetch(std::size_t most);
   void advance(std::string_view bytes);

@@ -50,6 +50,16 @@ bool LineReader::next(void* element) {
   return line.has_value();
 }
 
+std::optional<FileParser::Place> LineReader::place() const {
+  if (decoder_ && !decoder_->is_plain()) return std::nullopt;
+  return Place{splitter_.size(), splitter_.is_skipping() ? "skips" : "line"};
+}
+
+void LineReader::resume(FollowedFile& /*file*/, std::string_view notes) {
+  if (decoder_) decoder_->set_plain();
+  if (notes == "skips") splitter_.skip_line();
+}
+
 void LineReader::drop_lines() {
   for (bool more = true; more;) {
     try {

@@ -37,6 +37,8 @@ class LineReader final : public FileParser {
   void end() override;
   // Throws Error once for each line that is too long.
   bool next(void* element) override;
+  std::optional<Place> place() const override;
+  void resume(FollowedFile& file, std::string_view notes) override;
 
  private:
   void drop_lines();

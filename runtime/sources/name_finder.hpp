@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "penstock/saved_state.hpp"
 #include "runtime/sources/change_watch.hpp"
 
 namespace penstock::detail {
@@ -21,9 +23,9 @@ struct FileStamp {
   static std::optional<FileStamp> of(const std::filesystem::path& path);
 
   std::uint64_t inode = 0;
-  std::uint64_t born = 0;      // 0 if the file system does not tell
-  std::size_t generation = 0;  // likewise
-  std::uint64_t changed = 0;   // by a write or a rename, for example
+  std::uint64_t born = 0;        // 0 if the file system does not tell
+  std::uint64_t generation = 0;  // likewise
+  std::uint64_t changed = 0;     // by a write or a rename, for example
 };
 
 // It reads a folder once, and then follows its changes. It polls only folders that do not report all changes. It
@@ -43,7 +45,23 @@ class NameFinder {
 
   const ChangeWatch& watch() const { return watch_; }
 
+  // Saves the files that were emitted. Call it before the first look() to load them.
+  void saves(SavedState& saved);
+
  private:
+  struct Emitted {
+    Emitted(SavedRows& all, std::string its_path, const FileStamp& its_stamp);
+    ~Emitted() { rows.erase(row); }
+    Emitted(const Emitted&) = delete;
+    Emitted& operator=(const Emitted&) = delete;
+
+    SavedRows& rows;
+    const std::string path;
+    const FileStamp stamp;
+    SavedRow row;
+  };
+  using ByName = std::unordered_map<std::string, std::unique_ptr<Emitted>>;
+
   struct Folder {
     std::size_t level = 0;  // its entries have to match parts_[level]
     int watch = ChangeWatch::kNoWatch;
@@ -52,9 +70,11 @@ class NameFinder {
     bool complained = false;
     std::uint64_t changed = 0;
     std::size_t polls_left = 0;
-    std::unordered_map<std::string, FileStamp> emitted = {};
+    ByName emitted = {};
   };
 
+  std::unique_ptr<Emitted> take_restored(const std::string& path, const FileStamp& now);
+  void drop_restored();
   void choose_root();
   void apply(const FolderChange& change);
   void poll(const std::filesystem::path& path);
@@ -70,6 +90,9 @@ class NameFinder {
   std::filesystem::path root_;      // the last folder before the wildcards
   std::vector<std::string> parts_;  // the rest of the pattern
   ChangeWatch watch_;
+  SavedRows rows_;
+  ByName restored_;  // by path: files of an earlier run that next() has not come to
+  bool has_dropped_restored_ = false;
   std::map<std::filesystem::path, Folder> folders_;
   std::set<std::filesystem::path> polled_;
   std::map<std::filesystem::path, std::set<std::string>> found_;  // the names that next() has not returned, by folder

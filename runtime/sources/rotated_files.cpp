@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 #include <system_error>
+#include <tuple>
 
 #include "penstock/error.hpp"
 
@@ -16,6 +17,19 @@ struct Sibling {
   FileStatus status;
 };
 
+// Times of change have steps of some milliseconds, so the names may have to decide. Counters such as app.log.2 grow with
+// the age, and dates fall.
+bool is_rotated_earlier(const Sibling& a, const Sibling& b) {
+  const auto order = [](const Sibling& of) {
+    const std::string name = of.path.filename();
+    const std::size_t end = name.find_last_of("0123456789") + 1;
+    const std::size_t begin = end == 0 ? 0 : name.find_last_not_of("0123456789", end - 1) + 1;
+    const bool is_counter = begin > 0 && name[begin - 1] == '.' && end - begin <= 3;
+    return std::tuple(of.status.modified, is_counter ? -std::stoi(name.substr(begin, end - begin)) : 0, name);
+  };
+  return order(a) < order(b);
+}
+
 // The files whose names begin like that of the log, oldest first.
 std::vector<Sibling> siblings_of(const fs::path& log) {
   std::vector<Sibling> siblings;
@@ -25,7 +39,7 @@ std::vector<Sibling> siblings_of(const fs::path& log) {
     if (it->path() == log || !it->path().filename().native().starts_with(stem)) continue;
     if (const auto status = FileStatus::of(it->path())) siblings.push_back({it->path(), *status});
   }
-  std::ranges::sort(siblings, {}, [](const Sibling& sibling) { return sibling.status.modified; });
+  std::ranges::sort(siblings, is_rotated_earlier);
   return siblings;
 }
 
@@ -42,8 +56,8 @@ std::string naming_scheme(const fs::path& log, const fs::path& path) {
 std::vector<fs::path> later_than(const Sibling& known, const fs::path& log, const std::vector<Sibling>& siblings) {
   std::vector<fs::path> later;
   const std::string scheme = naming_scheme(log, known.path);
-  for (const auto& [path, status] : siblings) {
-    if (status.modified > known.status.modified && naming_scheme(log, path) == scheme) later.push_back(path);
+  for (const Sibling& each : siblings) {
+    if (is_rotated_earlier(known, each) && naming_scheme(log, each.path) == scheme) later.push_back(each.path);
   }
   return later;
 }
@@ -59,6 +73,12 @@ bool file_satisfies(const fs::path& path, Condition condition) {
 }
 
 }  // namespace
+
+std::vector<fs::path> rotated_files_of(const fs::path& log) {
+  std::vector<fs::path> paths;
+  for (const Sibling& sibling : siblings_of(log)) paths.push_back(sibling.path);
+  return paths;
+}
 
 std::optional<std::vector<fs::path>> rotated_after(const fs::path& log, const FollowedFile& renamed) {
   const auto siblings = siblings_of(log);

@@ -13,6 +13,9 @@ namespace penstock::detail {
 // known one are those that were modified later, and whose names differ from its name only in the numbers that the
 // rotation has added: app.log.2 and app.log.1 for app.log.3, but not app.log.1.gz. They are sorted by age, oldest first.
 
+// Returns all files that may have been rotated.
+std::vector<std::filesystem::path> rotated_files_of(const std::filesystem::path& log);
+
 // Returns the files that were rotated later than `renamed`, or nullopt if `renamed` is not in the folder.
 std::optional<std::vector<std::filesystem::path>> rotated_after(const std::filesystem::path& log,
                                                                 const FollowedFile& renamed);

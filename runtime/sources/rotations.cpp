@@ -25,6 +25,12 @@ fs::path in_real_folder(const fs::path& path) {
 
 Rotations::Rotations(fs::path path, Duration poll_interval) : path_(std::move(path)), poll_interval_(poll_interval) {}
 
+void Rotations::continue_after(std::shared_ptr<FollowedFile> newest) {
+  follow_links();
+  newest_ = std::move(newest);
+  newest_name_ = target();
+}
+
 // A rename between the last change and open() would give the wrong file. So an attempt counts only if no change has
 // touched its files.
 Rotations::Update Rotations::update(std::size_t most) {

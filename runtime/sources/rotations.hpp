@@ -33,6 +33,8 @@ class Rotations {
   // Opens up to `most` files that the path has led to since the last call. Does not throw.
   Update update(std::size_t most);
 
+  // Call it before the first update(), which then returns only later files.
+  void continue_after(std::shared_ptr<FollowedFile> newest);
   // The path without symbolic links, after the first update().
   const std::filesystem::path& target() const { return names_.back(); }
   ChangeWatch& watch() { return watch_; }

@@ -5,11 +5,14 @@
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
+#include <set>
 #include <string>
+#include <thread>
 #include <unordered_set>
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/sources/interrupts.hpp"
 
@@ -52,6 +55,7 @@ class Runner {
     wait_for_sources();
     for (const Start& source : sources_) source.control->stop_source();
     const auto cut_short = std::ranges::find_if(sources_, is_cut_short);
+    if (signal_ != 0) save_all();
     close_all(sources_);
     close_all(streams_);
     if (error_) return fail(1, "the stream has failed: " + Failure{error_, ""}.message());
@@ -122,7 +126,27 @@ class Runner {
     }
   }
 
-  void close_all(const std::vector<Start>& starts) {
+  // A persisted graph keeps its incomplete batches and windows for the next run.
+  void save_all() {
+    std::set<GraphSaving*> graphs;
+    for (const Start& source : sources_) {
+      if (source.node->saving() == nullptr) continue;
+      graphs.insert(&source.node->saving()->graph());
+      const auto has_stopped = [&source] { return !source.control->may_emit(); };
+      Loop* const loop = source.node->loop();
+      while (!has_stopped() && (loop == nullptr || !loop->run_until(has_stopped)))
+        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    for (GraphSaving* const graph : graphs) attempt([graph] { graph->save(); });
+    for (const Start& source : sources_) {
+      if (auto error = source.node->saving() != nullptr ? source.node->graph()->take_error() : nullptr)
+        attempt([&] { std::rethrow_exception(error); });
+    }
+    is_saved_ = true;
+  }
+
+  void close_all(std::vector<Start> starts) {
+    std::erase_if(starts, [this](const Start& start) { return is_saved_ && start.node->saving() != nullptr; });
     for (const Start& start : starts) attempt([&] { start.handle.close_outlet(outlet_of(start)); });
     for (const Start& start : starts) attempt([&] { start.handle.drain(); });
   }
@@ -138,6 +162,7 @@ class Runner {
   std::vector<Start> sources_;
   std::vector<Start> streams_;
   std::exception_ptr error_;
+  bool is_saved_ = false;
   std::atomic<int> signal_{0};
   Mutex mutex_;
   std::condition_variable interrupted_;

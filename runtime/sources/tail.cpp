@@ -21,6 +21,27 @@ Tail::Tail(const FileSetup& setup)
   }
 }
 
+Tail::Tail(const FileSetup& setup, LoadedFiles loaded)
+    : setup_(setup), poll_interval_(setup.poll_interval), rotations_(setup.path, poll_interval_) {
+  for (auto& [file, content] : loaded.rotated) rotated_.push_back({std::move(file), std::move(content)});
+  for (auto& file : loaded.later) waiting_.push_back({std::move(file)});
+  if (loaded.current.file) {
+    current_ = Part{loaded.current.file, loaded.current.content};
+    rotations_.continue_after(waiting_.empty() ? current_->file : waiting_.back().file);
+  }
+  look();
+  watch_files();
+}
+
+std::vector<OpenFile> Tail::files() const {
+  std::vector<OpenFile> files;
+  if (!current_ && waiting_.empty()) return files;
+  for (const Part& part : rotated_) files.push_back({part.file, part.lines});
+  const Part& next = current_ ? *current_ : waiting_.front();
+  files.push_back({next.file, next.lines});
+  return files;
+}
+
 bool Tail::next(void* element) {
   if (missed_ > 0) {
     report_gap("lost the lines of " + std::to_string(missed_) + (missed_ == 1 ? " file that was" : " files that were") +
@@ -36,7 +57,9 @@ bool Tail::next(void* element) {
     std::rethrow_exception(error);
   }
   if (!complaint_.empty() && !std::exchange(complained_, true)) throw FileError(complaint_);
-  return lines_ && lines_->next(element);
+  if (lines_ && lines_->next(element)) return true;
+  is_switching_ = false;
+  return false;
 }
 
 void Tail::pause() {
@@ -222,6 +245,7 @@ void Tail::begin_next() {
 }
 
 void Tail::end_lines(const Part& part) {
+  is_switching_ = true;
   part.lines->end();
   lines_ = part.lines;
 }

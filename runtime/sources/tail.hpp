@@ -12,6 +12,7 @@
 
 #include "runtime/sources/file_content.hpp"
 #include "runtime/sources/rotations.hpp"
+#include "runtime/sources/saved_files.hpp"
 
 namespace penstock::detail {
 
@@ -32,6 +33,8 @@ class Tail {
 
   // Opens the file if it exists. Errors are left to next(). `setup` must outlive it.
   explicit Tail(const FileSetup& setup);
+  // Continues where an earlier run has stopped.
+  Tail(const FileSetup& setup, LoadedFiles loaded);
 
   // Like FileParser::next(). Also throws each error that does not end the tail: Unavailable for lines that are lost, and
   // FileError for a file that cannot be opened yet.
@@ -48,6 +51,11 @@ class Tail {
   void look();
 
   const ChangeWatch& watch() { return rotations_.watch(); }
+
+  // For a snapshot. They do not fit the elements while is_switching().
+  std::vector<OpenFile> files() const;
+  // Whether next() still has the last lines of a file that read() has ended.
+  bool is_switching() const { return is_switching_; }
 
  private:
   struct Part {
@@ -84,6 +92,7 @@ class Tail {
   bool maybe_missed_ = false;
   std::string complaint_;
   bool complained_ = false;
+  bool is_switching_ = false;
 };
 
 }  // namespace penstock::detail

@@ -26,11 +26,17 @@ class TextDecoder {
   std::string_view finish();
   // Drops an incomplete character, before the input continues at the start of another code unit.
   void drop_pending() { pending_.clear(); }
+  // Whether it passes all further bytes on unchanged.
+  bool is_plain() const { return encoding_ && encoding_->unit_bytes == 1; }
+  void set_plain() {
+    encoding_ = Encoding{1, false};
+    pending_.clear();
+  }
 
  private:
   struct Encoding {
-    std::size_t unit_bytes = 1;
-    bool big_endian = false;
+    std::size_t unit_bytes;
+    bool big_endian;
   };
 
   void detect(bool at_end);

@@ -13,8 +13,7 @@ R select_quantile(std::vector<R>& values, double q) {
   std::nth_element(values.begin(), below, values.end());
   const auto fraction = static_cast<R>(position - std::floor(position));
   if (fraction == 0) return *below;
-  const R above = *std::min_element(below + 1, values.end());
-  return std::isinf(*below) || std::isinf(above) ? *below + above : std::lerp(*below, above, fraction);
+  return interpolate(*below, *std::min_element(below + 1, values.end()), fraction);
 }
 
 }  // namespace

@@ -49,6 +49,12 @@ EventNanos Grid::end(std::int64_t window) const {
   return saturated(WideNanos{window} * step_ + options.offset.count() + size_);
 }
 
+void Grid::saves(SavedState& saved) const {
+  saved.setting("size in ns", size_);
+  saved.setting("step in ns", step_);
+  saved.setting("offset in ns", options.offset.count());
+}
+
 Gap::Gap(NodeBase& upstream, Interval gap, const SessionOptions& its_options)
     : length(gap.positive("session(): the gap").count()), options(its_options) {
   options.allowed_lateness.not_negative("session(): allowed_lateness");

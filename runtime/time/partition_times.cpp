@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -31,7 +32,10 @@ void PartitionTimes::follow_sources() {
   if (std::exchange(version_, version) == version) return;
   std::map<std::uint64_t, Lane> before = std::exchange(lanes_, {});
   for (const auto& source : sources_) {
-    for (const auto& [id, partition] : source->all()) lanes_[id] = before[id];
+    for (const auto& [id, partition] : source->all()) {
+      lanes_[id] = before[id];
+      if (const auto saved = restored_.extract(partition.name)) lanes_[id].newest = saved.mapped();
+    }
   }
   find_slowest();
 }
@@ -77,6 +81,22 @@ void PartitionTimes::find_slowest() {
   }
   slowest_ = slowest;
   newest_ = slowest != 0 ? least : most;
+}
+
+void PartitionTimes::saves(SavedState& saved) {
+  std::vector<std::pair<std::string, EventNanos>> all(restored_.begin(), restored_.end());
+  for (const auto& source : sources_) {
+    for (const auto& [id, partition] : source->all()) {
+      if (const auto lane = lanes_.find(id); lane != lanes_.end())
+        all.emplace_back(partition.name, lane->second.newest);
+    }
+  }
+  all.resize(saved.count(all.size()));
+  for (auto& [name, newest] : all) {
+    saved.text(name);
+    saved.numbers(newest);
+  }
+  if (saved.is_loading()) restored_.insert(all.begin(), all.end());
 }
 
 void PartitionTimes::report(TimeReport& report) const {

@@ -26,6 +26,7 @@ class PartitionTimes {
   // The newest time of the slowest partition that is not idle. If all are idle, that of the fastest.
   EventNanos newest() const { return newest_; }
   void report(TimeReport& report) const;
+  void saves(SavedState& saved);
 
  private:
   struct Lane {
@@ -40,6 +41,7 @@ class PartitionTimes {
   std::vector<std::shared_ptr<Partitions>> sources_;
   std::uint64_t version_ = 0;
   std::map<std::uint64_t, Lane> lanes_;
+  std::map<std::string, EventNanos> restored_;  // by the names of partitions that have no lane yet
   std::atomic<EventNanos> newest_{kUntimed};
   std::atomic<std::uint64_t> slowest_{0};
   std::atomic<EventNanos> fastest_{kUntimed};  // its newest time

@@ -43,8 +43,6 @@ void refuse_more(const NodeBase& node, const char* what, const char* option, std
               ", or check whether an input holds the watermark back");
 }
 
-void refuse_nan_key() { throw Error("a key must equal itself, and NaN does not"); }
-
 void TimeFigures::report(NodeReport& report, std::uint64_t late) const {
   report.time = {.watermark = watermark(), .open = open(), .late = late};
 }

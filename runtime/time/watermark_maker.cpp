@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
+#include "runtime/state/state_work.hpp"
 #include "runtime/time/partition_times.hpp"
 
 namespace penstock::detail {
@@ -48,6 +49,21 @@ void WatermarkMaker::report(NodeReport& report) const {
   report.time = {.watermark = watermark_};
   if (const PartitionTimes* const partitions = partitions_; partitions != nullptr && watermark_ != kEndOfTime)
     partitions->report(*report.time);
+}
+
+void WatermarkMaker::saves(SavedState& saved) {
+  saved.work().form.needs_no_name = true;
+  saved.numbers(newest_, before_end_, is_live_);
+  PartitionTimes none;
+  (own_partitions_ ? *own_partitions_ : none).saves(saved);
+}
+
+// Nodes without a state have forgotten the watermark. The time without the program is no silence of the source.
+void WatermarkMaker::on_restored(Delivery& delivery) {
+  if (before_end_ == kUntimed) return;
+  watermark_ = before_end_;
+  pass_down(Mark::watermark(before_end_), delivery);
+  if (options_.idle_after) note_arrival(delivery);
 }
 
 EventNanos WatermarkMaker::wall_time() const {
@@ -101,6 +117,7 @@ void WatermarkMaker::pass_watermark(EventNanos newest, Delivery& delivery) {
   const EventNanos watermark = time_plus(exact, -(exact % resolution + (exact % resolution < 0 ? resolution : 0)));
   if (watermark <= watermark_.load(std::memory_order_relaxed)) return;
   watermark_.store(watermark, std::memory_order_relaxed);
+  before_end_ = watermark;
   pass_down(Mark::watermark(watermark), delivery);
 }
 
@@ -140,8 +157,8 @@ void WatermarkMaker::note_stall(TimePoint now) {
 void WatermarkMaker::look_for_silence() {
   const TimePoint now = loop()->now();
   note_stall(now);
+  if (partitions_ == nullptr && now - silent_since_ < *options_.idle_after) return look_later();
   if (partitions_ == nullptr && !is_live_) {
-    if (now - silent_since_ < *options_.idle_after) return look_later();
     is_watching_ = false;
     const bool seems_live = time_plus(newest_, 2 * options_.idle_after->count() + kStall.count()) >= wall_time();
     if (seems_live && !std::exchange(has_warned_of_age_, true)) {
@@ -151,7 +168,7 @@ void WatermarkMaker::look_for_silence() {
     }
     return;
   }
-  if (partitions_ == nullptr && now - silent_since_ < *options_.idle_after) return look_later();
+
   const auto again = [this] { look_later(); };
   const auto push = [&](Delivery& delivery) {
     if (PartitionTimes* const partitions = partitions_) {

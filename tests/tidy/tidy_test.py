@@ -39,7 +39,8 @@ def includes(path):
 ROOMS = {
     "runtime/connectors": {"runtime/connectors", "runtime"},
     "runtime/formats": {"runtime/formats", "runtime"},
-    "runtime": {"runtime"},  # without these two
+    "runtime/persist": {"runtime/persist", "runtime"},
+    "runtime": {"runtime"},  # without these three
     "proto": {"proto", "runtime"},  # the log
     "client": {"client", "runtime", "proto"},
     "scheduler": {"scheduler", "runtime", "proto"},

@@ -402,9 +402,9 @@ class DistributedStream : public detail::NotOnFutures<T> {
   template <class Key>
   static detail::StageSpec key_stage(const Key& key) {
     if constexpr (std::is_same_v<Key, Itself>) {
-      return detail::key_stage<T>(std::identity());
+      return key_stage(std::identity());
     } else {
-      return detail::key_stage<T>(key);
+      return detail::with_saved_type<detail::key_result_t<Key, T>>(detail::key_stage<T>(key));
     }
   }
 

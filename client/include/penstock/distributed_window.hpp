@@ -35,7 +35,10 @@ class DistributedWindow : public detail::WindowAggregates<DistributedWindow<T, L
   template <class A, class P = std::identity>
   auto aggregate(A aggregate, P projection = {}) const {
     if constexpr (detail::can_aggregate<A, P, T>()) {
-      return local_.aggregate(std::move(aggregate), std::move(projection)).scatter(stream_.used_client());
+      const auto results = local_.aggregate(std::move(aggregate), std::move(projection));
+      auto scattered = results.scatter(stream_.used_client());
+      detail::downstreams_of(*results.pin()).back()->life()->set_names_upstream();
+      return scattered;
     } else {
       return detail::refused_stream();
     }

@@ -164,6 +164,21 @@ unsigned CsvColumns::shown_in_file() const {
   return shown;
 }
 
+CsvColumns::Learned CsvColumns::learned() const {
+  Learned learned{{}, expects_points_};
+  for (const Bound& bound : bound_) learned.shown[static_cast<std::uint32_t>(bound.column)] |= bound.habits.shown;
+  return learned;
+}
+
+void CsvColumns::set_learned(const Learned& learned) {
+  expects_points_ = learned.expects_points;
+  for (Bound& bound : bound_) {
+    const auto shown = learned.shown.find(static_cast<std::uint32_t>(bound.column));
+    if (shown != learned.shown.end()) bound.habits.shown = shown->second;
+  }
+  reconsider();
+}
+
 void CsvColumns::reconsider() {
   const unsigned of_file = shown_in_file();
   for (Bound& bound : bound_) {

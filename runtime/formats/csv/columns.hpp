@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,6 +53,14 @@ class CsvColumns {
   void learn_from(const CsvRow& row);
   // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
   bool expect_points();
+
+  // What the file has shown about its spelling, for another run.
+  struct Learned {
+    std::map<std::uint32_t, std::uint32_t> shown;  // by column
+    bool expects_points = false;
+  };
+  Learned learned() const;
+  void set_learned(const Learned& learned);
 
  private:
   struct Bound {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "penstock/log.hpp"
 #include "runtime/formats/csv/columns.hpp"
@@ -27,6 +28,18 @@ struct CsvSettings {
   CsvMembers members;  // empty for rows of cells
   Spelling spelling;
   FromCsvOptions options;
+};
+
+// What a parser needs to continue in the middle of a file. State files contain it, so it must not change.
+struct CsvNotes {
+  std::string header;  // empty without one
+  std::int32_t separator;
+  std::uint64_t line;
+  bool follows_return;
+  bool is_overlong;
+  bool skips_header;
+  bool is_utf8;
+  CsvColumns::Learned learned;
 };
 
 class CsvParser final : public FileParser {
@@ -60,6 +73,39 @@ class CsvParser final : public FileParser {
       }
     }
     return false;
+  }
+
+  std::optional<Place> place() const override {
+    const auto unused = text_.unused_bytes();
+    if (!has_layout_ || !unused) return std::nullopt;
+    Place place{*unused, ""};
+    const CsvColumns::Learned learned = columns_ ? columns_->learned() : CsvColumns::Learned();
+    encode(CsvNotes{header_, dialect_.separator, line_, follows_return_, is_overlong_, skips_header_,
+                    text_.is_known_as_utf8(), learned},
+           place.notes);
+    return place;
+  }
+
+  // The struct may have other members by now, so they are matched with the header again.
+  void resume(FollowedFile& /*file*/, std::string_view bytes) override {
+    CsvNotes notes{};
+    if (!decode_error(bytes, notes).empty()) throw Error("its position cannot be decoded");
+    text_.resume(notes.is_utf8);
+    dialect_.separator = notes.separator;
+    line_ = notes.line;
+    follows_return_ = notes.follows_return;
+    is_overlong_ = notes.is_overlong;
+    skips_header_ = notes.skips_header;
+    header_ = std::move(notes.header);
+    has_layout_ = true;
+    if (settings_->members.empty()) return;
+    if (options_.header && header_.empty())
+      throw Error("it has not read a header before, so it cannot continue with one");
+    row_.split(header_, dialect_, true);
+    best_ = columns_for(options_.header ? &row_ : nullptr);
+    if (!best_->is_complete()) refuse_header();
+    columns_ = std::exchange(best_, std::nullopt);
+    columns_->set_learned(notes.learned);
   }
 
  private:
@@ -234,6 +280,7 @@ class CsvParser final : public FileParser {
       warn("the file has no column for the optional " + missing + ". Its columns are " + columns.found());
     }
     columns_ = std::move(columns);
+    header_ = row_.text;
     consume_row();
     return true;
   }
@@ -325,6 +372,7 @@ class CsvParser final : public FileParser {
   std::optional<CsvColumns> best_;  // the row that resembles a header most
   std::size_t candidates_ = 0;
 
+  std::string header_;
   std::optional<CsvColumns> columns_;
   std::uint64_t looked_to_ = 0;
   bool has_warned_ = false;

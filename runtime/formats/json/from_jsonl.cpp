@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <tuple>
 #include <utility>
 
+#include "penstock/detail/codec/encoding.hpp"
 #include "runtime/formats/json/reader.hpp"
 #include "runtime/formats/record_text.hpp"
 #include "runtime/sources/file_parser.hpp"
@@ -39,7 +41,24 @@ class JsonlParser final : public FileParser {
     return false;
   }
 
+  std::optional<Place> place() const override {
+    const auto unused = text_.unused_bytes();
+    if (!unused) return std::nullopt;
+    Place place{*unused, ""};
+    encode(Notes(line_, static_cast<std::uint8_t>(line_end_), is_overlong_), place.notes);
+    return place;
+  }
+
+  void resume(FollowedFile& /*file*/, std::string_view notes) override {
+    Notes read;
+    if (!decode_error(notes, read).empty()) throw Error("its position cannot be decoded");
+    std::tie(line_, line_end_, is_overlong_) = read;
+    text_.resume(false);
+  }
+
  private:
+  using Notes = std::tuple<std::uint64_t, std::uint8_t, bool>;
+
   // A \r is white space in JSON. So it ends lines only in a file whose first line it ends.
   std::size_t find_end(std::string_view text) {
     if (line_end_ == '\0') {

@@ -12,7 +12,7 @@
 // penstock::Codec: see detail/codec/codec_kind.hpp. There are ready ones in codecs/opencv.hpp, codecs/eigen.hpp and
 // codecs/nlohmann_json.hpp.
 //
-// Only programs of the same build can read each other's bytes. The encoding has no versions and no field names.
+// The encoding has no versions and no field names. Types with equal signature_of<T>() can read each other's bytes.
 //
 // Errors: decode() returns an error status if the bytes do not fit the type. encode() throws std::invalid_argument
 // if containers, optionals, variants and pointers are nested deeper than 500 levels. A type that cannot be encoded does

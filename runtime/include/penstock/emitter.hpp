@@ -14,10 +14,13 @@
 #include <asio/awaitable.hpp>
 #include <exception>
 #include <memory>
+#include <string>
 #include <utility>
 
+#include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/error.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/token.hpp"
 
@@ -38,6 +41,24 @@ class Emitter {
   // delivered.
   asio::awaitable<void> emit(T value, Token token = {}) const {
     return source_->emit(std::move(value), std::move(token));
+  }
+
+  // Returns the last position(), also that of an earlier run with persist(), or `first` if there is none. Throws Error if
+  // it has another type.
+  template <class Position>
+  Position position_or(Position first) const {
+    const std::string* const bytes = source_->position(signature_of<Position>());
+    if (bytes != nullptr && !detail::decode_error(*bytes, first).empty())
+      throw Error("the saved position cannot be decoded");
+    return first;
+  }
+  // Says where to continue after the elements that have been emitted. Call it after emit(), or after several of them.
+  // Snapshots and stop() wait for this call. The position can have any type of codec.hpp.
+  template <class Position>
+  void position(const Position& next) const {
+    std::string bytes;
+    encode(next, bytes);
+    source_->set_position(&signature_of<Position>, std::move(bytes));
   }
 
   // Waits for this time on the loop's clock. On a VirtualLoop, that is virtual time.

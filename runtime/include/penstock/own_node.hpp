@@ -21,6 +21,9 @@
 //
 // End of stream: flush(delivery) is called when all streams upstream have ended, before the streams downstream end.
 //
+// Snapshots: a node of a graph with persist() must say which members are saved: see saved_state.hpp. A SendingSink
+// saves nothing by default.
+//
 // Errors: if receive(), flush() or a function called with call_user() throws, the node's ErrorPolicy decides what
 // happens. Other elements are not affected.
 //
@@ -69,6 +72,7 @@ using Place = NodeContext;  // the old name
 // and errors show. Derived has these functions:
 //   template <class U> void receive(U&& value, Delivery& delivery);   // U is const In& or In
 //   void flush(Delivery& delivery);                                   // optional; called at the end of the stream
+//   void saves(SavedState& saved) override;                           // for persist(): see saved_state.hpp
 // and can call these:
 //   this->push_down(value, delivery)   emits a value. The last node downstream may move from an rvalue.
 //   this->end_down(delivery)           ends the streams downstream. Called for you after flush().

@@ -4,6 +4,9 @@
 // when everything in flight has been delivered, including incomplete batches and windows. A second signal ends the
 // program at once. It counts only if it comes at least 0.1 s after the first, because some tools send each signal twice.
 //
+// If the graph has persist() (persist.hpp), a signal takes a snapshot instead of closing the sources. Incomplete batches
+// and windows then continue in the next run.
+//
 // Parameters:
 // - sources...: sources, or any nodes downstream of them. A Stream that is fed by emit() or by dead letters is closed
 //   after the sources. If a join has another input whose source does not run, run() starts and stops that source too.

@@ -375,7 +375,8 @@ std::string signature_of_call() {
 struct StageSpec {
   const TaskEntry* entry = nullptr;
   std::string constants;
-  Uses uses = {};  // the handles among the extra arguments
+  Uses uses = {};                              // the handles among the extra arguments
+  std::string (*saved_signature)() = nullptr;  // of the key or the state, for persist()
 };
 
 template <class... Extra>

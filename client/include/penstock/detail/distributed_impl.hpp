@@ -123,7 +123,8 @@ auto DistributedStream<T>::accumulate(const F& function, const More&... more) co
   std::optional<std::string> start;
   if constexpr (Form::kHasStart) start = detail::encoded(*Form::template start<State>(more...));
   return Accumulated<Out, State>(this->add_accumulate(
-      detail::accumulate_stage<State, T, kReturnsState, Form::kWithState>(bound), std::move(start)));
+      detail::with_saved_type<State>(detail::accumulate_stage<State, T, kReturnsState, Form::kWithState>(bound)),
+      std::move(start)));
 }
 
 template <class T>
@@ -139,7 +140,8 @@ auto DistributedStream<T>::keyed_accumulate(const K& key, const F& function, con
   using Value = detail::accumulate_result_t<Bound, Kept, T, kReturnsState, Form::kWithState>;
   using Out = std::pair<detail::key_result_t<K, T>, Value>;
   return DistributedStream<Out>(this->add_keyed_accumulate(
-      key_stage(key), detail::accumulate_stage<Kept, T, kReturnsState, Form::kWithState>(bound),
+      key_stage(key),
+      detail::with_saved_type<Kept>(detail::accumulate_stage<Kept, T, kReturnsState, Form::kWithState>(bound)),
       detail::encoded(Kept(start)), options));
 }
 

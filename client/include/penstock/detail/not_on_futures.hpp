@@ -14,7 +14,9 @@ namespace penstock::detail {
 template <class T>
 class NotOnFutures : public RemoteStream {
  public:
-  explicit NotOnFutures(RemoteStream stream) : RemoteStream(std::move(stream)) {}
+  explicit NotOnFutures(RemoteStream stream) : RemoteStream(std::move(stream)) {
+    set_element_signature(&stored_signature<T>);
+  }
 
   template <class Policy>
   DistributedStream<T> on_error(const Policy&) const {

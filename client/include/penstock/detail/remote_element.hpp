@@ -8,6 +8,7 @@
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/codec/payload.hpp"
 #include "penstock/detail/graph/passing.hpp"
+#include "penstock/detail/state/stored_type.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/detail/ticket.hpp"
 
@@ -27,6 +28,8 @@ struct RemoteElement {
 // Not retriable here, because the value is elsewhere. TaskOptions::retries runs tasks again.
 template <>
 inline constexpr bool kRetriable<RemoteElement> = false;
+template <>
+inline constexpr bool kIsEncodedElement<RemoteElement> = true;
 
 // Submits the element's plan, if it has one. The cell settles with the element's value or error. Only the ticket stays in
 // `element`.

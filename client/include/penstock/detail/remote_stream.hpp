@@ -19,6 +19,13 @@ namespace penstock::detail {
 
 class BeforeLocal;
 class RemoteAssemble;
+struct ElementForm;
+
+template <class T>
+StageSpec with_saved_type(StageSpec stage) {
+  stage.saved_signature = &stored_signature<T>;
+  return stage;
+}
 
 // The part of scatter() that does not depend on the element type.
 class Scatter : public NodeBase, public RemoteOutlet {
@@ -66,6 +73,8 @@ class RemoteStream : public NodeHandle {
 
  protected:
   using Futures = Stream<RemoteElement>;
+
+  void set_element_signature(std::string (*signature)()) { element_signature_ = signature; }
 
   // Each of these functions adds nodes and returns the stream after them.
 
@@ -133,14 +142,16 @@ class RemoteStream : public NodeHandle {
   RemoteStream assembled_by_key(const StageSpec& key, const Local& local, bool hold_slots = false) const;
   // The input of local nodes that pass on single elements.
   Futures singles() const;
+  ElementForm form(bool holds_slots) const;
 
   RemoteOutlet* outlet_;
   PortPtr port_;
   std::shared_ptr<ScatterGate> gate_;
   Shared<LoopDomain> local_;
   std::shared_ptr<const Client> client_;  // with the options for its maps
-  bool drops_ = false;                    // a filter has not run yet
-  bool direct_ = true;                    // only maps stand between it and scatter(), so emit() waits for the next node
+  std::string (*element_signature_)() = nullptr;
+  bool drops_ = false;  // a filter has not run yet
+  bool direct_ = true;  // only maps stand between it and scatter(), so emit() waits for the next node
 };
 
 }  // namespace penstock::detail

@@ -25,6 +25,8 @@
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/nodes/options.hpp"
+#include "penstock/persist_options.hpp"
+#include "penstock/saved_state.hpp"
 #include "penstock/token.hpp"
 
 namespace penstock {
@@ -36,6 +38,7 @@ struct ScatterOptions;
 struct GatherOptions;
 namespace detail {
 class Runner;
+struct PersistDoor;
 template <class T>
 struct ScatterDoor;
 template <class T>
@@ -129,6 +132,14 @@ class NodeHandle {
   template <class CompletionToken = asio::use_awaitable_t<>>
   auto async_drain(CompletionToken&& completion = {}) const;
 
+  // Loads the state of the whole graph from a file, and saves it there regularly. Call it before start(). See persist.hpp.
+  template <class Door = detail::PersistDoor>
+  auto persist(const std::string& path, const PersistOptions& options = {}) const {
+    constexpr bool kIncluded = requires { sizeof(Door); };
+    static_assert(kIncluded, "persist() needs #include <penstock/persist.hpp>, and the library penstock::persist");
+    if constexpr (kIncluded) return Door::open(*this, path, options);
+  }
+
  protected:
   detail::NodeBase& node() const {
     detail::check_not_destroyed(*life_);
@@ -149,7 +160,8 @@ class NodeHandle {
   auto run_async(CompletionToken&& completion, Token token, bool closes, detail::StreamAction&& action) const;
   static detail::StreamAction closing(detail::OutletBase& outlet);
   void close_outlet(detail::OutletBase& outlet) const;
-  void connect_outlet(detail::OutletBase& outlet, const NodeHandle& other, bool (*accepts)(detail::Upstreams*)) const;
+  void connect_outlet(detail::OutletBase& outlet, const NodeHandle& other, bool (*accepts)(detail::Upstreams*),
+                      detail::Upstreams::RecordedType type) const;
   void disconnect_outlet(detail::OutletBase& outlet, const NodeHandle& other) const;
 
   // Implement named() and on_error(). They return a reference only for a variable, because a handle is often a
@@ -175,6 +187,7 @@ class NodeHandle {
 
   friend class ErrorPolicy;
   friend class detail::Runner;
+  friend struct detail::PersistDoor;
   template <class T>
   friend class Stream;
 };
@@ -243,7 +256,9 @@ class Stream : public NodeHandle {
   //
   // `other` may lead back to this stream. In such a cycle, an element that comes back waits until the elements before it
   // have been delivered.
-  void connect(const NodeHandle& other) const { connect_outlet(*outlet_, other, &detail::accepts<T>); }
+  void connect(const NodeHandle& other) const {
+    connect_outlet(*outlet_, other, &detail::accepts<T>, &detail::recorded_type<T>);
+  }
   // Stops sending elements to the node `other`. Throws Error if it is not connected.
   //
   // Elements that have reached `other` are still delivered. `other` does not end; a join continues without this input.
@@ -553,6 +568,13 @@ namespace detail {
 
 // The result of a call that a static_assert has refused, so that the calls after it compile. Never runs.
 inline Stream<Unknown> refused_stream() { std::abort(); }
+
+// Gives a node another name than its kind, which does not count as a name for persist().
+template <class T>
+Stream<T> of_kind(Stream<T> stream, const char* kind) {
+  stream.pin()->life()->set_default_name(kind);
+  return stream;
+}
 
 }  // namespace detail
 }  // namespace penstock

@@ -14,7 +14,7 @@ namespace detail {
 template <class T>
 class PassNode : public Operator<PassNode<T>, T, T> {
  public:
-  explicit PassNode(NodeContext context) : Operator<PassNode<T>, T, T>(std::move(context), "stream") {}
+  explicit PassNode(NodeContext context) : Operator<PassNode<T>, T, T>(std::move(context), Stateless{"stream"}) {}
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     this->push_down(std::forward<U>(value), delivery);

@@ -32,12 +32,12 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <optional>
 #include <tuple>
 #include <utility>
 
 #include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/time/by_time.hpp"
 #include "penstock/detail/time/join_node.hpp"
 
 namespace penstock::detail {
@@ -59,15 +59,13 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
 
   template <std::size_t kSide, class T>
   void take(K key, T value, Delivery& delivery) {
-    auto& waiting = std::get<kSide>(waiting_);
-    waiting.emplace_hint(waiting.end(), delivery.event_time(),
-                         Item<T>{std::move(key), std::move(value), delivery.token()});
+    std::get<kSide>(waiting_).add(delivery.event_time(), {std::move(key), std::move(value), delivery.token()});
   }
 
   void close_until(EventNanos watermark, Delivery& delivery) {
     auto& lefts = std::get<0>(waiting_);
-    while (!lefts.empty() && lefts.begin()->first < watermark) {
-      auto left = lefts.extract(lefts.begin());
+    while (lefts.has_before(watermark)) {
+      auto left = lefts.take_first();
       take_rights_before(left.key() + 1);
       const WithStamp own(delivery, {std::move(left.mapped().token), left.key()});
       guarded(*this, delivery, [&] { emit(left.mapped(), delivery); });
@@ -77,16 +75,48 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
       latest_.drop_oldest();
   }
 
+  void saves(SavedState& saved) override {
+    this->saves_watermark(saved);
+    const auto keys = saved.type<K>();
+    const auto lefts = saved.type<A>();
+    const auto rights = saved.type<B>();
+    saves_waiting(std::get<0>(waiting_), saved, keys, lefts);
+    saves_waiting(std::get<1>(waiting_), saved, keys, rights);
+    const auto write = [&](Right& right) {
+      saved.numbers(right.key());
+      rights.write(right.mapped().value);
+    };
+    latest_.saves(saved, keys, write, [&](const K& key) {
+      ByEventTime<Item<B>> one;
+      const auto time = static_cast<EventNanos>(saved.number(0));
+      one.add(time, {key, rights.read(), {}});
+      set_latest(one.take_first());
+    });
+  }
+
  private:
   template <class T>
   struct Item {
     K key;
     T value;
     Token token;
+    SavedRow row = {};
   };
+  using Right = typename ByEventTime<Item<B>>::Taken;
+
   template <class T>
-  using ByTime = std::multimap<EventNanos, Item<T>>;
-  using Right = typename ByTime<B>::node_type;
+  static void saves_waiting(ByEventTime<Item<T>>& waiting, SavedState& saved, const SavedValues<K>& keys,
+                            const SavedValues<T>& values) {
+    const auto write = [&](const Item<T>& item) {
+      keys.write(item.key);
+      values.write(item.value);
+    };
+    waiting.saves(saved, write, [&] { return Item<T>{keys.read(), values.read(), {}}; });
+  }
+
+  void set_latest(Right right) {
+    latest_.use(right.mapped().key, [] { return Right(); }).swap(right);
+  }
 
   bool is_too_old(const Right& right, EventNanos time) const {
     return right.key() < time_plus(time, this->setup_.lower);
@@ -94,10 +124,7 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
 
   void take_rights_before(EventNanos time) {
     auto& rights = std::get<1>(waiting_);
-    while (!rights.empty() && rights.begin()->first < time) {
-      Right right = rights.extract(rights.begin());
-      latest_.use(right.mapped().key, [] { return Right(); }).swap(right);
-    }
+    while (rights.has_before(time)) set_latest(rights.take_first());
   }
 
   void emit(Item<A>& left, Delivery& delivery) {
@@ -108,7 +135,7 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     this->push_down(typename Base::Out(std::move(left.value), right->mapped().value), delivery);
   }
 
-  std::tuple<ByTime<A>, ByTime<B>> waiting_;
+  std::tuple<ByEventTime<Item<A>>, ByEventTime<Item<B>>> waiting_;
   RecentKeys<K, Right> latest_;
 };
 

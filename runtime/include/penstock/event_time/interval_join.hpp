@@ -44,10 +44,11 @@ class JoinBuffer {
  public:
   std::size_t size() const { return by_time_.size(); }
 
-  void add(K key, T value, const Delivery& delivery) {
+  void add(K key, T value, EventNanos time, const Token& token) {
     auto& [own_key, items] = *by_key_.try_emplace(std::move(key)).first;
-    items.emplace_hint(items.end(), delivery.event_time(), Item{std::move(value), delivery.token()});
-    by_time_.emplace_hint(by_time_.end(), delivery.event_time(), &own_key);
+    auto& entry = *items.emplace_hint(items.end(), time, Item{std::move(value), token});
+    by_time_.emplace_hint(by_time_.end(), time, &own_key);
+    rows_.touch(entry.second.row, &entry, &own_key);
   }
 
   // Calls visit(value, stamp) for the times from `first` to `last`.
@@ -63,19 +64,37 @@ class JoinBuffer {
     while (!by_time_.empty() && by_time_.begin()->first < time) {
       const auto owner = by_key_.find(*by_time_.begin()->second);
       by_time_.erase(by_time_.begin());
+      rows_.erase(owner->second.begin()->second.row);
       const auto dropped = owner->second.extract(owner->second.begin());  // the callback of its token may emit
       if (owner->second.empty()) by_key_.erase(owner);
     }
+  }
+
+  void saves(SavedState& saved, const SavedValues<K>& keys) {
+    const auto values = saved.type<T>();
+    const auto write = [&](void* entry, const void* key) {
+      const auto& [time, item] = *static_cast<std::pair<const EventNanos, Item>*>(entry);
+      keys.write(*static_cast<const K*>(key));
+      values.write(item.value);
+      saved.number(static_cast<std::uint64_t>(time));
+    };
+    saved.rows(rows_, size(), write, [&] {
+      K key = keys.read();
+      T value = values.read();
+      add(std::move(key), std::move(value), static_cast<EventNanos>(saved.number(0)), {});
+    });
   }
 
  private:
   struct Item {
     T value;
     Token token;
+    SavedRow row = {};
   };
 
   KeyMap<K, std::multimap<EventNanos, Item>> by_key_;
   std::multimap<EventNanos, const K*> by_time_;
+  SavedRows rows_;
 };
 
 template <class A, class B, class KeyA, class KeyB>
@@ -106,7 +125,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
         pairs.add({other, value}, std::move(stamp));
       }
     });
-    std::get<kSide>(buffers_).add(std::move(key), std::move(value), delivery);
+    std::get<kSide>(buffers_).add(std::move(key), std::move(value), delivery.event_time(), delivery.token());
     pairs.push(*this, delivery);
   }
 
@@ -114,6 +133,13 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     const bool is_end = watermark == kEndOfTime;
     std::get<0>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, -this->setup_.upper));
     std::get<1>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, this->setup_.lower));
+  }
+
+  void saves(SavedState& saved) override {
+    this->saves_watermark(saved);
+    const auto keys = saved.type<K>();
+    std::get<0>(buffers_).saves(saved, keys);
+    std::get<1>(buffers_).saves(saved, keys);
   }
 
  private:

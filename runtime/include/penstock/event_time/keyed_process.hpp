@@ -42,9 +42,9 @@
 
 #include <any>
 #include <cstddef>
-#include <map>
 #include <utility>
 
+#include "penstock/detail/time/by_time.hpp"
 #include "penstock/detail/time/key_timers.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 
@@ -117,14 +117,14 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
     if (time < figures_.watermark())
       return late_.take<T>(*this, std::forward<U>(value), figures_.watermark(), delivery);
     if (waiting_.size() >= max_elements_) refuse_more(*this, "elements that wait", "max_elements", max_elements_);
-    waiting_.emplace_hint(waiting_.end(), time, Item{keep<T>(std::forward<U>(value)), delivery.token()});
+    waiting_.add(time, Item{keep<T>(std::forward<U>(value)), delivery.token()});
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
     if (!figures_.advance(watermark)) return watermark;
     for (;;) {
-      const bool has_element = !waiting_.empty() && waiting_.begin()->first < watermark;
-      if (const auto timer = timers_.take_until(has_element ? waiting_.begin()->first : watermark)) {
+      const bool has_element = waiting_.has_before(watermark);
+      if (const auto timer = timers_.take_until(has_element ? waiting_.first_time() : watermark)) {
         wake(static_cast<Slot&>(*timer->own), timer->time, !has_element && watermark == kEndOfTime, delivery);
       } else if (has_element) {
         process_first(delivery);
@@ -142,19 +142,46 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   void report(NodeReport& report) const override { figures_.report(report, late_.count()); }
   LateElements& late() { return late_; }
 
+  void saves(SavedState& saved) override {
+    figures_.saves(saved);
+    const auto elements = saved.type<T>();
+    const auto keys = saved.type<K>();
+    const auto states = saved.type<State>();
+    waiting_.saves(
+        saved, [&](const Item& item) { elements.write(item.value); },
+        [&] {
+          return Item{elements.read(), {}};
+        });
+    const auto write = [&](void* entry, const void*) {
+      Slot& slot = *static_cast<Slot*>(entry);
+      keys.write(*slot.key);
+      states.write(slot.state);
+      timers_.saves(saved, slot);
+    };
+    saved.rows(rows_, slots_.size(), write, [&] {
+      const K key = keys.read();
+      if (slots_.contains(key)) throw Error("the upgrade gives two states the same key");
+      Slot& slot = add_slot(key, states.read());
+      timers_.saves(saved, slot);
+      rows_.touch(slot.row, &slot);
+    });
+  }
+
  private:
   struct Item {
     T value;
     Token token;
+    SavedRow row = {};
   };
   struct Slot : KeyTimers::Own {
     explicit Slot(const State& start) : state(start) {}
     State state;
     const K* key = nullptr;
+    SavedRow row;
   };
 
   void process_first(Delivery& delivery) {
-    auto first = waiting_.extract(waiting_.begin());
+    auto first = waiting_.take_first();
     T& value = first.mapped().value;
     const WithStamp own(delivery, {std::move(first.mapped().token), first.key()});
     try {
@@ -175,7 +202,11 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   Slot& slot_of(const K& key) {
     if (const auto found = slots_.find(checked_key(key)); found != slots_.end()) return found->second;
     if (slots_.size() >= max_keys_) refuse_more(*this, "keys", "max_keys, call context.forget()", max_keys_);
-    auto& [own_key, slot] = *slots_.try_emplace(key, start_).first;
+    return add_slot(key, start_);
+  }
+
+  Slot& add_slot(const K& key, const State& state) {
+    auto& [own_key, slot] = *slots_.try_emplace(key, state).first;
     slot.key = &own_key;
     figures_.set_open(slots_.size());
     return slot;
@@ -183,10 +214,12 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
 
   template <class F>
   void call(Slot& slot, bool has_ended, Delivery& delivery, const F& function) {
+    rows_.touch(slot.row, &slot);
     Context context(*slot.key, timers_, slot, delivery.stamp(), has_ended);
     detail::invoke(function, slot.state, context);
     if (context.forgets_) {
       timers_.cancel(slot);
+      rows_.erase(slot.row);
       slots_.erase(slots_.find(*slot.key));
       figures_.set_open(slots_.size());
     }
@@ -199,8 +232,9 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   const OnTimer on_timer_;
   const std::size_t max_keys_;
   const std::size_t max_elements_;
-  std::multimap<EventNanos, Item> waiting_;
+  ByEventTime<Item> waiting_;
   KeyMap<K, Slot> slots_;
+  SavedRows rows_;
   KeyTimers timers_;
   TimeFigures figures_;
   LateElements late_{"late()"};

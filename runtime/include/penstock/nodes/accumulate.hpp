@@ -66,6 +66,8 @@ class AccumulateNode : public Operator<AccumulateNode<F, T, State>, T, State> {
         [&] { state_.push_down(*this, delivery); });
   }
 
+  void saves(SavedState& saved) override { state_.saves(saved); }
+
  private:
   const F function_;
   RunningState<State> state_;
@@ -117,6 +119,8 @@ class AccumulateWithOutputNode : public Operator<AccumulateWithOutputNode<F, T, 
         *this, delivery, [&]() -> Emitted { return step(std::as_const(value)); },
         [&](Emitted&& out) { this->push_down(std::move(out), delivery); });
   }
+
+  void saves(SavedState& saved) override { saved.type<State>().maybe(state_); }
 
  private:
   Emitted step(const T& value) {

@@ -55,6 +55,8 @@ class CollectNode : public Operator<CollectNode<T>, T, std::vector<T>> {
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return elements_.limit(watermark); }
 
+  void saves(SavedState& saved) override { elements_.saves(saved, *this); }
+
  private:
   void flush_now(Delivery& delivery) {
     Batch<T> batch = elements_.take();

@@ -73,6 +73,13 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = watermark; }
 
+  void saves(SavedState& saved) override {
+    [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      (std::get<kIndex>(latest_).saves(saved, this->template port<kIndex>()), ...);
+    }(Indices{});
+    saved.numbers(watermark_);
+  }
+
  private:
   template <std::size_t... kIndex>
   bool only_ended_are_connected(std::index_sequence<kIndex...>) {

@@ -47,11 +47,18 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
   }
 
   void mark_now(Mark mark, Delivery& delivery) override {
-    backlog_.pass(*this, mark, delivery);
+    backlog_.pass_or_overtake(*this, mark, delivery);
     if (!armed_ || backlog_.waiting_end() == nullptr) return;
     this->loop()->cancel(timer_);
     pump();
   }
+
+  void saves(SavedState& saved) override {
+    newest_.saves(saved, *this);
+    saved.time(due_);
+    backlog_.saves(saved, newest_ ? 1 : 0);
+  }
+  void on_restored(Delivery&) override { delivered(); }
 
  private:
   // One timer serves a whole burst. When it fires, `due_` may be later than at its start.

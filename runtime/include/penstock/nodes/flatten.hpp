@@ -27,7 +27,8 @@ namespace detail {
 template <class T, class Item>
 class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
  public:
-  explicit FlattenNode(NodeContext context) : Operator<FlattenNode, T, Item>(std::move(context), "flatten") {}
+  explicit FlattenNode(NodeContext context)
+      : Operator<FlattenNode, T, Item>(std::move(context), Stateless{"flatten"}) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {

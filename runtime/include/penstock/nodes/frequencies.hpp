@@ -32,8 +32,8 @@ auto Stream<T>::frequencies() const {
   static_assert(detail::Hashable<T> || detail::Ordered<T>,
                 "frequencies() counts elements that have std::hash and ==, or <: map() others to a "
                 "std::string or a number");
-  return accumulate([](Frequencies<T>& counts, const T& element) { ++counts[element]; }, Frequencies<T>())
-      .named("frequencies");
+  return detail::of_kind(
+      accumulate([](Frequencies<T>& counts, const T& element) { ++counts[element]; }, Frequencies<T>()), "frequencies");
 }
 
 }  // namespace penstock

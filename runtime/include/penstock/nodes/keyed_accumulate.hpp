@@ -73,6 +73,17 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
         });
   }
 
+  void saves(SavedState& saved) override {
+    const auto keys = saved.type<Key>();
+    const auto states = saved.type<State>();
+    items_.saves(
+        saved, keys, [&](RunningState<Item>& item) { states.write(item.get().second); },
+        [&](const Key& key) {
+          State state = states.read();
+          items_.use(key, [&] { return RunningState<Item>(Item(key, std::move(state))); });
+        });
+  }
+
  private:
   // In a cycle, nodes downstream may still read a state. Then no key is evicted until they have finished.
   RunningState<Item>& item_of(const Key& key) {
@@ -108,11 +119,22 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
         [&](Emitted&& out) { this->push_down(std::move(out), delivery); });
   }
 
+  void saves(SavedState& saved) override {
+    const auto keys = saved.type<KeyOf<K, T>>();
+    const auto states = saved.type<State>();
+    states_.saves(
+        saved, keys, [&](State& state) { states.write(state); },
+        [&](const KeyOf<K, T>& key) {
+          State state = states.read();
+          states_.use(key, [&] { return std::move(state); });
+        });
+  }
+
  private:
   Emitted step(const T& value) {
     KeyOf<K, T> key = detail::invoke(key_, value);
     State& state = states_.use(key, [&] { return start_; });
-    if (states_.size() > max_keys_) states_.drop_oldest();
+    while (states_.size() > max_keys_) states_.drop_oldest();
     auto out = Step::run(function_, state, value);
     return Emitted(std::move(key), std::move(out));
   }

@@ -44,7 +44,13 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
     newest_.set(std::move(kept), delivery.stamp());
   }
 
-  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
+  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass_or_overtake(*this, mark, delivery); }
+
+  void saves(SavedState& saved) override {
+    newest_.saves(saved, *this);
+    backlog_.saves(saved, newest_ ? 1 : 0);
+  }
+  void on_restored(Delivery&) override { delivered(); }
 
  private:
   void pump() {

@@ -42,7 +42,7 @@ template <class T, class R>
 class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
  public:
   MapAsyncNode(NodeContext context, std::size_t parallelism, AwaitedCall<T, R> call)
-      : Operator<MapAsyncNode, T, R>(std::move(context), "map_async"),
+      : Operator<MapAsyncNode, T, R>(std::move(context), Stateless{"map_async"}),
         parallelism_(parallelism),
         call_(std::move(call)) {}
 

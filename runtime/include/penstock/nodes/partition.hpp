@@ -62,9 +62,9 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
     if (batch_.empty()) batch_.reserve(n_ < 1024 ? n_ : 1024);
     batch_.push_back(std::forward<U>(value));
     tokens_.add(delivery);
-    if (batch_.size() == n_) return flush(delivery);
+    if (batch_.size() >= n_) return flush(delivery);
     if (!options_.timeout) return;
-    if (batch_.size() == 1) start_clock();
+    if (batch_.size() == 1) start_clock(this->loop()->now() + *options_.timeout);
     due_batches_.wait_while_busy(delivery);
   }
 
@@ -79,6 +79,15 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return tokens_.limit(watermark); }
 
+  void saves(SavedState& saved) override {
+    saved.elements<T>(*this).all(batch_);
+    tokens_.saves(saved);
+    saved.due_time(due_at_, options_.timeout.has_value());
+  }
+  void on_restored(Delivery&) override {
+    if (options_.timeout && !batch_.empty()) start_clock(due_at_);
+  }
+
  private:
   void send(Delivery& delivery) {
     this->push_down(std::exchange(batch_, {}), delivery);
@@ -86,9 +95,9 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
   }
 
   // With a timeout, an incomplete batch is in flight, so drain() waits for it. Without one, it is state.
-  void start_clock() {
+  void start_clock(TimePoint due) {
     flight_ = Flight(this->graph());
-    const TimePoint due = this->loop()->now() + *options_.timeout;
+    due_at_ = due;
     timer_ = this->loop()->call_at(due, this->while_alive(method<&PartitionNode::time_out>(this)));
   }
 
@@ -111,6 +120,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
   std::vector<T> batch_;
   BatchTokens tokens_;
   Loop::Timer timer_;
+  TimePoint due_at_;
   Flight flight_;
   bool due_ = false;  // the timeout has passed, and the batch waits for the one before it
   OneByOne due_batches_;

@@ -43,7 +43,7 @@ class PartitionUniqueNode : public Operator<PartitionUniqueNode<T, Key>, T, std:
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    if (elements_.add(*this, std::forward<U>(value), delivery) && elements_.size() == n_) {
+    if (elements_.add(*this, std::forward<U>(value), delivery) && elements_.size() >= n_) {
       flush(delivery);
     }
   }
@@ -57,6 +57,8 @@ class PartitionUniqueNode : public Operator<PartitionUniqueNode<T, Key>, T, std:
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return elements_.limit(watermark); }
+
+  void saves(SavedState& saved) override { elements_.saves(saved, *this); }
 
  private:
   const std::size_t n_;

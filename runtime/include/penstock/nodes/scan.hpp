@@ -19,7 +19,7 @@ namespace penstock {
 template <class T>
 template <class F, class... More>
 auto Stream<T>::scan(F function, More... more) const {
-  return accumulate(std::move(function), std::move(more)...).named("scan");
+  return detail::of_kind(accumulate(std::move(function), std::move(more)...), "scan");
 }
 
 }  // namespace penstock

@@ -56,6 +56,8 @@ class SinkToTextfileNode : public Operator<SinkToTextfileNode<T>, T, Nothing> {
         *this, delivery, [&] { file_.flush(); }, [] {});
   }
 
+  void saves(SavedState& saved) override { file_.saves(saved); }
+
  private:
   const TextFileOptions options_;
   TextFile file_;

@@ -36,7 +36,12 @@ template <class T>
 class SliceNode : public Operator<SliceNode<T>, T, T> {
  public:
   SliceNode(NodeContext context, std::size_t start, std::size_t end, std::size_t step)
-      : Operator<SliceNode, T, T>(std::move(context), "slice"), left_(end), until_next_(start), step_(step) {}
+      : Operator<SliceNode, T, T>(std::move(context), "slice"),
+        start_(start),
+        end_(end),
+        left_(end),
+        until_next_(start),
+        step_(step) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) noexcept {
@@ -54,12 +59,23 @@ class SliceNode : public Operator<SliceNode<T>, T, T> {
     if (left_ == 0 && passing_ == 0 && !this->downstreams().ended()) finish(delivery);
   }
 
+  void saves(SavedState& saved) override {
+    saved.setting("start, end, step",
+                  std::to_string(start_) + ", " + std::to_string(end_) + ", " + std::to_string(step_));
+    saved.numbers(left_, until_next_);
+  }
+  void on_restored(Delivery& delivery) override {
+    if (left_ == 0 && end_ > 0) finish(delivery);
+  }
+
  private:
   void finish(Delivery& delivery) {
     const WithToken none(delivery, {});
     this->end_down(delivery);
   }
 
+  const std::size_t start_;
+  const std::size_t end_;
   std::size_t left_;        // elements until the output ends
   std::size_t until_next_;  // elements to drop before the next one passes
   const std::size_t step_;

@@ -65,6 +65,12 @@ class SlidingWindowNode : public Operator<SlidingWindowNode<T>, T, std::vector<T
     tokens_.drop_all();
   }
 
+  void saves(SavedState& saved) override {
+    saved.setting("n", static_cast<std::int64_t>(n_));
+    saved.elements<T>(*this).all(window_.get());
+    saved.numbers(next_);
+  }
+
  private:
   const std::size_t n_;
   const bool return_partial_;

@@ -42,6 +42,8 @@ class ThrottleNode : public Operator<ThrottleNode<T>, T, T> {
     this->push_down(std::forward<U>(value), delivery);
   }
 
+  void saves(SavedState& saved) override { saved.time(next_); }
+
  private:
   const Duration interval_;
   TimePoint next_ = TimePoint::min();

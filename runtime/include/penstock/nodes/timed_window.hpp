@@ -42,6 +42,8 @@
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 
+#include <algorithm>
+
 namespace penstock {
 namespace detail {
 
@@ -69,18 +71,33 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     const bool was_empty = window_.size() == 0;
     if (!window_.add(*this, std::forward<U>(value), delivery)) return;
     if (was_empty) backlog_.entered(this->graph());
-    if (window_.size() == limit_) return send_now(delivery);
+    if (limit_ > 0 && window_.size() >= limit_) return send_now(delivery);
     windows_.wait_while_busy(delivery);
     if (!ended_ || backlog_.waiting_end() == nullptr) arm();
   }
 
   void mark_now(Mark mark, Delivery& delivery) override {
+    if (mark.is_cut()) return this->pass_down(mark, delivery);
     if (mark.is_end()) {
       if (std::exchange(armed_, false)) this->loop()->cancel(timer_);
       ended_ = true;
     }
     backlog_.pass(*this, mark, delivery);
     if (!windows_.busy()) send_before_end();
+  }
+
+  void saves(SavedState& saved) override {
+    window_.saves(saved, *this);
+    saved.time(saved.is_loading() ? restored_end_ : next_);
+    backlog_.saves(saved, window_.size() > 0 ? 1 : 0);
+  }
+  // A window that has ended in the meantime is emitted at once.
+  void on_restored(Delivery&) override {
+    if (std::exchange(armed_, false)) this->loop()->cancel(timer_);
+    next_ = std::min(restored_end_, this->loop()->now() + interval_);
+    backlog_.left(*this);
+    if (window_.size() > 0 && next_ <= this->loop()->now()) emit_window();
+    arm_if_needed();
   }
 
  private:
@@ -162,6 +179,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   const Duration interval_;
   const std::size_t limit_;  // 0: unlimited
   TimePoint next_{};         // the end of the current window or, between windows, of the last one
+  TimePoint restored_end_{};
   Loop::Timer timer_;
   Elements window_;
   Backlog backlog_{Backlog::End::kInTurn};  // counts windows

@@ -38,7 +38,7 @@ Stream<std::vector<T>> Stream<T>::timed_window_unique(Interval interval, Key key
   using Elements = detail::DistinctElements<T, Key>;
   auto& made = attach<detail::TimedWindowNode<T, Elements>>(interval.positive("timed_window_unique(): the interval"),
                                                             options, Elements(std::move(key), keep));
-  return handle(made).named("timed_window_unique");
+  return detail::of_kind(handle(made), "timed_window_unique");
 }
 
 template <class T>

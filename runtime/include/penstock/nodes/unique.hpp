@@ -44,6 +44,13 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
     });
   }
 
+  void saves(SavedState& saved) override {
+    if constexpr (kIsEncodedElement<T>) saved.elements<T>(*this);  // for the type of the keys
+    known_.saves(
+        saved, saved.type<KeyOf<Key, T>>(), [](Nothing&) {},
+        [&](const KeyOf<Key, T>& key) { known_.use(key, [] { return Nothing{}; }); });
+  }
+
  private:
   bool is_new(const KeyOf<Key, T>& key) {
     bool is_new = false;
@@ -51,7 +58,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
       is_new = true;
       return Nothing{};
     });
-    if (known_.size() > maxsize_) known_.drop_oldest();
+    while (known_.size() > maxsize_) known_.drop_oldest();
     return is_new;
   }
 

@@ -90,6 +90,12 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     return detail::apply([&](auto&... side) { return (side.refuse_waiting(options_.maxsize, *this) | ...); }, sides_);
   }
 
+  void saves(SavedState& saved) override {
+    [&]<std::size_t... kSide>(std::index_sequence<kSide...>) {
+      (std::get<kSide>(sides_).saves(saved, this->template port<kSide>()), ...);
+    }(Indices{});
+  }
+
  private:
   static constexpr std::size_t kNone = sizeof...(Parts);  // stands for "no input": nothing new has arrived
 

@@ -89,6 +89,14 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
 
   bool refuse_vain_waits() override { return lossless_.refuse_waiting(options_.maxsize, *this); }
 
+  void saves(SavedState& saved) override {
+    lossless_.saves(saved, this->template port<0>());
+    [&]<std::size_t... kOther>(std::index_sequence<kOther...>) {
+      (std::get<kOther>(latest_).saves(saved, this->template port<kOther + 1>()), ...);
+    }(std::index_sequence_for<Others...>{});
+    saved.numbers(watermark_);
+  }
+
  private:
   bool all_have_one() {
     return [this]<std::size_t... kOther>(std::index_sequence<kOther...>) {

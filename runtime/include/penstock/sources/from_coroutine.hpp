@@ -5,6 +5,9 @@
 // The stream ends when the coroutine returns. stop() cancels the coroutine: the operation that it awaits throws an
 // exception, see emitter.hpp. The next start() calls `body` again, from its beginning.
 //
+// A body that can continue begins with out.position_or(first), and calls out.position(next) after each emit(). With
+// persist() (persist.hpp), the position also survives the program.
+//
 // Parameters:
 // - T: the type of the elements.
 // - body: a function that takes a penstock::Emitter<T> and returns asio::awaitable<void>. It lives as long as the
@@ -66,7 +69,8 @@ Source<T> from_coroutine(Body body, CoroutineOptions options = {}) {
                 "from_coroutine<T>(body) needs a function that takes a penstock::Emitter<T> and returns "
                 "asio::awaitable<void>");
   if constexpr (kFits) {
-    return detail::make_coroutine_source<T>("from_coroutine", std::move(body), {options.loop, options.finite});
+    return detail::make_coroutine_source<T>("from_coroutine", std::move(body),
+                                            {.loop = options.loop, .finite = options.finite, .has_own_position = true});
   }
 }
 

@@ -23,6 +23,7 @@
 //   numbers.start();
 #pragma once
 
+#include <cstdint>
 #include <exception>
 #include <initializer_list>
 #include <memory>
@@ -34,11 +35,16 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/nodes/options.hpp"
+#include "penstock/saved_state.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {
 namespace detail {
+
+// Throws Error if the range is shorter than a snapshot says.
+void check_index(std::uint64_t index, std::uint64_t size);
 
 // Emits each element of a range when the previous one has been delivered, then ends.
 template <class Range>
@@ -65,6 +71,13 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   bool is_running() const override { return running_ && !this->life()->refuses(); }
   bool is_finite() const override { return true; }
 
+  void saves(SavedState& saved) override {
+    saved.index(index_);
+    if constexpr (std::ranges::sized_range<Range>) {
+      if (saved.is_loading()) check_index(index_, static_cast<std::uint64_t>(std::ranges::size(range_)));
+    }
+  }
+
  private:
   bool goes_on() const { return running_ && !exhausted_ && !this->life()->closed(); }
 
@@ -78,6 +91,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       auto error = wait(std::move(delivery), *this->life());
       if (error && first) graph()->report(std::move(error));
       if (!first) first = std::move(error);
+      if (saving() != nullptr) saving()->between_elements();
     }
     running_ = false;
     if (first) std::rethrow_exception(first);
@@ -95,8 +109,11 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
     return nullptr;
   }
 
+  // A persisted source must let the timer of the snapshots run.
   void pump() {
-    while (goes_on()) {
+    constexpr unsigned kInARow = 32;
+    for (unsigned turn = 1; goes_on(); ++turn) {
+      if (turn > kInARow && saving() != nullptr) return loop()->post(while_alive(method<&IterableNode::pump>(this)));
       const bool delivered = deliver(
           *this, {}, [this](Delivery& d) { step(d); }, method<&IterableNode::pump>(this));
       if (!delivered) return;
@@ -107,7 +124,10 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
 
   // Emits the next element, or the end.
   void step(Delivery& delivery) {
-    if (at_element(delivery)) return this->push_down(take(), delivery);
+    if (at_element(delivery)) {
+      ++index_;
+      return this->push_down(take(), delivery);
+    }
     exhausted_ = true;
     this->close();
     this->end_down(delivery);
@@ -128,6 +148,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
         ++*next_;
       } else {
         next_.emplace(std::ranges::begin(range_));
+        for (std::uint64_t skipped = 0; skipped < index_ && *next_ != std::ranges::end(range_); ++skipped) ++*next_;
       }
       return *next_ != std::ranges::end(range_);
     } catch (...) {
@@ -138,6 +159,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
 
   Range range_;
   std::optional<std::ranges::iterator_t<Range>> next_;
+  std::uint64_t index_ = 0;  // of the next element
   std::atomic<bool> running_{false};
   bool exhausted_ = false;
   bool pumping_ = false;

@@ -103,6 +103,32 @@ consteval std::size_t field_count() {
 #undef PENSTOCK_COUNT
 }
 
+// Whether the field after the first kCount ones can be initialised with a Value.
+template <class T, std::size_t kCount, class Value>
+consteval bool takes_after() {
+#define PENSTOCK_AFTER(n)                                 \
+  if constexpr (kCount == n) {                            \
+    return requires { T{PENSTOCK_BRACES_##n, Value()}; }; \
+  } else  // NOLINT(readability/braces)
+  PENSTOCK_EACH_COUNT(PENSTOCK_AFTER) {
+    return requires { T{Value()}; };
+  }
+#undef PENSTOCK_AFTER
+}
+
+// Returns std::false_type if a field is a bit-field or is packed.
+template <class T>
+auto has_addressable_fields([[maybe_unused]] T& t) {
+  constexpr std::size_t kCount = field_count<T>();
+#define PENSTOCK_CAN_TIE(n)                                                  \
+  if constexpr (kCount == n) {                                               \
+    [[maybe_unused]] auto& [PENSTOCK_NAMES_##n] = t;                         \
+    return std::bool_constant<requires { std::tie(PENSTOCK_NAMES_##n); }>(); \
+  } else  // NOLINT(readability/braces)
+  PENSTOCK_EACH_COUNT(PENSTOCK_CAN_TIE) { return std::false_type(); }
+#undef PENSTOCK_CAN_TIE
+}
+
 // Converts to any base class of T.
 template <class T>
 struct AnyBaseOf {

@@ -261,7 +261,18 @@ struct Coder<T, Kind::kCalendar> {
 
   static void encode(const T& value, std::string& out) { append_bytes(value, out); }
   static bool decode(Decoder& in, T& out) { return in.bytes(&out, sizeof out); }
-  static void sign(Signature& out) { out.text(typeid(T).name()); }
+  // State files contain these texts. They are the names that released versions have taken from the compiler.
+  static void sign(Signature& out) {
+    using namespace std::chrono;
+    out.text("NSt6chrono")
+        .text(std::is_same_v<T, year_month_day> ? "14year_month_dayE"
+              : std::is_same_v<T, year>         ? "4yearE"
+              : std::is_same_v<T, month>        ? "5monthE"
+              : std::is_same_v<T, day>          ? "3dayE"
+              : std::is_same_v<T, weekday>      ? "7weekdayE"
+              : std::is_same_v<T, year_month>   ? "10year_monthE"
+                                                : "9month_dayE");
+  }
 };
 
 template <std::size_t kBits>

@@ -9,6 +9,10 @@
 #include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/owned.hpp"
 
+namespace penstock {
+class SavedState;
+}
+
 namespace penstock::detail {
 
 class NodeBase;
@@ -47,6 +51,11 @@ class Backlog {
   // Must not be empty(). The mark waits until left() passes it on. A watermark does not make its emit() wait.
   void keep(NodeBase& node, Mark mark, Delivery& delivery);
 
+  // For a node that saves its elements, and therefore lets cuts overtake them.
+  void pass_or_overtake(NodeBase& node, Mark mark, Delivery& delivery);
+  // Saves or loads the watermarks that wait for such a node's `stored` elements. A loaded backlog has one more element at
+  // its front, so on_restored() must call left().
+  void saves(SavedState& saved, std::size_t stored);
   // The delivery of the end while it waits, or null.
   Delivery* waiting_end();
 

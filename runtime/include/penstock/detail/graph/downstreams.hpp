@@ -51,12 +51,16 @@ class Downstreams {
   // must have meters. It cannot be undone.
   void watch() PENSTOCK_REQUIRES(shape_mutex());
 
+  // The same for a stream whose elements a snapshot may have to record.
+  void show_to_saving() PENSTOCK_REQUIRES(shape_mutex());
+  bool is_recorded() const { return is_recorded_.load(std::memory_order_acquire); }
+
   // Calls visit(inlet, is_last, closes_cycle) for each downstream. If closes_cycle is true, the element must enter in
   // the next round. Defined in downstreams.cpp.
   template <class Visit>
   void each(Visit visit);
 
-  // Passes the mark to all downstreams, unless the stream has ended. Only the end passes an edge that closes a cycle. It
+  // Passes the mark to all downstreams. After the end, only cuts pass. Watermarks do not go round a cycle. The end
   // also stops sources whose elements nobody needs any more.
   void pass(Mark mark, Delivery& delivery, OutletBase& outlet);
   bool ended() const { return ended_; }
@@ -76,6 +80,7 @@ class Downstreams {
   std::atomic<bool> ended_{false};
   std::atomic<bool> anybody_listens_{true};
   std::atomic<bool> watched_{false};
+  std::atomic<bool> is_recorded_{false};
   bool only_counted_ PENSTOCK_GUARDED_BY(shape_mutex()) = false;  // used while several_ is null
 };
 

@@ -47,11 +47,23 @@ struct NodeReport {
   std::optional<TimeReport> time = {};
 };
 
+// Of a persisted graph.
+struct SnapshotReport {
+  std::uint64_t saved = 0;        // snapshots of this run
+  std::uint64_t failed = 0;       // the same
+  std::uint64_t age_ns = 0;       // of the last one that was saved, since it began
+  std::uint64_t duration_ns = 0;  // of that one, until it was in the file
+  std::uint64_t bytes = 0;        // that it has changed
+  std::uint64_t file_bytes = 0;
+  std::string problem = {};  // why snapshots are stuck or fail, as a sentence without a full stop
+};
+
 struct GraphReport {
   std::string name;  // of its source; if that has none, of its first function on workers, or of its first node
   std::vector<NodeReport> nodes;  // in the order of creation
   std::vector<Description::Edge> edges;
   std::size_t left_out = 0;  // nodes beyond kMostNodes
+  std::optional<SnapshotReport> snapshot = {};
 };
 
 // Larger graphs are too large to look at, and describing them each second would take too long.

@@ -21,6 +21,7 @@ namespace penstock::detail {
 class NodeBase;
 class OutletBase;
 class Upstreams;
+struct StoredType;
 
 // An element of any type, with its operations.
 struct AnyElement {
@@ -39,8 +40,8 @@ class Upstreams {
 
   // Takes a mark from an upstream. The end reaches the node when all upstreams have ended.
   void pass(Mark mark, NodeBase& from, Delivery& delivery);
-  // For a dead-letter edge, which carries watermarks but not the end.
-  void pass_along_errors(Mark mark, NodeBase& from, Delivery& delivery);
+  // An upstream or a dead-letter edge has ended, and no longer holds the watermark back.
+  void stop_counting(NodeBase& from, Delivery& delivery);
   // Gives a mark to the node. No element waits before it any more.
   void arrive(Mark mark, Delivery& delivery);
   // The last watermark that has arrived. Call it on the node's thread.
@@ -91,6 +92,11 @@ class Upstreams {
   std::vector<NodeBase*> dead_letters_of() const PENSTOCK_REQUIRES(shape_mutex());
   void add_dead_letter_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
   void remove_dead_letter_of(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+  // The type of the elements, for a node where streams meet. Null if nothing has set it.
+  using RecordedType = StoredType (*)();
+  RecordedType recorded_type() const PENSTOCK_REQUIRES(shape_mutex());
+  void set_recorded_type(RecordedType type);
 
   // Whether the node was destroyed and accepts no more elements.
   bool destroyed() const { return destroyed_.load(std::memory_order_relaxed); }

@@ -14,14 +14,17 @@ struct Mark {
   enum class Kind : std::uint8_t {
     kEnd,        // of the stream
     kWatermark,  // all elements before `time` have come: see runtime/graph/watermarks.cpp
+    kCut,        // of the snapshot whose number is in `time`: see runtime/persist/participant.hpp
   };
 
   Kind kind = Kind::kEnd;
   EventNanos time = kUntimed;
 
   static Mark watermark(EventNanos time) { return {Kind::kWatermark, time}; }
+  static Mark cut(std::int64_t snapshot) { return {Kind::kCut, snapshot}; }
   bool is_end() const { return kind == Kind::kEnd; }
   bool is_watermark() const { return kind == Kind::kWatermark; }
+  bool is_cut() const { return kind == Kind::kCut; }
 };
 
 inline constexpr Mark kEndMark{Mark::Kind::kEnd};

@@ -22,16 +22,28 @@
 #include "penstock/failure.hpp"
 #include "penstock/loop.hpp"
 
+namespace penstock {
+class SavedState;
+}
+
 namespace penstock::detail {
 
 class NodeMeter;
+class Saving;
 struct NodeReport;
 struct Timing;
+
+// The kind of a node that persist() need not save, because it stores no elements or makes cuts wait behind them. It
+// compiles faster than an empty saves().
+struct Stateless {
+  const char* kind;
+};
 
 class NodeBase {
  public:
   // `kind` must have static storage, like a string literal.
   NodeBase(NodeContext context, const char* kind);
+  NodeBase(NodeContext context, Stateless kind);
   virtual ~NodeBase();
   NodeBase(const NodeBase&) = delete;
   NodeBase& operator=(const NodeBase&) = delete;
@@ -74,6 +86,14 @@ class NodeBase {
 
   // Adds the figures that only the node knows to a report for the dashboard. Called with shape_mutex(), on any thread.
   virtual void report(NodeReport&) const {}
+  // Says what persist() saves: see saved_state.hpp. It is called when the node passes a cut on.
+  virtual void saves(SavedState& saved);
+  // Called on the node's thread, after all nodes were loaded from a snapshot and before their first element.
+  virtual void on_restored(Delivery&) {}
+  // Null unless the graph is persisted.
+  Saving* saving() const { return saving_.load(std::memory_order_acquire); }
+  // Takes ownership.
+  void set_saving(Saving* saving) { saving_ = saving; }
   // Null unless somebody watches the node.
   NodeMeter* meter() const { return meter_.load(std::memory_order_acquire); }
   NodeMeter& need_meter() PENSTOCK_REQUIRES(shape_mutex());
@@ -163,6 +183,7 @@ class NodeBase {
   const Shared<NodeLife> life_;
   std::atomic<Care*> care_{nullptr};        // owned; never replaced once created
   std::atomic<NodeMeter*> meter_{nullptr};  // the same
+  std::atomic<Saving*> saving_{nullptr};    // the same
 };
 
 // Removes the node from its graph, so that no element enters or leaves it. The node is freed when no callback can be
@@ -205,7 +226,10 @@ inline constexpr ElementCalls kElementCalls = {
 
 // For an element that passes an edge which closes a cycle. It enters the inlet after the current round of deliveries.
 // This keeps the stack of a cyclic graph short.
-void push_in_next_round(Upstreams& inlet, void* value, bool last, const ElementCalls& calls, Delivery& delivery);
+void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last, const ElementCalls& calls,
+                        Delivery& delivery);
+// The same for a cut, which must not overtake such elements.
+void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark cut, Delivery& delivery);
 
 // The part of Outlet that does not depend on the element type.
 class OutletBase {

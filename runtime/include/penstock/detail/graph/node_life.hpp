@@ -56,6 +56,18 @@ class NodeLife : public Counted {
   const char* kind() const { return kind_; }
   std::string name() const;  // the kind, unless set_name() was called
   void set_name(std::string name);
+  // Whether the program has set the name.
+  bool is_named() const { return (notes_ & kIsNamed) != 0; }
+  // For a node that is an instance of another kind, as frequencies() is an accumulate().
+  void set_default_name(const char* name);
+  // Whether its name also stands for the node before it, to which the program has no handle.
+  bool names_upstream() const { return (notes_ & kNamesUpstream) != 0; }
+  void set_names_upstream() { notes_ |= kNamesUpstream; }
+  // Whether a persist() has begun to load its state.
+  bool is_half_loaded() const { return (notes_ & kIsHalfLoaded) != 0; }
+  void set_half_loaded() { notes_ |= kIsHalfLoaded; }
+  bool is_stateless() const { return (notes_ & kIsStateless) != 0; }
+  void set_stateless() { notes_ |= kIsStateless; }
 
   // Whether destroy() was called. The node object may still exist.
   bool destroyed() const { return (state() & kDestroyed) != 0; }
@@ -100,7 +112,11 @@ class NodeLife : public Counted {
  private:
   static constexpr std::uint8_t kClosed = 1;
   static constexpr std::uint8_t kDestroyed = 2;
-  static constexpr std::uint8_t kPassesLater = 128;  // a bit of notes_
+  static constexpr std::uint8_t kPassesLater = 128;  // bits of notes_
+  static constexpr std::uint8_t kIsNamed = 64;
+  static constexpr std::uint8_t kNamesUpstream = 32;
+  static constexpr std::uint8_t kIsStateless = 16;
+  static constexpr std::uint8_t kIsHalfLoaded = 8;
 
   friend class NodePtr;
   friend class WhileAlive<Method>;
@@ -189,6 +205,8 @@ class InlineEmit {
   }
   InlineEmit(const InlineEmit&) = delete;
   InlineEmit& operator=(const InlineEmit&) = delete;
+
+  static bool is_in_progress() { return current.in_progress; }
 
  private:
   friend void retire(NodePtr node);

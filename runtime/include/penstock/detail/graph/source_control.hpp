@@ -17,6 +17,8 @@ class SourceControl {
   virtual void stop_unheard() { stop_source(); }
   // For run(). Thread-safe. A source runs from start() until it is stopped, fails, or has delivered its end.
   virtual bool is_running() const = 0;
+  // Whether a source that was stopped may still emit an element.
+  virtual bool may_emit() const { return false; }
   virtual bool is_finite() const = 0;
   virtual bool has_failed() const { return false; }  // since the last start()
   // Null unless the source has partitions.

@@ -29,6 +29,8 @@ Loop* blocked_loop();
 
 // Whether the loop has no thread and runs inside the calls that wait for it, like a VirtualLoop.
 bool runs_in_calls(Loop& loop);
+// Whether Penstock has started a thread for the loop, so that it certainly runs.
+bool has_own_thread(const Loop& loop);
 
 // Records that this thread waits for `loop`, which may be null, until `waiter` is done. Throws LoopError if this thread
 // runs a loop that `loop` is already waiting for, because that would be a deadlock.

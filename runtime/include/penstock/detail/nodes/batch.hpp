@@ -34,6 +34,11 @@ class AllElements {
   EventNanos limit(EventNanos watermark) const { return tokens_.limit(watermark); }
   Batch<T> take() { return {std::exchange(elements_, {}), tokens_.take()}; }
 
+  void saves(SavedState& saved, Upstreams& inlet) {
+    saved.elements<T>(inlet).all(elements_);
+    tokens_.saves(saved);
+  }
+
  private:
   std::vector<T> elements_;
   BatchTokens tokens_;
@@ -77,6 +82,19 @@ class DistinctElements {
     }
     batch.stamp = tokens.take();
     return batch;
+  }
+
+  void saves(SavedState& saved, Upstreams& inlet) {
+    const auto elements = saved.elements<T>(inlet);
+    std::size_t count = saved.count(items_.size());
+    if (!saved.is_loading()) {
+      for (const Item& item : items_) elements.write(item.value);
+    }
+    for (; saved.is_loading() && count > 0; --count) {
+      T value = elements.read();
+      add_with(K(detail::invoke(key_, std::as_const(value))), std::move(value), {});
+    }
+    tokens_.saves(saved);
   }
 
  private:

@@ -5,6 +5,7 @@
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/owned.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -22,6 +23,8 @@ class BatchTokens {
   Stamp take();
   // Returns the watermark that may pass the batch without making it late.
   EventNanos limit(EventNanos watermark) const;
+  // Only the time.
+  void saves(SavedState& saved);
 
  private:
   struct Parts;

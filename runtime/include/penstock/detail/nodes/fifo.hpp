@@ -15,6 +15,7 @@ class Fifo {
   bool empty() const { return size() == 0; }
   const T& front() const { return items_[head_]; }
   const T& back() const { return items_.back(); }
+  const T& operator[](std::size_t index) const { return items_[head_ + index]; }
 
   // After it, the next push() does not throw.
   void make_room() {

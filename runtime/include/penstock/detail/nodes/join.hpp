@@ -120,12 +120,13 @@ struct Joined {
 
   std::vector<NodePtr> upstreams;
   std::vector<OutletBase*> outlets;
+  std::vector<Upstreams::RecordedType> types;
 
   template <class A>
   void add(const A& argument) {
-    if constexpr (AnyStream<A>) add(argument.pin(), argument.outlet());
+    if constexpr (AnyStream<A>) add(argument.pin(), argument.outlet(), &recorded_type<PartOf<A>>);
   }
-  void add(NodePtr upstream, OutletBase& outlet);
+  void add(NodePtr upstream, OutletBase& outlet, Upstreams::RecordedType type);
 
   // Joins their graphs, and returns the context for the new node. Throws LoopError, before it changes any graph, if two
   // of them are on different loops.

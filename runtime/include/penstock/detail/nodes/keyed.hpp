@@ -12,6 +12,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/error.hpp"
 
 namespace penstock::detail {
 
@@ -48,6 +49,14 @@ struct KeyCall {
 };
 template <class Key, class T>
 using KeyOf = typename KeyCall<Key, T>::K;
+
+template <class K>
+const K& checked_key(const K& key) {
+  if constexpr (std::equality_comparable<K>) {
+    if (!(key == key)) throw Error("a key must equal itself, and NaN does not");
+  }
+  return key;
+}
 
 // Calls the user's key(element), then use(const K&).
 template <class Key, class T, class Use>

@@ -18,6 +18,9 @@ struct BatchOfKey {
   BatchTokens tokens = {};
   Loop::Timer timer = {};
   bool due = false;
+  TimePoint due_at = {};
+  std::uint64_t number = 0;  // in the order of their first elements
+  SavedRow row = {};
   EventNanos watermark = kUntimed;  // when it began
   Flight flight = {};               // set if there is a timeout; without one, drain() does not wait for batches
 };
@@ -48,6 +51,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     Batches rest = std::exchange(batches_, {});
     by_key_.clear();
     for (Batch& batch : rest) {
+      rows_.erase(batch.row);
       if (options_.timeout) this->loop()->cancel(batch.timer);
     }
     for (Batch& batch : rest) send(std::move(batch), delivery);
@@ -55,6 +59,37 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override {
     return batches_.empty() ? watermark : batches_.front().watermark;
+  }
+
+  // The key of a batch comes from its first element.
+  void saves(SavedState& saved) override {
+    const auto elements = saved.elements<T>(*this);
+    const auto transfer = [&](Batch& batch) {
+      batch.tokens.saves(saved);
+      saved.numbers(batch.number, batch.watermark);
+      saved.due_time(batch.due_at, options_.timeout.has_value());
+    };
+    const auto write = [&](void* batch, const void*) {
+      elements.all(static_cast<Batch*>(batch)->elements);
+      transfer(*static_cast<Batch*>(batch));
+    };
+    saved.rows(rows_, batches_.size(), write, [&] {
+      std::vector<T> all;
+      elements.all(all);
+      const K key = detail::invoke(key_, static_cast<const T&>(std::as_const(all).at(0)));
+      if (by_key_.contains(key))
+        throw Error("its key function has changed, so that two incomplete vectors have one key");
+      Batch& batch = *begin(key);
+      batch.elements.swap(all);
+      transfer(batch);
+      rows_.touch(batch.row, &batch);
+    });
+    saved.numbers(begun_);
+  }
+  void on_restored(Delivery&) override {
+    batches_.sort([](const Batch& a, const Batch& b) { return a.number < b.number; });
+    for (auto batch = batches_.begin(); options_.timeout && batch != batches_.end(); ++batch)
+      start_clock(batch, batch->due_at);
   }
 
  private:
@@ -72,8 +107,9 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       throw;
     }
     batch->tokens.add(delivery);
-    if (batch->elements.size() == n_) return send_one(batch, delivery);
-    if (batch->elements.size() == 1 && options_.timeout) start_clock(batch);
+    rows_.touch(batch->row, &*batch);
+    if (batch->elements.size() >= n_) return send_one(batch, delivery);
+    if (batch->elements.size() == 1 && options_.timeout) start_clock(batch, this->loop()->now() + *options_.timeout);
     if (options_.max_keys && by_key_.size() > *options_.max_keys) return send_one(batches_.begin(), delivery);
     due_batches_.wait_while_busy(delivery);
   }
@@ -82,6 +118,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     Batches begun(1);
     const auto batch = begun.begin();
     batch->watermark = this->input_watermark();
+    batch->number = ++begun_;
     batch->key = &by_key_.emplace(key, batch).first->first;
     batches_.splice(batches_.end(), begun);
     return batch;
@@ -89,6 +126,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
 
   Batch take(typename Batches::iterator batch) {
     if (options_.timeout) this->loop()->cancel(batch->timer);
+    rows_.erase(batch->row);
     Batch taken = std::move(*batch);
     by_key_.erase(by_key_.find(*taken.key));
     batches_.erase(batch);
@@ -105,9 +143,9 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     this->release_watermark(delivery);
   }
 
-  void start_clock(typename Batches::iterator batch) {
+  void start_clock(typename Batches::iterator batch, TimePoint due) {
     batch->flight = Flight(this->graph());
-    const TimePoint due = this->loop()->now() + *options_.timeout;
+    batch->due_at = due;
     batch->timer = this->loop()->call_at(due, this->while_alive([this, batch] {
       batch->due = true;
       send_due();
@@ -134,6 +172,8 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   Batches batches_;  // in the order of their first elements
   KeyMap<K, typename Batches::iterator> by_key_;
   OneByOne due_batches_;
+  SavedRows rows_;
+  std::uint64_t begun_ = 0;
 };
 
 }  // namespace penstock::detail

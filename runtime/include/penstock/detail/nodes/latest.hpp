@@ -6,6 +6,7 @@
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/nodes/local_call.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -27,6 +28,11 @@ struct Latest {
       if (deserted && !value) value.emplace();
     }
     return value.has_value();
+  }
+
+  void saves(SavedState& saved, Upstreams& inlet) {
+    saved.elements<T>(inlet).maybe(value);
+    saved.numbers(stamp.time);
   }
 
   // Returns the stamp of the previous value. Destroy it last, because its token's callback may emit.

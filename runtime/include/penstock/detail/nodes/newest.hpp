@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/stamp.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -28,6 +29,11 @@ class Newest {
       ~Leave() { value.reset(); }
     } leave{value_};
     return std::move(*value_);
+  }
+
+  void saves(SavedState& saved, Upstreams& inlet) {
+    saved.elements<T>(inlet).maybe(value_);
+    saved.numbers(stamp_.time);
   }
 
  private:

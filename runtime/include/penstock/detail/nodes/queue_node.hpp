@@ -8,6 +8,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/local_call.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -30,7 +31,25 @@ class QueueNode : public Operator<QueueNode<T, kDelays>, T, T> {
     if (backlog_.entered(this->graph())) wake();
   }
 
-  void mark_now(Mark mark, Delivery& delivery) override { backlog_.pass(*this, mark, delivery); }
+  void mark_now(Mark mark, Delivery& delivery) override {
+    kDelays ? backlog_.pass_or_overtake(*this, mark, delivery) : backlog_.pass(*this, mark, delivery);
+  }
+
+  void saves([[maybe_unused]] SavedState& saved) override {
+    if constexpr (kDelays) {
+      const auto elements = saved.elements<T>(*this);
+      const std::size_t count = saved.count(queue_.size());
+      for (std::size_t i = 0; i < count; ++i) {
+        saved.is_loading() ? queue_.push_back({{}, elements.read(), {}, {}}) : elements.write(queue_[i].value);
+        saved.time(queue_[i].due);
+        saved.numbers(queue_[i].stamp.time);
+      }
+      backlog_.saves(saved, count);
+    }
+  }
+  void on_restored(Delivery&) override {
+    if constexpr (kDelays) delivered();
+  }
 
   NodeBase::Holdup holdup() const override { return {.why = queue_.size() > size_ ? "is full" : nullptr}; }
 

@@ -1,12 +1,11 @@
 // A map that remembers the order in which its keys were last used.
 #pragma once
 
-#include <concepts>
 #include <cstddef>
 #include <utility>
 
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/error.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -23,19 +22,18 @@ class RecentKeys {
   // Returns the value of `key` and marks the key as the most recent. Calls make() for a new key.
   template <class Make>
   Value& use(const Key& key, Make make) {
-    if constexpr (std::equality_comparable<Key>) {
-      if (!(key == key)) throw Error("a key must equal itself, and NaN does not");
-    }
-    auto found = table_.find(key);
+    auto found = table_.find(checked_key(key));
     if (found == table_.end()) {
       found = table_.try_emplace(key, make).first;
       found->second.key = &found->first;
     } else if (&found->second == newest_) {
+      rows_.touch(newest_->row, newest_);
       return newest_->value;
     } else {
       unlink(found->second);
     }
     link(found->second);
+    rows_.touch(newest_->row, newest_);
     return found->second.value;
   }
 
@@ -50,7 +48,22 @@ class RecentKeys {
   void drop_oldest() {
     Slot& slot = *oldest_;
     unlink(slot);
+    rows_.erase(slot.row);
     table_.erase(table_.find(*slot.key));
+  }
+
+  // Saves the keys that were used since the last snapshot, which are the most recent ones, with write(value). Or loads
+  // all keys: read(key) must use() the key.
+  void saves(SavedState& saved, const SavedValues<Key>& keys, absl::FunctionRef<void(Value&)> write,
+             absl::FunctionRef<void(const Key&)> read) {
+    rows_.reorder();
+    for (Slot* slot = newest_; slot != nullptr && slot->row.change != 0; slot = slot->older)
+      rows_.put_before(slot->row, slot);
+    const auto write_slot = [&](void* slot, const void*) {
+      keys.write(*static_cast<Slot*>(slot)->key);
+      write(static_cast<Slot*>(slot)->value);
+    };
+    saved.rows(rows_, size(), write_slot, [&] { read(keys.read()); });
   }
 
  private:
@@ -59,6 +72,7 @@ class RecentKeys {
     explicit Slot(Make& make) : value(make()) {}
 
     Value value;
+    SavedRow row;
     const Key* key = nullptr;
     Slot* older = nullptr;
     Slot* newer = nullptr;
@@ -76,6 +90,7 @@ class RecentKeys {
   }
 
   KeyMap<Key, Slot> table_;
+  SavedRows rows_;
   Slot* oldest_ = nullptr;
   Slot* newest_ = nullptr;
 };

@@ -8,6 +8,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/passing.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -38,6 +39,14 @@ class RunningState {
     if (--emitting_ == 0) states_.erase(states_.begin(), std::prev(states_.end()));
   }
 
+  void saves(SavedState& saved) {
+    const auto state = saved.type<State>();
+    if (!saved.flag(!empty())) return;
+    if (!saved.is_loading()) return state.write(states_.back());
+    states_.clear();
+    set(state.read());
+  }
+
  private:
   std::list<State> states_;  // the last one is the current state; empty before the first element
   int emitting_ = 0;
@@ -52,6 +61,8 @@ class RunningState<State, Passing::kRegister> {
   void set(State&& state) { state_.emplace(std::move(state)); }
   State& get() { return *state_; }
   void push_down(Outlet<State>& outlet, Delivery& delivery) { outlet.push_down(std::as_const(*state_), delivery); }
+
+  void saves(SavedState& saved) { saved.type<State>().maybe(state_); }
 
  private:
   std::optional<State> state_;

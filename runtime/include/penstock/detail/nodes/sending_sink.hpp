@@ -4,6 +4,7 @@
 
 #include <any>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <exception>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/cut_confirmations.hpp"
 #include "penstock/nodes/sink.hpp"
 
 namespace penstock::detail {
@@ -38,6 +40,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     T value;
     Stamp stamp;
     unsigned failed = 0;
+    std::uint64_t cuts_before = 0;
   };
 
  public:
@@ -72,7 +75,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   };
 
   SendingSink(NodeContext context, const char* kind, std::size_t max_in_flight)
-      : Operator<Derived, T, Nothing>(std::move(context), kind), max_in_flight_(max_in_flight) {}
+      : Operator<Derived, T, Nothing>(std::move(context), Stateless{kind}), max_in_flight_(max_in_flight) {}
 
   void start() override { this->need_loop({}); }
 
@@ -80,10 +83,14 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   void receive(U&& value, Delivery& delivery) {
     auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.stamp());
     backlog_.entered();
+    item->cuts_before = cuts_.entered();
     if (in_flight_ < max_in_flight_ && waiting_.empty()) return send_item(std::move(item));
     waiting_.push_back({std::move(item), delivery.hold()});
   }
 
+  void mark_now(Mark mark, Delivery& delivery) override {
+    mark.is_cut() ? cuts_.pass(*this, mark) : Upstreams::mark_now(mark, delivery);
+  }
   void end_now(Delivery& delivery) override { backlog_.pass(*this, kEndMark, delivery); }
 
   void dismantle() override {
@@ -133,9 +140,12 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   // A result that is reported inside send() is handled later. Otherwise many of them in a row would nest and use up the
   // stack.
   void over_later(std::unique_ptr<Item> item, std::exception_ptr error) {
-    this->loop()->post(this->while_alive([this, item = std::move(item), error = std::move(error)]() mutable {
-      over(std::move(item), std::move(error));
-    }));
+    this->loop()->post(this->while_alive(calls_over(std::move(item), std::move(error))));
+  }
+
+  Loop::Callback calls_over(std::unique_ptr<Item> item, std::exception_ptr error) {
+    return
+        [this, item = std::move(item), error = std::move(error)]() mutable { over(std::move(item), std::move(error)); };
   }
 
   void over(std::unique_ptr<Item> item, std::exception_ptr error) {
@@ -145,10 +155,13 @@ class SendingSink : public Operator<Derived, T, Nothing> {
       return;
     }
     if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
-    if (error && ++item->failed <= this->retry().times) return send_again(std::move(item));
+    if (error && item->failed < this->retry().times) return send_again(std::move(item));
+    if (error && this->dead_letter() != nullptr && cuts_.is_behind_cut(item->cuts_before))
+      return cuts_.after_cut(calls_over(std::move(item), std::move(error)));
     --in_flight_;
     if (error) give_up_on(*item, std::move(error));
     item->stamp = {};
+    cuts_.left(*this, item->cuts_before);
     item.reset();
     backlog_.left(*this);
     while (in_flight_ < max_in_flight_ && !waiting_.empty()) {
@@ -159,7 +172,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   }
 
   void send_again(std::unique_ptr<Item> item) {
-    const auto pause = pause_after(this->retry().pause, item->failed);
+    const auto pause = pause_after(this->retry().pause, ++item->failed);
     this->loop()->call_at(this->loop()->now() + pause, this->while_alive([this, item = std::move(item)]() mutable {
       --in_flight_;
       send_item(std::move(item));
@@ -179,6 +192,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
   const std::size_t max_in_flight_;
   std::size_t in_flight_ = 0;
   Sending* sending_ = nullptr;
+  CutConfirmations cuts_;
   std::deque<Waiting> waiting_;  // one for each waiting emit()
   Backlog backlog_;              // elements leave in any order, so it serves only the end, which waits for all
 };

@@ -83,6 +83,15 @@ class Side {
     return true;
   }
 
+  void saves(SavedState& saved, Upstreams& inlet) {
+    const auto elements = saved.elements<Part>(inlet);
+    const std::size_t count = saved.count(items_.size());
+    for (std::size_t i = 0; i < count; ++i) {
+      saved.is_loading() ? items_.push_back({elements.read(), {}, {}}) : elements.write(items_[i].value);
+      saved.numbers(items_[i].stamp.time);
+    }
+  }
+
  private:
   struct Item {
     Part value;
@@ -110,6 +119,7 @@ class Side<Literal<V>> {
   bool any_waits(std::size_t) const { return false; }
   EventNanos limit(EventNanos watermark) const { return watermark; }
   bool refuse_waiting(std::size_t, NodeBase&) { return false; }
+  void saves(SavedState&, const auto& /*no_port*/) {}
 
  private:
   V value_;

@@ -20,7 +20,11 @@ extern template class Fifo<TimePoint>;
 struct WindowBounds {
   std::size_t elements;
   std::optional<Duration> interval = {};
+
+  void saves(SavedState& saved) const;
 };
+
+void save_times(SavedState& saved, Fifo<TimePoint>& times);
 
 // The tokens that change when a window takes an element. Tokens of elements that left the window are released after the
 // result has been passed on.
@@ -46,6 +50,7 @@ class SlidingAggregate {
 
  public:
   using Result = typename Summary::Result;
+  using Partial = typename Summary::Partial;
 
   // Adds an element and returns the aggregate of the window. If the aggregate throws, the element is not added.
   // Elements that expired are removed in any case.
@@ -87,6 +92,12 @@ class SlidingAggregate {
     summary_.clear();
     times_.clear();
     return tokens_.drop_all();
+  }
+
+  void saves(SavedState& saved, const SavedValues<Partial>& parts) {
+    summary_.saves(saved, parts);
+    save_times(saved, times_);
+    saved.numbers(next_);
   }
 
  private:

@@ -6,6 +6,7 @@
 
 #include "penstock/aggregates.hpp"
 #include "penstock/detail/owned.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -15,6 +16,7 @@ template <class R>
 class SortedWindow {
  public:
   using Result = R;
+  using Partial = R;
 
   SortedWindow();
   ~SortedWindow();
@@ -28,6 +30,7 @@ class SortedWindow {
   }
   void drop_oldest(const aggregates::Quantile& quantile);
   void clear();
+  void saves(SavedState& saved, const SavedValues<R>& values);
 
  private:
   struct State;
@@ -36,6 +39,10 @@ class SortedWindow {
 
   const Owned<State> state_;
 };
+
+// The value at this fraction of the way between two neighbours of a sorted sequence.
+double interpolate(double below, double above, double fraction);
+long double interpolate(long double below, long double above, long double fraction);
 
 extern template class SortedWindow<double>;
 extern template class SortedWindow<long double>;

@@ -14,6 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/saved_state.hpp"
+
 namespace penstock::detail {
 
 // A is an aggregate of elements V (see aggregates.hpp) and is passed to each call. If it throws, nothing changes.
@@ -55,6 +57,12 @@ class TwoStacks {
     front_.clear();
     back_.clear();
     back_total_.reset();
+  }
+
+  void saves(SavedState& /*saved*/, const SavedValues<Partial>& parts) {
+    parts.all(front_);
+    parts.all(back_);
+    parts.maybe(back_total_);
   }
 
  private:

@@ -42,6 +42,7 @@ class OneWindow {
   void drop_until(TimePoint then, TokensOfStep& tokens) { window_.drop_until(then, aggregate_, tokens); }
 
   void clear() { window_.clear(); }
+  void saves(SavedState& saved) { window_.saves(saved, saved.type<typename SlidingAggregate<A, V>::Partial>()); }
 
  private:
   const WindowBounds bounds_;
@@ -81,7 +82,7 @@ class WindowOfEachKey {
     const V projected = detail::invoke(projection_, value);
     if (bounds_.interval) drop_empty(now - *bounds_.interval, tokens);
     Window& window = windows_.use(key, [] { return Window(); });
-    if (windows_.size() > max_keys_) drop_oldest(tokens);
+    while (windows_.size() > max_keys_) drop_oldest(tokens);
     Result result = window.elements.add(aggregate_, bounds_, projected, now, tokens);
     if (bounds_.interval) note_time(window);
     return {std::move(key), std::move(result)};
@@ -103,6 +104,16 @@ class WindowOfEachKey {
   void clear() {
     TokensOfStep tokens;
     while (windows_.size() > 0) drop_oldest(tokens);
+  }
+
+  void saves(SavedState& saved) {
+    const auto keys = saved.type<Key>();
+    const auto parts = saved.type<typename SlidingAggregate<A, V>::Partial>();
+    const auto transfer = [&](Window& window) { window.elements.saves(saved, parts); };
+    windows_.saves(saved, keys, transfer, [&](const Key& key) {
+      if (windows_.find(key) != nullptr) throw Error("the upgrade gives two windows the same key");
+      transfer(windows_.use(key, [] { return Window(); }));
+    });
   }
 
  private:
@@ -192,6 +203,11 @@ class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
   void flush(Delivery&) {
     timer_.cancel(*this);
     windows_.clear();
+  }
+
+  void saves(SavedState& saved) override {
+    windows_.bounds().saves(saved);
+    windows_.saves(saved);
   }
 
  private:

@@ -13,8 +13,10 @@
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/emitter.hpp"
+#include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
 
@@ -36,9 +38,14 @@ class CoroutineNode : public NodeBase, public SourceControl {
     // what it has, and return. It is still cancelled if the source is destroyed or nothing downstream listens.
     std::function<void()> on_stop = {};
     std::shared_ptr<Partitions> partitions = {};
+    // For a source with a position.
+    std::function<void(SavedState&)> saves = {};
+    // Whether that position is the one of set_position().
+    bool has_own_position = false;
   };
 
   CoroutineNode(NodeContext context, const char* kind, const Options& options);
+  ~CoroutineNode() override;
 
   Holdup holdup() const override { return {.why = nullptr, .from_outside = running_ && !delivering_}; }
   void start_source() override;
@@ -50,6 +57,8 @@ class CoroutineNode : public NodeBase, public SourceControl {
   std::shared_ptr<Partitions> partitions() const override { return partitions_; }
   bool ends_later(Delivery& delivery) override;
   void dismantle() override;
+  bool may_emit() const override { return running_; }
+  void saves(SavedState& saved) override;
 
   // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
   // unreleased() is 0, or until a drain() or close() has delivered all that it can. If neither of them waits, it ends when
@@ -65,6 +74,14 @@ class CoroutineNode : public NodeBase, public SourceControl {
   // The id of the partition that the next elements are from.
   void set_partition(std::uint64_t id) { partition_ = id; }
   std::uint64_t partition() const { return partition_; }
+
+  // Returns null if there is no position. Throws Error if it has another type. From now on, cuts wait for set_position()
+  // after each element.
+  const std::string* position(std::string signature);
+  // `bytes` is the encoded position.
+  void set_position(std::string (*signature)(), std::string bytes);
+  // For a source whose position does not always fit its elements.
+  void set_position_is_pending(bool is_pending);
 
  protected:
   // These belong to emit(), in this order.
@@ -87,10 +104,14 @@ class CoroutineNode : public NodeBase, public SourceControl {
  private:
   static constexpr unsigned kInARow = 32;  // elements before other work of the loop gets its turn
 
+  struct OwnPosition;
+
+  bool awaits_own_position() const;
   virtual asio::awaitable<void> run_body() = 0;
   virtual OutletBase& outlet() = 0;
 
   void stop(bool cuts_emit_short);
+  void hurry();
   void begin(Flight flight);
   void cancel(Flight flight);
   // Ends the stream at once, and makes the close() wait until the coroutine has ended too.
@@ -105,11 +126,14 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const std::function<void()> on_start_;
   const std::function<void()> on_stop_;
   const std::shared_ptr<Partitions> partitions_;
+  const std::function<void(SavedState&)> saves_;
+  const Owned<OwnPosition> own_position_;
+  bool is_position_pending_ = false;
   std::uint64_t partition_ = 0;
   std::atomic<bool> wanted_{false};
   std::atomic<bool> has_failed_{false};
   const std::shared_ptr<std::atomic<bool>> is_ending_;  // until the end has been delivered, which may outlast the node
-  bool running_ = false;                                // this and the members below are used only on the loop's thread
+  std::atomic<bool> running_{false};                    // the members below are used only on the loop's thread
   bool stopped_ = false;
   bool finishing_ = false;  // on_stop was called, and the coroutine has not ended yet
   bool hurries_ = false;    // emit() does not wait for the delivery

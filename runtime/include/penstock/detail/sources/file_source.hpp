@@ -24,7 +24,8 @@ struct FileSetup {
   LoopRef loop = {};
   // For records: no policy skips the errors of a whole file, and the path may lead to any pipe or device.
   bool has_records = false;
-  bool may_stay_compressed = false;  // in a program that cannot decompress it
+  bool may_stay_compressed = false;        // in a program that cannot decompress it
+  void (*renew)(void* element) = nullptr;  // replaces it with a fresh one
 
   // The start of error messages, such as "from_csv('a.csv')".
   std::string subject() const { return std::string(kind) + "('" + path + "')"; }
@@ -37,6 +38,7 @@ class FileSource : public CoroutineNode {
   ~FileSource() override;
 
   void start_source() override;
+  void saves(SavedState& saved) override;
 
  private:
   class Input;
@@ -69,6 +71,11 @@ class FileNode final : public FileSource, public Outlet<T> {
 
 template <class T>
 Source<T> make_file_source(FileSetup setup) {
+  setup.renew = [](void* element) {
+    T fresh = T();
+    std::destroy_at(static_cast<T*>(element));
+    std::construct_at(static_cast<T*>(element), std::move(fresh));
+  };
   auto context = NodeContext::fresh();
   GraphHold hold(context.graph);
   auto& node = make_node<FileNode<T>>(std::move(context), std::move(setup));

@@ -36,6 +36,8 @@ class LineSplitter {
   // Skips the current line without an error, including its bytes that have not arrived yet.
   void skip_line() { overlong_ = true; }
 
+  bool is_skipping() const { return overlong_; }
+
   // Discards all bytes.
   void clear();
 

@@ -21,6 +21,7 @@ class Grid {
   EventNanos start(std::int64_t window) const;
   EventNanos end(std::int64_t window) const;
   bool overlaps() const { return size_ > step_; }
+  void saves(SavedState& saved) const;
 
   const char* kind;
   EventWindowOptions options;

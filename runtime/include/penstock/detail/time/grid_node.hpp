@@ -48,9 +48,28 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
       drop(panes_.begin());
   }
 
+  void saves(SavedState& saved) override {
+    grid_.saves(saved);
+    const auto windows = this->begin_saving(saved);
+    const auto write = [&](void* entry, const void* pane) {
+      saved.number(static_cast<std::uint64_t>(static_cast<const Pane*>(pane)->number));
+      windows.write(static_cast<Entry*>(entry)->first, static_cast<Entry*>(entry)->second);
+    };
+    saved.rows(this->rows_, this->figures_.open(), write, [&] {
+      Pane& pane = pane_of(static_cast<std::int64_t>(saved.number(0)));
+      K key = windows.keys.read();
+      const auto [entry, is_new] = pane.windows.emplace(std::move(key), windows.read());
+      if (!is_new) throw Error("the upgrade gives two windows the same key");
+      this->figures_.set_open(this->figures_.open() + 1);
+      touch(pane, *entry);
+    });
+  }
+
  private:
+  using Entry = std::pair<const K, Window>;
   // The windows of all keys that have the same bounds.
   struct Pane {
+    std::int64_t number;
     EventNanos start;
     EventNanos end;
     bool is_emitted;
@@ -58,15 +77,19 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   };
   using Panes = std::map<std::int64_t, Pane>;
 
+  void touch(Pane& pane, Entry& entry) { this->rows_.touch(entry.second.row, &entry, &pane); }
+
   Window& add(Pane& pane, const K& key, const typename F::Input& input, const Delivery& delivery) {
     if (const auto found = pane.windows.find(checked_key(key)); found != pane.windows.end()) [[likely]] {
+      touch(pane, *found);
       this->add_to(found->second, input, delivery);
       return found->second;
     }
     this->require_room(1);
-    Window& window = pane.windows.emplace(key, this->new_window(input, delivery)).first->second;
+    Entry& entry = *pane.windows.emplace(key, this->new_window(input, delivery)).first;
     this->figures_.set_open(this->figures_.open() + 1);
-    return window;
+    touch(pane, entry);
+    return entry.second;
   }
 
   void add_to_all(Grid::Numbers numbers, const T& value, EventNanos time, Delivery& delivery) {
@@ -97,14 +120,15 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     const auto next = panes_.lower_bound(number);
     if (next != panes_.end() && next->first == number) return next->second;
     const EventNanos end = grid_.end(number);
-    return panes_.emplace_hint(next, number, Pane{grid_.start(number), end, end <= this->figures_.watermark()})->second;
+    return panes_.emplace_hint(next, number, Pane{number, grid_.start(number), end, end <= this->figures_.watermark()})
+        ->second;
   }
 
   void emit(typename Panes::iterator entry, Delivery& delivery) {
     Pane& pane = entry->second;
     pane.is_emitted = true;
     recent_ = nullptr;
-    std::vector<std::pair<const K, Window>*> order;
+    std::vector<Entry*> order;
     order.reserve(pane.windows.size());
     for (auto& window : pane.windows) order.push_back(&window);
     std::sort(order.begin(), order.end(),
@@ -112,13 +136,20 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     DueResults<typename Base::Out> due;
     for (auto* const window : order)
       this->add_result(due, pane.start, pane.end, window->first, window->second, delivery);
-    if (this->is_dropped(pane.end)) drop(entry);
+    if (this->is_dropped(pane.end)) {
+      drop(entry);
+    } else {
+      for (Entry* const window : order) touch(pane, *window);
+    }
     due.push(*this, delivery);
   }
 
   // The tokens are released last, because their callbacks may emit.
   void drop(typename Panes::iterator entry) {
     const auto dropped = panes_.extract(entry);
+    if (this->saving() != nullptr) {
+      for (Entry& window : dropped.mapped().windows) this->rows_.erase(window.second.row);
+    }
     this->figures_.set_open(this->figures_.open() - dropped.mapped().windows.size());
   }
 

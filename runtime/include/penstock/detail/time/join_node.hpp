@@ -67,6 +67,8 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
   LateElements& late(std::size_t side) { return late_[side]; }
 
  protected:
+  void saves_watermark(SavedState& saved) { figures_.saves(saved); }
+
   const JoinSetup setup_;
 
  private:

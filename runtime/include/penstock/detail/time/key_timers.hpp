@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "penstock/detail/graph/node.hpp"
 
@@ -16,7 +18,7 @@ class KeyedProcessNode;
 class KeyTimers {
  public:
   struct Own;
-  using ByTime = std::multimap<EventNanos, Own*>;
+  using ByTime = std::map<std::pair<EventNanos, std::uint64_t>, Own*>;  // and by the number of the timer
   // The timers of one key.
   struct Own {
     std::map<EventNanos, ByTime::iterator> timers;
@@ -33,11 +35,13 @@ class KeyTimers {
   void cancel(Own& own);
   // Removes the first timer, unless it is after this time.
   std::optional<Timer> take_until(EventNanos time);
+  void saves(SavedState& saved, Own& own);
 
  private:
   const NodeBase& node_;
   const std::size_t limit_;
   ByTime all_;
+  std::uint64_t last_number_ = 0;
 };
 
 }  // namespace penstock::detail

@@ -52,6 +52,25 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     due.push(*this, delivery);
   }
 
+  void saves(SavedState& saved) override {
+    saved.setting("gap in ns", gap_);
+    const auto windows = this->begin_saving(saved);
+    const auto write = [&](void* entry, const void*) {
+      Session& session = *static_cast<Session*>(entry);
+      windows.write(*session.key, session.window);
+      saved.numbers(session.start, session.end);
+    };
+    saved.rows(this->rows_, this->figures_.open(), write, [&] {
+      auto& [key, sessions] = *keys_.try_emplace(windows.keys.read()).first;
+      Session loaded{&key, 0, 0, windows.read()};
+      saved.numbers(loaded.start, loaded.end);
+      const auto [entry, is_new] = sessions.emplace(loaded.start, std::move(loaded));
+      if (!is_new) throw Error("the upgrade gives two sessions the same key");
+      this->figures_.set_open(this->figures_.open() + 1);
+      file(entry->second, entry->second.end <= this->figures_.watermark() ? emitted_ : open_);
+    });
+  }
+
  private:
   struct Session;
   using ByEnd = std::multimap<EventNanos, Session*>;
@@ -107,10 +126,12 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     if (session.list != nullptr) session.list->erase(session.entry);
     session.entry = list.emplace_hint(list.end(), session.end, &session);
     session.list = &list;
+    this->rows_.touch(session.window.row, &session);
   }
 
   // The tokens are released last, because their callbacks may emit.
   void drop(Session& session) {
+    this->rows_.erase(session.window.row);
     session.list->erase(session.entry);
     const auto owner = keys_.find(*session.key);
     const auto dropped = owner->second.extract(session.start);

@@ -27,7 +27,6 @@ void require_times(const char* kind, NodeBase& upstream, std::initializer_list<N
 // These throw Error.
 [[noreturn]] void refuse_untimed(const NodeBase& node);
 [[noreturn]] void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit);
-[[noreturn]] void refuse_nan_key();
 
 inline EventNanos required_time(const NodeBase& node, const Delivery& delivery) {
   if (delivery.event_time() == kUntimed) [[unlikely]]
@@ -35,19 +34,12 @@ inline EventNanos required_time(const NodeBase& node, const Delivery& delivery) 
   return delivery.event_time();
 }
 
-template <class K>
-const K& checked_key(const K& key) {
-  if constexpr (std::equality_comparable<K>) {
-    if (!(key == key)) refuse_nan_key();
-  }
-  return key;
-}
-
 // The node's thread writes them, and any thread reads them.
 struct TimeFigures {
   // Returns false if it has not advanced.
   bool advance(EventNanos to) {
     if (to <= watermark()) return false;
+    if (to != kEndOfTime) before_end_ = to;
     watermark_.store(to, std::memory_order_relaxed);
     return true;
   }
@@ -55,10 +47,16 @@ struct TimeFigures {
   std::size_t open() const { return open_.load(std::memory_order_relaxed); }
   void set_open(std::size_t open) { open_.store(open, std::memory_order_relaxed); }
   void report(NodeReport& report, std::uint64_t late) const;
+  // The end of the stream is not saved, so that the next run can continue.
+  void saves(SavedState& saved) {
+    saved.numbers(before_end_);
+    advance(before_end_);
+  }
 
  private:
   std::atomic<EventNanos> watermark_{kUntimed};
   std::atomic<std::size_t> open_{0};
+  EventNanos before_end_ = kUntimed;
 };
 
 void remove_times(Timing& timing);
@@ -68,7 +66,7 @@ void note_revisions(Timing& timing);
 template <class Result, class T>
 class LateNode : public Operator<LateNode<Result, T>, Result, T> {
  public:
-  explicit LateNode(const NodeContext& context) : Operator<LateNode, Result, T>(context, "late") {}
+  explicit LateNode(const NodeContext& context) : Operator<LateNode, Result, T>(context, Stateless{"late"}) {}
   void receive(const Result& /*result*/, Delivery& /*delivery*/) noexcept {}
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
   void change_timing(Timing& timing) const override { remove_times(timing); }

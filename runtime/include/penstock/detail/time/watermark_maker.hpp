@@ -24,6 +24,8 @@ class WatermarkMaker : public NodeBase {
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
   void change_timing(Timing& timing) const override;
   void report(NodeReport& report) const override;
+  void saves(SavedState& saved) override;
+  void on_restored(Delivery& delivery) override;
 
  protected:
   // Throws Error if the time is too far ahead.
@@ -52,6 +54,7 @@ class WatermarkMaker : public NodeBase {
   EventNanos newest_ = kUntimed;
   EventNanos checked_until_ = kUntimed;
   std::atomic<EventNanos> watermark_{kUntimed};
+  EventNanos before_end_ = kUntimed;
   std::unique_ptr<PartitionTimes> own_partitions_;
   std::atomic<PartitionTimes*> partitions_{nullptr};  // elements may pass while it is set
   bool has_warned_ = false;

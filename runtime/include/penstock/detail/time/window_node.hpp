@@ -59,7 +59,28 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
     Token token;
     std::uint64_t number;  // in the order of creation
     std::size_t results = 0;
+    SavedRow row = {};
   };
+
+  // Saves and loads keys and windows.
+  struct SavedWindows {
+    void write(const K& key, Window& window) const {
+      keys.write(key);
+      states.write(window.state);
+      saved.numbers(window.number, window.results);
+    }
+    // After the key.
+    Window read() const { return {states.read(), {}, saved.number(0), saved.number(0)}; }
+
+    SavedState& saved;
+    SavedValues<K> keys;
+    SavedValues<typename F::State> states;
+  };
+  SavedWindows begin_saving(SavedState& saved) {
+    figures_.saves(saved);
+    saved.numbers(created_);
+    return {saved, saved.type<K>(), saved.type<typename F::State>()};
+  }
 
   void require_room(std::size_t windows) const {
     if (figures_.open() + windows > max_windows_) refuse_more(*this, "open windows", "max_windows", figures_.open());
@@ -106,6 +127,7 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
   const F fold_;
   const std::int64_t lateness_;
   TimeFigures figures_;
+  SavedRows rows_;
   LateElements late_{"late()"};
 
  private:

@@ -33,6 +33,8 @@ class RecordFile {
   void write(const void* record, const Token& token);
   void flush() { file_->flush(); }
 
+  void saves(SavedState& saved);
+
  private:
   const Setup setup_;
   std::unique_ptr<TextFile> file_;
@@ -51,6 +53,8 @@ class RecordSink : public Operator<RecordSink<T>, T, Nothing> {
     call_user(
         *this, delivery, [&] { file_.flush(); }, [] {});
   }
+
+  void saves(SavedState& saved) override { file_.saves(saved); }
 
  private:
   RecordFile file_;

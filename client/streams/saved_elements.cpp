@@ -1,0 +1,60 @@
+#include "client/streams/saved_elements.hpp"
+
+#include "client/streams/remote_outcome.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// One of these comes before the value or the message.
+constexpr char kSavedValue = 'v';
+constexpr char kSavedError = 'e';
+
+std::string saved_text_of(const Outcome& outcome) {
+  return outcome.error ? kSavedError + Failure{outcome.error, ""}.message()
+                       : kSavedValue + std::string(outcome.bytes());
+}
+
+}  // namespace
+
+void SavedElements::transfer(void* element, SavedState& saved, std::size_t slot) {
+  auto* const keyed = form_.key_signature != nullptr ? static_cast<KeyedElement*>(element) : nullptr;
+  if (keyed != nullptr) saved.text(keyed->key);
+  RemoteElement& remote = keyed != nullptr ? keyed->element : *static_cast<RemoteElement*>(element);
+  if (saved.is_loading()) {
+    remote = load(saved, slot);
+  } else {
+    save(remote, saved);
+  }
+}
+
+void SavedElements::save(const RemoteElement& element, SavedState& saved) const {
+  saved.number(static_cast<std::uint64_t>(element.ticket.stamp().time));
+  saved.number(element.ticket.origin().key);
+  const Cell& cell = *element.cell;
+  if (cell.settled() && cell.outcome().kept.empty() && !is_outage(cell.outcome().error)) {
+    std::string text = saved_text_of(cell.outcome());
+    return saved.text(text);
+  }
+  when_here(form_.port, element.cell, [later = saved.work().later()](const CellPtr& here) mutable {
+    const std::exception_ptr& error = here->outcome().error;
+    is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
+                     : later.set(saved_text_of(here->outcome()));
+  });
+}
+
+RemoteElement SavedElements::load(SavedState& saved, std::size_t slot) const {
+  const Stamp stamp({}, static_cast<EventNanos>(saved.number(0)));
+  const Origin origin{saved.number(0)};
+  std::string text;
+  saved.text(text);
+  if (text.empty()) saved.work().check_input(false);
+  RemoteElement element;
+  element.cell = text.front() == kSavedError
+                     ? failed_cell(std::make_exception_ptr(Error(text.substr(1))))
+                     : std::make_shared<Cell>(Outcome{saved.upgraded(slot, text.substr(1)), nullptr, {}});
+  if (holds_slots()) element.ticket = Room::create(form_.gate)->admit(stamp, origin);
+  return element;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,65 @@
+// What a node of a persisted graph tells the snapshots. The component `persist` implements it.
+#pragma once
+
+#include <cstdint>
+#include <exception>
+#include <string>
+
+#include "penstock/detail/graph/mark.hpp"
+
+namespace penstock::detail {
+
+class Delivery;
+class NodeBase;
+class Upstreams;
+struct SnapshotReport;
+
+// The snapshots of one graph. Thread-safe.
+class GraphSaving {
+ public:
+  // Takes a snapshot, and blocks until it is in the file. Throws Error.
+  virtual void save() = 0;
+  virtual SnapshotReport report() const = 0;
+
+ protected:
+  ~GraphSaving() = default;
+};
+
+// Call its functions where the node's elements pass.
+class Saving {
+ public:
+  // Whether the position of a source covers exactly the elements that it has emitted.
+  enum class Position : std::uint8_t {
+    kExact,
+    kPending,  // it soon will, so cuts wait
+    kLost,     // the source has stopped before that, so snapshots fail
+  };
+
+  virtual ~Saving() = default;
+  virtual GraphSaving& graph() = 0;
+
+  // Returns true for the first copy of the cut, which goes on to the node.
+  virtual bool cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) = 0;
+  // The node saves its state and passes the cut on.
+  virtual void cut_leaves(Mark cut) = 0;
+  // The number of the last cut that has left.
+  virtual std::int64_t last_cut() const = 0;
+  virtual void element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) = 0;
+  virtual void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) = 0;
+  // An element has bypassed the recording. The snapshots that this node has not reached yet cannot be used.
+  virtual void spoil_until(std::int64_t cut, const std::string& why) = 0;
+  // An element has failed because of an outage.
+  virtual void element_is_lost(const std::exception_ptr& error) = 0;
+
+  // ---- for sources ----
+  virtual void set_position(Position position) = 0;
+  // Lets a source without a loop take a snapshot that is due.
+  virtual void between_elements() = 0;
+  // Takes the last snapshot if all other sources have ended. The delivery, if there is one, waits for it.
+  virtual void input_ends(Delivery* delivery) = 0;
+};
+
+// Throws Error if the node belongs to a persisted graph.
+void check_not_persisted(const NodeBase& node);
+
+}  // namespace penstock::detail

@@ -1,0 +1,146 @@
+// SavedState: lets a custom node say which of its members persist() saves.
+//
+// Override saves() of the node, and pass each member to keep(). The same function saves and loads. So it must make the
+// same calls each time, in the same order. A node without a state has an empty saves(). persist() refuses a custom node
+// without this function.
+//
+// A node that stores elements for a timer must keep them too. It can start its timer again in on_restored(Delivery&),
+// which runs after all nodes were loaded and before the first element.
+//
+// Errors: persist() throws Error if a member has no encoding (codec.hpp), or if its type has changed. If saves() throws,
+// that snapshot is dropped and the graph's error handler gets the exception.
+//
+// Thread safety: saves() runs between two elements, and never at the same time as another function of the node.
+//
+// Example:
+//
+//   void saves(penstock::SavedState& saved) override { saved.keep(count_, recent_); }
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/stamp.hpp"
+#include "penstock/detail/state/saved_rows.hpp"
+#include "penstock/detail/state/stored_type.hpp"
+#include "penstock/loop.hpp"
+
+namespace penstock {
+namespace detail {
+class Upstreams;
+struct StateWork;
+template <class T>
+class SavedValues;
+}  // namespace detail
+
+// The argument of a node's saves().
+class SavedState {
+ public:
+  explicit SavedState(detail::StateWork& work) : work_(work) {}
+
+  // Saves these members, or loads them.
+  template <class... T>
+  void keep(T&... members) {
+    (value(declare(detail::stored_type<T>(), nullptr), std::addressof(members)), ...);
+  }
+  // Whether keep() loads.
+  bool is_loading() const;
+
+  // ---- for Penstock's own nodes. Functions with a reference both save and load. ----
+
+  // Declares a type of the program, whose signature the file has. Call it also if there is no value.
+  template <class T>
+  detail::SavedValues<T> type() {
+    return {*this, declare(detail::stored_type<T>(), nullptr)};
+  }
+  // The same for the elements of an input.
+  template <class T>
+  detail::SavedValues<T> elements(detail::Upstreams& inlet) {
+    return {*this, declare(detail::stored_type<T>(), &inlet)};
+  }
+  // The same for values that are encoded already: see upgraded().
+  std::size_t encoded_type(std::string signature);
+  // An argument of the node that gives the state its meaning. It must not change between runs.
+  void setting(std::string_view name, std::string_view text);
+  void setting(std::string_view name, std::int64_t number) { setting(name, std::to_string(number)); }
+
+  template <class... Integer>
+  void numbers(Integer&... each) {
+    ((each = static_cast<Integer>(number(static_cast<std::uint64_t>(each)))), ...);
+  }
+  // Returns the saved number, which is `now` unless it loads.
+  std::uint64_t number(std::uint64_t now);
+  // The same for the number of entries that follow, each of at least one byte.
+  std::size_t count(std::size_t now);
+  bool flag(bool now);
+  // A number that is also the position of a source.
+  void index(std::uint64_t& index);
+  void text(std::string& text);
+  // The file has it as a time of the wall clock.
+  void time(TimePoint& time);
+  // The same for a timeout that a program may add or remove. If it was added, it is due at once.
+  void due_time(TimePoint& time, bool has_timeout);
+  void value(std::size_t slot, void* value);
+  // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
+  std::string upgraded(std::size_t slot, std::string value) const;
+
+  // Saves the changed entries with write(entry, owner), or calls read() for each entry of the file. read() must add it
+  // to the node and touch() it. `size` is the number of entries that the node has.
+  void rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(void*, const void*)> write,
+            absl::FunctionRef<void()> read);
+
+  detail::StateWork& work() const { return work_; }
+  // For the elements that a snapshot records.
+  std::size_t declare(const detail::StoredType& type, detail::Upstreams* inlet);
+
+ private:
+  detail::StateWork& work_;
+};
+
+namespace detail {
+
+// Saves and loads the values of one type. It compiles for any T.
+template <class T>
+class SavedValues {
+ public:
+  SavedValues(SavedState& saved, std::size_t slot) : saved_(saved), slot_(slot) {}
+
+  void write(const T& value) const { saved_.value(slot_, const_cast<T*>(std::addressof(value))); }
+  T read() const {
+    if constexpr (kIsEncodedElement<T> || (is_storable<T>() && std::is_move_constructible_v<T>)) {
+      T value = T();
+      saved_.value(slot_, std::addressof(value));
+      return value;
+    } else {
+      std::abort();  // persist() has refused the node
+    }
+  }
+
+  void maybe(std::optional<T>& value) const {
+    if (!saved_.flag(value.has_value())) return;
+    saved_.is_loading() ? static_cast<void>(value.emplace(read())) : write(*value);
+  }
+  template <class Sequence>
+  void all(Sequence& values) const {
+    std::size_t count = saved_.count(values.size());
+    if (!saved_.is_loading()) {
+      for (const T& value : std::as_const(values)) write(value);
+      return;
+    }
+    for (values.clear(); count > 0; --count) values.push_back(read());
+  }
+
+ private:
+  SavedState& saved_;
+  const std::size_t slot_;
+};
+
+}  // namespace detail
+}  // namespace penstock

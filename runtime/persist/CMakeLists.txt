@@ -1,0 +1,29 @@
+# Snapshots of a graph in an SQLite file. Public headers do not include SQLite.
+# It is built if SQLite is found. -DPENSTOCK_BUILD_PERSIST=ON requires it, and OFF leaves it out.
+if(PENSTOCK_BUILD_PERSIST)
+  find_package(SQLite3 REQUIRED)
+elseif(NOT DEFINED PENSTOCK_BUILD_PERSIST)
+  find_package(SQLite3 QUIET)
+endif()
+if(NOT SQLite3_FOUND)
+  message(STATUS "penstock::persist is not built")
+  return()
+endif()
+
+penstock_public_library(penstock_persist
+  database.cpp
+  loop_pause.cpp
+  participant.cpp
+  persist.cpp
+  restore.cpp
+  snapshot.cpp
+  snapshots.cpp
+  state_file.cpp
+  state_summary.cpp
+  survey.cpp
+  writer.cpp)
+target_include_directories(penstock_persist PUBLIC
+  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
+target_link_libraries(penstock_persist PUBLIC penstock_runtime PRIVATE SQLite::SQLite3)
+set_target_properties(penstock_persist PROPERTIES EXPORT_NAME persist)
+add_library(penstock::persist ALIAS penstock_persist)

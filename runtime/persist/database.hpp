@@ -1,0 +1,74 @@
+// The few calls of SQLite that the state file needs.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "penstock/error.hpp"
+
+struct sqlite3;
+struct sqlite3_stmt;
+
+namespace penstock::detail {
+
+class DatabaseError : public Error {
+ public:
+  enum class Kind : std::uint8_t { kBusy, kForeign, kDamaged, kOther };
+  DatabaseError(Kind kind, const std::string& text) : Error(text), kind_(kind) {}
+  Kind kind() const { return kind_; }
+
+ private:
+  Kind kind_;
+};
+
+// All functions throw DatabaseError. Not thread-safe.
+class Statement {
+ public:
+  Statement(sqlite3* database, const char* sql);
+
+  // Sets the next parameter. The bytes must stay valid until run() or next().
+  Statement& add(std::uint64_t number);
+  Statement& add_text(std::string_view text);
+  Statement& add_bytes(std::string_view bytes);
+  // Runs it, and prepares it for new parameters.
+  void run();
+  // Returns false if there is no further row.
+  bool next();
+
+  std::uint64_t number(int column) const;
+  // Valid until next().
+  std::string_view bytes(int column) const;
+
+ private:
+  struct Finalise {
+    void operator()(sqlite3_stmt* statement) const;
+  };
+  sqlite3* database_;
+  std::unique_ptr<sqlite3_stmt, Finalise> statement_;
+  int parameters_ = 0;
+};
+
+class Database {
+ public:
+  // Creates the file if it is missing. It changes an existing one only when it is told to.
+  explicit Database(const std::string& path);
+
+  void run(const std::string& sql);
+  Statement prepare(const char* sql) const { return {database_.get(), sql}; }
+  // The first column of the first row.
+  std::uint64_t number(const char* sql) const;
+  // From now on, closing moves the log into the file.
+  void adopt();
+  // Does nothing outside of a transaction, and does not throw.
+  void roll_back();
+
+ private:
+  struct Close {
+    void operator()(sqlite3* database) const;
+  };
+  std::unique_ptr<sqlite3, Close> database_;
+};
+
+}  // namespace penstock::detail

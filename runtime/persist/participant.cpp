@@ -1,0 +1,148 @@
+#include "runtime/persist/participant.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/error.hpp"
+#include "runtime/graph/passage.hpp"
+#include "runtime/persist/snapshots.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Those of the inlets, and those of the edges by their labels.
+using SavedWatermarks = std::pair<std::vector<EventNanos>, std::map<std::string, EventNanos>>;
+
+// Ends are not saved, because sources end again.
+EventNanos unless_ended(EventNanos watermark) { return watermark == kEndOfTime ? kUntimed : watermark; }
+
+}  // namespace
+
+std::string save_watermarks(const NodePlan& plan) {
+  if (std::ranges::none_of(plan.inlets, [](const Upstreams* inlet) { return InputTimes::existing(*inlet); })) return "";
+  SavedWatermarks all;
+  for (const Upstreams* const inlet : plan.inlets) {
+    const InputTimes* const times = InputTimes::existing(*inlet);
+    all.first.push_back(times != nullptr ? unless_ended(times->entered) : kUntimed);
+  }
+  for (const NodePlan::Edge& edge : plan.edges) {
+    if (const InputTimes* const times = InputTimes::existing(*plan.inlets[edge.inlet]))
+      all.second[edge.label] = unless_ended(times->watermark_of(*edge.from));
+  }
+  std::string bytes;
+  encode(all, bytes);
+  return bytes;
+}
+
+void load_watermarks(const NodePlan& plan, std::string_view bytes) {
+  if (bytes.empty()) return;
+  SavedWatermarks all;
+  if (!decode_error(bytes, all).empty() || all.first.size() != plan.inlets.size())
+    throw Error("its watermarks cannot be decoded");
+  for (const NodePlan::Edge& edge : plan.edges) {
+    if (const auto saved = all.second.find(edge.label); saved != all.second.end())
+      InputTimes::of(*plan.inlets[edge.inlet]).note(*edge.from, saved->second);
+  }
+  for (std::size_t i = 0; i < plan.inlets.size(); ++i) {
+    InputTimes& times = InputTimes::of(*plan.inlets[i]);
+    times.entered = times.arrived = all.first[i];
+  }
+}
+
+Participant::Participant(std::shared_ptr<Snapshots> snapshots, NodePlan& plan, std::size_t index)
+    : snapshots_(std::move(snapshots)), plan_(plan), index_(index), edge_cuts_(plan.edges.size()) {}
+
+GraphSaving& Participant::graph() { return *snapshots_; }
+
+std::size_t Participant::edge_of(const Upstreams& inlet, const NodeBase& from) const {
+  const auto is_it = [&](const NodePlan::Edge& edge) {
+    return edge.from == &from && plan_.inlets[edge.inlet] == &inlet;
+  };
+  return static_cast<std::size_t>(std::ranges::find_if(plan_.edges, is_it) - plan_.edges.begin());
+}
+
+bool Participant::enter(std::int64_t cut) {
+  if (cut <= entered_) return false;
+  entered_ = cut;
+  open_edges_ += plan_.edges.size();
+  if (plan_.is_stored()) snapshots_->of(cut)->nodes[index_].watermarks = save_watermarks(plan_);
+  return true;
+}
+
+bool Participant::cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) {
+  std::int64_t& last = edge_cuts_[edge_of(inlet, from)];
+  if (std::exchange(last, cut.time) == cut.time) return false;  // the same stream is connected twice
+  const bool is_first = enter(cut.time);
+  --open_edges_;
+  snapshots_->of(cut.time)->finish_part();
+  return is_first;
+}
+
+void Participant::cut_leaves(Mark cut) {
+  const std::shared_ptr<Snapshot> snapshot = snapshots_->of(cut.time);
+  if (position_ != Position::kExact)
+    snapshot->spoil(plan_.title() + " has stopped between an element and its position");
+  if (plan_.form.has_state) snapshot->save_node(plan_, index_);
+  left_ = cut.time;
+  snapshot->finish_part();
+}
+
+void Participant::element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) {
+  if (plan_.is_meeting() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
+}
+
+void Participant::watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) {
+  if (plan_.is_meeting() && open_edges_ > 0 && plan_.is_stored() && watermark != kEndOfTime)
+    record(edge_of(inlet, from), watermark, nullptr);
+}
+
+void Participant::record(std::size_t edge, EventNanos time, void* element) {
+  const NodePlan::Edge& from = plan_.edges[edge];
+  for (std::int64_t cut = edge_cuts_[edge] + 1; cut <= entered_; ++cut) {
+    if (!plan_.recorded.slots.empty()) {
+      snapshots_->of(cut)->record(plan_, index_, {element == nullptr, static_cast<std::uint32_t>(from.inlet), time},
+                                  element, from.label);
+    } else if (element != nullptr) {
+      snapshots_->of(cut)->spoil(
+          "a failure from '" + from.from->name() + "' was in flight to " + plan_.title() +
+          ", which several nodes feed. Give each its own dead-letter stream, or use dead_letter_file()");
+    }
+  }
+}
+
+void Participant::spoil_until(std::int64_t cut, const std::string& why) {
+  for (std::int64_t open = left_ + 1; open <= cut; ++open) snapshots_->of(open)->spoil(why);
+}
+
+// A source that reports a gap has nothing to deliver again.
+void Participant::element_is_lost(const std::exception_ptr& error) {
+  if (!plan_.inlets.empty()) snapshots_->give_up(plan_, error);
+}
+
+void Participant::set_position(Position position) {
+  position_ = position;
+  start_cuts(wanted_);
+}
+
+void Participant::between_elements() { snapshots_->take_if_due(); }
+
+void Participant::input_ends(Delivery* delivery) {
+  if (!plan_.is_root) return;
+  if (position_ == Position::kPending) set_position(Position::kLost);
+  snapshots_->input_ends(*this, !std::exchange(has_ended_, true), delivery);
+}
+
+void Participant::start_cuts(std::int64_t last) {
+  wanted_ = std::max(wanted_, last);
+  while (entered_ < wanted_ && position_ != Position::kPending) {
+    const Mark cut = Mark::cut(entered_ + 1);
+    enter(cut.time);
+    run_on_behalf_of_nobody(*plan_.node, [this, cut](Delivery& delivery) {
+      plan_.inlets.empty() ? plan_.node->pass_down(cut, delivery) : plan_.inlets.front()->arrive(cut, delivery);
+    });
+  }
+}
+
+}  // namespace penstock::detail

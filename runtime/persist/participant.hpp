@@ -1,0 +1,66 @@
+// The part of one node in the snapshots, after Chandy and Lamport (Distributed snapshots, ACM TOCS 3(1), 1985).
+//
+// A node saves its state when it passes the cut on. Where streams meet, the first copy of the cut goes on to the node. The
+// other edges are recorded until their copy arrives, so nothing has to wait. Several cuts may be in flight.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/state/saving.hpp"
+#include "runtime/persist/snapshot.hpp"
+#include "runtime/persist/survey.hpp"
+
+namespace penstock::detail {
+
+class Snapshots;
+
+class Participant final : public Saving {
+ public:
+  Participant(std::shared_ptr<Snapshots> snapshots, NodePlan& plan, std::size_t index);
+
+  GraphSaving& graph() override;
+  bool cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) override;
+  void cut_leaves(Mark cut) override;
+  std::int64_t last_cut() const override { return left_; }
+  void element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) override;
+  void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) override;
+  void spoil_until(std::int64_t cut, const std::string& why) override;
+  void element_is_lost(const std::exception_ptr& error) override;
+  void set_position(Position position) override;
+  void between_elements() override;
+  void input_ends(Delivery* delivery) override;
+
+  // For a root: starts all cuts up to this one that it has not started.
+  void start_cuts(std::int64_t last);
+  // The last cut that has come. Any thread.
+  std::int64_t entered() const { return entered_; }
+
+ private:
+  std::size_t edge_of(const Upstreams& inlet, const NodeBase& from) const;
+  bool enter(std::int64_t cut);
+  // `element` is null for a watermark.
+  void record(std::size_t edge, EventNanos time, void* element);
+
+  const std::shared_ptr<Snapshots> snapshots_;
+  NodePlan& plan_;
+  const std::size_t index_;
+  std::vector<std::int64_t> edge_cuts_;  // the last cut of each edge
+  std::size_t open_edges_ = 0;           // the copies of cuts that have entered and are still to come
+  std::atomic<std::int64_t> entered_{0};
+  std::atomic<std::int64_t> left_{0};
+  std::int64_t wanted_ = 0;  // of a root
+  Position position_ = Position::kExact;
+  bool has_ended_ = false;
+};
+
+// The watermarks of a node's inputs, which are not part of its own state.
+std::string save_watermarks(const NodePlan& plan);
+// Throws Error if the bytes are invalid.
+void load_watermarks(const NodePlan& plan, std::string_view bytes);
+
+}  // namespace penstock::detail

@@ -1,0 +1,267 @@
+#include "runtime/persist/restore.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/persist/participant.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::string signature_of_form(const NodeForm& form) {
+  std::string lines;
+  for (const StateSlot& slot : form.slots) lines += slot.signature + "\n";
+  return lines;
+}
+
+std::vector<std::string> lines_of_signature(std::string_view text) {
+  std::vector<std::string> lines;
+  for (std::size_t end = 0; (end = text.find('\n')) != std::string_view::npos; text.remove_prefix(end + 1))
+    lines.emplace_back(text.substr(0, end));
+  return lines;
+}
+
+std::string on_one_line(const std::string& signature) {
+  std::string text;
+  for (const std::string& line : lines_of_signature(signature)) text += (text.empty() ? "" : ", ") + line;
+  return text.empty() ? "nothing" : text;
+}
+
+std::string or_forget(const std::string& name) { return "drop its state with {.forget = {\"" + name + "\"}}"; }
+
+}  // namespace
+
+void RestoredNode::resume(const NodePlan& plan) {
+  NodeBase& node = *plan.node;
+  const auto with_delivery = [&node](EventNanos time, absl::FunctionRef<void(Delivery&)> action) {
+    Delivery delivery(Stamp({}, time));
+    guarded(node, delivery, [&] { action(delivery); });
+    report_when_over(node, std::move(delivery));
+  };
+  with_delivery(kUntimed, [&](Delivery& delivery) { node.on_restored(delivery); });
+  for (Entry& entry : entries) {
+    Upstreams& inlet = *plan.inlets[entry.inlet];
+    const auto edge = std::ranges::find(plan.edges, entry.edge, &NodePlan::Edge::label);
+    if (entry.element) {
+      with_delivery(entry.time, [&](Delivery& delivery) {
+        plan.recorded.slots[entry.inlet].type.push(inlet, entry.element.get(), delivery);
+      });
+    } else if (edge != plan.edges.end() && edge->inlet == entry.inlet) {
+      with_delivery(kUntimed,
+                    [&](Delivery& delivery) { inlet.pass(Mark::watermark(entry.time), *edge->from, delivery); });
+    }
+  }
+  entries.clear();
+}
+
+Restoration::Restoration(std::string subject, Survey& survey, const PersistOptions& options, StoredState stored)
+    : subject_(std::move(subject)), plans_(survey.plans), options_(options), stored_(std::move(stored)) {
+  check_options();
+  for (NodePlan& plan : plans_) {
+    const StoredNode* const chosen = chosen_.emplace_back(plan.is_stored() ? choose_stored(plan) : nullptr);
+    const std::string difference = chosen != nullptr ? compare(plan, *chosen) : "";
+    if (difference.empty()) continue;
+    if (!plan.is_named_by_user && plan.form.shared_name.empty()) {
+      chosen_.back() = nullptr;
+    } else {
+      problems_ += "\n" + plan.title() + " " + difference + ", or " + or_forget(chosen->header.name);
+    }
+  }
+  for (const StoredNode& node : stored_.nodes) {
+    const FileNodeHeader& header = node.header;
+    if (std::ranges::find(chosen_, &node) != chosen_.end()) continue;
+    header_.dropped.push_back(header.id);
+    if (is_forgotten(header.name) || (header.flags & FileNodeHeader::kMayVanish) != 0) continue;
+    problems_ += "\nThe file has the " + header.kind + " '" + header.name +
+                 "', but no node of the program takes its state. If it has a new name, add renamed(\"" + header.name +
+                 "\", \"...\") to .upgrades. Otherwise " + or_forget(header.name);
+  }
+  if (!problems_.empty()) throw Error(subject_ + ": the program does not fit the state file." + problems_);
+  make_header();
+}
+
+bool Restoration::is_forgotten(const std::string& name) const {
+  return std::ranges::find(options_.forget, name) != options_.forget.end();
+}
+
+void Restoration::check_options() {
+  for (const Upgrade& upgrade : options_.upgrades) {
+    if (std::ranges::find(plans_, upgrade.to, &NodePlan::name) == plans_.end() || upgrade.to.empty())
+      problems_ += "\nAn upgrade is for '" + upgrade.to + "', but no node with a state has this name";
+    if (upgrade.from == upgrade.to && upgrade.conversion &&
+        upgrade.conversion->old_signature == upgrade.conversion->new_signature) {
+      problems_ += "\nThe upgrade of '" + upgrade.to +
+                   "' keeps the type, so it would run again at each start. Rename the node, and use upgrade<Old>(\"" +
+                   upgrade.from + "\", \"new name\", convert)";
+    }
+  }
+}
+
+const StoredNode* Restoration::stored_as(const std::string& name) const {
+  const auto found = std::ranges::find(stored_.nodes, name, [](const StoredNode& node) { return node.header.name; });
+  return found != stored_.nodes.end() ? &*found : nullptr;
+}
+
+// A name in `forget` drops a state only once, so that the program can be restarted with that option.
+const StoredNode* Restoration::choose_stored(const NodePlan& plan) {
+  if (const StoredNode* const own = stored_as(plan.name))
+    return is_forgotten(plan.name) && (own->header.flags & FileNodeHeader::kWasForgotten) == 0 ? nullptr : own;
+  for (const Upgrade& upgrade : options_.upgrades) {
+    const StoredNode* const old = upgrade.to == plan.name ? stored_as(upgrade.from) : nullptr;
+    if (old == nullptr) continue;
+    if (std::ranges::find(plans_, upgrade.from, &NodePlan::name) != plans_.end() ||
+        std::ranges::find(chosen_, old) != chosen_.end())
+      problems_ +=
+          "\n" + plan.title() + " cannot take the state of '" + upgrade.from + "', because another node takes it too";
+    return old;
+  }
+  return nullptr;
+}
+
+// Returns what is different and what to do, or nothing.
+std::string Restoration::compare(NodePlan& plan, const StoredNode& stored) const {
+  if (stored.header.kind != plan.node->kind())
+    return "has the kind " + std::string(plan.node->kind()) + ", but had the kind " + stored.header.kind +
+           ". Undo that change";
+  std::string difference = fit_slots(plan.form, stored.header.signature, plan, stored);
+  if (difference.empty() && !stored.recorded.empty())
+    difference = fit_slots(plan.recorded, stored.header.recorded_signature, plan, stored);
+  return difference;
+}
+
+std::string Restoration::fit_slots(NodeForm& form, const std::string& signature, const NodePlan& plan,
+                                   const StoredNode& stored) const {
+  const std::vector<std::string> old = lines_of_signature(signature);
+  const std::string both = on_one_line(signature_of_form(form)) + ", but the file has " + on_one_line(signature);
+  if (old.size() != form.slots.size()) return "saves " + both + ". Undo that change";
+  for (const Upgrade& upgrade : options_.upgrades) {
+    const Conversion* const conversion =
+        upgrade.to == plan.name && upgrade.from == stored.header.name ? upgrade.conversion.get() : nullptr;
+    if (conversion == nullptr) continue;
+    bool is_used = false;
+    for (std::size_t i = old.size(); i-- > 0;) {
+      if (form.slots[i].is_setting || old[i] != conversion->old_signature ||
+          form.slots[i].signature != conversion->new_signature)
+        continue;
+      form.slots[i].conversion = conversion;
+      is_used = true;
+      if (old[i] == form.slots[i].signature) break;  // only the state, and not a key of the same type
+    }
+    if (!is_used && upgrade.from != upgrade.to && &form == &plan.form && !old.empty())
+      return "has an upgrade from " + conversion->old_signature + " to " + conversion->new_signature + ". It saves " +
+             both + ". Correct the types";
+  }
+  for (std::size_t i = 0; i < old.size(); ++i) {
+    const StateSlot& slot = form.slots[i];
+    if (slot.signature == old[i] || slot.conversion != nullptr) continue;
+    if (slot.is_setting) return "has " + slot.signature + ", but the file has " + old[i] + ". Undo that change";
+    return "has changed its type: it saves " + slot.signature + ", but the file has " + old[i] +
+           ". Add upgrade<Old>(\"" + plan.name +
+           "\", convert) to .upgrades, where convert returns exactly the new type";
+  }
+  return "";
+}
+
+void Restoration::make_header() {
+  std::set<std::uint64_t> used;
+  for (const StoredNode& node : stored_.nodes) used.insert(node.header.id);
+  std::map<std::string, std::uint64_t> ids;
+  std::uint64_t unused = 0;
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    const NodePlan& plan = plans_[i];
+    FileNodeHeader& header = header_.nodes.emplace_back();
+    if (!plan.is_stored()) continue;
+    std::uint64_t& id = ids[plan.name];
+    if (chosen_[i] != nullptr) id = chosen_[i]->header.id;
+    while (id == 0) id = used.contains(++unused) ? 0 : unused;
+    header = {id,
+              plan.name,
+              plan.node->kind(),
+              signature_of_form(plan.form),
+              signature_of_form(plan.recorded),
+              (plan.is_named_by_user ? 0 : FileNodeHeader::kMayVanish) |
+                  (is_forgotten(plan.name) ? FileNodeHeader::kWasForgotten : 0)};
+  }
+}
+
+void Restoration::load() {
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    if (chosen_[i] == nullptr) continue;
+    plans_[i].node->life()->set_half_loaded();
+    try {
+      load_node(i);
+    } catch (...) {
+      throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
+                  Failure{std::current_exception(), ""}.message() + ", or " + or_forget(chosen_[i]->header.name));
+    }
+  }
+}
+
+void Restoration::load_node(std::size_t index) {
+  NodePlan& plan = plans_[index];
+  const StoredNode& stored = *chosen_[index];
+  Decoder in(stored.state);
+  StateWork work{.mode = StateWork::Mode::kLoad,
+                 .node = *plan.node,
+                 .form = plan.form,
+                 .in = &in,
+                 .rows = stored.rows,
+                 .rewrites_rows = std::ranges::any_of(plan.form.slots, &StateSlot::conversion),
+                 .shared = &shared_};
+  SavedState saved(work);
+  plan.node->saves(saved);
+  work.check_input(true);
+  if (work.when_accepted) when_accepted_.push_back(std::move(work.when_accepted));
+  load_watermarks(plan, stored.watermarks);
+  load_recorded(plan, stored, replay_.emplace_back(RestoredNode{index}));
+  for (NodeForm* const form : {&plan.form, &plan.recorded}) {
+    for (StateSlot& slot : form->slots) slot.conversion = nullptr;
+  }
+}
+
+void Restoration::load_recorded(NodePlan& plan, const StoredNode& stored, RestoredNode& restored) {
+  Decoder in(stored.recorded);
+  StateWork work{.mode = StateWork::Mode::kLoad, .node = *plan.node, .form = plan.recorded, .in = &in};
+  SavedState saved(work);
+  while (in.left() > 0) {
+    RecordedHead head;
+    if (!in.read(head) || head.inlet >= plan.recorded.slots.size()) work.check_input(false);
+    RestoredNode::Entry& entry = restored.entries.emplace_back(RestoredNode::Entry{head.inlet, head.time});
+    if (head.is_watermark) {
+      saved.text(entry.edge);
+      continue;
+    }
+    const StoredType& type = plan.recorded.slots[head.inlet].type;
+    entry.element = {type.make(), type.free};
+    saved.value(head.inlet, entry.element.get());
+  }
+}
+
+// Without this snapshot, a crash before the first regular one would write the output twice.
+std::shared_ptr<Snapshot> Restoration::accept() {
+  for (const auto& change : when_accepted_) change();
+  auto first = std::make_shared<Snapshot>(0, plans_.size(), 0, [] {});
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    if (plans_[i].form.has_state) first->save_node(plans_[i], i, &shared_);
+    if (plans_[i].is_stored()) first->nodes[i].watermarks = save_watermarks(plans_[i]);
+  }
+  for (const RestoredNode& node : replay_) {
+    for (const RestoredNode::Entry& entry : node.entries)
+      first->record(plans_[node.index], node.index,
+                    {!entry.element, static_cast<std::uint32_t>(entry.inlet), entry.time}, entry.element.get(),
+                    entry.edge);
+  }
+  if (const std::exception_ptr error = first->result().error) std::rethrow_exception(error);
+  for (NodeChanges& node : first->nodes) node.finish();
+  if (stored_.number > 0)
+    log(LogLevel::kInfo, "persist", subject_ + " continues from snapshot " + std::to_string(stored_.number));
+  return first;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,94 @@
+#include "runtime/persist/snapshot.hpp"
+
+#include <utility>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& cause) {
+  const std::string text = "cannot save " + plan.title() + ": " + Failure{cause, ""}.message();
+  return is_outage(cause) ? std::make_exception_ptr(Unavailable(text)) : std::make_exception_ptr(Error(text));
+}
+
+Snapshot::Snapshot(std::int64_t its_cut, std::size_t node_count, std::size_t parts, std::function<void()> completed)
+    : cut(its_cut), nodes(node_count), open_parts_(parts), completed_(std::move(completed)) {}
+
+void Snapshot::finish_part() {
+  if (--open_parts_ == 0) completed_();
+}
+
+void Snapshot::spoil(const std::string& why) {
+  const MutexLock lock(mutex_);
+  if (result_.skipped.empty()) result_.skipped = why;
+}
+
+void Snapshot::fail(std::exception_ptr error) {
+  const MutexLock lock(mutex_);
+  if (!result_.error) result_.error = std::move(error);
+}
+
+Snapshot::Result Snapshot::result() const {
+  const MutexLock lock(mutex_);
+  return result_;
+}
+
+void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* shared) {
+  StateWork work{.mode = StateWork::Mode::kSave,
+                 .node = *plan.node,
+                 .form = plan.form,
+                 .changes = &nodes[index],
+                 .out = &nodes[index].state,
+                 .snapshot = shared_from_this(),
+                 .cut = cut,
+                 .shared = shared};
+  SavedState saved(work);
+  try {
+    plan.node->saves(saved);
+    for (std::size_t i = work.next_slot; i < plan.form.slots.size(); ++i) {
+      if (!plan.form.slots[i].is_setting) throw Error("its saves() must make the same calls each time");
+    }
+  } catch (...) {
+    fail(cannot_save(plan, std::current_exception()));
+  }
+}
+
+void Snapshot::record(NodePlan& plan, std::size_t index, const RecordedHead& head, void* element,
+                      const std::string& edge) {
+  constexpr std::size_t kMostRecordedBytes = std::size_t{256} << 20;
+  StateBytes& out = nodes[index].recorded;
+  if (out.bytes.size() > kMostRecordedBytes && cut > 0)
+    return spoil("more than 256 MiB were in flight to " + plan.title() + ". Make the queues before it smaller");
+  StateWork work{.mode = StateWork::Mode::kSave,
+                 .node = *plan.node,
+                 .form = plan.recorded,
+                 .changes = &nodes[index],
+                 .out = &out,
+                 .snapshot = shared_from_this()};
+  try {
+    encode(head, out.bytes);
+    head.is_watermark ? encode(edge, out.bytes) : SavedState(work).value(head.inlet, element);
+  } catch (...) {
+    fail(cannot_save(plan, std::current_exception()));
+  }
+}
+
+void Snapshot::when_over(Over over) {
+  {
+    const MutexLock lock(mutex_);
+    if (!is_over_) return waiting_.push_back(std::move(over));
+  }
+  over(result());
+}
+
+void Snapshot::set_over() {
+  std::vector<Over> waiting;
+  {
+    const MutexLock lock(mutex_);
+    is_over_ = true;
+    waiting.swap(waiting_);
+  }
+  for (Over& over : waiting) std::exchange(over, nullptr)(result());
+}
+
+}  // namespace penstock::detail

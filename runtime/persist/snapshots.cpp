@@ -1,0 +1,236 @@
+#include "runtime/persist/snapshots.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/graph/waiter.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "penstock/persist_options.hpp"
+#include "runtime/persist/participant.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr unsigned kTicksUntilStuck = 10;
+// save() takes so many snapshots before it gives up, if they are skipped.
+constexpr int kMostAttempts = 20;
+
+// Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
+void on_thread_of(NodeBase& node, Loop::Callback action) {
+  node.loop() != nullptr ? node.loop()->post(node.while_alive(std::move(action))) : action();
+}
+
+// Error handlers belong on the loop.
+std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
+  return [graph = node.graph(), weak = std::weak_ptr(node.context().domain->shared_loop())](std::exception_ptr error) {
+    const std::shared_ptr<Loop> loop = weak.lock();
+    if (!loop) return graph->report(std::move(error));
+    loop->post([graph, error = std::move(error), flight = Flight(graph)] { graph->report(error); });
+  };
+}
+
+}  // namespace
+
+std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::unique_ptr<StateFile> file,
+                                            FileHeader header, const Snapshot& first, Duration every) {
+  const std::shared_ptr<Snapshots> self(new Snapshots(std::move(survey), every));
+  std::vector<NodePlan>& plans = self->plans_;
+  bool has_virtual_time = false;
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (plans[i].is_root) self->roots_.push_back(i);
+    self->parts_ += 1 + plans[i].edges.size();
+    has_virtual_time =
+        has_virtual_time || (plans[i].node->loop() != nullptr && plans[i].node->loop()->has_virtual_time());
+  }
+  NodeBase& root = *plans.front().node;
+  if (std::ranges::all_of(self->roots_, [&](std::size_t i) { return plans[i].node->loop() != nullptr; }))
+    self->clock_ = &root;
+  self->due_ = std::chrono::steady_clock::now() + every;
+  self->writer_ = Writer::start(std::move(file), std::move(header), first, !has_virtual_time, reporter_for(root));
+  {
+    const MutexLock own(self->mutex_);
+    self->open_roots_ = self->roots_.size();
+  }
+  {
+    const MutexLock lock(shape_mutex());
+    for (std::size_t i = 0; i < plans.size(); ++i) plans[i].node->set_saving(new Participant(self, plans[i], i));
+    for (const NodePlan& plan : plans) {
+      for (const Upstreams* const inlet : plan.is_meeting() ? plan.inlets : std::vector<Upstreams*>()) {
+        for (OutletBase* const from : inlet->from()) from->downstreams().show_to_saving();
+      }
+    }
+  }
+  if (self->clock_ == nullptr && every != PersistOptions().every && dynamic_cast<SourceControl*>(&root) == nullptr) {
+    log(LogLevel::kWarning, "persist",
+        "the option every has no effect, because '" + root.name() +
+            "' has no loop. Call save() between emits, or give the stream a loop");
+  }
+  self->replay_and_begin(std::move(replay));
+  return self;
+}
+
+Snapshots::~Snapshots() {
+  if (writer_) writer_->stop();
+}
+
+Participant& Snapshots::participant(std::size_t index) const {
+  return static_cast<Participant&>(*plans_[index].node->saving());
+}
+
+// One callback for each loop, so that no element of a cycle or of another loop gets in between. Recorded elements are older
+// than anything that the nodes before them emit, so the last nodes come first.
+void Snapshots::replay_and_begin(Replay replay) {
+  std::map<Loop*, Replay> by_loop;
+  for (auto node = replay.rbegin(); node != replay.rend(); ++node)
+    by_loop[plans_[node->index].node->loop()].push_back(std::move(*node));
+  if (clock_ != nullptr) on_thread_of(*clock_, [this] { tick_later(); });
+  std::vector<Loop::Callback> here;
+  for (auto& [loop, nodes] : by_loop) {
+    NodeBase& any = *plans_[nodes.front().index].node;
+    auto run = [this, nodes = std::move(nodes), flight = Flight(any.graph())]() mutable {
+      const InlineEmit scope;
+      for (RestoredNode& node : nodes) node.resume(plans_[node.index]);
+    };
+    loop == nullptr || loop->on_loop_thread() ? static_cast<void>(here.emplace_back(std::move(run)))
+                                              : on_thread_of(any, std::move(run));
+  }
+  for (Loop::Callback& run : here) run();
+}
+
+std::shared_ptr<Snapshot> Snapshots::take(bool is_last) {
+  std::shared_ptr<Snapshot> snapshot;
+  {
+    const MutexLock lock(mutex_);
+    if (last_) return last_;
+    snapshot = writer_->open(plans_.size(), parts_);
+    if (is_last) last_ = snapshot;
+  }
+  std::map<Loop*, std::vector<std::size_t>> by_loop;
+  for (const std::size_t root : roots_) by_loop[plans_[root].node->loop()].push_back(root);
+  for (auto& [loop, roots] : by_loop) {
+    NodeBase& any = *plans_[roots.front()].node;
+    Loop::Callback start = [this, roots = std::move(roots), cut = snapshot->cut] {
+      for (const std::size_t root : roots) participant(root).start_cuts(cut);
+    };
+    loop != nullptr && loop->on_loop_thread() ? start() : on_thread_of(any, std::move(start));
+  }
+  return snapshot;
+}
+
+void Snapshots::save() {
+  Loop* waited = nullptr;
+  for (const NodePlan& plan : plans_) {
+    Loop* const loop = plan.node->loop();
+    if (loop == nullptr ? InlineEmit::is_in_progress() : loop->on_loop_thread())
+      throw LoopError(
+          "save() was called inside a function of a stream, where it would wait for itself. Call it from outside");
+    if (loop != nullptr) loop->check_after_fork();
+    if (waited == nullptr) waited = loop;
+  }
+  for (int attempt = 1;; ++attempt) {
+    Waiter waiter;
+    const LoopWait waits(waited, "save()", "another thread", waiter);
+    const std::shared_ptr<Snapshot> snapshot = take(false);
+    Loop::Done done = WakeUp(waiter);
+    if (waited != nullptr) done = waited->while_lasts(std::move(done));
+    snapshot->when_over([done = std::move(done)](const Snapshot::Result& result) mutable { done(result.error); });
+    waiter.wait(waited, nullptr, *plans_.front().node->life());
+    const std::string skipped = snapshot->result().skipped;
+    if (skipped.empty()) return;
+    if (attempt == kMostAttempts) throw Error("save(): no snapshot is possible, because " + skipped);
+  }
+}
+
+void Snapshots::copy_to(const std::string& path) {
+  save();
+  writer_->copy_to(path);
+}
+
+void Snapshots::take_if_due() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < due_.load() || writer_->oldest_open() != 0 || has_given_up_) return;
+  due_ = now + every_;
+  take(false);
+}
+
+void Snapshots::input_ends(Participant& root, bool is_new, Delivery* delivery) {
+  {
+    const MutexLock lock(mutex_);
+    if (is_new) --open_roots_;
+    if (open_roots_ > 0) return;
+  }
+  const std::shared_ptr<Snapshot> last = take(true);
+  root.start_cuts(last->cut);
+  if (clock_ != nullptr) on_thread_of(*clock_, [this] { clock_->loop()->cancel(timer_); });
+  if (delivery == nullptr) return;
+  last->when_over(
+      [held = delivery->hold(), is_reported = has_given_up_.load()](const Snapshot::Result& result) mutable {
+        if (result.error && !is_reported) held.fail(result.error);
+        if (result.error || result.skipped.empty()) return;
+        log(LogLevel::kWarning, "persist", "the next run starts from an earlier snapshot, because " + result.skipped);
+      });
+}
+
+// A later snapshot would skip the element for good. Without a position, only the program can emit it again.
+void Snapshots::give_up(const NodePlan& plan, const std::exception_ptr& error) {
+  const auto has_position = [this](std::size_t root) {
+    return plans_[root].is_named_by_user && plans_[root].inlets.empty();
+  };
+  if (std::ranges::none_of(roots_, has_position) || has_given_up_.exchange(true)) return;
+  const std::string text = "an element has failed in " + plan.title() +
+                           " because of an outage: " + Failure{error, ""}.message() +
+                           ". The sources stop. Restart the program to continue from the last snapshot";
+  writer_->refuse_all(std::make_exception_ptr(Unavailable(text)));
+  log(LogLevel::kError, "persist", text);
+  for (const std::size_t root : roots_) {
+    if (auto* const source = dynamic_cast<SourceControl*>(plans_[root].node)) source->stop_source();
+  }
+}
+
+void Snapshots::tick_later() {
+  {
+    const MutexLock lock(mutex_);
+    if (last_) return;
+  }
+  Loop& loop = *clock_->loop();
+  timer_ = loop.call_at(loop.now() + every_, clock_->while_alive([this] { tick(); }));
+}
+
+void Snapshots::tick() {
+  if (has_given_up_) return;
+  tick_later();
+  const std::uint64_t saved = writer_->report().saved;
+  if (std::exchange(saved_at_tick_, saved) != saved) ticks_without_snapshot_ = 0;
+  if (++ticks_without_snapshot_ == kTicksUntilStuck + 1) log(LogLevel::kWarning, "persist", problem());
+  if (writer_->oldest_open() == 0) take(false);
+}
+
+std::string Snapshots::waits_for(std::int64_t cut) const {
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    if (participant(i).last_cut() >= cut) continue;
+    if (plans_[i].is_root && participant(i).entered() < cut) return "it waits for the position of " + plans_[i].title();
+    if (participant(i).entered() >= cut) return "it waits for the elements in " + plans_[i].title();
+  }
+  return "it waits for workers or for the disk";
+}
+
+// With shape_mutex() or on a loop of the graph, so that the nodes exist.
+std::string Snapshots::problem() const {
+  const std::string failure = writer_->report().problem;
+  if (!failure.empty()) return "snapshots fail: " + failure;
+  const std::int64_t open = writer_->oldest_open();
+  const std::string skipped = writer_->last_skipped();
+  return "the snapshot is stuck: " + (skipped.empty() ? waits_for(open) : skipped);
+}
+
+SnapshotReport Snapshots::report() const {
+  SnapshotReport report = writer_->report();
+  if (!report.problem.empty() || ticks_without_snapshot_ > kTicksUntilStuck) report.problem = problem();
+  return report;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,71 @@
+// Decides when the snapshots of a graph are taken, and tells the program about them.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "runtime/persist/restore.hpp"
+#include "runtime/persist/writer.hpp"
+
+namespace penstock::detail {
+
+class Participant;
+
+// The nodes own it, through their Participants. Thread-safe.
+class Snapshots final : public GraphSaving, public std::enable_shared_from_this<Snapshots> {
+ public:
+  // The loops must be paused. `first` is in the file already.
+  static std::shared_ptr<Snapshots> start(Survey survey, Replay replay, std::unique_ptr<StateFile> file,
+                                          FileHeader header, const Snapshot& first, Duration every);
+  ~Snapshots();
+  Snapshots(const Snapshots&) = delete;
+  Snapshots& operator=(const Snapshots&) = delete;
+
+  void save() override;
+  void copy_to(const std::string& path);
+  SnapshotReport report() const override;
+
+  // ---- for Participants ----
+  // The snapshot must not be complete.
+  std::shared_ptr<Snapshot> of(std::int64_t cut) const { return writer_->find(cut); }
+  void take_if_due();
+  void input_ends(Participant& root, bool is_new, Delivery* delivery);
+  void give_up(const NodePlan& plan, const std::exception_ptr& error);
+
+ private:
+  Snapshots(Survey survey, Duration every) : plans_(std::move(survey.plans)), every_(every) {}
+
+  Participant& participant(std::size_t index) const;
+  void replay_and_begin(Replay replay);
+  // Returns the last snapshot instead, once that was taken.
+  std::shared_ptr<Snapshot> take(bool is_last);
+  void tick_later();
+  void tick();
+  std::string waits_for(std::int64_t cut) const;
+  std::string problem() const;
+
+  std::vector<NodePlan> plans_;
+  const Duration every_;
+  std::vector<std::size_t> roots_;
+  std::size_t parts_ = 0;      // of each snapshot
+  NodeBase* clock_ = nullptr;  // the node that has the timer; null unless all roots have loops
+  std::shared_ptr<Writer> writer_;
+
+  mutable Mutex mutex_;
+  std::size_t open_roots_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<Snapshot> last_ PENSTOCK_GUARDED_BY(mutex_);
+  std::atomic<bool> has_given_up_{false};
+  std::atomic<std::chrono::steady_clock::time_point> due_;  // without a timer
+  std::atomic<unsigned> ticks_without_snapshot_{0};
+  std::uint64_t saved_at_tick_ = 0;  // these two belong to the timer's thread
+  Loop::Timer timer_;
+};
+
+}  // namespace penstock::detail

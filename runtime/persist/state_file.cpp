@@ -1,0 +1,258 @@
+#include "runtime/persist/state_file.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/output_ledger.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::uint64_t kApplicationId = 0x50656E73;  // "Pens"
+constexpr unsigned kKeyBits = 40;                     // of a row within its node
+constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
+
+constexpr const char* kTables =
+    "CREATE TABLE snapshot(number INTEGER, taken_at INTEGER, nodes INTEGER, checksum INTEGER);"
+    "CREATE TABLE node(id INTEGER PRIMARY KEY, name TEXT, kind TEXT, signature TEXT, recorded_signature TEXT,"
+    " flags INTEGER, position TEXT, keys INTEGER, checksum INTEGER, watermarks BLOB, recorded BLOB, state BLOB);"
+    "CREATE TABLE entry(key INTEGER PRIMARY KEY, turn INTEGER, checksum INTEGER, value BLOB);";
+
+std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view position, std::uint64_t keys,
+                               std::string_view watermarks, std::string_view recorded, std::string_view state) {
+  Checksum sum;
+  sum.add(header.id)
+      .add(header.name)
+      .add(header.kind)
+      .add(header.signature)
+      .add(header.recorded_signature)
+      .add(header.flags);
+  return sum.add(position).add(keys).add(watermarks).add(recorded).add(state).value();
+}
+
+void require_sound(bool is_sound, const std::string& what) {
+  if (!is_sound) throw DatabaseError(DatabaseError::Kind::kDamaged, what);
+}
+
+void write_node(Statement& put, const FileNodeHeader& header, const NodeChanges& node) {
+  put.add(header.id)
+      .add_text(header.name)
+      .add_text(header.kind)
+      .add_text(header.signature)
+      .add_text(header.recorded_signature);
+  put.add(header.flags).add_text(node.position).add(node.keys);
+  put.add(checksum_of_node(header, node.position, node.keys, node.watermarks, node.recorded.bytes, node.state.bytes));
+  put.add_bytes(node.watermarks).add_bytes(node.recorded.bytes).add_bytes(node.state.bytes).run();
+}
+
+}  // namespace
+
+StateFile::StateFile(const std::string& path, const std::string& shown)
+    : path_(path), shown_(shown.empty() ? path : shown) {
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds{10})) {
+    try {
+      open();
+      return;
+    } catch (const DatabaseError& error) {
+      database_.reset();
+      if (error.kind() != DatabaseError::Kind::kBusy || std::chrono::steady_clock::now() > deadline) refuse(error);
+    }
+  }
+}
+
+// The exclusive mode comes first. So SQLite keeps the lock after the transaction, and needs no shared memory for its log.
+void StateFile::open() {
+  Database& database = database_.emplace(path_);
+  database.run("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE");
+  const std::uint64_t application = database.number("PRAGMA application_id");
+  const std::uint64_t format = database.number("PRAGMA user_version");
+  is_new_ = application == 0 && format == 0 && database.number("SELECT count(*) FROM sqlite_master") == 0;
+  database.roll_back();
+  if (!is_new_ && application != kApplicationId) throw DatabaseError(DatabaseError::Kind::kForeign, "");
+  require_sound(is_new_ || format > 0, "it has no format");
+  if (format <= kStateFormat) return;
+  throw Error("the state file '" + shown_ + "' has format " + std::to_string(format) +
+              ", but this program reads only formats up to " + std::to_string(kStateFormat) +
+              ". Use a newer version of Penstock, or an older savepoint");
+}
+
+void StateFile::refuse(const DatabaseError& error) const {
+  switch (error.kind()) {
+    case DatabaseError::Kind::kBusy:
+      throw Error("the state file '" + shown_ +
+                  "' is in use by another program. End that program, or use another file");
+    case DatabaseError::Kind::kForeign:
+      throw Error("'" + shown_ +
+                  "' is not a state file of Penstock, or it is damaged. Use another path, or a savepoint");
+    case DatabaseError::Kind::kDamaged:
+      throw Error("the state file '" + shown_ + "' is damaged: " + error.what() +
+                  ". Use a savepoint, or remove the file to start from the beginning");
+    default:
+      throw Error("cannot open the state file '" + shown_ + "': " + error.what());
+  }
+}
+
+StoredState StateFile::read() {
+  StoredState state;
+  if (is_new_) return state;
+  try {
+    require_sound(
+        database_->number("SELECT count(*) FROM sqlite_master WHERE name IN ('snapshot', 'node', 'entry')") == 3,
+        "a table is missing");
+    Statement check = database_->prepare("PRAGMA quick_check(1)");
+    require_sound(check.next() && check.bytes(0) == "ok", "its pages do not fit together");
+    read_nodes(state);
+    read_rows(state);
+  } catch (const DatabaseError& error) {
+    refuse(error.kind() == DatabaseError::Kind::kOther ? DatabaseError(DatabaseError::Kind::kDamaged, error.what())
+                                                       : error);
+  }
+  number_ = state.number;
+  return state;
+}
+
+void StateFile::read_nodes(StoredState& state) {
+  Statement snapshot = database_->prepare("SELECT number, taken_at, nodes, checksum FROM snapshot");
+  require_sound(
+      snapshot.next() && snapshot.number(3) ==
+                             Checksum().add(snapshot.number(0)).add(snapshot.number(1)).add(snapshot.number(2)).value(),
+      "its snapshot has a wrong checksum");
+  state.number = snapshot.number(0);
+  state.taken_at =
+      std::chrono::system_clock::time_point(std::chrono::nanoseconds(static_cast<std::int64_t>(snapshot.number(1))));
+  Statement row = database_->prepare(
+      "SELECT id, name, kind, signature, recorded_signature, flags, position, keys, checksum, watermarks, recorded, "
+      "state FROM node ORDER BY id");
+  while (row.next()) {
+    const auto text = [&row](int column) { return std::string(row.bytes(column)); };
+    StoredNode& node = state.nodes.emplace_back();
+    node.header = {row.number(0), text(1), text(2), text(3), text(4), row.number(5)};
+    node.position = text(6);
+    node.keys = row.number(7);
+    node.watermarks = text(9);
+    node.recorded = text(10);
+    node.state = text(11);
+    require_sound(row.number(8) == checksum_of_node(node.header, node.position, node.keys, node.watermarks,
+                                                    node.recorded, node.state),
+                  "a node has a wrong checksum");
+  }
+  require_sound(state.nodes.size() == snapshot.number(2), "a node is missing");
+}
+
+void StateFile::read_rows(StoredState& state) {
+  auto node = state.nodes.begin();
+  for (Statement row = database_->prepare("SELECT key, turn, checksum, value FROM entry ORDER BY key"); row.next();) {
+    const std::uint64_t key = row.number(0);
+    const std::uint64_t turn = row.number(1);
+    const std::string_view value = row.bytes(3);
+    while (node != state.nodes.end() && node->header.id < key >> kKeyBits) ++node;
+    require_sound(node != state.nodes.end() && node->header.id == key >> kKeyBits &&
+                      row.number(2) == Checksum().add(key).add(turn).add(value).value(),
+                  "an entry has a wrong checksum");
+    if (state.blocks.empty() || state.blocks.back().size() + value.size() > state.blocks.back().capacity())
+      state.blocks.emplace_back().reserve(std::max(kBlockBytes, value.size()));
+    const std::string_view block = state.blocks.back().append(value);
+    node->rows.push_back({key - (node->header.id << kKeyBits), turn, block.substr(block.size() - value.size())});
+  }
+  for (const StoredNode& each : state.nodes) require_sound(each.rows.size() == each.keys, "entries are missing");
+}
+
+void StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
+  for (const NodeChanges& node : snapshot.nodes) {
+    if (node.before_commit) node.before_commit();
+  }
+  try {
+    if (!is_adopted_) {
+      database_->run(
+          "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -65536; PRAGMA journal_size_limit "
+          "= 67108864");
+      database_->adopt();
+    }
+    write_all(header, snapshot);
+  } catch (const DatabaseError& error) {
+    database_->roll_back();
+    throw Unavailable("cannot write a snapshot to '" + shown_ + "': " + error.what());
+  }
+  if (std::exchange(is_new_, false)) sync_folder_of(path_);
+  is_adopted_ = true;
+  ++number_;
+}
+
+void StateFile::write_all(const FileHeader& header, const Snapshot& snapshot) {
+  Database& database = *database_;
+  database.run("BEGIN");
+  if (is_new_) {
+    database.run("PRAGMA application_id = " + std::to_string(kApplicationId) +
+                 "; PRAGMA user_version = " + std::to_string(kStateFormat) + ";" + kTables);
+  }
+  for (const std::uint64_t id : is_adopted_ ? std::vector<std::uint64_t>() : header.dropped) {
+    database.prepare("DELETE FROM node WHERE id = ?").add(id).run();
+    database.prepare("DELETE FROM entry WHERE key >= ? AND key < ?")
+        .add(id << kKeyBits)
+        .add((id + 1) << kKeyBits)
+        .run();
+  }
+
+  Statement put_node = database.prepare("REPLACE INTO node VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+  Statement put = database.prepare("REPLACE INTO entry VALUES(?, ?, ?, ?)");
+  Statement erase = database.prepare("DELETE FROM entry WHERE key = ?");
+  std::map<std::uint64_t, std::size_t> written;  // the sizes of the states, by id
+  for (std::size_t i = 0; i < header.nodes.size(); ++i) {
+    const NodeChanges& node = snapshot.nodes[i];
+    const std::uint64_t id = header.nodes[i].id;
+    if (id == 0 || (written.contains(id) && written[id] >= node.state.bytes.size()))
+      continue;  // see NodeForm::shared_name
+    written[id] = node.state.bytes.size();
+    write_node(put_node, header.nodes[i], node);
+    for (const RowChange& row : node.rows) {
+      const std::uint64_t key = (id << kKeyBits) + row.key;
+      const std::string_view value = node.value_of(row);
+      row.turn == 0
+          ? erase.add(key).run()
+          : put.add(key).add(row.turn).add(Checksum().add(key).add(row.turn).add(value).value()).add_bytes(value).run();
+    }
+  }
+
+  const auto time = static_cast<std::uint64_t>(std::chrono::nanoseconds(snapshot.taken_at.time_since_epoch()).count());
+  database.prepare("REPLACE INTO snapshot(rowid, number, taken_at, nodes, checksum) VALUES(1, ?, ?, ?, ?)")
+      .add(number_ + 1)
+      .add(time)
+      .add(written.size())
+      .add(Checksum().add(number_ + 1).add(time).add(written.size()).value())
+      .run();
+  database.run("COMMIT");
+}
+
+void StateFile::copy_to(const std::string& path) {
+  const std::string partial = std::filesystem::absolute(path + ".partial");
+  std::error_code error;
+  if (std::filesystem::equivalent(path, path_, error))
+    throw Error("copy_to(): '" + path + "' is the state file itself");
+  if (std::filesystem::exists(path, error)) static_cast<void>(StateFile(path));  // refuses other files
+  std::filesystem::remove(partial, error);
+  try {
+    database_->prepare("VACUUM INTO ?").add_text(partial).run();
+    const std::unique_ptr<FILE, int (*)(FILE*)> copy(std::fopen(partial.c_str(), "re"), &std::fclose);
+    sync_file(copy ? ::fileno(copy.get()) : -1, partial);
+    std::filesystem::remove(path + "-wal");  // SQLite would apply it to the new file
+    std::filesystem::rename(partial, path);
+  } catch (const std::runtime_error& failure) {
+    std::filesystem::remove(partial, error);
+    throw Error("copy_to(): cannot write '" + path + "': " + failure.what());
+  }
+  sync_folder_of(path);
+}
+
+std::uint64_t StateFile::size() const {
+  return database_->number("PRAGMA page_count") * database_->number("PRAGMA page_size");
+}
+
+}  // namespace penstock::detail

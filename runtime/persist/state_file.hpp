@@ -1,0 +1,84 @@
+// Reads and writes the state file. docs/state-file.md describes its format.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/persist/database.hpp"
+#include "runtime/persist/snapshot.hpp"
+
+namespace penstock::detail {
+
+inline constexpr std::uint64_t kStateFormat = 1;
+
+// The columns of a node that stay the same during a run.
+struct FileNodeHeader {
+  static constexpr std::uint64_t kMayVanish = 1;     // Penstock has given it its name
+  static constexpr std::uint64_t kWasForgotten = 2;  // so PersistOptions::forget has done its work
+
+  std::uint64_t id = 0;  // 0 for a node that is not in the file
+  std::string name;
+  std::string kind;
+  std::string signature;           // one line for each slot
+  std::string recorded_signature;  // the same
+  std::uint64_t flags = 0;
+};
+
+struct FileHeader {
+  std::vector<FileNodeHeader> nodes;   // in the order of the plans
+  std::vector<std::uint64_t> dropped;  // the ids of nodes that the first snapshot removes
+};
+
+struct StoredNode {
+  FileNodeHeader header;
+  std::string position;
+  std::uint64_t keys = 0;
+  std::string state;
+  std::string watermarks;
+  std::string recorded;
+  std::vector<LoadedRow> rows;  // sorted by key
+};
+
+struct StoredState {
+  std::uint64_t number = 0;  // of the snapshot; 0 in a new file
+  std::chrono::system_clock::time_point taken_at;
+  std::vector<StoredNode> nodes;
+  std::deque<std::string> blocks;  // have the values of the rows
+};
+
+// It has the file to itself. Not thread-safe.
+class StateFile {
+ public:
+  // So long it waits for a program that is just ending.
+  static constexpr std::chrono::milliseconds kPatience{1000};
+
+  // Both throw Error if the file is in use, foreign, damaged or too new. `shown` stands for the path in messages.
+  explicit StateFile(const std::string& path, const std::string& shown = "");
+  StoredState read();
+
+  // Synchronises the output files, and commits all changes or none. The nodes must be finished. Throws Unavailable.
+  void write(const FileHeader& header, const Snapshot& snapshot);
+  // Throws Error.
+  void copy_to(const std::string& path);
+  std::uint64_t size() const;
+
+ private:
+  void open();
+  void read_nodes(StoredState& state);
+  void read_rows(StoredState& state);
+  void write_all(const FileHeader& header, const Snapshot& snapshot);
+  [[noreturn]] void refuse(const DatabaseError& error) const;
+
+  const std::string path_;
+  const std::string shown_;
+  std::optional<Database> database_;
+  bool is_new_ = false;
+  bool is_adopted_ = false;
+  std::uint64_t number_ = 0;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,164 @@
+#include "runtime/persist/writer.hpp"
+
+#include <utility>
+
+#include "penstock/detail/fork.hpp"
+#include "penstock/log.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::uint64_t nanoseconds_since(std::chrono::steady_clock::time_point then) {
+  return static_cast<std::uint64_t>(std::chrono::nanoseconds(std::chrono::steady_clock::now() - then).count());
+}
+
+}  // namespace
+
+Writer::Writer(std::unique_ptr<StateFile> file, FileHeader header, Report report)
+    : header_(std::move(header)), report_(std::move(report)), file_(std::move(file)) {}
+
+std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateFile> file, FileHeader header, const Snapshot& first,
+                                      bool has_thread, Report report) {
+  const std::shared_ptr<Writer> self(new Writer(std::move(file), std::move(header), std::move(report)));
+  {
+    const MutexLock lock(self->file_mutex_);
+    self->note_saved(first);
+  }
+  self->has_thread_ = has_thread;
+  if (has_thread) self->thread_ = std::thread([self] { self->run(); });
+  return self;
+}
+
+// The graph may be destroyed by a callback on the writer's own thread.
+void Writer::stop() {
+  if (stayed_in_parent(maker_)) return never_free(new auto(shared_from_this()));
+  {
+    const MutexLock lock(mutex_);
+    is_stopping_ = true;
+    changed_.notify_all();
+  }
+  if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
+  std::deque<std::shared_ptr<Snapshot>> incomplete;
+  const MutexLock file_lock(file_mutex_);
+  file_.reset();
+  const MutexLock lock(mutex_);
+  incomplete.swap(open_);
+}
+
+std::shared_ptr<Snapshot> Writer::open(std::size_t nodes, std::size_t parts) {
+  const MutexLock lock(mutex_);
+  return open_.emplace_back(std::make_shared<Snapshot>(++last_cut_, nodes, parts, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->completed();
+  }));
+}
+
+std::shared_ptr<Snapshot> Writer::find(std::int64_t cut) const {
+  const MutexLock lock(mutex_);
+  return open_.at(static_cast<std::size_t>(cut - open_.front()->cut));
+}
+
+std::int64_t Writer::oldest_open() const {
+  const MutexLock lock(mutex_);
+  return open_.empty() ? 0 : open_.front()->cut;
+}
+
+void Writer::refuse_all(std::exception_ptr error) {
+  const MutexLock lock(mutex_);
+  figures_.problem = Failure{error, ""}.message();
+  refusal_ = std::move(error);
+}
+
+void Writer::copy_to(const std::string& path) {
+  const MutexLock lock(file_mutex_);
+  file_->copy_to(path);
+}
+
+SnapshotReport Writer::report() const {
+  const MutexLock lock(mutex_);
+  SnapshotReport report = figures_;
+  report.age_ns = nanoseconds_since(last_began_);
+  return report;
+}
+
+std::string Writer::last_skipped() const {
+  const MutexLock lock(mutex_);
+  return last_skipped_;
+}
+
+void Writer::completed() {
+  while (!has_thread_ && write_next()) {
+  }
+  const MutexLock lock(mutex_);
+  changed_.notify_all();
+}
+
+void Writer::run() {
+  do {
+    UniqueLock lock(mutex_);
+    changed_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) {
+      return is_stopping_ || (!open_.empty() && open_.front()->is_complete());
+    });
+  } while (write_next());
+}
+
+bool Writer::write_next() {
+  std::shared_ptr<Snapshot> snapshot;
+  bool is_news = false;
+  {
+    const MutexLock file_lock(file_mutex_);
+    UniqueLock lock(mutex_);
+    if (open_.empty() || !open_.front()->is_complete()) return false;
+    snapshot = open_.front();
+    if (refusal_) snapshot->fail(refusal_);
+    lock.unlock();
+    commit(*snapshot);
+    const Snapshot::Result result = snapshot->result();
+    lock.lock();
+    open_.pop_front();
+    is_news = result.error && figures_.problem.empty();
+    if (result.error || !result.skipped.empty()) ++figures_.failed;
+    if (result.error) figures_.problem = Failure{result.error, ""}.message();
+    last_skipped_ = result.skipped;
+  }
+  if (is_news) report_(snapshot->result().error);
+  snapshot->set_over();
+  return true;
+}
+
+void Writer::commit(Snapshot& snapshot) {
+  for (std::size_t i = 0; i < snapshot.nodes.size(); ++i) {
+    snapshot.nodes[i].finish();
+    if (!uncommitted_.empty()) snapshot.nodes[i].add_earlier(uncommitted_[i]);
+  }
+  uncommitted_.clear();
+  if (const Snapshot::Result result = snapshot.result(); !result.error && result.skipped.empty()) {
+    try {
+      file_->write(header_, snapshot);
+      note_saved(snapshot);
+      snapshot.nodes.clear();
+    } catch (...) {
+      snapshot.fail(std::current_exception());
+    }
+  }
+  uncommitted_ = std::move(snapshot.nodes);
+}
+
+void Writer::note_saved(const Snapshot& snapshot) {
+  std::uint64_t bytes = 0;
+  for (const NodeChanges& node : snapshot.nodes) {
+    bytes += node.state.bytes.size() + node.recorded.bytes.size() + node.values.bytes.size();
+    if (node.after_commit) node.after_commit();
+  }
+  const std::uint64_t file_bytes = file_->size();
+  UniqueLock lock(mutex_);
+  const bool has_recovered = !refusal_ && !std::exchange(figures_.problem, "").empty();
+  ++figures_.saved;
+  figures_.duration_ns = nanoseconds_since(snapshot.began);
+  figures_.bytes = bytes;
+  figures_.file_bytes = file_bytes;
+  last_began_ = snapshot.began;
+  lock.unlock();
+  if (has_recovered) log(LogLevel::kInfo, "persist", "snapshots work again");
+}
+
+}  // namespace penstock::detail

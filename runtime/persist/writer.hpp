@@ -1,0 +1,76 @@
+// Commits complete snapshots to the state file, in the order of their cuts.
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "runtime/persist/snapshot.hpp"
+#include "runtime/persist/state_file.hpp"
+
+namespace penstock::detail {
+
+// Thread-safe.
+class Writer : public std::enable_shared_from_this<Writer> {
+ public:
+  using Report = std::function<void(std::exception_ptr)>;
+
+  // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable. `report`
+  // gets the first error after each success.
+  static std::shared_ptr<Writer> start(std::unique_ptr<StateFile> file, FileHeader header, const Snapshot& first,
+                                       bool has_thread, Report report);
+  // Writes the snapshots that are complete, and closes the file.
+  void stop();
+
+  std::shared_ptr<Snapshot> open(std::size_t nodes, std::size_t parts);
+  std::shared_ptr<Snapshot> find(std::int64_t cut) const;
+  // The cut of the first snapshot that is not over, or 0.
+  std::int64_t oldest_open() const;
+  // All snapshots from now on fail with this error.
+  void refuse_all(std::exception_ptr error);
+  void copy_to(const std::string& path);
+
+  // Its problem is the error of the last snapshot.
+  SnapshotReport report() const;
+  // Why the last snapshot was skipped, if it was.
+  std::string last_skipped() const;
+
+ private:
+  Writer(std::unique_ptr<StateFile> file, FileHeader header, Report report);
+  void completed();
+  void run();
+  bool write_next();
+  void commit(Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
+  void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
+
+  const FileHeader header_;
+  const Report report_;
+  const std::uint64_t maker_ = this_thread_number();
+  std::thread thread_;
+
+  Mutex file_mutex_;
+  std::unique_ptr<StateFile> file_ PENSTOCK_GUARDED_BY(file_mutex_);
+  std::vector<NodeChanges> uncommitted_ PENSTOCK_GUARDED_BY(file_mutex_);
+
+  mutable Mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<std::shared_ptr<Snapshot>> open_ PENSTOCK_GUARDED_BY(mutex_);
+  std::int64_t last_cut_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  bool has_thread_ = false;
+  bool is_stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::exception_ptr refusal_ PENSTOCK_GUARDED_BY(mutex_);
+  SnapshotReport figures_ PENSTOCK_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point last_began_ PENSTOCK_GUARDED_BY(mutex_);
+  std::string last_skipped_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::detail

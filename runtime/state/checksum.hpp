@@ -1,0 +1,33 @@
+// The checksum of the state file. docs/state-file.md defines it, so it must not change.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+
+namespace penstock::detail {
+
+class Checksum {
+ public:
+  Checksum& add(std::uint64_t number) {
+    value_ = (value_ ^ number) * 0x9E3779B97F4A7C15;
+    value_ ^= value_ >> 32U;
+    return *this;
+  }
+  Checksum& add(std::string_view bytes) {
+    add(bytes.size());
+    for (std::size_t at = 0; at < bytes.size(); at += sizeof(std::uint64_t)) {
+      std::uint64_t word = 0;
+      std::memcpy(&word, bytes.data() + at, std::min(sizeof word, bytes.size() - at));
+      add(word);
+    }
+    return *this;
+  }
+  std::uint32_t value() const { return static_cast<std::uint32_t>(value_); }
+
+ private:
+  std::uint64_t value_ = 1;
+};
+
+}  // namespace penstock::detail

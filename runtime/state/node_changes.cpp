@@ -1,0 +1,88 @@
+#include "runtime/state/node_changes.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "penstock/detail/codec/encoding.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// A gap belongs to the row of the byte before it. The rows are in the order of their offsets.
+void fill_gaps(StateBytes& all, std::vector<RowChange>& rows) {
+  if (all.gaps.empty()) return;
+  std::string filled;
+  std::size_t copied = 0;
+  auto gap = all.gaps.begin();
+  const auto copy_until = [&](std::size_t end) {
+    for (; gap != all.gaps.end() && gap->at <= end; ++gap) {
+      filled.append(all.bytes, copied, gap->at - copied);
+      encode(*gap->text, filled);
+      copied = gap->at;
+    }
+    filled.append(all.bytes, copied, end - copied);
+    copied = end;
+  };
+  for (RowChange& row : rows) {
+    if (row.turn == 0) continue;
+    copy_until(row.offset);
+    const std::size_t end = row.offset + row.size;
+    row.offset = filled.size();
+    copy_until(end);
+    row.size = filled.size() - row.offset;
+  }
+  copy_until(all.bytes.size());
+  all = {std::move(filled), {}};
+}
+
+// Keeps the first of the rows with the same key.
+void keep_first_of_each(std::vector<RowChange>& rows) {
+  const auto same_key = [](const RowChange& a, const RowChange& b) { return a.key == b.key; };
+  rows.erase(std::unique(rows.begin(), rows.end(), same_key), rows.end());
+}
+
+}  // namespace
+
+LaterText::LaterText(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in)
+    : snapshot_(std::move(snapshot)), text_(std::make_shared<std::string>()) {
+  in.gaps.push_back({in.bytes.size(), text_});
+  snapshot_->add_part();
+}
+
+LaterText::~LaterText() {
+  if (snapshot_) fail("its stream was destroyed");
+}
+
+void LaterText::set(std::string text) {
+  *text_ = std::move(text);
+  std::exchange(snapshot_, nullptr)->finish_part();
+}
+
+void LaterText::fail(const std::string& why) {
+  snapshot_->spoil(why);
+  set("");
+}
+
+// An id that was erased and used again has two rows, and the erasure has the lower turn.
+void NodeChanges::finish() {
+  std::vector<RowChange> none;
+  fill_gaps(state, none);
+  fill_gaps(recorded, none);
+  fill_gaps(values, rows);
+  std::ranges::sort(
+      rows, [](const RowChange& a, const RowChange& b) { return std::tie(a.key, b.turn) < std::tie(b.key, a.turn); });
+  keep_first_of_each(rows);
+}
+
+void NodeChanges::add_earlier(const NodeChanges& earlier) {
+  const auto own = static_cast<std::ptrdiff_t>(rows.size());
+  for (const RowChange& row : earlier.rows) {
+    if (std::ranges::binary_search(rows.begin(), rows.begin() + own, row.key, {}, &RowChange::key)) continue;
+    rows.push_back({row.key, row.turn, values.bytes.size(), row.size});
+    values.bytes += earlier.value_of(row);
+  }
+  std::ranges::inplace_merge(rows, rows.begin() + own, {}, &RowChange::key);
+}
+
+}  // namespace penstock::detail

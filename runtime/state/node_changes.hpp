@@ -1,0 +1,84 @@
+// What one node contributes to a snapshot.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace penstock::detail {
+
+// A snapshot that is being taken. Thread-safe.
+class OpenSnapshot {
+ public:
+  // It is complete when all parts are finished.
+  virtual void add_part() = 0;
+  virtual void finish_part() = 0;
+  // It will not be committed, and its changes join the next one.
+  virtual void spoil(const std::string& why) = 0;
+
+ protected:
+  ~OpenSnapshot() = default;
+};
+
+// Bytes with gaps for texts that arrive later.
+struct StateBytes {
+  struct Gap {
+    std::size_t at;
+    std::shared_ptr<const std::string> text;
+  };
+  std::string bytes;
+  std::vector<Gap> gaps;
+};
+
+// Fills a gap. The snapshot stays open until then. Any thread may use it.
+class LaterText {
+ public:
+  LaterText(std::shared_ptr<OpenSnapshot> snapshot, StateBytes& in);
+  LaterText(LaterText&&) noexcept = default;
+  LaterText& operator=(LaterText&&) = delete;
+  ~LaterText();
+
+  void set(std::string text);
+  void fail(const std::string& why);
+
+ private:
+  std::shared_ptr<OpenSnapshot> snapshot_;
+  std::shared_ptr<std::string> text_;
+};
+
+struct RowChange {
+  static constexpr unsigned kIdBits = 32;
+
+  std::uint64_t key;   // the number of its SavedRows in the node, and then its id
+  std::uint64_t turn;  // rows are loaded in this order; 0 if the row was erased
+  std::size_t offset;
+  std::size_t size;
+};
+
+struct NodeChanges {
+  // Call it when all gaps have their texts. Afterwards, the rows are sorted by key.
+  void finish();
+  // Takes the rows of an earlier snapshot that was not committed. Both must be finished.
+  void add_earlier(const NodeChanges& earlier);
+  std::string_view value_of(const RowChange& row) const {
+    return std::string_view(values.bytes).substr(row.offset, row.size);
+  }
+
+  StateBytes state;
+  StateBytes recorded;
+  std::string watermarks;
+  std::vector<RowChange> rows;
+  StateBytes values;       // of the rows
+  std::uint64_t keys = 0;  // that the node has
+  std::string position;    // for people
+
+  // These run on the writer's thread. The first may throw.
+  std::function<void()> before_commit;
+  std::function<void()> after_commit;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,143 @@
+#include "runtime/state/output_ledger.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "penstock/error.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::uint64_t kOutputSampleBytes = 256;
+
+[[noreturn]] void throw_output_error(const char* what, const std::string& path) {
+  const std::string reason = std::generic_category().message(errno);
+  throw Unavailable("cannot " + std::string(what) + " '" + path + "': " + reason);
+}
+
+}  // namespace
+
+// EINVAL means that the file system has nothing to synchronise.
+void sync_file(int file, const std::string& path) {
+  if (::fsync(file) != 0 && errno != EINVAL) throw_output_error("synchronise", path);
+}
+
+// Some file systems cannot do that, and a program need not be allowed to read the folder.
+void sync_folder_of(const std::string& path) {
+  std::error_code ignored;
+  const int folder = ::open(std::filesystem::canonical(path, ignored).parent_path().c_str(), O_RDONLY | O_CLOEXEC);
+  if (folder < 0) return;
+  ::fsync(folder);
+  ::close(folder);
+}
+
+std::shared_ptr<OutputLedger> OutputLedger::join(StateWork& work, int file, const std::string& path) {
+  struct stat status {};
+  if (::fstat(file, &status) != 0) throw_output_error("look at", path);
+  auto& known = (*work.shared)["output " + std::to_string(status.st_dev) + " " + std::to_string(status.st_ino)];
+  if (!known) known = std::make_shared<OutputLedger>(file, path);
+  auto ledger = std::static_pointer_cast<OutputLedger>(known);
+  const MutexLock lock(ledger->mutex_);
+  ++ledger->sinks_;
+  return ledger;
+}
+
+OutputLedger::OutputLedger(int file, std::string path)
+    : path_(std::move(path)),
+      file_(::fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)),
+      reader_(file_ < 0 ? -1 : ::open(path_.c_str(), O_RDONLY | O_CLOEXEC)) {
+  if (file_ < 0) throw_output_error("open", path_);
+}
+
+OutputLedger::~OutputLedger() {
+  ::close(file_);
+  if (reader_ >= 0) ::close(reader_);
+}
+
+bool OutputLedger::write(std::string_view bytes, std::int64_t last_cut) {
+  const MutexLock lock(mutex_);
+  for (std::size_t written = 0; written < bytes.size();) {
+    const auto wrote = ::write(file_, bytes.data() + written, bytes.size() - written);
+    if (wrote > 0) written += static_cast<std::size_t>(wrote);
+    if (wrote > 0 || (wrote < 0 && errno == EINTR)) continue;
+    const int reason = errno;
+    if (written > 0 && ::ftruncate(file_, static_cast<off_t>(size() - written)) != 0) return false;
+    errno = reason;
+    return false;
+  }
+  for (auto cut = cuts_.upper_bound(last_cut); cut != cuts_.end(); ++cut) cut->second.rest += bytes;
+  return true;
+}
+
+void OutputLedger::save(SavedState& saved) {
+  const MutexLock lock(mutex_);
+  const auto [entry, is_first] = cuts_.try_emplace(saved.work().cut);
+  AtCut& cut = entry->second;
+  if (is_first) cut.end = bytes_before(cut.length = size());
+  std::string path = path_;
+  saved.text(path);
+  saved.numbers(cut.length);
+  saved.text(cut.end);
+  saved.text(cut.rest);
+  saved.work().changes->position = path_ + ", byte " + std::to_string(cut.length + cut.rest.size());
+  saved.work().changes->before_commit = [self = shared_from_this()] { self->sync(); };
+  if (++cut.sinks == sinks_) cuts_.erase(entry);
+}
+
+bool OutputLedger::load(SavedState& saved) {
+  std::string path;
+  AtCut cut;
+  saved.text(path);
+  saved.numbers(cut.length);
+  saved.text(cut.end);
+  saved.text(cut.rest);
+  if (path != path_ && cut.length == 0 && cut.rest.empty()) return false;
+  if (size() < cut.length) {
+    throw Error("its file '" + path_ + "' has " + std::to_string(size()) + " bytes, but the snapshot has recorded " +
+                std::to_string(cut.length) + ". Put the whole file back");
+  }
+  if (reader_ >= 0 && !bytes_before(cut.length).ends_with(cut.end))
+    throw Error("its file '" + path_ + "' is not the one that it has written, '" + path + "'. Put that file back");
+  const MutexLock lock(mutex_);
+  if (loaded_.sinks == 0 || cut.rest.size() > loaded_.rest.size()) loaded_ = std::move(cut);
+  loaded_.sinks = 1;
+  saved.work().when_accepted = [self = shared_from_this()] { self->roll_back(); };
+  return true;
+}
+
+void OutputLedger::roll_back() {
+  UniqueLock lock(mutex_);
+  const AtCut loaded = std::exchange(loaded_, {});
+  lock.unlock();
+  if (loaded.sinks == 0) return;  // another sink has done it
+  if (size() > loaded.length && ::ftruncate(file_, static_cast<off_t>(loaded.length)) != 0)
+    throw_output_error("shorten", path_);
+  if (!write(loaded.rest, 0)) throw_output_error("write to", path_);
+}
+
+std::uint64_t OutputLedger::size() const {
+  struct stat status {};
+  if (::fstat(file_, &status) != 0) throw_output_error("look at", path_);
+  return static_cast<std::uint64_t>(status.st_size);
+}
+
+std::string OutputLedger::bytes_before(std::uint64_t length) const {
+  std::string bytes(std::min(length, kOutputSampleBytes), '\0');
+  const auto got = ::pread(reader_, bytes.data(), bytes.size(), static_cast<off_t>(length - bytes.size()));
+  return got == static_cast<ssize_t>(bytes.size()) ? bytes : "";
+}
+
+void OutputLedger::sync() {
+  sync_file(file_, path_);
+  if (!std::exchange(is_folder_synced_, true)) sync_folder_of(path_);
+}
+
+}  // namespace penstock::detail

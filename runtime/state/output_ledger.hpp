@@ -1,0 +1,63 @@
+// Keeps an output file in step with the snapshots.
+//
+// Several sinks may write one file, and a cut reaches them at different times. The file's length is taken at the first of
+// them. The lines that the others write until the cut reaches them too are saved in the snapshot.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/mutex.hpp"
+#include "penstock/saved_state.hpp"
+
+namespace penstock::detail {
+
+// Thread-safe.
+class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
+ public:
+  // Returns the ledger of this open file, and counts one more sink of it.
+  static std::shared_ptr<OutputLedger> join(StateWork& work, int file, const std::string& path);
+  OutputLedger(int file, std::string path);
+  ~OutputLedger();
+  OutputLedger(const OutputLedger&) = delete;
+  OutputLedger& operator=(const OutputLedger&) = delete;
+
+  // Writes all bytes or none, for a sink that this cut has passed last. If it returns false, errno has the reason.
+  bool write(std::string_view bytes, std::int64_t last_cut);
+  // Call it once for each sink and cut.
+  void save(SavedState& saved);
+  // Throws Error if the file does not fit. Returns false if the state is that of another file, which was empty.
+  bool load(SavedState& saved);
+
+ private:
+  struct AtCut {
+    std::uint64_t length = 0;
+    std::string end;   // the last bytes before `length`
+    std::string rest;  // to be appended
+    std::size_t sinks = 0;
+  };
+
+  std::uint64_t size() const;
+  std::string bytes_before(std::uint64_t length) const;
+  void roll_back();
+  void sync();
+
+  const std::string path_;
+  const int file_;
+  const int reader_;  // -1 if the program may only write the file
+  Mutex mutex_;
+  std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::map<std::int64_t, AtCut> cuts_ PENSTOCK_GUARDED_BY(mutex_);
+  AtCut loaded_ PENSTOCK_GUARDED_BY(mutex_);
+  bool is_folder_synced_ = false;  // for the writer's thread
+};
+
+// Both throw Unavailable.
+void sync_file(int file, const std::string& path);
+void sync_folder_of(const std::string& path);
+
+}  // namespace penstock::detail

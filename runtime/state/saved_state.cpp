@@ -1,0 +1,148 @@
+#include "penstock/saved_state.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/tasks/module.hpp"
+#include "penstock/error.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock {
+namespace detail {
+namespace {
+
+EncodedElements* encoded_elements_before(Upstreams& inlet) {
+  const MutexLock lock(shape_mutex());
+  const std::vector<OutletBase*> from = inlet.from();
+  return from.empty() ? nullptr : dynamic_cast<EncodedElements*>(&from.front()->node());
+}
+
+std::size_t add_slot(StateWork& work, StateSlot slot) {
+  std::ranges::replace(slot.signature, '\n', ' ');
+  work.form.has_state = true;
+  work.form.slots.push_back(std::move(slot));
+  return work.form.slots.size() - 1;
+}
+
+// Returns the number of the next slot that is no setting.
+std::size_t next_slot(StateWork& work, const std::type_info* type) {
+  const std::vector<StateSlot>& slots = work.form.slots;
+  while (work.next_slot < slots.size() && slots[work.next_slot].is_setting) ++work.next_slot;
+  if (work.next_slot == slots.size() || (type != nullptr && *slots[work.next_slot].type.info != *type))
+    throw Error("its saves() must make the same calls each time. Keep a whole container instead of its elements");
+  return work.next_slot++;
+}
+
+template <class T>
+void transfer_plain(StateWork& work, T& value) {
+  if (work.is_describing()) work.form.has_state = true;
+  if (work.in == nullptr) return encode(value, work.out->bytes);
+  if (!work.in->read(value)) work.check_input(false);
+}
+
+}  // namespace
+
+void StateWork::check_input(bool is_at_end) const {
+  if (const std::string error = in->error(); !error.empty() || !is_at_end)
+    throw Error("the saved state cannot be decoded: " + (error.empty() ? "it is invalid" : error));
+}
+
+void check_not_persisted(const NodeBase& node) {
+  if (node.saving() == nullptr) return;
+  throw Error("the graph of '" + node.name() + "' is persisted, so it cannot change: build all of it before persist()");
+}
+
+}  // namespace detail
+
+bool SavedState::is_loading() const { return work_.in != nullptr; }
+
+std::size_t SavedState::declare(const detail::StoredType& type, detail::Upstreams* inlet) {
+  if (!work_.is_describing()) return detail::next_slot(work_, type.info);
+  if (type.signature != nullptr) return detail::add_slot(work_, {type.signature(), type});
+  detail::EncodedElements* const encoded =
+      type.is_encoded && inlet != nullptr ? detail::encoded_elements_before(*inlet) : nullptr;
+  if (encoded == nullptr) {
+    if (work_.form.refusal.empty()) {
+      work_.form.refusal = "stores values of type " + detail::name_of_class(*type.info, "") +
+                           ", which cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
+    }
+    return detail::add_slot(work_, {"?", type});
+  }
+  if (const std::string key = encoded->key_signature(); !key.empty()) setting("key", key);
+  return detail::add_slot(work_, {encoded->element_signature(), type, encoded});
+}
+
+std::size_t SavedState::encoded_type(std::string signature) {
+  return work_.is_describing() ? detail::add_slot(work_, {std::move(signature)}) : detail::next_slot(work_, nullptr);
+}
+
+void SavedState::setting(std::string_view name, std::string_view text) {
+  if (work_.is_describing())
+    detail::add_slot(work_, {.signature = std::string(name).append(" = ").append(text), .is_setting = true});
+}
+
+std::uint64_t SavedState::number(std::uint64_t now) {
+  detail::transfer_plain(work_, now);
+  return now;
+}
+
+std::size_t SavedState::count(std::size_t now) {
+  if (!is_loading()) return number(now);
+  if (!work_.in->length(now, 1)) work_.check_input(false);
+  return now;
+}
+
+bool SavedState::flag(bool now) {
+  detail::transfer_plain(work_, now);
+  return now;
+}
+
+void SavedState::index(std::uint64_t& index) {
+  numbers(index);
+  if (work_.is_saving()) work_.changes->position = "element " + std::to_string(index);
+}
+
+void SavedState::text(std::string& text) { detail::transfer_plain(work_, text); }
+
+void SavedState::time(TimePoint& time) {
+  constexpr Duration kFarthest = std::chrono::hours{24 * 365 * 100};
+  const Loop& loop = *work_.node.loop();
+  const Duration wall = loop.wall_time().time_since_epoch();
+  const TimePoint now = loop.now();
+  Duration saved = is_loading() ? Duration() : wall + (std::clamp(time, now - kFarthest, now + kFarthest) - now);
+  detail::transfer_plain(work_, saved);
+  if (is_loading()) time = now + (std::clamp(saved, wall - kFarthest, wall + kFarthest) - wall);
+}
+
+void SavedState::due_time(TimePoint& time, bool has_timeout) {
+  if (flag(has_timeout)) has_timeout ? this->time(time) : static_cast<void>(number(0));
+}
+
+void SavedState::value(std::size_t slot, void* value) {
+  if (work_.is_describing()) return;
+  const detail::StateSlot& of = work_.form.slots[slot];
+  if (of.encoded != nullptr) return of.encoded->transfer(value, *this, slot);
+  if (!is_loading()) return of.type.write(value, work_.out->bytes);
+  if (of.conversion == nullptr) {
+    if (!of.type.read(*work_.in, value)) work_.check_input(false);
+    return;
+  }
+  std::string converted;
+  of.conversion->convert(*work_.in, converted);
+  Decoder in(converted);
+  if (converted.empty() || !of.type.read(in, value)) work_.check_input(false);
+}
+
+std::string SavedState::upgraded(std::size_t slot, std::string value) const {
+  const detail::Conversion* const conversion = work_.form.slots[slot].conversion;
+  if (conversion == nullptr) return value;
+  Decoder in(value);
+  std::string converted;
+  conversion->convert(in, converted);
+  if (converted.empty()) work_.check_input(false);
+  return converted;
+}
+
+}  // namespace penstock

@@ -1,0 +1,83 @@
+// One call of a node's saves(): what it is for, and where its bytes come from or go to.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/state/conversion.hpp"
+#include "penstock/saved_state.hpp"
+#include "runtime/state/node_changes.hpp"
+
+namespace penstock::detail {
+
+// A type or a setting that a node has declared.
+struct StateSlot {
+  std::string signature;
+  StoredType type = {};
+  EncodedElements* encoded = nullptr;
+  const Conversion* conversion = nullptr;  // while the node is loaded
+  bool is_setting = false;
+};
+
+// What a node's saves() has declared.
+struct NodeForm {
+  bool is_declared = true;
+  bool has_state = false;
+  std::vector<StateSlot> slots;
+  std::string refusal;  // why it cannot be saved; follows its name in a message
+  // For a node that users cannot name. Several may have the same, and the longest state counts.
+  std::string shared_name;
+  bool needs_no_name = false;
+};
+
+struct LoadedRow {
+  std::uint64_t key;
+  std::uint64_t turn;
+  std::string_view value;
+};
+
+// Objects that several nodes of a graph use, by their names.
+using SharedByNodes = std::map<std::string, std::shared_ptr<void>>;
+
+struct StateWork {
+  enum class Mode : std::uint8_t {
+    kDescribe,  // before anything is loaded; it must change no file
+    kLoad,      // the same is true here, except in when_accepted
+    kSave,
+  };
+
+  bool is_describing() const { return mode == Mode::kDescribe; }
+  bool is_saving() const { return mode == Mode::kSave; }
+  // Saves a text that is not known yet. SavedState::text() loads it. At least one byte must come before it in its row.
+  LaterText later() const { return {snapshot, *out}; }
+  // Throws Error if the loaded bytes were invalid, or with `is_at_end` if some are left.
+  void check_input(bool is_at_end) const;
+
+  Mode mode;
+  NodeBase& node;
+  NodeForm& form;
+
+  NodeChanges* changes = nullptr;  // also to describe
+  StateBytes* out = nullptr;
+  std::shared_ptr<OpenSnapshot> snapshot = {};
+  std::int64_t cut = 0;  // 0 for the snapshot that persist() itself takes
+
+  Decoder* in = nullptr;
+  std::span<const LoadedRow> rows = {};  // sorted by key
+  bool rewrites_rows = false;
+  std::function<void()> when_accepted = {};  // runs when all nodes were loaded
+
+  SharedByNodes* shared = nullptr;  // only in persist()
+  std::size_t next_slot = 0;
+  std::uint64_t next_rows = 0;
+};
+
+}  // namespace penstock::detail
