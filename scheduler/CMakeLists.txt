@@ -18,11 +18,12 @@ penstock_program(penstock-scheduler main.cpp)
 target_link_libraries(penstock-scheduler PRIVATE penstock_scheduler_options)
 
 # The dashboard in a terminal.
-penstock_program(penstock-cli cli/http.cpp cli/main.cpp cli/report.cpp)
+penstock_program(penstock-cli cli/http.cpp cli/main.cpp cli/report.cpp cli/state_file.cpp)
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(penstock-cli
   PRIVATE penstock_asio penstock_command_line penstock_runtime fmt::fmt ${penstock_restinio}
-          nlohmann_json::nlohmann_json)
-target_compile_definitions(penstock-cli PRIVATE PENSTOCK_HAS_LLHTTP=$<BOOL:${PENSTOCK_LINKS_RESTINIO}>)
+          nlohmann_json::nlohmann_json $<TARGET_NAME_IF_EXISTS:penstock_persist>)
+target_compile_definitions(penstock-cli PRIVATE PENSTOCK_HAS_LLHTTP=$<BOOL:${PENSTOCK_LINKS_RESTINIO}>
+                           PENSTOCK_HAS_PERSIST=$<TARGET_EXISTS:penstock_persist>)
 target_compile_options(penstock-cli PRIVATE -O0)  # its speed does not matter

@@ -90,6 +90,16 @@ StreamReport report_of(v1::StreamReport& from, TimePoint now) {
   StreamReport report{from.id(), std::move(*from.mutable_name()), {}, {}, from.left_out()};
   report.reporter = std::move(*from.mutable_reporter());
   report.has_ended = from.has_ended();
+  if (from.has_snapshot()) {
+    v1::SnapshotReport& last = *from.mutable_snapshot();
+    report.saving = {.saved = last.saved(),
+                     .failed = last.failed(),
+                     .began = now - duration_of(last.age_ns()),
+                     .duration = duration_of(last.duration_ns()),
+                     .bytes = last.bytes(),
+                     .file_bytes = last.file_bytes(),
+                     .problem = std::move(*last.mutable_problem())};
+  }
   for (auto& node : *from.mutable_nodes()) report.nodes.push_back(node_of(node, now));
   for (const auto& edge : from.edges()) {
     report.edges.push_back({edge.from(), edge.to(), edge.order(), edge.input(), edge.errors()});

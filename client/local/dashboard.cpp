@@ -25,6 +25,15 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
   to.id = 1;
   to.name = from.name;
   to.left_out = from.left_out;
+  if (const auto& last = from.snapshot) {
+    to.saving = {.saved = last->saved,
+                 .failed = last->failed,
+                 .began = now() - scheduler::Duration{static_cast<std::int64_t>(last->age_ns)},
+                 .duration = scheduler::Duration{static_cast<std::int64_t>(last->duration_ns)},
+                 .bytes = last->bytes,
+                 .file_bytes = last->file_bytes,
+                 .problem = last->problem};
+  }
   for (const detail::NodeReport& node : from.nodes) {
     scheduler::StreamReport::Node& made = to.nodes.emplace_back();
     made.shown.id = node.node.id;

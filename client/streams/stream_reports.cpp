@@ -66,12 +66,23 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   in_flight.set_oldest_ns(from.in_flight.oldest_ns);
 }
 
+void encode(const detail::SnapshotReport& from, v1::SnapshotReport& to) {
+  to.set_saved(from.saved);
+  to.set_failed(from.failed);
+  to.set_age_ns(from.age_ns);
+  to.set_duration_ns(from.duration_ns);
+  to.set_bytes(from.bytes);
+  to.set_file_bytes(from.file_bytes);
+  to.set_problem(shortened(from.problem));
+}
+
 v1::StreamReport encode(const detail::GraphReport& from) {
   const auto now = detail::NodeMeter::Clock::now();
   v1::StreamReport to;
   to.set_id(from.nodes.front().node.id);
   to.set_name(shortened(from.name));
   to.set_left_out(from.left_out);
+  if (from.snapshot) encode(*from.snapshot, *to.mutable_snapshot());
   for (const detail::NodeReport& node : from.nodes) encode(node, now, *to.add_nodes());
   for (const detail::Description::Edge& edge : from.edges) {
     v1::StreamReport::Edge& message = *to.add_edges();

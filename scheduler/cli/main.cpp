@@ -16,6 +16,7 @@
 #include "proto/printable.hpp"
 #include "scheduler/cli/http.hpp"
 #include "scheduler/cli/report.hpp"
+#include "scheduler/cli/state_file.hpp"
 
 namespace {
 
@@ -27,6 +28,7 @@ using penstock::proto_text::printable_lines;
 constexpr const char* kOverview = "/api/v2/overview";
 constexpr const char* kStatus = "/api/v1/status";
 constexpr int kHeldUp = 1;  // exit codes; 0: everything is well
+constexpr int kUnreadableState = 1;
 constexpr int kFailed = 2;
 
 void check_output(bool is_written) {
@@ -64,14 +66,29 @@ json trace(const std::string& dashboard, unsigned seconds) {
   return trace.events();
 }
 
+int show_state(const std::string& path, bool as_json) {
+  if (path.empty()) throw std::runtime_error("no state file was given. Run `penstock state FILE`");
+  json file;
+  try {
+    file = read_state_file(path);
+  } catch (const std::exception& error) {
+    std::cerr << "penstock: " << printable(error.what()) << "\n";
+    return kUnreadableState;
+  }
+  print(as_json ? file.dump(1) + "\n" : state(file));
+  return 0;
+}
+
 int run(int argc, char** argv) {
   CommandLine line("penstock",
                    "Shows what a Penstock cluster does.\n\n"
-                   "Exit codes: 0 if all is well, 1 if `status` finds a problem, 2 after an error");
+                   "Exit codes: 0 if all is well, 1 if `status` finds a problem or `state` cannot read its file,\n"
+                   "2 after another error");
   std::string dashboard = "127.0.0.1:8787";
   bool as_json = false;
   std::uint64_t id = 0;
   unsigned seconds = 10;
+  std::string state_file;
   line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD",
                  "Address of the scheduler's dashboard: HOST:PORT, or a URL such as http://proxy/penstock/"},
                 dashboard);
@@ -90,12 +107,16 @@ int run(int argc, char** argv) {
       line.add_subcommand("trace", "Print what the worker threads run, for Perfetto or chrome://tracing");
   of_trace.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, seconds, 1, 3600);
   const CommandLine of_save = line.add_subcommand("save", "Print an HTML page with the present state");
+  CommandLine of_state = with_json("state", "List the nodes in a state file of persist(). Needs no cluster");
+  of_state.add_text({.name = "file", .value = "FILE", .help = "The state file. Its program may be running"},
+                    state_file);
   std::ostringstream help;
   if (const auto code = line.parse(argc, argv, help, std::cerr)) {
     print(help.str());
     return *code;
   }
 
+  if (of_state.is_chosen()) return show_state(state_file, as_json);
   if (of_top.is_chosen()) top(dashboard, as_json);
   if (of_trace.is_chosen()) print(trace(dashboard, seconds).dump() + "\n");
   if (of_save.is_chosen()) print(page(ask(dashboard, kOverview), ask(dashboard, kStatus)));

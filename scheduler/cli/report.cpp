@@ -82,6 +82,39 @@ std::string counted(std::uint64_t count, const std::string& what) {
 std::string rate(double value) { return value < 10 ? fmt::format("{:.1f}", value) : fmt::format("{:.0f}", value); }
 std::string mebibytes(double bytes) { return fmt::format("{:.0f} MiB", bytes / (1 << 20)); }
 
+std::string size_text(double bytes) {
+  if (bytes < 1000) return fmt::format("{:.0f} B", bytes);
+  for (const char* unit : {"KiB", "MiB", "GiB"}) {
+    bytes /= 1024;
+    if (bytes < 1000) return fmt::format("{:.1f} {}", bytes, unit);
+  }
+  return fmt::format("{:.1f} TiB", bytes / 1024);
+}
+
+bool has_snapshot_problem(const json& stream) {
+  return stream.contains("snapshot") && !stream["snapshot"]["problem"].is_null();
+}
+
+std::string snapshot_problems(const json& overview) {
+  std::string out;
+  for (const json& stream : overview["streams"]) {
+    if (has_snapshot_problem(stream)) out += clean(stream["snapshot"]["problem"]) + "\n";
+  }
+  return out;
+}
+
+// Empty if no stream is persisted.
+std::string snapshots(const json& overview) {
+  std::vector<Row> rows = {{"STREAM", ">SNAPSHOT AGE", ">CHANGED", ">TOOK", ">STATE FILE", ">SAVED", ">FAILED"}};
+  for (const json& stream : overview["streams"]) {
+    if (!stream.contains("snapshot")) continue;
+    const json& last = stream["snapshot"];
+    rows.push_back({clean(stream["name"]), age(last["age"]), size_text(last["bytes"]), rate(last["duration"]) + " ms",
+                    size_text(last["file_bytes"]), last["saved"].dump(), last["failed"].dump()});
+  }
+  return rows.size() > 1 ? "\n" + table(std::move(rows)) + snapshot_problems(overview) : "";
+}
+
 std::string longest_task(const json& task) {
   if (task.is_null()) return "-";
   return clean(task["task"]) + " for " + age(task["run"]) + (task["stuck"] ? " (hangs)" : "");
@@ -184,8 +217,9 @@ std::string streams(const json& overview) {
     rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]), clean(stream["words"]), rate(stream["in"]),
                     rate(stream["done"]), in_flight["used"].dump(), age(stream["oldest"]), stream["failed"].dump()});
   }
-  return rows.size() > 1 ? table(std::move(rows)) + event_times(overview) + left_out_note(overview)
-                         : "No streams. A stream appears after its first scatter().\n";
+  return rows.size() > 1
+             ? table(std::move(rows)) + event_times(overview) + snapshots(overview) + left_out_note(overview)
+             : "No streams. A stream appears after its first scatter().\n";
 }
 
 std::string workers(const json& overview) {
@@ -218,10 +252,26 @@ std::string error(const json& error, double now) {
   return out;
 }
 
+std::string state(const json& file) {
+  std::vector<Row> rows = {{"NODE", "KIND", ">KEYS", ">SIZE", "POSITION"}};
+  for (const json& node : file["nodes"]) {
+    const std::string position = clean(node["position"]);
+    rows.push_back({clean(node["name"]), clean(node["kind"]), node["keys"].dump(), size_text(node["bytes"]),
+                    position.empty() ? "-" : position});
+  }
+  const double ago = file["age"];
+  return fmt::format("snapshot: {}\ntaken:    {:%FT%TZ}, {}\nformat:   {}\nsize:     {}\n\n", file["snapshot"].dump(),
+                     fmt::gmtime(file["unix_ms"].get<std::time_t>() / 1000),
+                     ago < 0 ? "ahead of this machine's clock" : age(ago) + " ago", file["format"].dump(),
+                     size_text(file["file_bytes"])) +
+         (rows.size() > 1 ? table(std::move(rows)) : "No node has a state.\n");
+}
+
 bool is_well(const json& overview) {
   const json& all = overview["streams"];
   const json& workers = overview["workers"];
   return (!workers.empty() || overview["is_local"]) && std::none_of(workers.begin(), workers.end(), is_stuck) &&
+         std::none_of(all.begin(), all.end(), has_snapshot_problem) &&
          std::all_of(all.begin(), all.end(), [](const json& stream) { return stream["level"] == "good"; });
 }
 
@@ -240,6 +290,7 @@ std::string summary(const json& overview) {
   for (const json& stream : overview["streams"]) {
     if (stream["level"] != "good") out += clean(stream["text"]) + "\n";
   }
+  out += snapshot_problems(overview);
   for (const json& worker : overview["workers"]) {
     const json& longest = worker["longest"];
     if (is_stuck(worker)) {

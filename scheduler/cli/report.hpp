@@ -14,7 +14,10 @@ std::string workers(const json& overview);
 std::string errors(const json& status);
 std::string error(const json& error, double now);  // `now` is the "at" of the answer
 std::string summary(const json& overview);
-bool is_well(const json& overview);  // there are workers, and no stream is held up
+bool is_well(const json& overview);  // there are workers, no stream is held up, and no snapshot is stuck
+
+// `file` is the result of read_state_file().
+std::string state(const json& file);
 
 // One file for a browser, with all of the above.
 std::string page(const json& overview, const json& status);

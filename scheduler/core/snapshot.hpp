@@ -209,6 +209,17 @@ struct StreamTime {
   double seconds_behind() const { return static_cast<double>(clock) / 1e9 - watermark_seconds(); }
 };
 
+// The snapshots that persist() writes to the state file of a stream.
+struct StreamSaving {
+  std::uint64_t saved = 0;   // since the program started
+  std::uint64_t failed = 0;  // the same
+  TimePoint began = {};      // the last one that was saved; so its age also grows if the program stops reporting
+  Duration duration{};       // of that one
+  std::uint64_t bytes = 0;   // that it has changed
+  std::uint64_t file_bytes = 0;
+  std::string problem = {};  // why snapshots are stuck or fail; empty: they work
+};
+
 struct StreamNode {
   std::uint64_t id = 0;
   std::string name;
@@ -297,6 +308,7 @@ struct StreamSnapshot {
   std::uint64_t failed = 0;
   StreamInFlight in_flight;
   std::optional<StreamTime> event_time;
+  std::optional<StreamSaving> saving;
   std::vector<StreamNode> nodes;
   std::vector<StreamEdge> edges;
   std::uint64_t left_out = 0;   // nodes of a very large graph

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,7 @@ struct StreamReport {
   std::uint64_t left_out = 0;
   std::string reporter = {};  // the same on all connections of a client; empty: unknown
   bool has_ended = false;     // only its errors count
+  std::optional<StreamSaving> saving = {};
 };
 
 }  // namespace penstock::scheduler

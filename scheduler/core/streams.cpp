@@ -10,6 +10,7 @@
 
 #include "scheduler/core/diagnosis.hpp"
 #include "scheduler/core/statistics.hpp"
+#include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -27,6 +28,8 @@ constexpr std::chrono::seconds kForgetAfter{60};  // figures of nodes that no st
 constexpr unsigned kSure = 3;                     // reports in a row with another verdict, so that it does not flicker
 
 constexpr std::size_t kMostRunTimes = 64;  // buckets
+
+constexpr std::size_t kLongestSnapshotProblem = 500;  // bytes
 
 void add(RunTimes& to, const RunTimes& more) {
   to.resize(std::max(to.size(), std::min(more.size(), kMostRunTimes)));
@@ -212,6 +215,8 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   shown.name = std::move(report.name);
   shown.edges = std::move(report.edges);
   shown.left_out = report.left_out;
+  shown.saving = std::move(report.saving);
+  if (shown.saving) shown.saving->problem = shortened(shown.saving->problem, kLongestSnapshotProblem);
   shown.nodes.clear();
   shown.in_flight = {};
   shown.oldest = {};

@@ -247,6 +247,17 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
                                "How far the watermark is behind the clock.");
   MetricFamily open = family("penstock_stream_open_windows", MetricType::Gauge, "Open windows in event time.");
   MetricFamily late = family("penstock_stream_late_total", MetricType::Counter, "Elements that came too late.");
+  MetricFamily saved = family("penstock_stream_snapshots_total", MetricType::Counter, "Snapshots that were saved.");
+  MetricFamily unsaved =
+      family("penstock_stream_snapshot_failures_total", MetricType::Counter, "Snapshots that could not be saved.");
+  MetricFamily age =
+      family("penstock_stream_snapshot_age_seconds", MetricType::Gauge, "Time since the last saved snapshot began.");
+  MetricFamily duration =
+      family("penstock_stream_snapshot_duration_seconds", MetricType::Gauge, "How long the last saved snapshot took.");
+  MetricFamily bytes =
+      family("penstock_stream_snapshot_bytes", MetricType::Gauge, "Changed state that the last snapshot wrote.");
+  MetricFamily file_bytes = family("penstock_stream_state_file_bytes", MetricType::Gauge, "Size of the state file.");
+  MetricFamily stuck = family("penstock_stream_snapshot_stuck", MetricType::Gauge, "1 if snapshots are stuck or fail.");
   std::map<std::string, UniqueNames> streams;
   for (const StreamSnapshot& stream : snapshot.streams) {
     const std::string client = detail::valid_utf8(stream.client_name);
@@ -268,6 +279,15 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       add(open, static_cast<double>(time->open));
       add(late, static_cast<double>(time->late));
     }
+    if (const auto& saving = stream.saving) {
+      add(saved, static_cast<double>(saving->saved));
+      add(unsaved, static_cast<double>(saving->failed));
+      add(age, std::chrono::duration<double>(snapshot.at - saving->began).count());
+      add(duration, std::chrono::duration<double>(saving->duration).count());
+      add(bytes, static_cast<double>(saving->bytes));
+      add(file_bytes, static_cast<double>(saving->file_bytes));
+      add(stuck, saving->problem.empty() ? 0 : 1);
+    }
     UniqueNames nodes;
     for (const StreamNode& node : stream.nodes) {
       const ClientMetric::Label label{"node", nodes(node.name)};
@@ -279,8 +299,8 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       run.metric.back().label.push_back(label);
     }
   }
-  for (MetricFamily* all :
-       {&in, &done, &failed, &in_flight, &oldest, &held_up, &watermark, &behind, &open, &late, &busy, &run}) {
+  for (MetricFamily* all : {&in, &done, &failed, &in_flight, &oldest, &held_up, &watermark, &behind, &open, &late,
+                            &saved, &unsaved, &age, &duration, &bytes, &file_bytes, &stuck, &busy, &run}) {
     if (!all->metric.empty()) out.push_back(std::move(*all));
   }
 }

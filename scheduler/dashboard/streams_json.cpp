@@ -74,6 +74,17 @@ json event_time_json(const StreamTime& time) {
           {"late", time.late}};
 }
 
+// The problem is null while snapshots work. It is no verdict, because the stream goes on without them.
+json saving_json(const StreamSaving& saving, const std::string& stream, TimePoint now) {
+  return {{"age", three_digits(ms(now - saving.began))},
+          {"duration", three_digits(ms(saving.duration))},
+          {"bytes", saving.bytes},
+          {"file_bytes", saving.file_bytes},
+          {"saved", saving.saved},
+          {"failed", saving.failed},
+          {"problem", saving.problem.empty() ? json() : json("In " + stream + ", " + saving.problem + ".")}};
+}
+
 class Writer {
  public:
   explicit Writer(const Snapshot& snapshot) : snapshot_(snapshot) {}
@@ -143,6 +154,7 @@ class Writer {
                 {"joined", at(one.joined)},
                 {"history", history(one.history, history_step)}};
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
+    if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);
     const StreamInFlight& in_flight = one.in_flight;
     if (in_flight.limit == 0) return out;
     out["in_flight"] = {{"used", in_flight.used},       {"limit", in_flight.limit}, {"waiting", in_flight.waiting},

@@ -4,7 +4,8 @@ penstock_test_program(no_init no_init.cpp)
 target_link_libraries(no_init PRIVATE penstock::penstock)
 
 penstock_test_program(bottlenecks bottlenecks.cpp)
-target_link_libraries(bottlenecks PRIVATE penstock::penstock)
+target_link_libraries(bottlenecks PRIVATE penstock::penstock penstock::dashboard $<TARGET_NAME_IF_EXISTS:penstock_persist>)
+target_compile_definitions(bottlenecks PRIVATE PENSTOCK_HAS_PERSIST=$<TARGET_EXISTS:penstock_persist>)
 
 # For values that are too large for a test, start a cluster with two workers and run: large_value HOST:PORT 2500000000
 penstock_program(large_value large_value.cpp)
@@ -82,6 +83,7 @@ endforeach()
 foreach(case
     stops_everything_on_ctrl_c
     runs_the_demo_script_with_json_on_its_last_line
+    notices_lost_and_duplicated_files_across_a_restart_of_the_demo
     kills_processes_in_the_demo_script_and_loses_nothing)
   penstock_cluster_test(${case} integration demo_script_test.py)
 endforeach()
@@ -162,6 +164,11 @@ foreach(case
   penstock_cluster_test(${case} integration figures_test.py)
 endforeach()
 penstock_cluster_test(shows_true_figures_in_a_browser browser figures_test.py)
+if(TARGET penstock_persist)
+  penstock_cluster_test(says_when_snapshots_fail_or_are_stuck integration figures_test.py)
+  penstock_cluster_test(lists_a_state_file_during_and_after_its_program integration figures_test.py)
+  penstock_cluster_test(shows_a_stuck_snapshot_in_a_browser browser figures_test.py)
+endif()
 set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in_a_browser_what_holds_each_stream_up
                      cluster.shows_in_a_browser_which_task_kills_workers
                      PROPERTIES PROCESSORS 2 COST 40)

@@ -5,6 +5,7 @@
 // Each stream has the same nodes "a" to "d", of which "b" and "c" run on workers. Its name is a letter that says
 // nothing either: the test finds the program by its KIND, which the client's name contains.
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <iostream>
 #include <penstock/penstock.hpp>
@@ -12,6 +13,11 @@
 #include <string>
 #include <thread>
 #include <vector>
+
+#if PENSTOCK_HAS_PERSIST
+#include <penstock/dashboard.hpp>
+#include <penstock/persist.hpp>
+#endif
 
 namespace {
 
@@ -117,6 +123,26 @@ void run_flatten(const penstock::Client& client) {
   std::this_thread::sleep_for(1h);
 }
 
+#if PENSTOCK_HAS_PERSIST
+// Counts the numbers in $FOLDER/in.txt, until 100 stops its snapshots. It also has a dashboard of its own.
+int run_persisted(const penstock::Client& client) {
+  std::signal(SIGXFSZ, SIG_IGN);  // so that a limit on the size of files acts like a full disk
+  const std::string folder = std::getenv("FOLDER");
+  const auto lines = penstock::from_textfile(folder + "/in.txt", {.tail = true}).named("s<b>");
+  lines.map([](const std::string& line) { return std::stoi(line); })
+      .scatter(client)
+      .map(stuck_at_100)
+      .gather()
+      .keyed_accumulate([](int x) { return x; }, [](int count, int) { return count + 1; }, 0)
+      .named("counts\x1b[2J\xff")
+      .sink([](const auto&) {});
+  lines.persist(folder + "/state.db", {.every = 50ms});
+  const penstock::Dashboard dashboard(lines, {.port = 0});
+  std::cerr << "own dashboard: " << dashboard.url() << std::endl;
+  return penstock::run(lines);
+}
+#endif
+
 int (*function())(int) {
   if (kind == "takes_200_ms") return take_200_ms;
   if (kind == "kills_workers") return kill_worker_sometimes;
@@ -137,6 +163,9 @@ int main(int argc, char** argv) {
   if (kind == "1200_streams") run_many_idle_streams(client, 1200);
   if (kind == "burst") run_burst(client);
   if (kind == "flatten") run_flatten(client);
+#if PENSTOCK_HAS_PERSIST
+  if (kind == "persisted") return run_persisted(client);
+#endif
   if (kind.starts_with("short_job")) {
     run_short_job(client);
     if (kind == "short_job_stays") std::this_thread::sleep_for(1h);

@@ -2,7 +2,9 @@
 """Compares the dashboard's figures with what real programs do. figures_test.py --build DIR CASE runs a case."""
 
 import json
+import pathlib
 import re
+import resource
 import subprocess
 import urllib.request
 
@@ -19,8 +21,8 @@ def start(cluster, kinds, workers=1):
     return [cluster.start(kind, [cluster.demo_bin, cluster.address, kind]) for kind in kinds]
 
 
-def ask(cluster, command):
-    return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, command],
+def ask(cluster, *command):
+    return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, *command],
                           capture_output=True, text=True, timeout=60, check=False)
 
 
@@ -134,6 +136,95 @@ def shows_true_figures_in_a_browser(cluster):
           graph.update({nodes: [2, 1].map((id) => ({id, name: 'n', place: 'here', failed: id, queued: 0})), edges: []});
           return [...graph.element.querySelectorAll('.failed')].map((one) => one.textContent);
         })""") == ["2 errors", "1 error"]
+
+
+def add_lines(cluster, text):
+    with open(pathlib.Path(cluster.folder.name) / "in.txt", "a", encoding="utf8") as file:
+        file.write(text)
+
+
+def start_persisted(cluster, text):
+    start(cluster, [])
+    add_lines(cluster, text)
+    program = cluster.start("persisted", [cluster.demo_bin, cluster.address, "persisted"], {"FOLDER": cluster.folder.name})
+    return program, program.wait_for_log(r"own dashboard: (http://[^/\s]+)/").group(1)
+
+
+def says_when_snapshots_fail_or_are_stuck(cluster):
+    program, own = start_persisted(cluster, "1\n2\n")
+    dashboards = cluster.dashboard, own
+
+    def wait_for_figures(what, fit):
+        def look():
+            found = dict(re.findall(r"^penstock_stream_(s(?:napshot|tate)\w+){.*} (\S+)$", get(cluster, "/metrics"), re.M))
+            return found and fit({name: float(value) for name, value in found.items()})
+        wait_until(look, f"{what} at {cluster.dashboard}")
+
+    def wait_for_problem(pattern):
+        for cluster.dashboard in dashboards:
+            wait_until(lambda: re.search(pattern, ask(cluster, "streams").stdout), pattern)
+            status = wait_until(lambda: re.search(pattern, (done := ask(cluster, "status")).stdout) and done, pattern)
+            assert status.returncode == 1, status
+            wait_for_figures("a problem", lambda now: now["snapshot_stuck"] == 1 and now["snapshot_failures_total"] > 0)
+
+    def work(now):
+        return (now["snapshot_stuck"] == 0 and now["snapshots_total"] > 1 and 0 < now["snapshot_bytes"] < now["state_file_bytes"]
+                and 0 < now["snapshot_duration_seconds"] <= now["snapshot_age_seconds"] < cluster_test.DEADLINE)
+
+    for cluster.dashboard in dashboards:
+        wait_for_figures("snapshots", work)
+        table = ask(cluster, "streams").stdout
+        assert re.search(r"STATE FILE +SAVED +FAILED\ns<b> +\d+ s +\d+ B +[\d.]+ ms +[\d.]+ KiB +\d+ +0\n", table), table
+
+    limits = resource.prlimit(program.pid, resource.RLIMIT_FSIZE)
+    resource.prlimit(program.pid, resource.RLIMIT_FSIZE, (0, limits[1]))
+    add_lines(cluster, "3\n")
+    wait_for_problem(r"\nIn s<b>, snapshots fail: cannot write a snapshot to '.*state.db'")
+    resource.prlimit(program.pid, resource.RLIMIT_FSIZE, limits)
+    wait_for_figures("snapshots again", work)
+
+    add_lines(cluster, "100\n")
+    wait_for_problem(r"\nIn s<b>, the snapshot is stuck: it waits for ")
+    wait_for_figures("an old snapshot", lambda now: now["snapshot_age_seconds"] >= 0.5)
+    program.kill()
+
+
+def lists_a_state_file_during_and_after_its_program(cluster):
+    program, _ = start_persisted(cluster, "1\n2\n3\n1\n")
+    folder = pathlib.Path(cluster.folder.name)
+    path = folder / "state.db"
+    listing = (r"snapshot: \d+\ntaken: +20\S+Z, \d+ s ago\nformat: +1\nsize: +[\d.]+ KiB\n\nNODE +KIND +KEYS +SIZE +POSITION\n"
+               r"s<b> +from_textfile +0 +\d+ B +.*/in.txt, byte 8\ncounts\\u001b\[2J\ufffd +keyed_accumulate +3 +\d+ B +-\n")
+    wait_until(lambda: re.fullmatch(listing, ask(cluster, "state", path).stdout), "all keys")
+    program.kill()
+    program.wait()
+    before = {file: file.read_bytes() for file in folder.glob("state.db*")}
+    done = ask(cluster, "state", path)
+    assert done.returncode == 0 and re.fullmatch(listing, done.stdout), done
+    nodes = json.loads(ask(cluster, "state", "--json", path).stdout)["nodes"]
+    assert [(node["name"], node["keys"]) for node in nodes] == [("s<b>", 0), ("counts\x1b[2J\ufffd", 3)], nodes
+    assert before == {file: file.read_bytes() for file in folder.glob("state.db*")}
+
+    (folder / "empty").touch()
+    (folder / "foreign").write_text("some text\n" * 100)
+    for name, text in (("missing", "No such file"), ("foreign", "is not a state file"), ("empty", "has no snapshot"),
+                       (".", "is a folder")):
+        done = ask(cluster, "state", folder / name)
+        assert done.returncode == 1 and not done.stdout and text in done.stderr and str(folder / name) in done.stderr, done
+    done = ask(cluster, "state")
+    assert done.returncode == 2 and "penstock state FILE" in done.stderr, done
+
+
+def shows_a_stuck_snapshot_in_a_browser(cluster):
+    program, _ = start_persisted(cluster, "1\n100\n")
+    with browser_at(cluster.dashboard) as browser:
+        sentence = "In s<b>, the snapshot is stuck"
+        wait_for(browser, f"document.querySelector('.news')?.innerText.includes({sentence!r})", "the news")
+        browser.evaluate(f"location.hash = '#/streams/{stream_of(cluster, 'persisted')['id']}'")
+        wait_for(browser, f"document.querySelector('.snapshot-problem')?.innerText.includes({sentence!r})", "the problem")
+        figures = " ".join(browser.evaluate("document.querySelector('.snapshot').innerText").split())
+        assert re.fullmatch(r"Last snapshot \d+ s ago Changed \d+ B Took [\d.]+ .?s State file [\d.]+ KiB", figures), figures
+    program.kill()
 
 
 if __name__ == "__main__":

@@ -161,6 +161,8 @@ export class OverviewPage {
     const held_up = streams.filter((one) => one.level !== "good")
         .sort((a, b) => (a.level === b.level ? b.since - a.since : a.level === "bad" ? -1 : 1))
         .map((one) => ({level: one.level, text: one.text, href: "#/streams/" + one.id, when: "for " + age(one.since)}));
+    const unsaved = streams.filter((one) => one.snapshot?.problem)
+        .map(({id, snapshot}) => ({level: "bad", text: snapshot.problem, href: "#/streams/" + id, when: "for " + age(snapshot.age)}));
     // A stream that is held up says so itself.
     const says_so = ({stream_id}) => streams.some((one) => one.id === stream_id && one.level !== "good");
     const stuck = workers.filter(({longest}) => longest?.stuck && !says_so(longest)).map(({name, longest}) => ({
@@ -170,7 +172,7 @@ export class OverviewPage {
     const lost = lost_workers(data);
     const often = lost.filter((one) => one.level === "warn");
     const past = lost.filter((one) => one.level === "past");
-    const alerts = [...held_up, ...stuck, ...often].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
+    const alerts = [...held_up, ...unsaved, ...stuck, ...often].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
     const lines = [...alerts, ...(held_up.length ? [] : good_news(data)), ...past].slice(0, kNews);
     this.news_card.hidden = streams.length + workers.length + exits.length === 0;
     [...this.news.children].forEach((line, i) => line.update(lines[i]));

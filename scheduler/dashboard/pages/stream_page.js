@@ -3,7 +3,7 @@
 
 import {LatencyPlot, RatesPlot, TimePlot} from "./plots.js";
 import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
-import {age, ago, count, counted, duration, in_flight_text, rate, share} from "./words.js";
+import {age, ago, bytes, count, counted, duration, in_flight_text, rate, share} from "./words.js";
 import {Graph} from "./graph.js";
 
 // The elements in flight, by what they wait for.
@@ -166,6 +166,9 @@ export class StreamPage {
     this.figures = {in: figure("In", "/s"), done: figure("Done", "/s"), oldest: figure("Oldest"), failed: figure("Errors")};
     this.times = {watermark: figure("Watermark"), behind: figure("Behind"), open: figure("Open windows"), late: figure("Late")};
     this.event_time = make("dl", "figures event-time", ...Object.values(this.times));
+    this.saving = {age: figure("Last snapshot", "ago"), bytes: figure("Changed"), duration: figure("Took"), file: figure("State file")};
+    this.snapshot = make("dl", "figures snapshot", ...Object.values(this.saving));
+    this.snapshot_problem = make("p", "bad-text snapshot-problem");
     this.rates = plot(RatesPlot, "Elements in and done, each second");
     this.places = bar();
     this.places.classList.add("places");
@@ -176,8 +179,9 @@ export class StreamPage {
     this.window = make("div", "window-box", this.window_title, this.places, this.parts, this.over_limit);
     const back = link("#/", "Streams");
     const head = make("section", "card stream-head",
-                      make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client), this.verdict),
-                      make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.event_time, this.window),
+                      make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client), this.verdict,
+                           this.snapshot_problem),
+                      make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.event_time, this.snapshot, this.window),
                       make("div", "rates", make("h3", "", "Elements per second ", make("span", "key in", "in"), make("span", "key done", "done")), this.rates));
     this.graph = new Graph((id) => this.choose(id));
     this.graph_card = card("Where the time goes", "", this.graph.element, legend());
@@ -225,6 +229,7 @@ export class StreamPage {
     this.figures.oldest.show(duration(stream.oldest));
     this.figures.failed.show(count(stream.failed));
     this.show_event_time(stream.event_time);
+    this.show_snapshot(stream.snapshot);
     this.show_window(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - stream.at) / 1000, taken, done]));
     set_text(this.graph_card.note, counted(stream.nodes, "node") + (stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
@@ -259,6 +264,18 @@ export class StreamPage {
     this.times.behind.show(time.behind === null ? "–" : age(time.behind));
     this.times.open.show(count(time.open_windows));
     this.times.late.show(count(time.late));
+  }
+
+  show_snapshot(last) {
+    this.snapshot.hidden = !last;
+    this.snapshot_problem.hidden = !last?.problem;
+    if (!last) return;
+    set_text(this.snapshot_problem, last.problem ?? "");
+    this.saving.age.show(age(last.age));
+    this.saving.age.classList.toggle("bad-text", !!last.problem);
+    this.saving.bytes.show(bytes(last.bytes));
+    this.saving.duration.show(duration(last.duration));
+    this.saving.file.show(bytes(last.file_bytes));
   }
 
   show_window(stream) {
