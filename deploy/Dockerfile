@@ -38,7 +38,7 @@ ARG PRESET=release
 RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF \
       -DPENSTOCK_BUILD_CONNECTORS=$CONNECTORS \
  && cmake --build --preset $PRESET --target penstock-scheduler penstock-worker penstock-cli penstock-demo \
-      penstock_stream_dashboard penstock_formats penstock-connectors \
+      penstock_stream_dashboard penstock_formats penstock_persist penstock-connectors \
  && cmake --install build/$PRESET --strip \
  && strip -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
  && rm -rf build

@@ -26,13 +26,24 @@ expect local_consumer "$("$work/build/local_consumer")" "0 1 4 9 16 "
 expect host "$("$work/build/host" "$work/build/libtasks.so")" "42 "
 expect net_consumer "$("$work/build/net_consumer")" "sent and received "
 expect dashboard_consumer "$("$work/build/dashboard_consumer")" "http://127.0.0.1:"
-if ldd "$work/build/local_consumer" "$work/build/dashboard_consumer" | grep -E 'grpc|protobuf|simdjson|zstd'; then
+if ldd "$work/build/local_consumer" "$work/build/dashboard_consumer" | grep -E 'grpc|protobuf|simdjson|zstd|sqlite'; then
   echo "a program with local streams only links libraries of other components"
   exit 1
 fi
 if [ -e "$work/prefix/include/penstock/formats.hpp" ]; then
   expect formats_consumer "$(printf 'Price;Product\n3,5;tea\n' | gzip | "$work/build/formats_consumer")" '{"product":"tea","price":3.5}'
   expect "the network libraries of formats_consumer" "$(ldd "$work/build/formats_consumer" | grep -E 'grpc|protobuf')" ""
+fi
+if [ -e "$work/prefix/include/penstock/persist.hpp" ]; then
+  rm -rf "$work"/state.db* "$work/without_sqlite"
+  for total in "21 " "42 "; do
+    expect persist_consumer "$("$work/build/persist_consumer" "$work/state.db")" "$total"
+  done
+  expect "the network libraries of persist_consumer" "$(ldd "$work/build/persist_consumer" | grep -E 'grpc|protobuf')" ""
+  expect "penstock state" "$("$work/prefix/bin/penstock" state "$work/state.db" | grep -c '^total ')" 1
+  # The component runtime needs no SQLite, even if persist is installed.
+  cmake -S "$source/tests/install/local_consumer" -B "$work/without_sqlite" -G Ninja -DCMAKE_PREFIX_PATH="$work/prefix" \
+    -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_DISABLE_FIND_PACKAGE_SQLite3=ON >"$work.log" 2>&1 || { cat "$work.log"; exit 1; }
 fi
 
 # Builds and runs the README's first program with the commands that the README shows.

@@ -1,8 +1,8 @@
 #!/bin/sh
 # parent_test.sh SOURCE_DIR WORK_DIR CXX
 # Adds all of Penstock to another project with add_subdirectory(), and configures that. Then fetches it from a git URL
-# with FetchContent, and builds only local streams, on a machine that seems to have no gRPC. Installs those, and builds a
-# program with find_package(COMPONENTS runtime).
+# with FetchContent, and builds only local streams, on a machine that seems to have no gRPC and no SQLite. Installs those,
+# and builds a program with find_package(COMPONENTS runtime).
 set -eu
 source=$1 work=$2 cxx=$3
 rm -rf "$work"
@@ -34,7 +34,7 @@ git -C "$source" --git-dir="$repository" --work-tree=. -c user.name=test -c user
   commit --quiet --untracked-files=no --message Snapshot
 
 hidden=
-for package in Protobuf gRPC OpenSSL fmt spdlog restinio prometheus-cpp nlohmann_json CLI11 PkgConfig Boost; do
+for package in Protobuf gRPC OpenSSL fmt spdlog restinio prometheus-cpp nlohmann_json CLI11 PkgConfig Boost SQLite3; do
   hidden="$hidden -DCMAKE_DISABLE_FIND_PACKAGE_$package=ON"
 done
 # shellcheck disable=SC2086 # a list of options
