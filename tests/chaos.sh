@@ -16,6 +16,14 @@
 # Checks every result, and prints how many elements were lost or duplicated, and how long an emit() waited. BUILD is a
 # folder with all programs (default: build/dev). By default, all faults are injected.
 #
+# Then a program with persist() runs a job again and again, for at least a quarter of the time, with these faults:
+#
+#   program      kills the program at random moments, together with workers and the scheduler, and starts it again
+#   power        the same, and drops all or a part of the data that the program has not synced to the disk
+#
+# Its output files must be identical to those of an undisturbed run. Without other faults, it gets the whole time.
+# PENSTOCK_CHAOS_SEED repeats the random choices of these two faults, but not the timing.
+#
 # PENSTOCK_CHAOS_WORKERS sets the number of workers (default: 3). With fewer, each of them is killed more often.
 # PENSTOCK_CHAOS_LOGS names a folder that gets the logs of all processes. This is the hardest case for stored values:
 #

@@ -15,11 +15,14 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 from cluster_test import Cluster, alive, free_port  # noqa: E402
+from restarts import Restarts  # noqa: E402
 
 SILENCE = 2  # seconds; the scheduler's --silence
 WORKERS = int(os.environ.get("PENSTOCK_CHAOS_WORKERS", 3))
 OWN_NAMESPACES = "PENSTOCK_OWN_NAMESPACES" in os.environ  # of the network and of mounts
 ALL_FAULTS = ["worker", "scheduler", "descriptors", "freeze", "tasks"] + ["partition", "disk"] * OWN_NAMESPACES
+PROGRAM_FAULTS = ["program", "power"]
+PERSISTED = "tests/chaos/chaos_persisted"
 
 
 class Network:
@@ -159,12 +162,14 @@ class Faults:
                 item[1](*item[2:])
 
 
-def main(build, seconds, kinds):
-    if impossible := set(kinds) - set(ALL_FAULTS):
-        sys.exit(f"cannot inject {', '.join(impossible)}. The possible faults are: {', '.join(ALL_FAULTS)}")
-    if OWN_NAMESPACES:
-        subprocess.run("ip link set lo up".split(), check=True)
-    os.environ["PENSTOCK_TOKEN"] = secrets.token_hex(16)
+def keep_logs(cluster):
+    if folder := os.environ.get("PENSTOCK_CHAOS_LOGS"):
+        os.makedirs(folder, exist_ok=True)
+        for log in pathlib.Path(cluster.folder.name).glob("*.log"):
+            shutil.copy(log, folder)
+
+
+def disturb_streams(build, seconds, kinds):
     with Cluster(build) as cluster, small_disk(cluster.folder.name):
         cluster.demo_bin = cluster.build / "tests/chaos/chaos_pipelines"
         faults = Faults(cluster, free_port(), kinds)
@@ -186,10 +191,7 @@ def main(build, seconds, kinds):
         if "tasks" in kinds:
             faults.counts["misbehaving tasks"] = len(list(faults.misbehaved.iterdir()))
         print(", ".join(f"{count} {what}" for what, count in faults.counts.items()))
-        if folder := os.environ.get("PENSTOCK_CHAOS_LOGS"):
-            os.makedirs(folder, exist_ok=True)
-            for process in cluster.started:
-                shutil.copy(process.log_path, folder)
+        keep_logs(cluster)
         if not client.out():
             sys.exit(client.log()[-3000:])
         result = json.loads(client.out())
@@ -198,7 +200,44 @@ def main(build, seconds, kinds):
         return status
 
 
+def kill_the_program(build, seconds, kinds):
+    seed = int(os.environ.get("PENSTOCK_CHAOS_SEED", secrets.randbelow(1_000_000)))
+    print(f"killing a program with persist(), with the seed {seed}", flush=True)
+    with Cluster(build) as cluster:
+        cluster.demo_bin = cluster.build / PERSISTED
+        try:
+            faults = Faults(cluster, free_port(), [])
+            restarts = Restarts(faults, seed)
+            for kind in kinds:
+                restarts.test(kind, seconds / len(kinds))
+            print("meanwhile: " + ", ".join(f"{count} {what}" for what, count in faults.counts.items() if count))
+        finally:
+            keep_logs(cluster)
+
+
+def main(build, seconds, kinds):
+    possible = ALL_FAULTS
+    if pathlib.Path(build, PERSISTED).exists():
+        possible = ALL_FAULTS + PROGRAM_FAULTS
+    elif os.environ.get("PENSTOCK_REQUIRE_TOOLS") or os.environ.get("CI"):
+        sys.exit(f"{PERSISTED} is not built. It needs SQLite")
+    else:
+        print(f"{PERSISTED} is not built: runs without killing the program", file=sys.stderr)
+    kinds = kinds or possible
+    if impossible := set(kinds) - set(possible):
+        sys.exit(f"cannot inject {', '.join(impossible)}. The possible faults are: {', '.join(possible)}")
+    if OWN_NAMESPACES:
+        subprocess.run("ip link set lo up".split(), check=True)
+    os.environ["PENSTOCK_TOKEN"] = secrets.token_hex(16)
+    of_cluster = [kind for kind in kinds if kind in ALL_FAULTS]
+    of_program = [kind for kind in kinds if kind in PROGRAM_FAULTS]
+    status = disturb_streams(build, seconds, of_cluster) if of_cluster else 0
+    if of_program:
+        kill_the_program(build, seconds / 4 if of_cluster else seconds, of_program)
+    return status
+
+
 if __name__ == "__main__":
     if len(sys.argv) < 3:
         sys.exit(__doc__)
-    sys.exit(main(sys.argv[1], int(sys.argv[2]), sys.argv[3:] or ALL_FAULTS))
+    sys.exit(main(sys.argv[1], int(sys.argv[2]), sys.argv[3:]))
