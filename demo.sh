@@ -4,7 +4,7 @@
 # Starts a Penstock cluster on this machine, and counts the words of all files under the paths.
 # Default: /usr/include and /usr/share/doc.
 #
-#   --kill   kill a worker and the scheduler while they work, and start them again
+#   --kill   kill a worker, the scheduler and the program in a job of at least 5 s, and start them again
 #   --json   print the totals as JSON on the last line of standard output, and the rest on standard error
 #   --keep   keep the cluster and its dashboard running afterwards, until Ctrl-C
 #
@@ -123,26 +123,40 @@ say "counting words"
 # The report passes through this script, which waits for the first figures before it kills anything.
 exec {stdout}>&1
 if [ -n "$json" ]; then json_to=$stdout report_to=2; else json_to=1 report_to=1; fi
-exec {report}< <(exec "$bin/examples/demo/penstock-demo" --scheduler "$address" --wait-for-workers 2 $json \
-  "${paths[@]}" 2>&1 >&"$json_to")
-demo=$!
-pids+=("$demo")
-files=0 counted=0
+options=(--scheduler "$address" --wait-for-workers 2 $json)
+# A fast machine would finish before the kills.
+[ -z "$kill" ] || options+=(--state "$logs/state.db" --at-least 5s)
+# start_demo: sets $demo and $report.
+start_demo() {
+  exec {report}< <(exec "$bin/examples/demo/penstock-demo" "${options[@]}" "${paths[@]}" 2>&1 >&"$json_to")
+  demo=$!
+  pids+=("$demo")
+}
+start_demo
+files=0 counted=0 seconds=0
 while IFS= read -r line <&"$report"; do
   printf '%s\n' "$line" >&"$report_to"
   [ -n "$kill" ] || continue
   if [[ $line =~ ^"counting the words of "([0-9]+) ]]; then files=${BASH_REMATCH[1]}; fi
   if [[ $line =~ ^\ *([0-9]+)" files/s " ]]; then
-    counted=$((counted + BASH_REMATCH[1]))
+    counted=$((counted + BASH_REMATCH[1])) seconds=$((seconds + 1))
     [ "$counted" -lt "$files" ] || continue  # too late: this was the last file
-    kill=
-    kill_and_restart
+    [ "$seconds" -ne 1 ] || kill_and_restart
+    # The second line may be from before the restart. The third one shows that the program has survived it.
+    if [ "$seconds" -eq 3 ] && kill -0 "$demo" 2>/dev/null; then
+      kill=
+      say "killing the program"
+      kill_process "$demo"
+      exec {report}<&-
+      say "starting it again"
+      start_demo
+    fi
   fi
 done
 status=0
 wait "$demo" || status=$?
 if [ -n "$kill" ] && [ "$status" -eq 0 ]; then
-  say "the job ended before anything could be killed: give it more files"
+  say "the job ended before everything could be killed: give it more files"
   exit 1
 fi
 if [ "$status" -ne 0 ]; then

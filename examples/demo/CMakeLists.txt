@@ -3,3 +3,7 @@ find_package(ZLIB REQUIRED)
 penstock_program(penstock-demo main.cpp word_count.cpp)
 target_link_libraries(penstock-demo PRIVATE
   penstock::penstock penstock_command_line nlohmann_json::nlohmann_json fmt::fmt ZLIB::ZLIB absl::flat_hash_map)
+if(TARGET penstock::persist)
+  target_link_libraries(penstock-demo PRIVATE penstock::persist)
+  target_compile_definitions(penstock-demo PRIVATE PENSTOCK_DEMO_PERSISTS)
+endif()

@@ -1,23 +1,32 @@
 // Counts the words of many files on a cluster, then on one thread, and compares results and times.
 //
-//   penstock-demo --scheduler HOST:PORT [--json] [--no-single] [PATH...]
+//   penstock-demo --scheduler HOST:PORT [--json] [--no-single] [--state FILE] [--at-least TIME] [PATH...]
 //
 // The pipeline is in run_on_cluster(). The program reads the files and sends them to the workers. The workers unzip
 // them and count the words. The results come back in order, and the program adds them up.
+//
+// With --state, the program can be killed. The same command then continues from the last snapshot.
 #include <fmt/core.h>
 
-#include <atomic>
+#include <algorithm>
+#include <any>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <penstock/own_node.hpp>
 #include <penstock/penstock.hpp>
 #include <penstock/progress.hpp>
-#include <unordered_set>
+#include <thread>
+#include <unordered_map>
 
 #include "examples/demo/word_count.hpp"
 #include "proto/command_line.hpp"
+
+#ifdef PENSTOCK_DEMO_PERSISTS
+#include <penstock/persist.hpp>
+#endif
 
 using namespace std::chrono_literals;
 
@@ -29,6 +38,8 @@ struct Options {
   unsigned workers = 1;  // start when this many workers are connected
   bool json = false;
   bool no_single = false;
+  std::string state;  // empty: no snapshots
+  std::chrono::nanoseconds at_least{0};
   std::vector<std::string> paths;
 };
 
@@ -43,8 +54,11 @@ struct Run {
 // The part of a result that the lines of each second need.
 struct Counted {
   std::uint64_t bytes;
-  std::uint64_t words;
+  std::uint64_t words_so_far;
 };
+
+// How often each path has arrived at a sink.
+using Arrivals = std::unordered_map<std::string, std::uint64_t>;
 
 using Clock = std::chrono::steady_clock;
 
@@ -60,56 +74,104 @@ void say(fmt::format_string<Args...> format, Args&&... args) {
 }
 
 void print_progress(const std::vector<Counted>& window) {
-  static std::uint64_t words = 0;  // used only on the stream's loop
   std::uint64_t bytes = 0;
-  for (const auto& each : window) {
-    bytes += each.bytes;
-    words += each.words;
-  }
-  say("{:>7} files/s {:>8.1f} MB/s {:>12} words so far", window.size(), static_cast<double>(bytes) / 1e6, words);
+  for (const auto& each : window) bytes += each.bytes;
+  say("{:>7} files/s {:>8.1f} MB/s {:>12} words so far", window.size(), static_cast<double>(bytes) / 1e6,
+      window.back().words_so_far);
 }
 
-Run run_on_cluster(const penstock::Client& client, const std::vector<std::string>& files) {
+// A sink that adds each element to a variable. persist() saves that variable, and loads it after a restart.
+template <class T, class State>
+class Tally : public penstock::Operator<Tally<T, State>, T, penstock::Nothing> {
+ public:
+  Tally(penstock::NodeContext context, State* state, void (*add)(State&, const T&))
+      : penstock::Operator<Tally, T, penstock::Nothing>(std::move(context), "tally"), state_(*state), add_(add) {}
+
+  void receive(const T& value, penstock::Delivery&) { add_(state_, value); }
+  void saves(penstock::SavedState& saved) override { saved.keep(state_); }
+
+ private:
+  State& state_;
+  void (*const add_)(State&, const T&);
+};
+
+template <class T, class State>
+void tally(const penstock::Stream<T>& stream, const char* name, State& state, void (*add)(State&, const T&)) {
+  stream.template attach_sink<Tally<T, State>>(&state, add).named(name);
+}
+
+void note_result(Arrivals& arrivals, const FileResult& result) { ++arrivals[result.path]; }
+
+// The element is the path if reading has failed.
+void note_failure(Arrivals& arrivals, const penstock::Failure& failure) {
+  const auto* const file = std::any_cast<File>(&failure.element);
+  ++arrivals[file != nullptr ? file->path : std::any_cast<std::string>(failure.element)];
+  say("skipped: {}", failure.text());
+}
+
+std::uint64_t times_of(const Arrivals& arrivals, const std::string& path) {
+  const auto found = arrivals.find(path);
+  return found != arrivals.end() ? found->second : 0;
+}
+
+void persist([[maybe_unused]] const penstock::NodeHandle& node, [[maybe_unused]] const std::string& path) {
+#ifdef PENSTOCK_DEMO_PERSISTS
+  node.persist(path, {.every = 500ms});
+#else
+  throw penstock::Error("--state needs a build with SQLite. Install SQLite and build again");
+#endif
+}
+
+Run run_on_cluster(const penstock::Client& client, const std::vector<std::string>& files, const Options& options) {
   Run run;
-  std::atomic<std::uint64_t> skipped{0};
-  const auto skip = [&](const penstock::Failure& failure) {
-    ++skipped;
-    say("skipped: {}", failure.text());
-  };
+  Arrivals counted, unread, uncounted;
   penstock::Stream<penstock::Failure> unreadable;
   penstock::Stream<penstock::Failure> uncountable;
-  unreadable.sink(skip);
-  uncountable.sink(skip);
+  tally(unreadable, "unreadable", unread, note_failure);
+  tally(uncountable, "uncountable", uncounted, note_failure);
 
-  auto paths = penstock::from_iterable(files);
-  auto results = paths.map(read_file)
+  Clock::time_point due;
+  const auto read_in_turn = [&due, pause = options.at_least / std::ssize(files)](const std::string& path) {
+    std::this_thread::sleep_until(due);
+    due = std::max(due, Clock::now() - 50ms) + pause;  // does not catch up after an outage
+    return read_file(path);
+  };
+
+  auto paths = penstock::from_iterable(files).named("paths");
+  auto results = paths.map(read_in_turn)
                      .on_error(penstock::ErrorPolicy::dead_letter(unreadable))
                      .scatter(client)
                      .map(count_words)
                      .gather()
                      .on_error(penstock::ErrorPolicy::dead_letter(uncountable));
-  const Totals* totals = nullptr;  // points to the state inside the stream
-  results.accumulate(add_to, Totals{}).sink([&](const Totals& now) { totals = &now; });
-  std::unordered_set<std::string> counted;
-  results.sink([&](const FileResult& result) { run.duplicated += counted.insert(result.path).second ? 0 : 1; });
+  tally(results, "totals", run.totals, add_to);
+  tally(results, "counted", counted, note_result);
   penstock::Progress progress(files.size(), "files");  // one line, if this is a terminal
-  if (penstock::Progress::is_shown()) {
-    results.sink([&](const FileResult&) { progress.add(); });
-  } else {
-    results.map([](const FileResult& result) {
-             return Counted{result.bytes, result.words};
-           })
-        .timed_window(1s, {.emit_empty = false})
-        .sink(print_progress);
-  }
+  results
+      .map([&](const FileResult& result) {
+        progress.add();
+        return Counted{result.bytes, run.totals.words};
+      })
+      .timed_window(1s, {.emit_empty = false})
+      .named("progress")
+      .sink([](const std::vector<Counted>& window) {
+        if (!penstock::Progress::is_shown()) print_progress(window);
+      });
+
+  if (!options.state.empty()) persist(paths, options.state);
+  if (run.totals.files > 0) say("continuing after {} files", run.totals.files);
+  progress.add(run.totals.files);
 
   const auto start = Clock::now();
   paths.start();  // reads and emits on this thread; blocks while too many files are in flight
   paths.drain();
   run.seconds = seconds_since(start);
-  if (totals != nullptr) run.totals = *totals;
-  run.skipped = skipped;
-  run.lost = files.size() - counted.size() - run.skipped;
+  run.skipped = unread.size() + uncounted.size();
+  for (const auto& path : files) {
+    const std::uint64_t times = times_of(counted, path) + times_of(unread, path) + times_of(uncounted, path);
+    if (times == 0) ++run.lost;
+    if (times > 1) run.duplicated += times - 1;
+  }
   return run;
 }
 
@@ -167,6 +229,9 @@ Options parse(int argc, char** argv) {
                   1'000'000);
   line.add_flag({.name = "--json", .help = "End with the totals as one JSON object on standard output"}, options.json);
   line.add_flag({.name = "--no-single", .help = "Do not count again on one thread"}, options.no_single);
+  line.add_text({"--state", "FILE", "", "Save snapshots in this file, and continue from its last one"}, options.state);
+  line.add_duration({"--at-least", "TIME", "", "Read the files so slowly that all of them take this long"},
+                    options.at_least);
   line.add_arguments({"paths", "...", "", "Files and folders\nDefault: /usr/include /usr/share/doc"}, options.paths);
   if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) std::exit(*code);
   if (options.paths.empty()) {
@@ -192,7 +257,7 @@ int run(const Options& options) {
   }
   if (!options.no_single) read_once(files);
   say("counting the words of {} files on {} workers", files.size(), client.workers());
-  Run cluster = run_on_cluster(client, files);
+  Run cluster = run_on_cluster(client, files, options);
   const std::string losses = fmt::format("{} lost, {} duplicated", cluster.lost, cluster.duplicated);
   cluster.skipped += unreadable.size();
   print_totals(cluster);
