@@ -7,11 +7,15 @@ penstock_connector(kafka
   configuration.cpp
   consumer.cpp
   consumer_offsets.cpp
+  consumer_persisted.cpp
   consumer_setup.cpp
   event_fd.cpp
   from_kafka.cpp
+  group_commits.cpp
   offset_resets.cpp
   offset_tracker.cpp
+  partition_finder.cpp
+  positions.cpp
   producer.cpp
   records.cpp
   to_kafka.cpp

@@ -16,6 +16,8 @@ void wake_by(const Queue& queue, const EventFd& fd) {
 
 // How long librdkafka waits for an answer when it leaves the group.
 constexpr auto kLeaveTimeout = std::chrono::seconds{6};
+// How long the loop waits for a request of the PartitionFinder.
+constexpr auto kFinderTimeout = std::chrono::milliseconds{200};
 
 // Adds the partition, which the messages of librdkafka do not contain.
 std::string error_text_of(const rd_kafka_message_t& failed) {
@@ -26,8 +28,10 @@ std::string error_text_of(const rd_kafka_message_t& failed) {
 
 // If the client did not leave the group, librdkafka waits for outstanding answers, up to session.timeout.ms. The loop
 // must not wait for that.
-void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers, std::shared_ptr<OffsetResets> resets) {
-  std::thread([client, brokers = std::move(brokers), resets = std::move(resets)] {
+void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers, std::shared_ptr<OffsetResets> resets,
+                           std::unique_ptr<PartitionFinder> finder) {
+  std::thread([client, brokers = std::move(brokers), resets = std::move(resets), finder = std::move(finder)]() mutable {
+    finder.reset();
     rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
   }).detach();
 }
@@ -62,7 +66,8 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
       messages_wait_(messages_ready_->descriptor(context_.executor)),
       events_wait_(events_ready_->descriptor(context_.executor)) {
   Conf conf = setup_->configure();
-  if (assigned_.is_wanted()) rd_kafka_conf_set(conf.get(), "enable.partition.eof", "true", nullptr, 0);
+  if (assigned_.is_wanted() || context_.positions)
+    rd_kafka_conf_set(conf.get(), "enable.partition.eof", "true", nullptr, 0);
   // The broker removes a member that does not poll within max_poll_interval.
   tick_ = std::min<Duration>(setup_->options.commit_interval, setup_->max_poll_interval() / 3);
   brokers_->watch(conf.get());
@@ -73,7 +78,16 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
   messages_.reset(rd_kafka_queue_new(client_));
   wake_by(events_, *events_ready_);
   wake_by(messages_, *messages_ready_);
+  if (context_.positions) {
+    context_.positions->set_brokers_are_away(false);
+    finder_ = std::make_unique<PartitionFinder>(client_, *setup_, context_.positions->all(), events_ready_);
+  } else {
+    subscribe();
+  }
+  next_commit_ = context_.loop->now() + setup_->options.commit_interval;
+}
 
+void Consumer::subscribe() {
   PartitionList topics(rd_kafka_topic_partition_list_new(static_cast<int>(setup_->topics.size())));
   for (const auto& topic : setup_->topics) {
     rd_kafka_topic_partition_list_add(topics.get(), topic.c_str(), RD_KAFKA_PARTITION_UA);
@@ -82,7 +96,6 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
     disconnect(context_.loop->now());
     throw error("cannot subscribe: " + text_of(failed));
   }
-  next_commit_ = context_.loop->now() + setup_->options.commit_interval;
 }
 
 // Does not commit. If leave() was not called, the loop is being destroyed, and tokens are released for elements that
@@ -97,6 +110,7 @@ void Consumer::leave() {
   events_wait_.close();
   messages_wait_.close();
   commit_and_wait(deadline);
+  if (context_.positions) context_.positions->set_brokers_are_away(brokers_->away());
   disconnect(deadline);
 }
 
@@ -104,10 +118,12 @@ void Consumer::disconnect(TimePoint deadline) {
   do_not_wake(events_);
   do_not_wake(messages_);
   events_.reset();
-  const bool closed = close_before(deadline);
+  const bool is_idle = !finder_ || finder_->stop(kFinderTimeout);
+  if (is_idle) finder_.reset();
+  const bool closed = is_idle && close_before(deadline);
   messages_.reset();
   rd_kafka_t* const client = std::exchange(client_, nullptr);
-  closed ? rd_kafka_destroy(client) : destroy_in_background(client, brokers_, resets_);
+  closed ? rd_kafka_destroy(client) : destroy_in_background(client, brokers_, resets_, std::move(finder_));
 }
 
 // Leaves the group. Once this has begun, its events must be handled to the end, because otherwise rd_kafka_destroy()
@@ -141,21 +157,37 @@ std::optional<Consumer::Taken> Consumer::take() {
     }
     const Message message(rd_kafka_consume_queue(messages_.get(), 0));
     if (!message) return std::nullopt;
-    if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message->rkt != nullptr)
-      assigned_.note(rd_kafka_topic_name(message->rkt), message->partition, true);
+    if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message->rkt != nullptr) reach_end(*message);
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
       handle_error(message->err, error_text_of(*message));
       continue;
     }
     Taken taken{message_of(*message), {}};
-    const auto position = offsets_->with([&](OffsetTracker& tracker) {
-      return tracker.add(taken.message.topic, taken.message.partition, taken.message.offset);
-    });
-    if (!position) continue;  // another member has the partition now
-    taken.position = *position;
+    if (!track(taken)) continue;  // another member has the partition now
     taken.partition = assigned_.note(taken.message.topic, taken.message.partition, false);
     return taken;
   }
+}
+
+void Consumer::reach_end(const rd_kafka_message_t& end) {
+  const std::string topic = rd_kafka_topic_name(end.rkt);
+  assigned_.note(topic, end.partition, true);
+  PartitionPosition* const saved = context_.positions ? context_.positions->find(topic, end.partition) : nullptr;
+  if (saved != nullptr && end.offset >= 0) saved->reached_end(end.offset);
+}
+
+// Returns false if the partition is not assigned.
+bool Consumer::track(Taken& taken) {
+  const KafkaMessage& message = taken.message;
+  if (context_.positions) {
+    taken.saved = context_.positions->find(message.topic, message.partition);
+    if (taken.saved != nullptr) taken.saved->taken(message.offset);
+    return taken.saved != nullptr;
+  }
+  const auto position = offsets_->with(
+      [&](OffsetTracker& tracker) { return tracker.add(message.topic, message.partition, message.offset); });
+  if (position) taken.position = *position;
+  return position.has_value();
 }
 
 // Nothing after such a message can be committed. So reading on would only make more results that are written twice.
@@ -227,6 +259,9 @@ void Consumer::serve() {
   brokers_->look();
   for (const auto& text : resets_->take_notices(client_)) detail::notice(setup_->options.reconnect, setup_->call, text);
   while (const Event event{rd_kafka_queue_poll(events_.get(), 0)}) handle(event.get());
+  if (!finder_) return;
+  assign_found();
+  report_commit_problem();
 }
 
 void Consumer::handle(rd_kafka_event_t* event) {

@@ -1,4 +1,4 @@
-// A member of a consumer group, from start() to stop().
+// A member of a consumer group, from start() to stop(). In a persisted graph, it reads all partitions without joining.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -18,6 +18,8 @@
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
 #include "runtime/connectors/kafka/offset_resets.hpp"
+#include "runtime/connectors/kafka/partition_finder.hpp"
+#include "runtime/connectors/kafka/positions.hpp"
 #include "runtime/connectors/kafka/tracked_offsets.hpp"
 
 namespace penstock::kafka {
@@ -28,6 +30,7 @@ struct ConsumerContext {
   asio::any_io_executor executor;
   std::function<void(std::exception_ptr)> report;
   std::shared_ptr<detail::Partitions> partitions;
+  std::shared_ptr<Positions> positions;  // null unless the graph is persisted
 };
 
 // Use it on the loop's thread. It handles rebalances, errors and commits immediately, even while the stream is slow,
@@ -37,7 +40,8 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   struct Taken {
     KafkaMessage message;
     OffsetTracker::Position position;
-    std::uint64_t partition = 0;  // its id for event_time()
+    std::uint64_t partition = 0;         // its id for event_time()
+    PartitionPosition* saved = nullptr;  // instead of `position`, if the graph is persisted
   };
 
   // Joins the group. Throws Error if that is not possible.
@@ -70,6 +74,8 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void handle_error(rd_kafka_resp_err_t error, const std::string& text);
   void fail(std::exception_ptr error);
   void throw_if_undelivered() const;
+  void reach_end(const rd_kafka_message_t& end);
+  bool track(Taken& taken);
 
   // ---- in consumer_offsets.cpp ----
   void tick();
@@ -79,10 +85,17 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void confirm(rd_kafka_event_t* event);
 
   void rebalance(rd_kafka_event_t* event);
+  void prepare_to_read(const char* topic, std::int32_t partition);
   void assign(const rd_kafka_topic_partition_list_t* partitions);
   void revoke(const rd_kafka_topic_partition_list_t* partitions);
   bool is_cooperative() const;
 
+  // ---- in consumer_persisted.cpp ----
+  void assign_found();
+  void report_commit_problem();
+
+  // ---- in consumer.cpp ----
+  void subscribe();
   void disconnect(TimePoint deadline);
   bool close_before(TimePoint deadline);
   Error error(const std::string& text) const { return Error(std::string(setup_->call) + ": " + text); }
@@ -96,6 +109,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   const std::shared_ptr<Brokers> brokers_;
   const std::shared_ptr<OffsetResets> resets_ = std::make_shared<OffsetResets>(events_ready_);
   rd_kafka_t* client_ = nullptr;
+  std::unique_ptr<PartitionFinder> finder_;  // only if the graph is persisted
   Queue messages_;
   Queue events_;
   asio::posix::stream_descriptor messages_wait_;

@@ -2,39 +2,10 @@
 #include <string_view>
 
 #include "runtime/connectors/kafka/consumer.hpp"
+#include "runtime/connectors/kafka/partition_list.hpp"
+#include "runtime/connectors/kafka/temporary_errors.hpp"
 
 namespace penstock::kafka {
-namespace {
-
-PartitionList list_of(const std::vector<Commit>& commits) {
-  PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(commits.size())));
-  for (const auto& commit : commits) {
-    rd_kafka_topic_partition_list_add(list.get(), commit.topic.c_str(), commit.partition)->offset = commit.offset;
-  }
-  return list;
-}
-
-template <class F>
-void each(const rd_kafka_topic_partition_list_t* list, F function) {
-  for (int i = 0; list != nullptr && i < list->cnt; ++i) function(list->elems[i]);
-}
-
-// Whether a rebalance caused this error. The next commit repeats the failed one.
-bool is_of_a_rebalance(rd_kafka_resp_err_t error) {
-  return error == RD_KAFKA_RESP_ERR_ILLEGAL_GENERATION || error == RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID ||
-         error == RD_KAFKA_RESP_ERR_REBALANCE_IN_PROGRESS || error == RD_KAFKA_RESP_ERR__ASSIGNMENT_LOST;
-}
-
-// Whether this error ends when a broker answers again.
-bool is_of_the_connection(rd_kafka_resp_err_t error) {
-  return error == RD_KAFKA_RESP_ERR__TRANSPORT || error == RD_KAFKA_RESP_ERR__TIMED_OUT ||
-         error == RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE || error == RD_KAFKA_RESP_ERR__WAIT_COORD ||
-         error == RD_KAFKA_RESP_ERR__DESTROY || error == RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT ||
-         error == RD_KAFKA_RESP_ERR_NOT_COORDINATOR || error == RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE ||
-         error == RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS;
-}
-
-}  // namespace
 
 // ---- commits ------------------------------------------------------------------------------------
 
@@ -119,14 +90,18 @@ void Consumer::rebalance(rd_kafka_event_t* event) {
   }
 }
 
+// Must happen before messages are fetched. Otherwise they would enter the queue of events, which is read even while the
+// stream is slow.
+void Consumer::prepare_to_read(const char* topic, std::int32_t partition) {
+  assigned_.assign(topic, partition);
+  const Queue queue(rd_kafka_queue_get_partition(client_, topic, partition));
+  if (queue) rd_kafka_queue_forward(queue.get(), messages_.get());
+}
+
 void Consumer::assign(const rd_kafka_topic_partition_list_t* partitions) {
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
     offsets_->with([&](OffsetTracker& tracker) { tracker.assign(part.topic, part.partition); });
-    assigned_.assign(part.topic, part.partition);
-    // Must happen before messages are fetched. Otherwise they would enter the queue of events, which is read even while
-    // the stream is slow.
-    const Queue queue(rd_kafka_queue_get_partition(client_, part.topic, part.partition));
-    if (queue) rd_kafka_queue_forward(queue.get(), messages_.get());
+    prepare_to_read(part.topic, part.partition);
   });
   if (is_cooperative()) {
     if (auto* refused = rd_kafka_incremental_assign(client_, partitions)) rd_kafka_error_destroy(refused);

@@ -12,11 +12,14 @@ namespace kafka {
 namespace {
 
 using SetupPtr = std::shared_ptr<const ConsumerSetup>;
+using PositionsPtr = std::shared_ptr<Positions>;
 
 template <class T>
-std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup) {
+std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, PositionsPtr positions) {
+  if (out.node().saving() == nullptr) positions = nullptr;
   const auto report = [out](std::exception_ptr error) { out.report(std::move(error)); };
-  return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions()});
+  return Consumer::join(std::move(setup),
+                        {out.loop(), out.executor(), report, out.node().partitions(), std::move(positions)});
 }
 
 // Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
@@ -28,11 +31,22 @@ asio::awaitable<void> go_on_unless_stopped() {
   }
 }
 
+// Call it immediately before emit(). A snapshot may be taken while emit() waits, and must include the message then.
+void count_as_emitted(const detail::NodeBase& source, PartitionPosition& position, const KafkaMessage& message) {
+  if (source.life()->closed()) throw std::system_error(asio::error::operation_aborted);  // as emit() would
+  position.emitted(message.offset);
+}
+
 asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
   for (;;) {
     co_await go_on_unless_stopped();
     if (auto taken = consumer.take()) {
-      Token token = consumer.token(taken->position);
+      Token token;
+      if (taken->saved != nullptr) {
+        count_as_emitted(out.node(), *taken->saved, taken->message);
+      } else {
+        token = consumer.token(taken->position);
+      }
       out.node().set_partition(taken->partition);
       co_await out.emit(std::move(taken->message), std::move(token));
     } else {
@@ -44,6 +58,7 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
 struct MessageBatch {
   std::vector<KafkaMessage> messages;
   std::vector<OffsetTracker::Position> positions;
+  std::vector<PartitionPosition*> saved;  // instead of `positions`, if the graph is persisted
 };
 
 // An element has only one partition for event_time(). Without that node, all ids are 0.
@@ -52,7 +67,7 @@ std::map<std::uint64_t, MessageBatch> by_partition(std::vector<Consumer::Taken> 
   for (auto& each : taken) {
     MessageBatch& batch = batches[each.partition];
     batch.messages.push_back(std::move(each.message));
-    batch.positions.push_back(each.position);
+    each.saved != nullptr ? batch.saved.push_back(each.saved) : batch.positions.push_back(each.position);
   }
   return batches;
 }
@@ -63,7 +78,10 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
     auto batches = by_partition(std::move(taken));
     for (auto& batch : batches) {
       co_await go_on_unless_stopped();
-      Token token = consumer.token(std::move(batch.second.positions));
+      Token token;
+      if (batch.second.saved.empty()) token = consumer.token(std::move(batch.second.positions));
+      for (std::size_t i = 0; i < batch.second.saved.size(); ++i)
+        count_as_emitted(out.node(), *batch.second.saved[i], batch.second.messages[i]);
       out.node().set_partition(batch.first);
       co_await out.emit(std::move(batch.second.messages), std::move(token));
     }
@@ -72,8 +90,8 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
 
 // Emits until the source stops or fails. Then stays in the group until the elements in flight can be committed.
 template <class T>
-asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup) {
-  const auto consumer = join(out, setup);
+asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, PositionsPtr positions) {
+  const auto consumer = join(out, setup, std::move(positions));
   std::exception_ptr end;
   try {
     co_await emit_all(out, *consumer);
@@ -90,9 +108,13 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup) {
 template <class T>
 Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
+  const auto positions = std::make_shared<Positions>(setup);
   return detail::make_coroutine_source<T>(
-      kind, [setup = std::move(setup)](Emitter<T> out) { return consume(out, setup); },
-      {.loop = loop, .winds_down = true, .partitions = std::make_shared<detail::Partitions>()});
+      kind, [setup = std::move(setup), positions](Emitter<T> out) { return consume(out, setup, positions); },
+      {.loop = loop,
+       .winds_down = true,
+       .partitions = std::make_shared<detail::Partitions>(),
+       .saves = [positions](SavedState& saved) { positions->saves(saved); }});
 }
 
 SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceOptions options) {

@@ -1,8 +1,4 @@
 // Tests whole programs: the example, and a consumer that is killed between sink and commit.
-#include <fcntl.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
@@ -13,40 +9,13 @@
 #include <sstream>
 
 #include "tests/runtime/connectors/mock_kafka.hpp"
+#include "tests/runtime/connectors/process.hpp"
 #include "tests/runtime/temp_folder.hpp"
 
 namespace penstock {
 namespace {
 
 using namespace testing;  // NOLINT: for tests
-
-class Process {
- public:
-  explicit Process(std::vector<std::string> command) {
-    pid_ = ::fork();
-    if (pid_ != 0) return;
-    std::vector<char*> arguments;
-    for (auto& argument : command) arguments.push_back(argument.data());
-    arguments.push_back(nullptr);
-    ::execv(arguments[0], arguments.data());
-    ::_exit(127);
-  }
-  ~Process() { end(SIGKILL); }
-  Process(Process&& other) noexcept : pid_(std::exchange(other.pid_, 0)) {}
-  Process& operator=(Process&&) = delete;
-
-  // Ends the program with this signal, and returns its status.
-  int end(int signal) {
-    int status = -1;
-    if (pid_ <= 0) return status;
-    ::kill(pid_, signal);
-    ::waitpid(std::exchange(pid_, 0), &status, 0);
-    return status;
-  }
-
- private:
-  pid_t pid_ = 0;
-};
 
 using Offsets = std::map<int, std::vector<std::int64_t>>;  // of each partition, in order
 

@@ -3,9 +3,11 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
 #include <cstdlib>
+#include <future>
 
 #include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/message.hpp"
+#include "runtime/connectors/kafka/partition_list.hpp"
 
 namespace penstock::testing {
 namespace {
@@ -56,6 +58,23 @@ void put(std::string& out, Numbers... numbers) {
   (one(numbers), ...);
 }
 
+asio::ip::tcp::endpoint endpoint_of(rd_kafka_mock_cluster_t* cluster) {
+  const std::string address = rd_kafka_mock_cluster_bootstraps(cluster);
+  return {asio::ip::address_v4::loopback(),
+          static_cast<std::uint16_t>(std::stoi(address.substr(address.find(':') + 1)))};
+}
+
+// The thread of the mock often misses its wake-up, and then sleeps for a second. A connection that closes wakes it too.
+void destroy_quickly(rd_kafka_mock_cluster_t* cluster) {
+  asio::io_context io;
+  asio::ip::tcp::socket socket(io);
+  std::error_code ignored;
+  socket.connect(endpoint_of(cluster), ignored);
+  const auto destroyed = std::async(std::launch::async, rd_kafka_mock_cluster_destroy, cluster);
+  destroyed.wait_for(20ms);
+  socket.close(ignored);
+}
+
 }  // namespace
 
 MockKafka::MockKafka()
@@ -70,7 +89,7 @@ MockKafka::~MockKafka() {
     EXPECT_EQ(administer(client_, send, rd_kafka_DeleteTopics_result_topics), "") << name;
     rd_kafka_DeleteTopic_destroy(topic);
   }
-  if (!is_real()) rd_kafka_mock_cluster_destroy(cluster_);
+  if (!is_real()) destroy_quickly(cluster_);
   rd_kafka_destroy(client_);
 }
 
@@ -111,8 +130,7 @@ void MockKafka::write_marker(const std::string& topic, int partition) {
 
   asio::io_context io;
   asio::ip::tcp::socket socket(io);
-  const auto port = static_cast<std::uint16_t>(std::stoi(addresses().substr(addresses().find(':') + 1)));
-  socket.connect({asio::ip::address_v4::loopback(), port});
+  socket.connect(endpoint_of(cluster_));
   asio::write(socket, asio::buffer(message + request));
   char answer = 0;
   socket.read_some(asio::buffer(&answer, 1));
@@ -171,6 +189,22 @@ std::int64_t MockKafka::committed(const std::string& group, const std::string& t
   rd_kafka_topic_partition_list_destroy(list);
   rd_kafka_destroy(other);
   return offset;
+}
+
+void MockKafka::commit(const std::string& group, const std::string& topic, int partition, std::int64_t offset) {
+  rd_kafka_t* other = client(RD_KAFKA_CONSUMER, {{"bootstrap.servers", addresses()}, {"group.id", group}});
+  EXPECT_EQ(rd_kafka_commit(other, kafka::list_of({{topic, partition, offset}}).get(), 0), RD_KAFKA_RESP_ERR_NO_ERROR);
+  rd_kafka_destroy(other);
+}
+
+std::int64_t MockKafka::end_of(const std::string& topic, int partition) {
+  rd_kafka_t* other = client(RD_KAFKA_PRODUCER, {{"bootstrap.servers", addresses()}});
+  std::int64_t first = 0;
+  std::int64_t end = 0;
+  EXPECT_EQ(rd_kafka_query_watermark_offsets(other, topic.c_str(), partition, &first, &end, kTimeout),
+            RD_KAFKA_RESP_ERR_NO_ERROR);
+  rd_kafka_destroy(other);
+  return end;
 }
 
 }  // namespace penstock::testing

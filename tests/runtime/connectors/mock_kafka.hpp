@@ -49,6 +49,10 @@ class MockKafka {
   std::vector<KafkaMessage> read(const std::string& topic, int partition, std::size_t n);
   // Returns -1 if there is none.
   std::int64_t committed(const std::string& group, const std::string& topic, int partition);
+  // Commits an offset for a group that has no members.
+  void commit(const std::string& group, const std::string& topic, int partition, std::int64_t offset);
+  // The offset that the next message will get.
+  std::int64_t end_of(const std::string& topic, int partition);
 
  private:
   const std::string real_;  // empty for the mock

@@ -35,6 +35,13 @@
 // an incomplete window are committed only by close(), which emits the window. Without either call, the source leaves
 // the group when no message has become done for close_timeout. start() continues after the last commit.
 //
+// With persist() (persist.hpp), the snapshots have the offsets, so the state counts each message exactly once. The
+// source then reads all partitions itself and does not join the group: run only one such program for each group. It
+// ignores max_outstanding, and persist() refuses patterns such as "^orders". A topic that is new to the state file
+// starts at the group's commit, or else as auto_offset_reset says. A partition that is added later starts at its
+// beginning. The offsets of each snapshot are also committed to the group, for tools that show the lag. After stop(), a
+// snapshot waits up to close_timeout for that commit, and start() continues after the last emitted message.
+//
 // Parameters:
 // - topics: the names of the topics.
 // - options.brokers: the addresses of some brokers: "host:9092,other:9092".

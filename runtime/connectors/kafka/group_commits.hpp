@@ -1,0 +1,54 @@
+// Commits the offsets of snapshots to the consumer group, for tools that show the lag.
+#pragma once
+
+#include <librdkafka/rdkafka.h>
+
+#include <atomic>
+#include <cstddef>
+#include <vector>
+
+#include "runtime/connectors/kafka/configuration.hpp"
+#include "runtime/connectors/kafka/offset_tracker.hpp"
+
+namespace penstock::kafka {
+
+// It has a client of its own, because the last snapshot comes after the consumer has stopped. Only one thread at a time
+// may send. No function throws: a commit that failed is repeated with the next snapshot.
+class GroupCommits {
+ public:
+  using Problem = rd_kafka_resp_err_t;
+
+  GroupCommits(const char* call, Conf conf);
+  ~GroupCommits() { disconnect(); }
+  GroupCommits(const GroupCommits&) = delete;
+  GroupCommits& operator=(const GroupCommits&) = delete;
+
+  // Does not wait for the answer.
+  void send(const std::vector<Commit>& offsets);
+  // For a source that has stopped, so the program may exit next. Waits for the answer and disconnects. Further calls
+  // with the same offsets do nothing.
+  void send_last(const std::vector<Commit>& offsets, Duration patience);
+
+  // Returns why commits fail, once for each new reason. Lost connections do not count. Any thread.
+  Problem take_problem() { return problem_.exchange(RD_KAFKA_RESP_ERR_NO_ERROR); }
+
+ private:
+  // While the brokers do not answer, further commits are skipped.
+  static constexpr std::size_t kMostInFlight = 8;
+
+  void begin(const std::vector<Commit>& offsets);
+  void take_answers(Duration patience);
+  void note(Problem outcome);
+  void disconnect();
+
+  const char* const call_;
+  const Conf conf_;
+  rd_kafka_t* client_ = nullptr;
+  Queue answers_;
+  std::size_t in_flight_ = 0;
+  std::vector<Commit> last_;  // of send_last(), until the next send()
+  Problem outcome_ = RD_KAFKA_RESP_ERR_NO_ERROR;
+  std::atomic<Problem> problem_{RD_KAFKA_RESP_ERR_NO_ERROR};
+};
+
+}  // namespace penstock::kafka

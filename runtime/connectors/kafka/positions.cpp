@@ -1,0 +1,86 @@
+#include "runtime/connectors/kafka/positions.hpp"
+
+#include <algorithm>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::kafka {
+namespace {
+
+void transfer(SavedState& saved, Commit& next) {
+  saved.text(next.topic);
+  saved.numbers(next.partition, next.offset);
+}
+
+// "orders [0] 17, orders [1] 4"
+std::string summary_of(const std::vector<Commit>& offsets) {
+  constexpr std::size_t kMostShown = 8;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(offsets.size(), kMostShown); ++i) {
+    const Commit& next = offsets[i];
+    text +=
+        (i > 0 ? ", " : "") + next.topic + " [" + std::to_string(next.partition) + "] " + std::to_string(next.offset);
+  }
+  if (offsets.size() > kMostShown) text += ", and " + std::to_string(offsets.size() - kMostShown) + " more";
+  return text;
+}
+
+}  // namespace
+
+void Positions::saves(SavedState& saved) {
+  if (saved.is_loading()) return load(saved);
+  std::vector<Commit> offsets = all();
+  saved.count(offsets.size());
+  if (saved.work().is_describing()) return refuse_patterns(saved);
+  for (Commit& next : offsets) transfer(saved, next);
+  saved.work().changes->position = summary_of(offsets);
+  if (commits_) commit_after(saved, std::move(offsets));
+}
+
+void Positions::refuse_patterns(SavedState& saved) const {
+  for (const std::string& topic : setup_->topics) {
+    if (!topic.starts_with('^')) continue;
+    saved.work().form.refusal =
+        "reads the topics that match \"" + topic + "\", but persist() does not support patterns. List the topics";
+  }
+}
+
+void Positions::load(SavedState& saved) {
+  for (std::size_t left = saved.count(0); left > 0; --left) {
+    Commit next{};
+    transfer(saved, next);
+    // Negative numbers have special meanings for librdkafka.
+    if (next.partition < 0 || next.offset < 0) saved.work().check_input(false);
+    partitions_.insert_or_assign({next.topic, next.partition}, PartitionPosition(next.offset));
+  }
+}
+
+void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) const {
+  std::erase_if(offsets, [this](const Commit& next) { return std::ranges::count(setup_->topics, next.topic) == 0; });
+  detail::NodeBase& node = saved.work().node;
+  const bool has_stopped = node.life()->closed() || !dynamic_cast<detail::SourceControl&>(node).is_running();
+  const Duration patience = brokers_are_away_ ? Duration::zero() : Duration(setup_->options.close_timeout);
+  saved.work().changes->after_commit = [commits = commits_, offsets = std::move(offsets), has_stopped, patience] {
+    has_stopped ? commits->send_last(offsets, patience) : commits->send(offsets);
+  };
+}
+
+std::vector<Commit> Positions::all() const {
+  std::vector<Commit> offsets;
+  offsets.reserve(partitions_.size());
+  for (const auto& [key, position] : partitions_) offsets.push_back({key.first, key.second, position.next()});
+  return offsets;
+}
+
+void Positions::start_at(const Commit& start) {
+  if (!commits_) commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure());
+  partitions_.insert_or_assign({start.topic, start.partition}, PartitionPosition(start.offset));
+}
+
+PartitionPosition* Positions::find(const std::string& topic, std::int32_t partition) {
+  const auto found = partitions_.find({topic, partition});
+  return found != partitions_.end() ? &found->second : nullptr;
+}
+
+}  // namespace penstock::kafka
