@@ -26,6 +26,7 @@ CLIENT = pathlib.Path("client/include/penstock")
 WORKER = pathlib.Path("worker/include/penstock")
 CONNECTORS = pathlib.Path("runtime/connectors/include/penstock/connectors")
 FORMATS = pathlib.Path("runtime/formats/include/penstock")
+PERSIST = pathlib.Path("runtime/persist/include/penstock")
 
 GROUPS = {
     "Guide": [], "Core": [],
@@ -42,7 +43,7 @@ CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "
         "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
         "loop": "Loop", "virtual_loop": "VirtualLoop",
         "aggregates": "Aggregates", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
-        "run": "run", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
+        "run": "run", "saved_state": "SavedState", "persist_options": "PersistOptions", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
         "codecs/nlohmann_json": "nlohmann::json"}
 EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, session", "event_time/as_of": None,
               "event_time/interval_join": None, "event_time/keyed_process": None,
@@ -56,7 +57,7 @@ DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "Sc
 PROJECT = {"README.md": "README", "docs/installing.md": "Installing", "docs/upgrading.md": "Upgrading",
            "docs/benchmarks.md": "Benchmarks",
            "docs/differences.md": "Differences from other libraries",
-           "docs/compile-errors.md": "Compiler errors",
+           "docs/compile-errors.md": "Compiler errors", "docs/state-file.md": "The state file",
            "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing", "CHANGELOG.md": "Changelog",
            "docs/README.md": "About these pages"}
 ALIASES = {"union_with": "merge"}
@@ -102,6 +103,7 @@ class Site:
             self.add(path.relative_to(ROOT), "Guide", title)
         for name, title in CORE.items():
             self.add(RUNTIME / f"{name}.hpp", "Core", title)
+        self.add(PERSIST / "persist.hpp", "Core", "persist()")
         by_name = {name: group for group, names in GROUPS.items() if names for name in names.split()}
         found = [p for folder in (RUNTIME / "nodes", RUNTIME / "sources", CONNECTORS)
                  for p in sorted((ROOT / folder).glob("*.hpp")) if p.name != "options.hpp"]

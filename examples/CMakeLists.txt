@@ -9,7 +9,9 @@ endfunction()
 penstock_example(first_stream penstock::runtime)
 penstock_example(own_node penstock::runtime)
 penstock_example(virtual_time penstock::runtime)
-penstock_example(service penstock::runtime)
+if(TARGET penstock::persist)
+  penstock_example(service penstock::persist)
+endif()
 
 # The five ways to run a stream.
 penstock_example(event_loop penstock::runtime)
@@ -49,8 +51,11 @@ if(NOT PENSTOCK_BUILD_CLUSTER OR NOT TARGET penstock::formats)
   return()
 endif()
 
-# Three applications.
+# Four applications.
 penstock_example(trips "penstock::penstock;penstock::formats")
+if(TARGET penstock::persist)
+  penstock_example(web_log "penstock::penstock;penstock::formats;penstock::persist")
+endif()
 
 find_path(OPENCV_INCLUDE_DIR opencv2/imgproc.hpp PATH_SUFFIXES opencv4)
 find_library(OPENCV_CORE opencv_core)

@@ -1,10 +1,10 @@
-# Runs the two commands of the README on Debian 12.
+# Runs the commands of the README, and the tests with the label deploy, on Debian 12.
 #
 # The container has no Docker. So these tests are skipped:
 # - deploy_base and deploy_test, which build the container images and run a cluster of them
 # - packages, which installs the Debian packages in a container
 # - some cluster.* tests, which need separate PID namespaces
-# On a machine with Docker, ./test.sh runs all of them.
+# On a machine with Docker, none is skipped.
 name: CI
 on: [push, pull_request]
 permissions:
@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [./demo.sh, ./test.sh]
+        command: [./demo.sh, ./test.sh, ./test.sh -L deploy]
     runs-on: ubuntu-latest
     container:
       image: debian:12

@@ -11,6 +11,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
+#include "runtime/state/checksum.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -71,8 +72,8 @@ NodeBase::Holdup Scatter::holdup() const {
   return {.why = "waits for results from the cluster", .from_outside = true};
 }
 
-// Keys that collide keep their order too, which is harmless.
-std::uint64_t Scatter::hash_of(const std::string& key) { return std::hash<std::string>()(key); }
+// Keys that collide keep their order too, which is harmless. Snapshots store the result.
+std::uint64_t Scatter::hash_of(const std::string& key) { return Checksum().add(key).value(); }
 
 std::shared_ptr<const std::any> Scatter::kept(std::any element) {
   return std::make_shared<const std::any>(std::move(element));

@@ -97,6 +97,8 @@ void TextFile::start() {
 }
 
 void TextFile::append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes) {
+  if (awaits_snapshot_)
+    throw Error(std::string(kind_) + "(): persist() has failed, so '" + path_ + "' stays unchanged");
   if (!has_started_) start();
   const std::size_t before = waiting_.size();
   waiting_.append(text).append(end_of_line);
@@ -141,6 +143,7 @@ void TextFile::saves(SavedState& saved) {
   if (work.is_describing()) {
     saved.setting("output", is_file ? "a file" : "a pipe or device");
     work.form.needs_no_name = !is_file;
+    awaits_snapshot_ = is_file;
     return;
   }
   if (is_file && !ledger_) ledger_ = OutputLedger::join(work, file_, path_);
@@ -151,6 +154,7 @@ void TextFile::saves(SavedState& saved) {
     if (truncation_) truncation_->is_over = true;
     return;
   }
+  awaits_snapshot_ = false;
   std::exception_ptr error;
   try {
     flush();
@@ -163,6 +167,7 @@ void TextFile::saves(SavedState& saved) {
 }
 
 void TextFile::flush() {
+  if (awaits_snapshot_) return;
   if (!has_started_) start();
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();

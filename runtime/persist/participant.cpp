@@ -83,7 +83,8 @@ bool Participant::cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) {
 void Participant::cut_leaves(Mark cut) {
   const std::shared_ptr<Snapshot> snapshot = snapshots_->of(cut.time);
   if (position_ != Position::kExact)
-    snapshot->spoil(plan_.title() + " has stopped between an element and its position");
+    snapshot->spoil(plan_.title() +
+                    " has stopped between an element and its position. Call position() after the last emit() too");
   if (plan_.form.has_state) snapshot->save_node(plan_, index_);
   left_ = cut.time;
   snapshot->finish_part();

@@ -33,7 +33,12 @@ std::string on_one_line(const std::string& signature) {
   return text.empty() ? "nothing" : text;
 }
 
-std::string or_forget(const std::string& name) { return "drop its state with {.forget = {\"" + name + "\"}}"; }
+std::string or_forget(const std::string& name, std::uint64_t flags) {
+  const std::string option = "{.forget = {\"" + name + "\"}}";
+  return (flags & FileNodeHeader::kWasForgotten) == 0
+             ? "drop its state with " + option
+             : "give the node a new name and use " + option + ", which acts only once for each name";
+}
 
 }  // namespace
 
@@ -70,7 +75,8 @@ Restoration::Restoration(std::string subject, Survey& survey, const PersistOptio
     if (!plan.is_named_by_user && plan.form.shared_name.empty()) {
       chosen_.back() = nullptr;
     } else {
-      problems_ += "\n" + plan.title() + " " + difference + ", or " + or_forget(chosen->header.name);
+      problems_ +=
+          "\n" + plan.title() + " " + difference + ", or " + or_forget(chosen->header.name, chosen->header.flags);
     }
   }
   for (const StoredNode& node : stored_.nodes) {
@@ -80,7 +86,7 @@ Restoration::Restoration(std::string subject, Survey& survey, const PersistOptio
     if (is_forgotten(header.name) || (header.flags & FileNodeHeader::kMayVanish) != 0) continue;
     problems_ += "\nThe file has the " + header.kind + " '" + header.name +
                  "', but no node of the program takes its state. If it has a new name, add renamed(\"" + header.name +
-                 "\", \"...\") to .upgrades. Otherwise " + or_forget(header.name);
+                 "\", \"...\") to .upgrades. Otherwise " + or_forget(header.name, 0);
   }
   if (!problems_.empty()) throw Error(subject_ + ": the program does not fit the state file." + problems_);
   make_header();
@@ -198,7 +204,8 @@ void Restoration::load() {
       load_node(i);
     } catch (...) {
       throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
-                  Failure{std::current_exception(), ""}.message() + ", or " + or_forget(chosen_[i]->header.name));
+                  Failure{std::current_exception(), ""}.message() + ", or " +
+                  or_forget(chosen_[i]->header.name, chosen_[i]->header.flags));
     }
   }
 }

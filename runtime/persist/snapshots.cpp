@@ -18,6 +18,22 @@ namespace {
 constexpr unsigned kTicksUntilStuck = 10;
 // save() takes so many snapshots before it gives up, if they are skipped.
 constexpr int kMostAttempts = 20;
+// Docker kills a container 10 s after its signal.
+constexpr std::chrono::seconds kPatienceWithZip{5};
+
+// The snapshot or a timer ends it, whichever comes first.
+struct SaveWait {
+  enum State : std::uint8_t { kWaiting, kOver, kTooLate };
+
+  explicit SaveWait(Loop::Done wake) : done(std::move(wake)) {}
+  void end(State how, std::exception_ptr error) {
+    State waiting = kWaiting;
+    if (state.compare_exchange_strong(waiting, how)) std::exchange(done, nullptr)(std::move(error));
+  }
+
+  Loop::Done done;
+  std::atomic<State> state{kWaiting};
+};
 
 // Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
 void on_thread_of(NodeBase& node, Loop::Callback action) {
@@ -121,7 +137,15 @@ std::shared_ptr<Snapshot> Snapshots::take(bool is_last) {
   return snapshot;
 }
 
-void Snapshots::save() {
+// The elements before a cut may wait in front of a zip for those of a source that has stopped.
+void Snapshots::save_before_exit() {
+  const auto is_zip = [](const NodePlan& plan) { return std::string_view(plan.node->kind()) == "zip"; };
+  if (clock_ == nullptr || std::ranges::none_of(plans_, is_zip)) return save();
+  if (save_within(kPatienceWithZip)) return;
+  log(LogLevel::kWarning, "persist", "the next run starts from an earlier snapshot, because " + problem());
+}
+
+bool Snapshots::save_within(std::optional<Duration> limit) {
   Loop* waited = nullptr;
   for (const NodePlan& plan : plans_) {
     Loop* const loop = plan.node->loop();
@@ -137,10 +161,19 @@ void Snapshots::save() {
     const std::shared_ptr<Snapshot> snapshot = take(false);
     Loop::Done done = WakeUp(waiter);
     if (waited != nullptr) done = waited->while_lasts(std::move(done));
-    snapshot->when_over([done = std::move(done)](const Snapshot::Result& result) mutable { done(result.error); });
+    const auto wait = std::make_shared<SaveWait>(std::move(done));
+    snapshot->when_over([wait](const Snapshot::Result& result) { wait->end(SaveWait::kOver, result.error); });
+    if (limit) {
+      on_thread_of(*clock_, [loop = clock_->loop(), weak = std::weak_ptr(wait), limit] {
+        loop->call_at(loop->now() + *limit, [weak] {
+          if (const auto late = weak.lock()) late->end(SaveWait::kTooLate, nullptr);
+        });
+      });
+    }
     waiter.wait(waited, nullptr, *plans_.front().node->life());
+    if (wait->state == SaveWait::kTooLate) return false;
     const std::string skipped = snapshot->result().skipped;
-    if (skipped.empty()) return;
+    if (skipped.empty()) return true;
     if (attempt == kMostAttempts) throw Error("save(): no snapshot is possible, because " + skipped);
   }
 }
@@ -204,7 +237,7 @@ void Snapshots::tick() {
   if (has_given_up_) return;
   tick_later();
   const std::uint64_t saved = writer_->report().saved;
-  if (std::exchange(saved_at_tick_, saved) != saved) ticks_without_snapshot_ = 0;
+  if (saved_at_tick_.exchange(saved) != saved) ticks_without_snapshot_ = 0;
   if (++ticks_without_snapshot_ == kTicksUntilStuck + 1) log(LogLevel::kWarning, "persist", problem());
   if (writer_->oldest_open() == 0) take(false);
 }
@@ -229,7 +262,8 @@ std::string Snapshots::problem() const {
 
 SnapshotReport Snapshots::report() const {
   SnapshotReport report = writer_->report();
-  if (!report.problem.empty() || ticks_without_snapshot_ > kTicksUntilStuck) report.problem = problem();
+  if (!report.problem.empty() || (ticks_without_snapshot_ > kTicksUntilStuck && report.saved == saved_at_tick_))
+    report.problem = problem();
   return report;
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <exception>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,7 +29,9 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   Snapshots(const Snapshots&) = delete;
   Snapshots& operator=(const Snapshots&) = delete;
 
-  void save() override;
+  void begin_snapshot() override { take(false); }
+  void save_before_exit() override;
+  void save() { save_within(std::nullopt); }
   void copy_to(const std::string& path);
   SnapshotReport report() const override;
 
@@ -46,6 +49,8 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   void replay_and_begin(Replay replay);
   // Returns the last snapshot instead, once that was taken.
   std::shared_ptr<Snapshot> take(bool is_last);
+  // Returns false if the time is over.
+  bool save_within(std::optional<Duration> limit);
   void tick_later();
   void tick();
   std::string waits_for(std::int64_t cut) const;
@@ -64,7 +69,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::atomic<bool> has_given_up_{false};
   std::atomic<std::chrono::steady_clock::time_point> due_;  // without a timer
   std::atomic<unsigned> ticks_without_snapshot_{0};
-  std::uint64_t saved_at_tick_ = 0;  // these two belong to the timer's thread
+  std::atomic<std::uint64_t> saved_at_tick_{0};
   Loop::Timer timer_;
 };
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <map>
 #include <thread>
@@ -54,6 +55,19 @@ void write_node(Statement& put, const FileNodeHeader& header, const NodeChanges&
 
 }  // namespace
 
+StateFile::Claim::~Claim() {
+  if (file_ >= 0) ::close(file_);
+}
+
+// SQLite does not lock the first byte.
+bool StateFile::Claim::take(const std::string& path) {
+  if (file_ < 0) file_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  struct flock first_byte {};
+  first_byte.l_type = F_WRLCK;
+  first_byte.l_len = 1;
+  return file_ < 0 || ::fcntl(file_, F_OFD_SETLK, &first_byte) == 0 || (errno != EAGAIN && errno != EACCES);
+}
+
 StateFile::StateFile(const std::string& path, const std::string& shown)
     : path_(path), shown_(shown.empty() ? path : shown) {
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
@@ -70,6 +84,7 @@ StateFile::StateFile(const std::string& path, const std::string& shown)
 
 // The exclusive mode comes first. So SQLite keeps the lock after the transaction, and needs no shared memory for its log.
 void StateFile::open() {
+  if (!claim_.take(path_)) throw DatabaseError(DatabaseError::Kind::kBusy, "");
   Database& database = database_.emplace(path_);
   database.run("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE");
   const std::uint64_t application = database.number("PRAGMA application_id");
@@ -177,6 +192,8 @@ void StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
       database_->adopt();
     }
     write_all(header, snapshot);
+    // Otherwise the tables may be only in the log, and the file alone would look like a new one.
+    if (!is_adopted_) database_->run("PRAGMA wal_checkpoint(TRUNCATE)");
   } catch (const DatabaseError& error) {
     database_->roll_back();
     throw Unavailable("cannot write a snapshot to '" + shown_ + "': " + error.what());

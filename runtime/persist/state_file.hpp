@@ -67,6 +67,21 @@ class StateFile {
   std::uint64_t size() const;
 
  private:
+  // A process loses SQLite's locks when it closes any descriptor of the file, such as that of a backup. This lock stays.
+  class Claim {
+   public:
+    Claim() = default;
+    ~Claim();
+    Claim(const Claim&) = delete;
+    Claim& operator=(const Claim&) = delete;
+
+    // Returns false if somebody else has the lock. It leaves other errors to SQLite.
+    bool take(const std::string& path);
+
+   private:
+    int file_ = -1;
+  };
+
   void open();
   void read_nodes(StoredState& state);
   void read_rows(StoredState& state);
@@ -75,6 +90,7 @@ class StateFile {
 
   const std::string path_;
   const std::string shown_;
+  Claim claim_;  // outlives the database, because closing a descriptor ends SQLite's locks
   std::optional<Database> database_;
   bool is_new_ = false;
   bool is_adopted_ = false;

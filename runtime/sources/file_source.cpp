@@ -101,9 +101,10 @@ class FileSource::Input {
     }
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
     if (saved.work().is_saving()) open();
-    save_files(saved, tail_   ? tail_->files()
-                      : file_ ? std::vector<OpenFile>{{file_, content_}}
-                              : std::vector<OpenFile>());
+    save_files(saved, setup_,
+               tail_   ? tail_->files()
+               : file_ ? std::vector<OpenFile>{{file_, content_}}
+                       : std::vector<OpenFile>());
   }
 
   asio::awaitable<void> emit(FileSource& source) {

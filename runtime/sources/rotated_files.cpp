@@ -80,6 +80,23 @@ std::vector<fs::path> rotated_files_of(const fs::path& log) {
   return paths;
 }
 
+bool looks_compressed(const fs::path& path) {
+  const fs::path ending = path.extension();
+  return ending == ".gz" || ending == ".zst" || ending == ".xz" || ending == ".bz2";
+}
+
+std::vector<fs::path> rotated_since(const fs::path& log, std::chrono::nanoseconds time) {
+  const std::string start = log.filename();
+  std::vector<fs::path> paths;
+  for (const auto& [path, status] : siblings_of(log)) {
+    const std::string name = looks_compressed(path) ? path.stem() : path.filename();
+    const bool has_number = name.starts_with(start) && name.find_first_of(".-_", start.size()) == start.size() &&
+                            name.find_first_not_of(".-_0123456789", start.size()) == std::string::npos;
+    if (has_number && status.size > 0 && status.modified > time) paths.push_back(path);
+  }
+  return paths;
+}
+
 std::optional<std::vector<fs::path>> rotated_after(const fs::path& log, const FollowedFile& renamed) {
   const auto siblings = siblings_of(log);
   for (const auto& sibling : siblings) {

@@ -1,6 +1,7 @@
 // Searches the folder of a log for the files that its rotation has made.
 #pragma once
 
+#include <chrono>
 #include <filesystem>
 #include <optional>
 #include <vector>
@@ -15,6 +16,13 @@ namespace penstock::detail {
 
 // Returns all files that may have been rotated.
 std::vector<std::filesystem::path> rotated_files_of(const std::filesystem::path& log);
+
+// Whether the name of the file ends like that of a compressed one.
+bool looks_compressed(const std::filesystem::path& path);
+
+// Returns the files with content that were written after this time, and have the name of the log and a number. They may be
+// compressed.
+std::vector<std::filesystem::path> rotated_since(const std::filesystem::path& log, std::chrono::nanoseconds time);
 
 // Returns the files that were rotated later than `renamed`, or nullopt if `renamed` is not in the folder.
 std::optional<std::vector<std::filesystem::path>> rotated_after(const std::filesystem::path& log,

@@ -137,7 +137,7 @@ class Runner {
       while (!has_stopped() && (loop == nullptr || !loop->run_until(has_stopped)))
         std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
-    for (GraphSaving* const graph : graphs) attempt([graph] { graph->save(); });
+    for (GraphSaving* const graph : graphs) attempt([graph] { graph->save_before_exit(); });
     for (const Start& source : sources_) {
       if (auto error = source.node->saving() != nullptr ? source.node->graph()->take_error() : nullptr)
         attempt([&] { std::rethrow_exception(error); });
@@ -145,8 +145,17 @@ class Runner {
     is_saved_ = true;
   }
 
+  // If all inputs have ended, the graph is flushing, and no later run may come to finish that.
+  bool continues_in_next_run(const Start& start) const {
+    const auto is_open = [&start](const Start& other) {
+      return &*other.node->graph() == &*start.node->graph() && !other.node->life()->refuses();
+    };
+    return is_saved_ && start.node->saving() != nullptr &&
+           (std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open));
+  }
+
   void close_all(std::vector<Start> starts) {
-    std::erase_if(starts, [this](const Start& start) { return is_saved_ && start.node->saving() != nullptr; });
+    std::erase_if(starts, [this](const Start& start) { return continues_in_next_run(start); });
     for (const Start& start : starts) attempt([&] { start.handle.close_outlet(outlet_of(start)); });
     for (const Start& start : starts) attempt([&] { start.handle.drain(); });
   }

@@ -3,9 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <utility>
 
+#include "penstock/log.hpp"
 #include "runtime/sources/rotated_files.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -47,7 +49,9 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
     candidates.push_back(it->path());
   for (const auto& path : candidates) {
     const auto status = FileStatus::of(path);
-    auto file = status && status->id.second == saved.inode ? open_if_readable(path) : nullptr;
+    const bool is_same =
+        status && status->id.second == saved.inode && (has_samples || path == log || !looks_compressed(path));
+    auto file = is_same ? open_if_readable(path) : nullptr;
     if (file && file->continue_from(saved)) return file;
   }
   for (std::size_t i = 0; i < (has_samples ? related : 1); ++i) {
@@ -68,9 +72,40 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
               ", and the folder has no rotated copy. Put the old file back, uncompressed");
 }
 
+OpenFile resumed(const FileSetup& setup, std::shared_ptr<FollowedFile> file, const FileContent::Bookmark& bookmark) {
+  auto content = std::make_shared<FileContent>(setup);
+  content->resume(*file, bookmark);
+  return {std::move(file), std::move(content)};
+}
+
+bool is_at(const OpenFile& open, const std::filesystem::path& path) {
+  const auto status = FileStatus::of(path);
+  return open.file && status && status->id == open.file->status().id;
+}
+
+// A log that was empty or missing has no content to recognise, so the times of the rotated files decide.
+std::vector<std::filesystem::path> unread_rotations(const FileSetup& setup, const std::filesystem::path& log,
+                                                    const LoadedFiles& loaded, std::chrono::nanoseconds saved_at) {
+  std::vector<std::filesystem::path> paths;
+  for (const auto& path : rotated_since(log, saved_at)) {
+    if (looks_compressed(path)) {
+      detail::log(LogLevel::kWarning, "persist",
+                  std::string(setup.kind) + "(): '" + path.string() +
+                      "' may have lines that were not read, but it is compressed. With logrotate, set delaycompress");
+    } else if (std::ranges::none_of(
+                   loaded.rotated, [&](const OpenFile& old) { return is_at(old, path) && old.file->position() > 0; })) {
+      paths.push_back(path);
+    }
+  }
+  return paths;
+}
+
 }  // namespace
 
-void save_files(SavedState& saved, const std::vector<OpenFile>& files) {
+void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files) {
+  // The clock of the files, also on a VirtualLoop.
+  const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
+  saved.number(static_cast<std::uint64_t>(now.count()));
   saved.count(files.size());
   if (!saved.work().is_saving()) return;
   NodeChanges& changes = *saved.work().changes;
@@ -80,29 +115,39 @@ void save_files(SavedState& saved, const std::vector<OpenFile>& files) {
     changes.position = one.file.path + ", byte " + std::to_string(std::max(one.bookmark.offset, one.bookmark.skips_to));
     if (one.bookmark.taken > 0) changes.position += " and " + std::to_string(one.bookmark.taken) + " elements";
     // After a loss of power, the input must not be shorter than the snapshot says.
-    changes.before_commit = [file = file] { ::fdatasync(file->handle()); };
+    if (saved.work().cut > 0 || setup.from_end) changes.before_commit = [file = file] { ::fdatasync(file->handle()); };
   }
 }
 
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
   std::error_code missing;
   const auto log = std::filesystem::weakly_canonical(std::filesystem::absolute(setup.path), missing);
+  const std::chrono::nanoseconds saved_at(static_cast<std::int64_t>(saved.number(0)));
   LoadedFiles loaded;
+  bool has_samples = false;  // of the current file
   for (std::size_t left = saved.count(0); left > 0; --left) {
     SavedFile one;
     one.saves(saved);
-    OpenFile found{find_again(log, one.file)};
-    if (!found.file && left == 1 && !one.file.first_bytes.empty()) refuse_lost_file(setup, one.file);
-    if (!found.file) continue;
-    found.content = std::make_shared<FileContent>(setup);
-    found.content->resume(*found.file, one.bookmark);
-    (left == 1 ? loaded.current : loaded.rotated.emplace_back()) = std::move(found);
+    has_samples = !one.file.first_bytes.empty();
+    auto file = find_again(log, one.file);
+    if (!file && left == 1 && has_samples) refuse_lost_file(setup, one.file);
+    if (file)
+      (left == 1 ? loaded.current : loaded.rotated.emplace_back()) = resumed(setup, std::move(file), one.bookmark);
   }
-  const auto now = FileStatus::of(log);
-  if (!loaded.current.file || (now && now->id == loaded.current.file->status().id)) return loaded;
-  auto later = rotated_after(log, *loaded.current.file).value_or(std::vector<std::filesystem::path>());
-  if (now) later.push_back(log);
+  std::vector<std::filesystem::path> later;
+  if (loaded.current.file && !is_at(loaded.current, log)) {
+    later = rotated_after(log, *loaded.current.file).value_or(later);
+  } else if (!has_samples && !(later = unread_rotations(setup, log, loaded, saved_at)).empty()) {
+    loaded.current = resumed(setup, FollowedFile::open(later.front(), false), {});
+    later.erase(later.begin());
+  }
+  if (loaded.current.file && !is_at(loaded.current, log) && FileStatus::of(log)) later.push_back(log);
   for (const auto& path : later) loaded.later.push_back(FollowedFile::open(path, false));
+  // An old file with little or no content may have been mistaken for a newer one.
+  std::erase_if(loaded.rotated, [&](const OpenFile& old) {
+    const auto is_same = [&](const auto& file) { return file && file->status().id == old.file->status().id; };
+    return is_at(old, log) || is_same(loaded.current.file) || std::ranges::any_of(loaded.later, is_same);
+  });
   return loaded;
 }
 

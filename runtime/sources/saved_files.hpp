@@ -17,7 +17,7 @@ struct OpenFile {
 };
 
 // The last file is the current one. The others were rotated, and may still get lines.
-void save_files(SavedState& saved, const std::vector<OpenFile>& files);
+void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files);
 
 struct LoadedFiles {
   std::vector<OpenFile> rotated;

@@ -1,4 +1,4 @@
-// What one node contributes to a snapshot.
+// The part of one node in a snapshot.
 #pragma once
 
 #include <cstddef>

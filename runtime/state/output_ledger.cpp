@@ -135,8 +135,15 @@ std::string OutputLedger::bytes_before(std::uint64_t length) const {
   return got == static_cast<ssize_t>(bytes.size()) ? bytes : "";
 }
 
+// Linux reports a failed write only once, although the bytes stay lost.
 void OutputLedger::sync() {
-  sync_file(file_, path_);
+  try {
+    if (sync_problem_.empty()) sync_file(file_, path_);
+  } catch (const Unavailable& error) {
+    sync_problem_ = error.what();
+  }
+  if (!sync_problem_.empty())
+    throw Unavailable(sync_problem_ + ". Restart the program to continue from the last snapshot");
   if (!std::exchange(is_folder_synced_, true)) sync_folder_of(path_);
 }
 

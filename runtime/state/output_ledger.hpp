@@ -53,7 +53,9 @@ class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
   std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::map<std::int64_t, AtCut> cuts_ PENSTOCK_GUARDED_BY(mutex_);
   AtCut loaded_ PENSTOCK_GUARDED_BY(mutex_);
-  bool is_folder_synced_ = false;  // for the writer's thread
+  // For the writer's thread.
+  bool is_folder_synced_ = false;
+  std::string sync_problem_;
 };
 
 // Both throw Unavailable.

@@ -1,4 +1,4 @@
-// One call of a node's saves(): what it is for, and where its bytes come from or go to.
+// One call of a node's saves(): its purpose, and the bytes that it reads or writes.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +27,7 @@ struct StateSlot {
   bool is_setting = false;
 };
 
-// What a node's saves() has declared.
+// The declarations of a node's saves().
 struct NodeForm {
   bool is_declared = true;
   bool has_state = false;

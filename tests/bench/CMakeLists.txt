@@ -17,6 +17,11 @@ if(TARGET penstock_formats)
   target_link_libraries(event_time_bench PRIVATE penstock::formats simdjson::simdjson)
 endif()
 
+if(TARGET penstock::persist)
+  penstock_program(persist_bench persist_bench.cpp)
+  target_link_libraries(persist_bench PRIVATE penstock::persist)
+endif()
+
 penstock_program(idle_bench idle_bench.cpp)
 target_link_libraries(idle_bench PRIVATE penstock_runtime)
 

@@ -8,6 +8,14 @@ penstock_test(client_test LABEL integration BUSY COST 100
     distributed_time_test.cpp
   LIBRARIES penstock::penstock penstock_scheduler penstock_worker)
 
+# A separate program, because persist() changes when file sinks truncate.
+if(TARGET penstock::persist)
+  penstock_test(distributed_persist_test LABEL integration BUSY SOURCES distributed_persist_test.cpp ../support/cluster_main.cpp
+                LIBRARIES penstock::penstock penstock::persist)
+  target_compile_definitions(distributed_persist_test PRIVATE
+                             PERSIST_SAMPLES="${PROJECT_SOURCE_DIR}/tests/runtime/persist/samples")
+endif()
+
 if(TARGET penstock_image_libraries)
   penstock_test(foreign_codecs_test LABEL unit SOURCES foreign_codecs_test.cpp
                 LIBRARIES penstock_runtime penstock_transport penstock_image_libraries)

@@ -188,7 +188,7 @@ def check_examples_in_headers_are_compiled():
     listed = (ROOT / "tests/docs/CMakeLists.txt").read_text()
     compiled = [squeeze(path.read_text()) for path in (ROOT / "tests/docs").glob("*_examples.cpp")
                 if path.name in listed]
-    for room in ("runtime", "client", "runtime/connectors", "runtime/formats", "worker"):
+    for room in ("runtime", "client", "runtime/connectors", "runtime/formats", "runtime/persist", "worker"):
         for header in sorted((ROOT / room / "include").rglob("*.hpp")):
             if "detail" in header.parts:
                 continue

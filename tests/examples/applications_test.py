@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the three applications: applications_test.py trips|images|embed PROGRAM [MODEL_FOLDER]"""
+"""Runs the applications: applications_test.py trips|web_log|images|embed PROGRAM [MODEL_FOLDER]"""
 
 import collections
 import csv
@@ -9,6 +9,7 @@ import os
 import pathlib
 import random
 import signal
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -39,6 +40,36 @@ def trips(program, folder):
     assert letters == {"trips": rows[500],
                        "gather": {"pickup": "2019-03-23T20:08:17Z", "fare": 5, "tip": 0, "pickup_borough": ""},
                        "event_time": {"pickup": "2219-03-23T19:00:00Z", "fare": 5, "tip": 0, "pickup_borough": "Bronx"}}, letters
+
+
+def web_log(program, folder):
+    """Kills or stops the program after each part of the log, which is rotated in between."""
+    rng = random.Random(1)
+    start, log, rows = 1_767_225_600, folder / "access.log", folder / "minutes.csv"
+    expected = collections.defaultdict(list)
+    for part, ending in enumerate([signal.SIGKILL, signal.SIGINT, signal.SIGKILL, signal.SIGTERM]):
+        lines = []
+        for second in range(150 * part, 150 * (part + 1)):
+            url, seconds = rng.choice(["/home", "/cart"]), rng.randrange(1000) / 8
+            lines.append(f"{start + second} {url} {seconds}")
+            expected[second // 60, url].append(seconds)
+        lines[100:100] = [f"garbage {part}", f"{start - 1} /late {part}"]
+        if part == 2:
+            log.rename(folder / "access.log.1")
+        with log.open("a") as file:
+            file.write("".join(line + "\n" for line in lines))
+        closed = (150 * (part + 1) - 11) // 60
+        with subprocess.Popen([program], cwd=folder) as process:
+            wait_until(lambda count=closed: rows.exists() and rows.read_text().count("\n") == 1 + 2 * count, "the rows")
+            process.send_signal(ending)
+            assert process.wait(timeout=60) == (-9 if ending == signal.SIGKILL else 0)
+    written = [(row["minute"], row["url"], int(row["count"]), round(float(row["p95"]), 6))
+               for row in csv.DictReader(rows.read_text().splitlines())]
+    assert written == [(f"2026-01-01T00:{minute:02}:00Z", url, len(times),
+                        round(statistics.quantiles(times, n=20, method="inclusive")[-1], 6))
+                       for (minute, url), times in sorted(expected.items()) if minute < closed], written
+    assert [letter["element"] for letter in lines_of(folder / "bad.jsonl")] == [f"garbage {part}" for part in range(4)]
+    assert [hit["seconds"] for hit in lines_of(folder / "late.jsonl")] == [0, 1, 2, 3]
 
 
 def images(program, folder):
@@ -86,4 +117,5 @@ def embed(program, folder, model):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
-        {"trips": trips, "images": images, "embed": embed}[sys.argv[1]](sys.argv[2], pathlib.Path(scratch), *sys.argv[3:])
+        examples = {"trips": trips, "images": images, "web_log": web_log, "embed": embed}
+        examples[sys.argv[1]](sys.argv[2], pathlib.Path(scratch), *sys.argv[3:])

@@ -182,11 +182,11 @@ if(NOT PENSTOCK_SANITIZE)
   add_test(NAME parent_project
            COMMAND ${PROJECT_SOURCE_DIR}/tests/install/parent_test.sh ${PROJECT_SOURCE_DIR}
                    ${PROJECT_BINARY_DIR}/parent_test ${CMAKE_CXX_COMPILER})
-  set_tests_properties(parent_project PROPERTIES LABELS integration TIMEOUT 600 PROCESSORS 2)
+  set_tests_properties(parent_project PROPERTIES LABELS deploy TIMEOUT 600 PROCESSORS 2)
   add_test(NAME builds
            COMMAND ${PROJECT_SOURCE_DIR}/tests/builds/builds_test.sh
                    ${PROJECT_BINARY_DIR}/install_test/prefix ${PROJECT_SOURCE_DIR}
                    ${PROJECT_BINARY_DIR}/builds_test)
-  set_tests_properties(builds PROPERTIES LABELS integration TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED installed)
+  set_tests_properties(builds PROPERTIES LABELS deploy TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED installed)
   set_tests_properties(install parent_project builds PROPERTIES COST 50)  # long tests start first
 endif()

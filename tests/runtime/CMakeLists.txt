@@ -44,6 +44,15 @@ if(TARGET penstock::formats)
     LIBRARIES penstock::formats)
 endif()
 
+if(TARGET penstock::formats AND TARGET penstock::persist)
+  find_package(SQLite3 REQUIRED)
+  penstock_test(persist_test LABEL unit COST 20
+    SOURCES persist/any_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/format_test.cpp
+            persist/persist_test.cpp persist/positions_test.cpp
+    LIBRARIES penstock::persist penstock::formats SQLite::SQLite3)
+  target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
+endif()
+
 # Separate programs, because they replace operator new.
 penstock_test(allocation_test LABEL unit SOURCES allocation_test.cpp LIBRARIES penstock_runtime)
 penstock_test(reclaim_test LABEL unit SOURCES reclaim_test.cpp LIBRARIES penstock_runtime)

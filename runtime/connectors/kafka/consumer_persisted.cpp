@@ -15,6 +15,7 @@ void Consumer::assign_found() {
     context_.positions->start_at(start);
     prepare_to_read(start.topic.c_str(), start.partition);
   }
+  context_.positions->save_new_starts();
   if (found.is_complete) assigned_.assignment_done();
   if (!found.starts.empty()) {
     const std::unique_ptr<rd_kafka_error_t, Destroy<rd_kafka_error_destroy>> refused(

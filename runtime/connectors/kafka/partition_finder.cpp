@@ -15,12 +15,6 @@ namespace {
 constexpr int kLookupTimeoutMs = 10'000;
 
 // librdkafka has checked the word, and knows several for each meaning.
-std::int64_t logical_offset_of(const std::string& auto_offset_reset) {
-  const auto is = [&](const char* word) { return ::strcasecmp(auto_offset_reset.c_str(), word) == 0; };
-  if (is("error")) return RD_KAFKA_OFFSET_INVALID;
-  return is("latest") || is("largest") || is("end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
-}
-
 Duration refresh_interval_of(const ConsumerSetup& setup) {
   const long milliseconds = number_of(setup.configure(), "topic.metadata.refresh.interval.ms");
   return milliseconds > 0 ? Duration(std::chrono::milliseconds(milliseconds)) : Duration(std::chrono::hours{1});
@@ -71,6 +65,12 @@ std::string problem_text(const std::string& topic, rd_kafka_resp_err_t error) {
 }
 
 }  // namespace
+
+std::int64_t logical_offset_of(const std::string& auto_offset_reset) {
+  const auto is = [&](const char* word) { return ::strcasecmp(auto_offset_reset.c_str(), word) == 0; };
+  if (is("error")) return RD_KAFKA_OFFSET_INVALID;
+  return is("latest") || is("largest") || is("end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
+}
 
 PartitionFinder::PartitionFinder(rd_kafka_t* client, const ConsumerSetup& setup, const std::vector<Commit>& saved,
                                  std::shared_ptr<EventFd> wake)

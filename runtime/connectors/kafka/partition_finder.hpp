@@ -19,6 +19,9 @@
 
 namespace penstock::kafka {
 
+// Where a partition without a committed offset starts, as one of RD_KAFKA_OFFSET_*.
+std::int64_t logical_offset_of(const std::string& auto_offset_reset);
+
 // It has a thread, because these requests of librdkafka block. It repeats failed ones, and looks for new partitions
 // every topic.metadata.refresh.interval.ms. Destroy it before the client.
 class PartitionFinder {

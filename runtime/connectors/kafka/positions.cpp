@@ -1,8 +1,11 @@
 #include "runtime/connectors/kafka/positions.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "runtime/connectors/kafka/partition_finder.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::kafka {
@@ -29,6 +32,7 @@ std::string summary_of(const std::vector<Commit>& offsets) {
 }  // namespace
 
 void Positions::saves(SavedState& saved) {
+  node_ = &saved.work().node;
   if (saved.is_loading()) return load(saved);
   std::vector<Commit> offsets = all();
   saved.count(offsets.size());
@@ -75,7 +79,15 @@ std::vector<Commit> Positions::all() const {
 
 void Positions::start_at(const Commit& start) {
   if (!commits_) commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure());
-  partitions_.insert_or_assign({start.topic, start.partition}, PartitionPosition(start.offset));
+  if (partitions_.insert_or_assign({start.topic, start.partition}, PartitionPosition(start.offset)).second)
+    has_new_starts_ = true;
+}
+
+void Positions::save_new_starts() {
+  if (!std::exchange(has_new_starts_, false) ||
+      logical_offset_of(setup_->options.auto_offset_reset) != RD_KAFKA_OFFSET_END)
+    return;
+  node_->loop()->post(node_->while_alive([node = node_] { node->saving()->graph().begin_snapshot(); }));
 }
 
 PartitionPosition* Positions::find(const std::string& topic, std::int32_t partition) {

@@ -50,6 +50,8 @@ class Positions {
   std::vector<Commit> all() const;
   // The source begins to read a partition at this offset.
   void start_at(const Commit& start);
+  // Begins a snapshot if start_at() has got a new offset that another run would not find again.
+  void save_new_starts();
   // Returns null for an unknown partition. The object lives as long as this one.
   PartitionPosition* find(const std::string& topic, std::int32_t partition);
 
@@ -65,6 +67,8 @@ class Positions {
   const std::shared_ptr<const ConsumerSetup> setup_;
   std::map<std::pair<std::string, std::int32_t>, PartitionPosition> partitions_;
   std::shared_ptr<GroupCommits> commits_;  // null until the source has read a partition
+  detail::NodeBase* node_ = nullptr;
+  bool has_new_starts_ = false;
   bool brokers_are_away_ = false;
 };
 

@@ -54,7 +54,7 @@ class CsvColumns {
   // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
   bool expect_points();
 
-  // What the file has shown about its spelling, for another run.
+  // The spelling that the file has shown, for another run.
   struct Learned {
     std::map<std::uint32_t, std::uint32_t> shown;  // by column
     bool expects_points = false;

@@ -30,7 +30,7 @@ struct CsvSettings {
   FromCsvOptions options;
 };
 
-// What a parser needs to continue in the middle of a file. State files contain it, so it must not change.
+// Lets a parser continue in the middle of a file. State files contain it, so it must not change.
 struct CsvNotes {
   std::string header;  // empty without one
   std::int32_t separator;

@@ -52,8 +52,8 @@ class Emitter {
       throw Error("the saved position cannot be decoded");
     return first;
   }
-  // Says where to continue after the elements that have been emitted. Call it after emit(), or after several of them.
-  // Snapshots and stop() wait for this call. The position can have any type of codec.hpp.
+  // Says where to continue after the elements that have been emitted. Call it after emit(), or after several of them,
+  // and always after the last one. Snapshots and stop() wait for this call. The position can have any type of codec.hpp.
   template <class Position>
   void position(const Position& next) const {
     std::string bytes;

@@ -5,7 +5,8 @@
 // without this function.
 //
 // A node that stores elements for a timer must keep them too. It can start its timer again in on_restored(Delivery&),
-// which runs after all nodes were loaded and before the first element.
+// which runs after all nodes were loaded and before the first element. flush() may run again after a restart, so it must
+// clear what it emits.
 //
 // Errors: persist() throws Error if a member has no encoding (codec.hpp), or if its type has changed. If saves() throws,
 // that snapshot is dropped and the graph's error handler gets the exception.

@@ -182,10 +182,8 @@ TEST_F(KafkaPersist, LatestDoesNotSkipMessagesThatCameWhileTheProgramWasDown) {
   kafka.fill("t", 0, 5);
   given.auto_offset_reset = "latest";
   start_reading();
-  ASSERT_TRUE(eventually([&] {
-    save();
-    return committed() == 5;
-  }));
+  ASSERT_TRUE(eventually([&] { return committed() == 5; }));  // so there is a snapshot, which nobody has asked for
+  save();
   stop();
   kafka.fill("t", 0, 3, 5);
   start_reading();

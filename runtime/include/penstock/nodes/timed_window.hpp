@@ -43,6 +43,7 @@
 #include "penstock/nodes/options.hpp"
 
 #include <algorithm>
+#include <optional>
 
 namespace penstock {
 namespace detail {
@@ -88,13 +89,14 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
 
   void saves(SavedState& saved) override {
     window_.saves(saved, *this);
-    saved.time(saved.is_loading() ? restored_end_ : next_);
+    if (saved.is_loading()) restored_end_.emplace();
+    saved.time(restored_end_ ? *restored_end_ : next_);
     backlog_.saves(saved, window_.size() > 0 ? 1 : 0);
   }
   // A window that has ended in the meantime is emitted at once.
   void on_restored(Delivery&) override {
     if (std::exchange(armed_, false)) this->loop()->cancel(timer_);
-    next_ = std::min(restored_end_, this->loop()->now() + interval_);
+    next_ = std::min(*std::exchange(restored_end_, std::nullopt), this->loop()->now() + interval_);
     backlog_.left(*this);
     if (window_.size() > 0 && next_ <= this->loop()->now()) emit_window();
     arm_if_needed();
@@ -177,9 +179,9 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   const Duration interval_;
-  const std::size_t limit_;  // 0: unlimited
-  TimePoint next_{};         // the end of the current window or, between windows, of the last one
-  TimePoint restored_end_{};
+  const std::size_t limit_;                // 0: unlimited
+  TimePoint next_{};                       // the end of the current window or, between windows, of the last one
+  std::optional<TimePoint> restored_end_;  // until on_restored()
   Loop::Timer timer_;
   Elements window_;
   Backlog backlog_{Backlog::End::kInTurn};  // counts windows

@@ -66,6 +66,7 @@ class TextFile {
   std::shared_ptr<OutputLedger> ledger_;  // null unless it is persisted
   std::int64_t last_cut_ = 0;
   bool has_warned_ = false;
+  bool awaits_snapshot_ = false;  // persist() has begun, and has not accepted the file
 };
 
 }  // namespace penstock::detail

@@ -1,4 +1,4 @@
-// What a node of a persisted graph tells the snapshots. The component `persist` implements it.
+// The interface between the nodes of a persisted graph and its snapshots. The component `persist` implements it.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,10 @@ struct SnapshotReport;
 // The snapshots of one graph. Thread-safe.
 class GraphSaving {
  public:
-  // Takes a snapshot, and blocks until it is in the file. Throws Error.
-  virtual void save() = 0;
+  // Begins a snapshot. Call it between two elements.
+  virtual void begin_snapshot() = 0;
+  // Takes a snapshot after the sources have stopped, and blocks until it is in the file. Throws Error.
+  virtual void save_before_exit() = 0;
   virtual SnapshotReport report() const = 0;
 
  protected:

@@ -1,0 +1,125 @@
+// A node compiles with any type. If a snapshot cannot contain it, persist() says so.
+#include <atomic>
+#include <mutex>
+#include <queue>
+
+#include "tests/runtime/persist/support.hpp"
+
+namespace penstock::persist_tests {
+namespace odd {
+
+inline int anchor = 0;
+struct NoDefault {
+  explicit NoDefault(int /*unused*/) {}
+};
+struct Base {
+  virtual ~Base() = default;
+};
+struct Hidden;
+
+struct Bits {
+  unsigned a : 3;
+  unsigned b : 5;
+};
+struct Tagged {
+  char name[4];
+  union {
+    int whole;
+    float real;
+  };
+};
+struct Uncounted {
+  int a = 0;
+  NoDefault b{1};
+};
+struct UncountedFirst {
+  NoDefault b{1};
+  int a = 0;
+};
+struct Refers {
+  int a = 0;
+  int& b = anchor;
+};
+struct Derived : Bits {
+  int c;
+};
+struct Nested {
+  std::vector<std::optional<Bits>> all;
+};
+struct Polymorphic {
+  std::unique_ptr<Base> base;
+};
+struct Pimpl {
+  std::unique_ptr<Hidden> hidden;
+};
+struct Constant {
+  const int a = 0;
+};
+
+struct Plain {
+  char symbol[8];
+  std::array<Constant*, 0>* unused() { return nullptr; }
+  std::map<std::string, std::vector<Plain>> children;
+  std::optional<std::variant<int, std::string>> either;
+};
+class Late {
+ public:
+  int value = 0;
+
+ private:
+  [[maybe_unused]] int private_ = 0;
+};
+
+}  // namespace odd
+
+namespace {
+
+template <class... T>
+int count_storable() {
+  return (0 + ... + (detail::stored_type<T>().signature != nullptr ? 1 : 0));
+}
+
+TEST(AnyState, TypesWithoutAnEncodingAreRecognisedWithoutACompilerError) {
+  using namespace odd;
+  EXPECT_EQ((count_storable<Bits, Tagged, Uncounted, UncountedFirst, Refers, Derived, Nested, Polymorphic, Pimpl,
+                            Constant, NoDefault, int*, std::shared_ptr<int>, std::string_view, std::any, std::mutex,
+                            std::atomic<int>, std::queue<int>, std::function<void()>, std::vector<NoDefault>,
+                            std::variant<int, NoDefault>, std::tuple<int&>, Failure>()),
+            0);
+  EXPECT_EQ((count_storable<Plain, std::vector<bool>, std::monostate, std::set<std::pair<int, char>>>()), 4);
+}
+
+struct AnyStateFile : PersistCase {};
+
+TEST_F(AnyStateFile, PersistNamesTheNodeAndTheType) {
+  const Stream<int> numbers;
+  numbers.accumulate([](odd::Bits& bits, int x) { bits.a = static_cast<unsigned>(x) & 7U; }, odd::Bits{})
+      .named("flags");
+  EXPECT_THAT(refusal_of([&] { numbers.persist("state.db"); }),
+              ::testing::ContainsRegex("'flags' stores values of type .*Bits, which cannot be encoded"));
+  EXPECT_FALSE(std::filesystem::exists("state.db"));
+}
+
+TEST_F(AnyStateFile, ACodecMayBeDeclaredAfterTheNode) {
+  int last = 0;
+  for (int run = 0; run < 2; ++run) {
+    const Stream<int> numbers;
+    numbers.accumulate([](odd::Late& sum, int x) { sum.value += x; }, odd::Late())
+        .named("sum")
+        .sink([&](const odd::Late& sum) { last = sum.value; });
+    numbers.persist("state.db");
+    numbers.emit(2);
+    numbers.close();
+  }
+  EXPECT_EQ(last, 4);
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests
+
+template <>
+struct penstock::Codec<penstock::persist_tests::odd::Late> {
+  static void encode(const persist_tests::odd::Late& late, std::string& out) { penstock::encode(late.value, out); }
+  static bool decode(Decoder& in, persist_tests::odd::Late& late) { return in.read(late.value); }
+  static std::string signature() { return "late"; }
+};

@@ -1,0 +1,183 @@
+// Runs graphs in virtual time, destroys them at random moments, and compares their output files with those of an
+// undisturbed run. PENSTOCK_CRASH_SEEDS sets the number of seeds, and PENSTOCK_CRASH_FIRST the first one.
+#include <cstdlib>
+#include <optional>
+#include <random>
+#include <sstream>
+
+#include "tests/runtime/persist/steps.hpp"
+
+namespace penstock::persist_tests {
+namespace {
+
+// Notes when a cut passes.
+class Stopwatch : public Operator<Stopwatch, Event, Nothing> {
+ public:
+  Stopwatch(const NodeContext& context, Duration* last_cut) : Operator(context, "stopwatch"), last_cut_(last_cut) {}
+  void receive(const Event& /*event*/, Delivery& /*delivery*/) {}
+  void saves(SavedState& /*saved*/) override {}
+  void mark_now(detail::Mark mark, Delivery& delivery) override {
+    if (mark.is_cut()) *last_cut_ = loop()->wall_time().time_since_epoch();
+    Operator::mark_now(mark, delivery);
+  }
+
+ private:
+  Duration* last_cut_;
+};
+
+// The first seeds have one step each. The others have random graphs.
+//
+// A graph has either queues or nodes that depend on the clock. Without queues a cut takes no time, so the next run can
+// start at the wall time of the last one, and even a debounce() must give the same results.
+class RandomGraph {
+ public:
+  RandomGraph(std::uint64_t seed, Workbench& bench, Duration* last_cut) : seed_(seed), random_(seed), bench_(bench) {
+    const bool is_alone = seed < 3 * kSteps.size();
+    const Step& alone = kSteps[seed % kSteps.size()];
+    follows_clock = is_alone ? (alone.traits & Step::kClock) != 0 : seed % 3 == 0;
+    add_source();
+    if (follows_clock) sources.front().attach_sink<Stopwatch>(last_cut);
+    if (is_alone) add(alone);
+    for (std::size_t steps = is_alone ? 0 : 2 + pick(6); steps > 0;) steps -= add(kSteps[pick(kSteps.size())]) ? 1 : 0;
+    for (const Branch& branch : branches_) {
+      if (!branch.is_used) bench.write(branch.events, branch.is_ordered ? Agreement::kExact : Agreement::kAnyOrder);
+    }
+  }
+
+  std::vector<NodeHandle> handles() const { return {sources.begin(), sources.end()}; }
+
+  std::vector<Events> sources;
+  bool follows_clock;
+  std::string steps_text;
+
+ private:
+  struct Branch {
+    Events events;
+    bool is_ordered = true;
+    bool is_used = false;
+  };
+
+  std::size_t pick(std::size_t count) { return random_() % count; }
+
+  std::size_t add_source() {
+    const std::uint64_t seed = 2 * seed_ + sources.size();
+    const std::size_t kind = follows_clock ? 0 : pick(3);
+    std::vector<Event> all;
+    for (std::int64_t i = 0; i < kEvents; ++i) all.push_back(event_at(seed, i));
+    if (kind == 2) {
+      const std::string path = "input" + std::to_string(seed);
+      if (std::ofstream file; !std::filesystem::exists(path)) {
+        file.open(path);
+        for (const Event& event : all) file << line_of(event) << "\n";
+      }
+      sources.push_back(
+          from_textfile(path, {.loop = bench_.loop}).named(bench_.name()).map([](const std::string& line) {
+            return Event{std::stol(line), std::stol(line.substr(line.find(' ')))};
+          }));
+    } else {
+      sources.push_back((kind == 0 ? paced_source(bench_.loop, seed) : from_iterable(all, {.loop = bench_.loop}))
+                            .named(bench_.name()));
+    }
+    branches_.push_back({kind == 0 ? sources.back() : sources.back().rate_limit(bench_.pause(10))});
+    return branches_.size() - 1;
+  }
+
+  bool add(const Step& step) {
+    if ((step.traits & (follows_clock ? Step::kQueues : Step::kClock)) != 0) return false;
+    const std::size_t first = pick(2) == 0 ? branches_.size() - 1 : pick(branches_.size());
+    std::size_t second = (step.traits & Step::kJoins) != 0 ? pick(branches_.size()) : first;
+    const bool is_ordered = branches_[first].is_ordered && branches_[second].is_ordered;
+    if (!is_ordered && (step.traits & Step::kAnyOrder) == 0) return false;
+    if ((step.traits & Step::kJoins) != 0 && sources.size() == 1 && pick(2) == 0) second = add_source();
+    branches_[first].is_used = branches_[second].is_used = true;
+    steps_text += std::string(step.name) + "(" + std::to_string(first) + ", " + std::to_string(second) + ") ";
+    Events added = step.add(branches_[first].events, branches_[second].events, bench_);
+    branches_.push_back({std::move(added), is_ordered && (step.traits & Step::kMixes) == 0});
+    return true;
+  }
+
+  const std::uint64_t seed_;
+  std::mt19937_64 random_;
+  Workbench& bench_;
+  std::vector<Branch> branches_;
+};
+
+std::vector<std::string> comparable(const std::string& path, Agreement agreement) {
+  std::vector<std::string> lines;
+  std::ifstream file(path);
+  for (std::string line; std::getline(file, line);) lines.push_back(line);
+  if (agreement == Agreement::kAnyOrder) std::ranges::sort(lines);
+  if (agreement == Agreement::kLastLine && !lines.empty()) lines.erase(lines.begin(), lines.end() - 1);
+  return lines;
+}
+
+struct Outcome {
+  std::vector<std::vector<std::string>> files;
+  std::set<std::string> sent;
+  std::string steps;
+  int crashes_after_snapshots = 0;
+};
+
+Outcome simulate(std::uint64_t seed, int crashes) {
+  std::mt19937_64 random(~seed);
+  const Duration every = std::chrono::microseconds(7'000 + random() % 60'000) + 499ns;
+  std::multiset<std::string> sent;
+  Duration wall{};
+  Duration last_cut{};
+  Outcome outcome;
+  std::vector<std::pair<std::string, Agreement>> outputs;
+  for (int left = crashes; left >= 0; --left) {
+    VirtualLoop loop;
+    loop.set_wall_time(std::chrono::system_clock::time_point(wall));
+    Workbench bench{loop, crashes > 0 ? "crashed" : "calm", sent};
+    const RandomGraph graph(seed, bench, &last_cut);
+    outputs = bench.outputs;
+    outcome.steps = graph.steps_text;
+    if (crashes > 0) graph.sources.front().persist("state.db", {.every = every});
+    if (left == 0) {
+      EXPECT_EQ(detail::run_sources(graph.handles()), 0);
+      break;
+    }
+    for (const Events& source : graph.sources) source.start();
+    const Duration life = std::chrono::microseconds(random() % 260'000);
+    loop.advance(life);
+    outcome.crashes_after_snapshots += life > every ? 1 : 0;
+    wall = graph.follows_clock ? last_cut : wall + life + std::chrono::milliseconds(random() % 30);
+    for (const auto& [path, agreement] : outputs) std::ofstream(path, std::ios::app) << "half a li";
+  }
+  for (const auto& [path, agreement] : outputs) outcome.files.push_back(comparable(path, agreement));
+  outcome.sent = {sent.begin(), sent.end()};
+  return outcome;
+}
+
+std::uint64_t from_environment(const char* name, std::uint64_t usual) {
+  const char* const text = std::getenv(name);
+  return text != nullptr ? std::stoull(text) : usual;
+}
+
+TEST(CrashSimulation, OutputsAreThoseOfAnUndisturbedRun) {
+  const std::uint64_t first = from_environment("PENSTOCK_CRASH_FIRST", 0);
+  const std::uint64_t seeds = from_environment("PENSTOCK_CRASH_SEEDS", 500);
+  set_log_handler([](LogLevel, std::string_view) {});
+  std::uint64_t lines = 0;
+  std::uint64_t crashes = 0;
+  for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    const InFolder folder;
+    SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed));
+    const Outcome calm = simulate(seed, 0);
+    SCOPED_TRACE(calm.steps);
+    const Outcome crashed = simulate(seed, 6);
+    for (std::size_t i = 0; i < calm.files.size(); ++i) {
+      EXPECT_EQ(crashed.files[i], calm.files[i]) << "output " << i;
+      lines += calm.files[i].size();
+    }
+    EXPECT_EQ(crashed.sent, calm.sent);
+    crashes += static_cast<std::uint64_t>(crashed.crashes_after_snapshots);
+  }
+  set_log_handler(nullptr);
+  std::cout << seeds << " seeds, " << crashes << " crashes after a snapshot was due, " << lines << " lines\n";
+  EXPECT_GT(lines, 10 * seeds);
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests

@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Removes each rule of the snapshots once, to show that the tests notice it: faults.py [BUILD_FOLDER]
+
+Build the preset dev first. The script compiles a changed copy of one source file, and links it before the libraries. So it
+changes no file of the project. It takes five minutes.
+"""
+
+import dataclasses
+import json
+import os
+import pathlib
+import shlex
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+SIMULATION = ("persist_test", "CrashSimulation.*")
+WORKERS = ("distributed_persist_test", "EachNode/*")
+
+
+@dataclasses.dataclass
+class Fault:
+    rule: str
+    file: str
+    old: str
+    new: str
+    test: tuple[str, str] = SIMULATION
+
+
+FAULTS = [
+    Fault("a node saves the keys that have changed", "runtime/persist/participant.cpp",
+          "if (plan_.form.has_state) snapshot->save_node(plan_, index_);",
+          "if (plan_.form.has_state) snapshot->save_node(plan_, index_);\n"
+          "if (plan_.form.has_state && !plan_.inlets.empty()) snapshot->nodes[index_].rows.clear();"),
+    Fault("a queue keeps the cut behind its elements", "runtime/graph/backlog.cpp",
+          "if (empty()) return node.pass_down(mark, delivery);",
+          "if (empty() || mark.is_cut()) return node.pass_down(mark, delivery);"),
+    Fault("a cut waits for retries", "runtime/graph/watermarks.cpp",
+          "if (passage_ && passage_->retries())", "if (!mark.is_cut() && passage_ && passage_->retries())"),
+    Fault("a node that saves its elements also saves their watermarks", "runtime/graph/backlog.cpp",
+          "if (each.mark.is_watermark() && each.mark.time != kEndOfTime)", "if (false)"),
+    Fault("a meeting records the elements of its other edges", "runtime/persist/participant.cpp",
+          "if (plan_.is_meeting() && open_edges_ > 0)\n    record(", "if (false)\n    record("),
+    Fault("a meeting records the watermarks of its other edges", "runtime/persist/participant.cpp",
+          "plan_.is_stored() && watermark != kEndOfTime", "false"),
+    Fault("the watermarks of the inputs are saved", "runtime/persist/participant.cpp",
+          "if (bytes.empty()) return;", "return;"),
+    Fault("a cut does not overtake the elements of a cycle", "runtime/graph/downstreams.cpp",
+          "if (mark.is_end() || !closes_cycle)", "if (!mark.is_watermark() || !closes_cycle)"),
+    Fault("a snapshot is skipped if it cannot record a failure", "runtime/persist/participant.cpp",
+          "} else if (element != nullptr) {", "} else if (false) {"),
+    Fault("the changes of a skipped snapshot join the next one", "runtime/persist/writer.cpp",
+          "if (!uncommitted_.empty())", "if (false)"),
+    Fault("a sink confirms the elements before the cut", "runtime/nodes/cut_confirmations.cpp",
+          "void CutConfirmations::pass(NodeBase& sink, Mark cut) {",
+          "void CutConfirmations::pass(NodeBase& sink, Mark cut) {\n"
+          "return run_on_behalf_of_nobody(sink, [&sink, cut](Delivery& now) { sink.pass_down(cut, now); });"),
+    Fault("a cut waits for the position of a source", "runtime/sources/coroutine_source.cpp",
+          "if (own_position_ && own_position_->is_used)", "if (false)"),
+    Fault("the last snapshot comes before the flush", "runtime/graph/downstreams.cpp",
+          "node.saving()->input_ends(&delivery);", "return node.saving()->input_ends(&delivery);"),
+    Fault("output files are cut back", "runtime/state/output_ledger.cpp", "if (size() > loaded.length &&", "if (false &&"),
+    Fault("lines of other sinks of one file are recorded", "runtime/state/output_ledger.cpp",
+          "cut->second.rest += bytes;", "continue;"),
+    Fault("a file sink writes its buffer at the cut", "runtime/nodes/text_file.cpp",
+          "  try {\n    flush();", "  try {\n    if (work.cut == 0) flush();"),
+    Fault("persist() takes a snapshot before the first element", "runtime/persist/state_file.cpp",
+          "  for (const NodeChanges& node : snapshot.nodes) {", "if (snapshot.cut == 0 && is_new_) return;\n"
+          "  for (const NodeChanges& node : snapshot.nodes) {"),
+    Fault("recorded elements are replayed from the last node to the first", "runtime/persist/snapshots.cpp",
+          "auto node = replay.rbegin(); node != replay.rend();", "auto node = replay.begin(); node != replay.end();"),
+    Fault("keys are loaded in the order of their use", "runtime/state/saved_rows.cpp", "std::ranges::sort(in_turn);", ""),
+    Fault("nothing overtakes a cut in gather()", "client/streams/ordered_queue.cpp",
+          "if (item.mark.is_cut() && order_ != Order::kArrival)", "if (false)", WORKERS),
+    Fault("a cut ends the batch of a distributed accumulate", "client/streams/remote_accumulate.cpp",
+          "if (batch_.back().mark.is_cut()) break;", "", WORKERS),
+    Fault("a snapshot waits for the state of a busy key", "client/streams/remote_accumulate.cpp",
+          "if (!chain.busy) return saved.text(chain.state);", "return saved.text(chain.state);", WORKERS),
+]
+
+
+def compile_command(build, source):
+    """The command for the unit that has this source, without its files."""
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        if entry["file"] == str(source) or f'"{source}"' in pathlib.Path(entry["file"]).read_text():
+            words = shlex.split(entry["command"])
+            return [*words[:words.index("-o")], "-O0", "-w"]
+    sys.exit(f"{build} does not compile {source}")
+
+
+def link_command(build, program, patched, output):
+    line = subprocess.check_output(["ninja", "-t", "commands", "-s", program], cwd=build, text=True)
+    words = shlex.split(line.split("&&")[1])
+    words[words.index("-o") + 1] = str(output)
+    return [words[0], str(patched), "-Wl,--allow-multiple-definition", *words[1:]]
+
+
+def is_noticed(build, fault, work):
+    source = ROOT / fault.file
+    text = source.read_text()
+    if text.count(fault.old) != 1:
+        sys.exit(f"{fault.file} has changed: update the fault '{fault.rule}'")
+    (work / "patched.cpp").write_text(text.replace(fault.old, fault.new))
+    subprocess.run([*compile_command(build, source), "-c", "patched.cpp"], cwd=work, check=True)
+    subprocess.run(link_command(build, fault.test[0], work / "patched.o", work / "test"), cwd=build, check=True)
+    try:
+        return subprocess.run([work / "test", f"--gtest_filter={fault.test[1]}", "--gtest_fail_fast"], timeout=120,
+                              env={**os.environ, "TMPDIR": str(work)}, capture_output=True, check=False).returncode != 0
+    except subprocess.TimeoutExpired:
+        return True
+
+
+def main():
+    build = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else ROOT / "build/dev").resolve()
+    only = os.environ.get("PENSTOCK_FAULT", "")
+    controls = [Fault("no fault", FAULTS[0].file, FAULTS[0].old, FAULTS[0].old, test) for test in (SIMULATION, WORKERS)]
+    wrong = 0
+    with tempfile.TemporaryDirectory(dir="/dev/shm" if os.access("/dev/shm", os.W_OK) and not os.statvfs(
+            "/dev/shm").f_flag & os.ST_NOEXEC else None) as work:
+        for fault in controls + FAULTS:
+            if only not in fault.rule:
+                continue
+            noticed = is_noticed(build, fault, pathlib.Path(work))
+            wrong += noticed == (fault in controls)
+            print(f"{'fails ' if noticed else 'passes'}  {fault.rule}", flush=True)
+    return 1 if wrong else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,121 @@
+// Opens the state files of all formats. They are never written again: PENSTOCK_WRITE_SAMPLE=PATH is for the next format.
+#include <cstdlib>
+
+#include "penstock/formats.hpp"
+#include "tests/runtime/persist/steps.hpp"
+
+namespace penstock::persist_tests {
+
+struct SampleRow {
+  std::chrono::year_month_day day;
+  std::string text;
+  double amount = 0;
+};
+
+namespace {
+
+constexpr std::size_t kStepsOfFormat1 = 47;
+// The sample has the snapshot of this time.
+constexpr Duration kSampleTime = 333ms;
+
+void write_sample_inputs(const TempFolder& folder) {
+  std::string csv = "Export\nday;text;amount\n30.01.2026;first;1,5\n";
+  std::string jsonl;
+  std::string lines;
+  for (int i = 0; i < kEvents; ++i) {
+    csv += "03.04.2026;\"row\n" + std::to_string(i) + "\";1.250\n";
+    jsonl += R"({"day":"2026-01-02","text":"line )" + std::to_string(i) + R"(","amount":)" + std::to_string(i) + "}\n";
+    lines += std::to_string(i) + "\n";
+  }
+  folder.write("in.csv", csv);
+  folder.write("in.jsonl", jsonl);
+  folder.write("in.txt", lines);
+}
+
+// Each step has its own branch. Cuts pass the first half at once, and all sources.
+struct SampleGraph {
+  SampleGraph(Duration wall, bool has_queues) {
+    loop.set_wall_time(std::chrono::system_clock::time_point(wall));
+    const Events a = paced_source(loop, 0).named("a");
+    const Events b = paced_source(loop, 1).named("b");
+    sources = {a, b};
+    for (std::size_t i = 0; i < kStepsOfFormat1; ++i) {
+      const unsigned traits = kSteps[i].traits;
+      if (((traits & Step::kQueues) != 0) != has_queues || kSteps[i].name == std::string("shared dead letters"))
+        continue;
+      bench.write(kSteps[i].add(a, b, bench), (traits & Step::kMixes) != 0 ? Agreement::kAnyOrder : Agreement::kExact);
+    }
+    if (has_queues) add_files(a);
+  }
+
+  void add_files(const Events& joined) {
+    const auto csv = from_csv<SampleRow>("in.csv", {.loop = loop}).named("csv");
+    const auto jsonl = from_jsonl<SampleRow>("in.jsonl", {.loop = loop}).named("jsonl");
+    const auto text = from_textfile("in.txt", {.loop = loop}).named("text");
+    const auto numbers = from_iterable(std::vector<int>(kEvents, 7), {.loop = loop}).named("numbers");
+    const auto rows = joined.zip(csv, jsonl, text, numbers, ZipOptions{.maxsize = 2}).named("rows");
+    rows.pluck<1>().pipe(to_csv("out.csv")).named("out.csv");
+    rows.pluck<2>().pipe(to_jsonl("out.jsonl")).named("out.jsonl");
+    bench.write(rows.pluck<3>(), Agreement::kExact);
+    bench.outputs.insert(bench.outputs.end(), {{"out.csv", Agreement::kExact}, {"out.jsonl", Agreement::kExact}});
+  }
+
+  VirtualLoop loop;
+  std::multiset<std::string> sent;
+  Workbench bench{loop, "out", sent};
+  std::vector<NodeHandle> sources;
+};
+
+// A sink after a cycle writes its buffer only when it is destroyed.
+std::vector<std::string> finish(std::unique_ptr<SampleGraph> graph) {
+  EXPECT_EQ(detail::run_sources(graph->sources), 0);
+  const auto outputs = graph->bench.outputs;
+  graph.reset();
+  std::vector<std::string> all;
+  for (const auto& [path, agreement] : outputs) {
+    std::string text = content_of(path);
+    if (agreement == Agreement::kLastLine) text.erase(0, text.rfind('\n', text.size() - 2));
+    if (agreement == Agreement::kAnyOrder) std::ranges::sort(text);
+    all.push_back(path + ": " + text);
+  }
+  return all;
+}
+
+struct Format : ::testing::TestWithParam<bool> {
+  InFolder folder;
+};
+
+// The undisturbed run also writes the output files that the snapshot expects, and more.
+TEST_P(Format, ContinuesFromTheSampleOfFormat1) {
+  const bool has_queues = GetParam();
+  const std::string name = has_queues ? "format_1_queues.db" : "format_1_states.db";
+  write_sample_inputs(folder);
+  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE")) {
+    SampleGraph graph({}, has_queues);
+    const Persistence state = graph.sources.front().persist("new.db", {.every = 1h});
+    for (const NodeHandle& source : graph.sources) source.start();
+    for (const NodeHandle& sink : graph.sources.front().downstreams()) sink.start();
+    graph.loop.advance(kSampleTime);
+    state.copy_to(std::string(to) + "/" + name);
+    GTEST_SKIP() << "wrote " << name;
+  }
+  const std::vector<std::string> expected = finish(std::make_unique<SampleGraph>(Duration(), has_queues));
+  std::filesystem::copy_file(std::string(PERSIST_SAMPLES "/") + name, "state.db");
+  auto graph = std::make_unique<SampleGraph>(kSampleTime, has_queues);
+  const auto whole = std::filesystem::file_size(graph->bench.outputs.front().first);
+  graph->sources.front().persist("state.db");
+  EXPECT_THAT(std::filesystem::file_size(graph->bench.outputs.front().first),
+              ::testing::AllOf(::testing::Gt(0), ::testing::Lt(whole)));
+  EXPECT_EQ(finish(std::move(graph)), expected);
+}
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutQueues, Format, ::testing::Bool());
+
+TEST(FormatOfSignatures, DoesNotDependOnTheCompilerOrOnNames) {
+  using namespace std::chrono;
+  EXPECT_EQ(signature_of<SampleRow>(), "{NSt6chrono14year_month_dayE;s;f8;}");
+  EXPECT_EQ((signature_of<std::map<std::string, std::vector<std::optional<Event>>>>()), "<s:[?{i8;i8;}]>");
+  EXPECT_EQ((signature_of<std::tuple<EventTime, seconds, bool>>()), "(t(d(i8,1/1000000000)),d(i8,1/1),b,)");
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests

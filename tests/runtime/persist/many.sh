@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Usage: tests/runtime/persist/many.sh [SEEDS [BUILD_FOLDER]]
+#
+# Runs the crash simulation with so many seeds, on all cores. Default: 50,000 seeds, with build/dev.
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+seeds=${1:-50000} build=${2:-build/dev}
+case $seeds in
+  '' | *[!0-9]*) sed -n '2,4s/^# \{0,1\}//p' tests/runtime/persist/many.sh >&2; exit 2 ;;
+esac
+cmake --build "$build" --target persist_test
+[ ! -w /dev/shm ] || export TMPDIR=/dev/shm  # so that no snapshot waits for a disk
+cores=$(nproc)
+each=$(((seeds + cores - 1) / cores))
+seq 0 "$each" "$((seeds - 1))" | xargs -P "$cores" -I {} env PENSTOCK_CRASH_FIRST={} PENSTOCK_CRASH_SEEDS="$each" \
+  "$build/tests/runtime/persist_test" --gtest_filter='CrashSimulation.*' --gtest_brief=1

@@ -1,0 +1,51 @@
+// Shared by the tests of persist().
+#pragma once
+
+#include <gmock/gmock.h>
+
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <iterator>
+#include <string>
+
+#include "penstock/persist.hpp"
+#include "penstock/runtime.hpp"
+#include "tests/runtime/temp_folder.hpp"
+
+namespace penstock::persist_tests {
+
+using namespace std::chrono_literals;
+
+inline std::string content_of(const std::filesystem::path& path) {
+  std::ifstream file(path, std::ios::binary);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+// The message of the Error that `call` throws.
+inline std::string refusal_of(const std::function<void()>& call) {
+  try {
+    call();
+  } catch (const Error& error) {
+    return error.what();
+  }
+  return "nothing was refused";
+}
+
+// The working folder of the process, while it exists.
+class InFolder : public TempFolder {
+ public:
+  InFolder() { std::filesystem::current_path(string()); }
+  ~InFolder() { std::filesystem::current_path(before_); }
+  InFolder(const InFolder&) = delete;
+  InFolder& operator=(const InFolder&) = delete;
+
+ private:
+  const std::filesystem::path before_ = std::filesystem::current_path();
+};
+
+struct PersistCase : ::testing::Test {
+  InFolder folder;
+};
+
+}  // namespace penstock::persist_tests
