@@ -70,7 +70,8 @@ Restoration::Restoration(std::string subject, Survey& survey, const PersistOptio
   check_options();
   for (NodePlan& plan : plans_) {
     const StoredNode* const chosen = chosen_.emplace_back(plan.is_stored() ? choose_stored(plan) : nullptr);
-    const std::string difference = chosen != nullptr ? compare(plan, *chosen) : "";
+    if (chosen == nullptr) continue;
+    const std::string difference = compare(plan, *chosen);
     if (difference.empty()) continue;
     if (!plan.is_named_by_user && plan.form.shared_name.empty()) {
       chosen_.back() = nullptr;
@@ -169,7 +170,8 @@ std::string Restoration::fit_slots(NodeForm& form, const std::string& signature,
     if (slot.is_setting) return "has " + slot.signature + ", but the file has " + old[i] + ". Undo that change";
     return "has changed its type: it saves " + slot.signature + ", but the file has " + old[i] +
            ". Add upgrade<Old>(\"" + plan.name +
-           "\", convert) to .upgrades, where convert returns exactly the new type";
+           "\", convert) to .upgrades. Old is the type in the file (i8 is an integer of 8 bytes), and convert returns "
+           "exactly the new type";
   }
   return "";
 }

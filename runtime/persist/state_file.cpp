@@ -109,7 +109,8 @@ void StateFile::refuse(const DatabaseError& error) const {
                   "' is not a state file of Penstock, or it is damaged. Use another path, or a savepoint");
     case DatabaseError::Kind::kDamaged:
       throw Error("the state file '" + shown_ + "' is damaged: " + error.what() +
-                  ". Use a savepoint, or remove the file to start from the beginning");
+                  ". Use a savepoint. To start from the beginning, remove it, '" + shown_ +
+                  "-wal' and the output files");
     default:
       throw Error("cannot open the state file '" + shown_ + "': " + error.what());
   }
@@ -181,6 +182,7 @@ void StateFile::read_rows(StoredState& state) {
 }
 
 void StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
+  if (is_deleted(claim_.file())) throw Unavailable("the state file '" + shown_ + "' was deleted");
   for (const NodeChanges& node : snapshot.nodes) {
     if (node.before_commit) node.before_commit();
   }

@@ -77,6 +77,7 @@ class StateFile {
 
     // Returns false if somebody else has the lock. It leaves other errors to SQLite.
     bool take(const std::string& path);
+    int file() const { return file_; }
 
    private:
     int file_ = -1;

@@ -119,7 +119,7 @@ std::optional<std::string> users_name_of(NodeBase& node) {
 }
 
 // Numbers the texts that occur again.
-std::string made_unique(std::string text, std::map<std::string, int>& counts) {
+std::string made_unique(const std::string& text, std::map<std::string, int>& counts) {
   const int count = ++counts[text];
   return count == 1 ? text : text + " (" + std::to_string(count) + ")";
 }

@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <utility>
 
-#include "penstock/log.hpp"
 #include "runtime/sources/rotated_files.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -36,17 +35,27 @@ std::shared_ptr<FollowedFile> open_if_readable(const std::filesystem::path& path
   }
 }
 
-// The same inode comes first, because logs may begin alike. Then the content decides: the file may be a copy that a
-// rotation or a backup has made.
-std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const FollowedFile::Samples& saved) {
+bool looks_like_a_backup(const std::filesystem::path& path) {
+  const std::filesystem::path ending = path.extension();
+  return ending == ".bak" || ending == ".orig" || ending == ".backup" || path.native().ends_with('~');
+}
+
+// The same inode comes first, because logs may begin alike. Then the content decides: the file may be the copy that a
+// rotation has made. If the program has another path now, the files of the old one do not count.
+std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const FollowedFile::Samples& saved,
+                                         bool has_same_path) {
   const bool has_samples = !saved.first_bytes.empty();
-  std::vector<std::filesystem::path> candidates = rotated_files_of(log);
-  candidates.insert(candidates.begin(), {log, saved.path});
+  std::vector<std::filesystem::path> candidates = {log};
+  const auto add = [&candidates](const std::filesystem::path& path) {
+    if (!looks_like_a_backup(path)) candidates.push_back(path);
+  };
+  if (has_same_path) add(saved.path);
+  std::ranges::for_each(rotated_files_of(log), add);
   const std::size_t related = candidates.size();
   std::error_code error;
-  for (std::filesystem::directory_iterator it(log.parent_path(), error), end; has_samples && !error && it != end;
-       it.increment(error))
-    candidates.push_back(it->path());
+  for (std::filesystem::directory_iterator it(log.parent_path(), error), end;
+       has_samples && has_same_path && !error && it != end; it.increment(error))
+    add(it->path());
   for (const auto& path : candidates) {
     const auto status = FileStatus::of(path);
     const bool is_same =
@@ -69,7 +78,7 @@ std::shared_ptr<FollowedFile> find_again(const std::filesystem::path& log, const
                                      read + " that the snapshot has recorded"
                                : "is not the one that the snapshot has read to byte " + read;
   throw Error("its file '" + setup.path + "' " + what +
-              ", and the folder has no rotated copy. Put the old file back, uncompressed");
+              ", and the folder has no rotated copy. Put the old file back, with gunzip if it was compressed");
 }
 
 OpenFile resumed(const FileSetup& setup, std::shared_ptr<FollowedFile> file, const FileContent::Bookmark& bookmark) {
@@ -83,21 +92,43 @@ bool is_at(const OpenFile& open, const std::filesystem::path& path) {
   return open.file && status && status->id == open.file->status().id;
 }
 
-// A log that was empty or missing has no content to recognise, so the times of the rotated files decide.
-std::vector<std::filesystem::path> unread_rotations(const FileSetup& setup, const std::filesystem::path& log,
-                                                    const LoadedFiles& loaded, std::chrono::nanoseconds saved_at) {
-  std::vector<std::filesystem::path> paths;
-  for (const auto& path : rotated_since(log, saved_at)) {
-    if (looks_compressed(path)) {
-      detail::log(LogLevel::kWarning, "persist",
-                  std::string(setup.kind) + "(): '" + path.string() +
-                      "' may have lines that were not read, but it is compressed. With logrotate, set delaycompress");
-    } else if (std::ranges::none_of(
-                   loaded.rotated, [&](const OpenFile& old) { return is_at(old, path) && old.file->position() > 0; })) {
-      paths.push_back(path);
-    }
-  }
+// The rotated files that were written after the snapshot, and that `loaded` does not have.
+std::vector<std::filesystem::path> unread_rotations(const std::filesystem::path& log, const LoadedFiles& loaded,
+                                                    std::chrono::nanoseconds saved_at) {
+  std::vector<std::filesystem::path> paths = rotated_since(log, saved_at);
+  std::erase_if(paths, [&](const std::filesystem::path& path) {
+    if (looks_compressed(path)) return FileStatus::of(path.parent_path() / path.stem()).has_value();
+    return is_at(loaded.current, path) ||
+           std::ranges::any_of(loaded.rotated, [&](const OpenFile& old) { return is_at(old, path); }) ||
+           std::ranges::any_of(loaded.later, [&](const auto& file) { return is_at({file}, path); });
+  });
   return paths;
+}
+
+[[noreturn]] void refuse_unread_file(const std::filesystem::path& path) {
+  throw Error("the rotated file '" + path.string() + "' may have new lines, but " +
+              (looks_compressed(path)
+                   ? "it is compressed. Decompress it"
+                   : "it is older than the file that was read last. Give the files their times of change back") +
+              ". If it has no new lines, move it to another folder");
+}
+
+// A log that was empty or missing has no content to recognise, so the times of the rotated files decide.
+void add_later_files(const FileSetup& setup, const std::filesystem::path& log, bool has_samples,
+                     std::chrono::nanoseconds saved_at, LoadedFiles& loaded) {
+  if (has_samples && is_at(loaded.current, log)) return;
+  std::vector<std::filesystem::path> later;
+  if (loaded.current.file && !is_at(loaded.current, log)) {
+    later = rotated_after(log, *loaded.current.file).value_or(later);
+  } else if (later = unread_rotations(log, loaded, saved_at); !later.empty()) {
+    if (const auto packed = std::ranges::find_if(later, looks_compressed); packed != later.end())
+      refuse_unread_file(*packed);
+    loaded.current = resumed(setup, FollowedFile::open(later.front(), false), {});
+    later.erase(later.begin());
+  }
+  if (loaded.current.file && !is_at(loaded.current, log) && FileStatus::of(log)) later.push_back(log);
+  for (const auto& path : later) loaded.later.push_back(FollowedFile::open(path, false));
+  if (const auto unread = unread_rotations(log, loaded, saved_at); !unread.empty()) refuse_unread_file(unread.front());
 }
 
 }  // namespace
@@ -106,6 +137,8 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
   // The clock of the files, also on a VirtualLoop.
   const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
   saved.number(static_cast<std::uint64_t>(now.count()));
+  std::string path = setup.path;
+  saved.text(path);
   saved.count(files.size());
   if (!saved.work().is_saving()) return;
   NodeChanges& changes = *saved.work().changes;
@@ -123,26 +156,20 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
   std::error_code missing;
   const auto log = std::filesystem::weakly_canonical(std::filesystem::absolute(setup.path), missing);
   const std::chrono::nanoseconds saved_at(static_cast<std::int64_t>(saved.number(0)));
+  std::string path;
+  saved.text(path);
   LoadedFiles loaded;
   bool has_samples = false;  // of the current file
   for (std::size_t left = saved.count(0); left > 0; --left) {
     SavedFile one;
     one.saves(saved);
     has_samples = !one.file.first_bytes.empty();
-    auto file = find_again(log, one.file);
+    auto file = find_again(log, one.file, path == setup.path);
     if (!file && left == 1 && has_samples) refuse_lost_file(setup, one.file);
     if (file)
       (left == 1 ? loaded.current : loaded.rotated.emplace_back()) = resumed(setup, std::move(file), one.bookmark);
   }
-  std::vector<std::filesystem::path> later;
-  if (loaded.current.file && !is_at(loaded.current, log)) {
-    later = rotated_after(log, *loaded.current.file).value_or(later);
-  } else if (!has_samples && !(later = unread_rotations(setup, log, loaded, saved_at)).empty()) {
-    loaded.current = resumed(setup, FollowedFile::open(later.front(), false), {});
-    later.erase(later.begin());
-  }
-  if (loaded.current.file && !is_at(loaded.current, log) && FileStatus::of(log)) later.push_back(log);
-  for (const auto& path : later) loaded.later.push_back(FollowedFile::open(path, false));
+  add_later_files(setup, log, has_samples, saved_at, loaded);
   // An old file with little or no content may have been mistaken for a newer one.
   std::erase_if(loaded.rotated, [&](const OpenFile& old) {
     const auto is_same = [&](const auto& file) { return file && file->status().id == old.file->status().id; };

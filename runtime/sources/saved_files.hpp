@@ -26,7 +26,7 @@ struct LoadedFiles {
   std::vector<std::shared_ptr<FollowedFile>> later;
 };
 
-// Throws Error if the current file is gone or shorter. `setup` must outlive the result.
+// Throws Error if the current file is gone or shorter, or if a later one would be skipped. `setup` must outlive the result.
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup);
 
 }  // namespace penstock::detail

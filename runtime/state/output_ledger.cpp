@@ -25,6 +25,11 @@ constexpr std::uint64_t kOutputSampleBytes = 256;
 
 }  // namespace
 
+bool is_deleted(int file) {
+  struct stat status {};
+  return ::fstat(file, &status) == 0 && status.st_nlink == 0;
+}
+
 // EINVAL means that the file system has nothing to synchronise.
 void sync_file(int file, const std::string& path) {
   if (::fsync(file) != 0 && errno != EINVAL) throw_output_error("synchronise", path);
@@ -101,8 +106,9 @@ bool OutputLedger::load(SavedState& saved) {
   saved.text(cut.rest);
   if (path != path_ && cut.length == 0 && cut.rest.empty()) return false;
   if (size() < cut.length) {
-    throw Error("its file '" + path_ + "' has " + std::to_string(size()) + " bytes, but the snapshot has recorded " +
-                std::to_string(cut.length) + ". Put the whole file back");
+    throw Error("its file '" + std::filesystem::absolute(path_).string() + "' " +
+                (size() == 0 ? "was missing or empty" : "has " + std::to_string(size()) + " bytes") +
+                ", but the snapshot has recorded " + std::to_string(cut.length) + " bytes. Put the whole file back");
   }
   if (reader_ >= 0 && !bytes_before(cut.length).ends_with(cut.end))
     throw Error("its file '" + path_ + "' is not the one that it has written, '" + path + "'. Put that file back");
@@ -137,6 +143,7 @@ std::string OutputLedger::bytes_before(std::uint64_t length) const {
 
 // Linux reports a failed write only once, although the bytes stay lost.
 void OutputLedger::sync() {
+  if (is_deleted(file_)) throw Unavailable("the output file '" + path_ + "' was deleted");
   try {
     if (sync_problem_.empty()) sync_file(file_, path_);
   } catch (const Unavailable& error) {

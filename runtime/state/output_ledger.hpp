@@ -58,6 +58,8 @@ class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
   std::string sync_problem_;
 };
 
+bool is_deleted(int file);
+
 // Both throw Unavailable.
 void sync_file(int file, const std::string& path);
 void sync_folder_of(const std::string& path);

@@ -69,7 +69,7 @@ struct DistributedPersist : ::testing::TestWithParam<RemoteCase> {
       const auto emitted = std::make_shared<std::atomic<int>>(0);
       const auto body = [=](Emitter<int> out) -> asio::awaitable<void> {
         for (int next = *emitted = out.position_or(0); next < kNumbers; out.position(*emitted = ++next)) {
-          while (next >= limit) co_await out.pause(1h);
+          if (next >= limit) co_await out.pause(1h);
           if (next % 8 == 0) co_await out.pause(300us);
           co_await out.emit(next);
         }

@@ -51,6 +51,9 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
             persist/persist_test.cpp persist/positions_test.cpp
     LIBRARIES penstock::persist penstock::formats SQLite::SQLite3)
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
+  if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk
+    set_property(TEST persist_test APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
+  endif()
 endif()
 
 # Separate programs, because they replace operator new.

@@ -171,6 +171,18 @@ TEST_F(Changes, TheFileStaysLockedAfterTheProgramHasReadIt) {
   close(file);
 }
 
+TEST_F(Changes, ASnapshotFailsIfAFileWasDeleted) {
+  for (const std::string name : {"out", "state.db"}) {
+    const InFolder own;
+    const Stream<long> amounts;
+    amounts.sink_to_textfile("out").named("out");
+    amounts.set_error_handler([](const std::exception_ptr& /*error*/) {});
+    const Persistence state = amounts.persist("state.db");
+    own.remove(name);
+    EXPECT_THAT(refusal_of([&] { state.save(); }), HasSubstr("'" + name + "' was deleted"));
+  }
+}
+
 TEST_F(Changes, ARefusedGraphLeavesItsOutputAlone) {
   add(5L);
   const Stream<long> amounts;
@@ -229,7 +241,7 @@ TEST_F(Changes, ADamagedFileIsRefusedOrHasItsWholeState) {
 TEST_F(Changes, AShorterOrOtherOutputFileIsRefused) {
   add(12345L);
   folder.write("out", "12");
-  EXPECT_THAT(refusal_of([] { add(1L); }), HasSubstr("its file 'out' has 2 bytes, but the snapshot has recorded 6"));
+  EXPECT_THAT(refusal_of([] { add(1L); }), HasSubstr("/out' has 2 bytes, but the snapshot has recorded 6"));
   EXPECT_EQ(content_of("out"), "12");
   folder.write("out", "other lines\n");
   EXPECT_THAT(refusal_without_change([] { add(1L); }), HasSubstr("is not the one that it has written"));

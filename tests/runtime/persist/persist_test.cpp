@@ -172,7 +172,7 @@ TEST_F(Persist, ASignalDoesNotCutTheLastFlushShort) {
   EXPECT_EQ(content_of("out"), "1\n2\n3\n");
 }
 
-TEST_F(Persist, ASignalDoesNotWaitForEverBehindAZip) {
+TEST_F(Persist, ASignalStopsWaitingBehindAZip) {
   const auto run_until = [](const std::string& last) {
     VirtualLoop loop;
     const auto many = from_textfile("many", {.tail = true, .loop = loop}).named("many");

@@ -116,6 +116,43 @@ TEST_F(Positions, AnEmptyOrMissingLogMayBeRotatedWhileTheProgramIsDown) {
   }
 }
 
+TEST_F(Positions, ARotatedFileIsNotSkippedBecauseItIsCompressedOrHasAWrongTime) {
+  folder.write("app.log", "a\n");
+  read_log(1min);
+  auto time = std::filesystem::file_time_type::clock::now();
+  folder.rename("app.log", "app.log.3");
+  for (const std::string name : {"app.log.2.gz", "app.log.1", "app.log"}) {
+    folder.write(name, name + "\n");
+    std::filesystem::last_write_time(name, time += 1us);
+  }
+  EXPECT_THAT(refusal_of([] { read_log(1min); }), HasSubstr("app.log.2.gz' may have new lines, but it is compressed"));
+  folder.rename("app.log.2.gz", "app.log.2");
+  const auto right = std::filesystem::last_write_time("app.log.3");
+  std::filesystem::last_write_time("app.log.3", time);
+  EXPECT_THAT(refusal_of([] { read_log(1min); }), HasSubstr("app.log.2' may have new lines, but it is older"));
+  std::filesystem::last_write_time("app.log.3", right);
+  read_log(1min);
+  EXPECT_EQ(content_of("out"), "a\napp.log.2.gz\napp.log.1\napp.log\n");
+}
+
+TEST_F(Positions, ABackupOrAnEarlierInputIsNoRotatedFile) {
+  const auto read = [](const char* path) {
+    read_for(1min, [path](VirtualLoop& loop) { return from_textfile(path, {.loop = loop}).named("log"); });
+  };
+  folder.write("app.log", "a\n");
+  read("app.log");
+  folder.rename("app.log", "app.log.bak");
+  folder.write("app.log", "x\n");
+  EXPECT_THAT(refusal_of([&] { read("app.log"); }), HasSubstr("is not the one"));
+  folder.write("app.log", "a\nb\n");
+  read("app.log");
+  folder.write("other", "x\ny\nz\n");
+  EXPECT_THAT(refusal_of([&] { read("other"); }), HasSubstr("is not the one"));
+  folder.write("other", "a\nb\nc\n");
+  read("other");
+  EXPECT_EQ(content_of("out"), "a\nb\nc\n");
+}
+
 TEST_F(Positions, AShorterOrOtherInputIsRefused) {
   folder.write("app.log", "a\nb\n");
   read_log(1min);

@@ -116,18 +116,25 @@ consteval bool takes_after() {
 #undef PENSTOCK_AFTER
 }
 
-// Returns std::false_type if a field is a bit-field or is packed. Only for decltype. The names are static, because clang 14
-// refuses local ones in a requirement.
+// clang 14 refuses local names in a requirement, and g++ 12 gives static ones the same symbol.
+#ifdef __clang__
+#define PENSTOCK_NAMES_STORAGE static
+#else
+#define PENSTOCK_NAMES_STORAGE
+#endif
+
+// Returns std::false_type if a field is a bit-field or is packed. Only for decltype.
 template <class T>
 auto has_addressable_fields([[maybe_unused]] T& t) {
   constexpr std::size_t kCount = field_count<T>();
 #define PENSTOCK_CAN_TIE(n)                                                  \
   if constexpr (kCount == n) {                                               \
-    [[maybe_unused]] static auto& [PENSTOCK_NAMES_##n] = t;                  \
+    [[maybe_unused]] PENSTOCK_NAMES_STORAGE auto& [PENSTOCK_NAMES_##n] = t;  \
     return std::bool_constant<requires { std::tie(PENSTOCK_NAMES_##n); }>(); \
   } else  // NOLINT(readability/braces)
   PENSTOCK_EACH_COUNT(PENSTOCK_CAN_TIE) { return std::false_type(); }
 #undef PENSTOCK_CAN_TIE
+#undef PENSTOCK_NAMES_STORAGE
 }
 
 // Converts to any base class of T.
