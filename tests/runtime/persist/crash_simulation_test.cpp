@@ -179,5 +179,26 @@ TEST(CrashSimulation, OutputsAreThoseOfAnUndisturbedRun) {
   EXPECT_GT(lines, 10 * seeds);
 }
 
+// In virtual time, no timer fires between two rounds of a cycle. So this snapshot is begun there on purpose.
+TEST(CrashSimulation, AnElementBetweenTwoRoundsOfACycleIsSaved) {
+  const InFolder folder;
+  for (const bool crashes : {true, false}) {
+    VirtualLoop loop;
+    const Stream<int> in(loop);
+    const Stream<int> back;
+    const Stream<int> all = in.union_with(back).named("all");
+    all.sink_to_textfile("out").named("out");
+    all.sink([&](int number) {
+      if (number == 2) in.pin()->loop()->post([&] { in.pin()->saving()->graph().begin_snapshot(); });
+    });
+    all.filter([](int number) { return number > 0; }).map([](int number) { return number - 1; }).connect(back);
+    in.persist("state.db", {.every = 1h});
+    EXPECT_EQ(content_of("out"), crashes ? "" : "3\n2\n");
+    if (crashes) in.emit(3);
+    loop.advance(1s);
+    EXPECT_EQ(content_of("out"), "3\n2\n1\n0\n");
+  }
+}
+
 }  // namespace
 }  // namespace penstock::persist_tests

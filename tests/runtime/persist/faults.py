@@ -41,7 +41,7 @@ FAULTS = [
     Fault("a node that saves its elements also saves their watermarks", "runtime/graph/backlog.cpp",
           "if (each.mark.is_watermark() && each.mark.time != kEndOfTime)", "if (false)"),
     Fault("a meeting records the elements of its other edges", "runtime/persist/participant.cpp",
-          "if (plan_.is_meeting() && open_edges_ > 0)\n    record(", "if (false)\n    record("),
+          "if (plan_.is_meeting() && open_edges_ > 0) record(", "if (false) record("),
     Fault("a meeting records the watermarks of its other edges", "runtime/persist/participant.cpp",
           "plan_.is_stored() && watermark != kEndOfTime", "false"),
     Fault("the watermarks of the inputs are saved", "runtime/persist/participant.cpp",
@@ -90,7 +90,7 @@ def compile_command(build, source):
 
 
 def link_command(build, program, patched, output):
-    line = subprocess.check_output(["ninja", "-t", "commands", "-s", program], cwd=build, text=True)
+    line = subprocess.check_output(["ninja", "-t", "commands", program], cwd=build, text=True).splitlines()[-1]
     words = shlex.split(line.split("&&")[1])
     words[words.index("-o") + 1] = str(output)
     return [words[0], str(patched), "-Wl,--allow-multiple-definition", *words[1:]]

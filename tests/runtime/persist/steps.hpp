@@ -67,6 +67,7 @@ struct Workbench {
   std::vector<std::pair<std::string, Agreement>> outputs = {};
   int names = 0;
   int pauses = 0;
+  int unique_windows = 0;
 };
 
 class EveryThird : public Operator<EveryThird, Event, Event> {
@@ -165,7 +166,7 @@ inline const std::vector<Step> kSteps = {
   STEP("throttle", Step::kClock) { return in.throttle(b.pause(30)).named(b.name()); }},
   STEP("debounce", Step::kClock) { return in.debounce(b.pause(12)).named(b.name()); }},
   STEP("timed_window", Step::kClock) { return in.timed_window(b.pause(45), {.emit_empty = false}).named(b.name()).map(mixed_all); }},
-  STEP("timed_window_unique", Step::kClock) { return in.timed_window_unique(50ms, key_of).named(b.name()).map(mixed_all); }},
+  STEP("timed_window_unique", Step::kClock) { return in.timed_window_unique(50ms + 211ns * b.unique_windows++, key_of).named(b.name()).map(mixed_all); }},
   STEP("partition with a timeout", Step::kClock) { return in.partition(5, {.timeout = b.pause(33)}).named(b.name()).map(mixed_all); }},
   STEP("partition by key with a timeout", Step::kClock) { return in.partition(3, key_of, {.timeout = b.pause(70)}).named(b.name()).map(mixed_all); }},
   STEP("window over time", Step::kClock) { return in.window(b.pause(40)).mean(&Event::value).named(b.name()).map(of_number); }},
