@@ -52,6 +52,9 @@ orders.start();
 }
 
 TEST_F(Persist, Program4ContinuesAfterEachKill) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "ThreadSanitizer may take the new thread of a forked child for one of the parent";
+#endif
   std::string expected;
   long total = 0;
   for (int round = 0; round < 4; ++round) {

@@ -112,6 +112,11 @@ inline Event unless_seventh(const Event& event) {
   return event;
 }
 inline std::string message_of(const Failure& failure) { return failure.message(); }
+// Otherwise a later slice() stops the sources, and the timing decides how many more elements fail.
+inline Events read_to_the_end(const Events& events) {
+  events.sink([](const Event& /*event*/) {});
+  return events;
+}
 inline Events slowly(const Events& in, Workbench& bench) { return in.buffer(6).rate_limit(bench.pause(12)); }
 inline Events with_times(const Events& in, int max_delay = 15) {
   return in.event_time(time_of, {.max_delay = std::chrono::milliseconds(max_delay)});
@@ -222,12 +227,12 @@ inline const std::vector<Step> kSteps = {
   STEP("dead letters", Step::kAnyOrder) {
     const Stream<Failure> errors;
     b.write(errors.map(message_of), Agreement::kAnyOrder);
-    return in.map(unless_seventh).on_error(ErrorPolicy::dead_letter(errors)); }},
+    return read_to_the_end(in.map(unless_seventh).on_error(ErrorPolicy::dead_letter(errors))); }},
   STEP("shared dead letters", Step::kQueues | Step::kAnyOrder) {
     const Stream<Failure> errors;
     b.write(errors.map(message_of), Agreement::kAnyOrder);
     slowly(in, b).map(unless_seventh).on_error(ErrorPolicy::dead_letter(errors));
-    return in.map(unless_seventh).on_error(ErrorPolicy::dead_letter(errors)); }},
+    return read_to_the_end(in.map(unless_seventh).on_error(ErrorPolicy::dead_letter(errors))); }},
   STEP("shared file", Step::kQueues | Step::kAnyOrder) {
     const std::string path = b.outputs.emplace_back(b.prefix + std::to_string(b.outputs.size()), Agreement::kAnyOrder).first;
     in.map(line_of).sink_to_textfile(path).named(b.name());
