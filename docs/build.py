@@ -104,6 +104,7 @@ class Site:
         for name, title in CORE.items():
             self.add(RUNTIME / f"{name}.hpp", "Core", title)
         self.add(PERSIST / "persist.hpp", "Core", "persist()")
+        self.add(CONNECTORS / "tls.hpp", "Core", "TLS for connectors")
         by_name = {name: group for group, names in GROUPS.items() if names for name in names.split()}
         found = [p for folder in (RUNTIME / "nodes", RUNTIME / "sources", CONNECTORS)
                  for p in sorted((ROOT / folder).glob("*.hpp")) if p.name != "options.hpp"]

@@ -16,6 +16,8 @@ function(penstock_connector name)
   add_dependencies(penstock-connectors penstock_${name})
 endfunction()
 
+find_package(OpenSSL 3.0 REQUIRED COMPONENTS SSL Crypto)
+add_subdirectory(tls)
 add_subdirectory(kafka)
 add_subdirectory(mqtt)
 add_subdirectory(net)

@@ -4,6 +4,7 @@
 #include <penstock/connectors/from_tcp.hpp>
 #include <penstock/connectors/from_websocket.hpp>
 #include <penstock/connectors/mqtt.hpp>
+#include <penstock/connectors/tls.hpp>
 #include <penstock/connectors/to_kafka.hpp>
 #include <penstock/connectors/to_tcp.hpp>
 #include <penstock/connectors/to_websocket.hpp>
@@ -55,6 +56,11 @@ void example() {
   readings.start();
 }
 }  // namespace mqtt
+
+void tls(penstock::Stream<std::string> lines) {
+  auto readings = penstock::from_tcp(9000, {.tls = {.certificate_file = "server.pem", .key_file = "server.key"}});
+  lines.pipe(penstock::to_tcp("collector.example", 9000, {.tls = {.authority_file = "authority.pem"}}));
+}
 
 std::string to_json(double x);
 

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <sstream>
+#include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/connectors/secrets.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -28,6 +31,18 @@ void set(const char* call, rd_kafka_conf_t* conf, const std::string& key, const 
 
 bool wants_log(const Settings& users) { return users.contains("debug") || users.contains("log_level"); }
 
+std::string without_secrets(std::string text, const Settings& users) {
+  for (const auto& [key, value] : users) {
+    if (key.ends_with(".password") || key.ends_with(".secret") || key == "ssl.key.pem") {
+      text = connectors::without_secret(std::move(text), value);
+    } else if (key == "sasl.oauthbearer.config") {  // librdkafka quotes the part that it does not understand
+      std::istringstream words(value);
+      for (std::string word; words >> word;) text = connectors::without_secret(std::move(text), word);
+    }
+  }
+  return text;
+}
+
 long number_of(const Conf& conf, const char* key) {
   char text[32] = {};
   std::size_t size = sizeof text;
@@ -37,6 +52,7 @@ long number_of(const Conf& conf, const char* key) {
 
 Conf Connection::configure(const Settings& fixed, const Settings& preset, const Settings& users) const {
   if (brokers.empty()) throw Error(std::string(call) + ": .brokers is empty; set it to \"host:port,...\"");
+  connectors::check_has_no_login(std::string(call) + ": .brokers", brokers);
   detail::check_reconnect(call, reconnect);
   Settings all_fixed = fixed;
   all_fixed["bootstrap.servers"] = brokers;

@@ -25,6 +25,8 @@ using Settings = std::map<std::string, std::string>;
 
 // Whether the user has turned on the log of librdkafka.
 bool wants_log(const Settings& users);
+// Masks the passwords and keys of the settings in a text of librdkafka or of a broker.
+std::string without_secrets(std::string text, const Settings& users);
 // The value of a setting that is a number.
 long number_of(const Conf& conf, const char* key);
 

@@ -271,11 +271,11 @@ void Consumer::handle(rd_kafka_event_t* event) {
     case RD_KAFKA_EVENT_OFFSET_COMMIT:
       committing_ = false;
       return confirm(event);
-    case RD_KAFKA_EVENT_ERROR:
-      if (rd_kafka_event_error_is_fatal(event) != 0) {
-        return fail(std::make_exception_ptr(error(rd_kafka_event_error_string(event))));
-      }
-      return handle_error(rd_kafka_event_error(event), rd_kafka_event_error_string(event));
+    case RD_KAFKA_EVENT_ERROR: {
+      const std::string text = without_secrets(rd_kafka_event_error_string(event), setup_->options.config);
+      if (rd_kafka_event_error_is_fatal(event) != 0) return fail(std::make_exception_ptr(error(text)));
+      return handle_error(rd_kafka_event_error(event), text);
+    }
     default:
       return;
   }

@@ -203,12 +203,12 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   // more records.
   void take_error(rd_kafka_event_t* event) {
     const auto error = rd_kafka_event_error(event);
-    const char* text = rd_kafka_event_error_string(event);
+    const std::string text = kafka::without_secrets(rd_kafka_event_error_string(event), setup_->options.config);
     if (rd_kafka_event_error_is_fatal(event) != 0) outdated_ = true;
-    if (brokers_.take(error, text)) return;
+    if (brokers_.take(error, text.c_str())) return;
     if (error != RD_KAFKA_RESP_ERR__AUTHENTICATION)
       return detail::notice(setup_->options.reconnect, "to_kafka()", text);
-    graph_->report(std::make_exception_ptr(Unavailable(message("the login was refused: " + std::string(text)))));
+    graph_->report(std::make_exception_ptr(Unavailable(message("the login was refused: " + text))));
   }
 
   void finish(Records& list, Record& record, rd_kafka_resp_err_t error) {

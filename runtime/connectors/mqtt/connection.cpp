@@ -15,6 +15,8 @@
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/connectors/secrets.hpp"
+#include "runtime/connectors/tls/tls_failure.hpp"
 
 namespace penstock::mqtt {
 namespace {
@@ -42,6 +44,7 @@ void check(const Settings& settings) {
   using std::chrono::seconds;
   const std::string call = settings.call;
   if (settings.host.empty()) throw Error(call + ": host must not be empty");
+  connectors::check_has_no_login(call + ": host", settings.host);
   if (settings.port == 0) throw Error(call + ": port must not be 0");
   if (settings.keepalive < seconds(5) || settings.keepalive > seconds(65'535)) {
     throw Error(call + ": keepalive must be between 5 s and 65,535 s");
@@ -100,7 +103,7 @@ struct Connection::Callbacks {
 };
 
 Connection::Connection(Settings settings)
-    : settings_(std::move(settings)), client_(make_client()), backoff_(settings_.reconnect) {}
+    : settings_(std::move(settings)), wire_(settings_.tls), client_(make_client()), backoff_(settings_.reconnect) {}
 
 Connection::~Connection() = default;
 
@@ -126,6 +129,7 @@ std::unique_ptr<mosquitto, Connection::Destroy> Connection::make_client() {
   if (!settings_.username.empty()) {
     mosquitto_username_pw_set(client.get(), settings_.username.c_str(), settings_.password.c_str());
   }
+  wire_.set_up(client.get());
   return client;
 }
 
@@ -180,7 +184,7 @@ void Connection::leave() {
 void Connection::finish_leaving() {
   constexpr unsigned char kDisconnect[] = {0xE0, 0x00};
   const bool complete = unsubscribed_;
-  if (complete) ::send(socket_->native_handle(), kDisconnect, sizeof kDisconnect, MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (complete) Wire::send(client_.get(), socket_->native_handle(), kDisconnect);
   close();
   if (complete) client_ = make_client();  // the old one has messages that the broker will send again
   if (const auto events = events_.lock()) events->left();
@@ -206,6 +210,7 @@ void Connection::hang_up() {
 void Connection::attempt() {
   addresses_.clear();
   last_failure_.clear();
+  wire_.forget_problem();
   state_ = State::kResolving;
   call_later(timer_, settings_.connect_timeout, &Connection::timed_out);
   std::error_code not_numeric;
@@ -233,8 +238,9 @@ void Connection::try_next_address() {
   addresses_.pop_back();
   state_ = State::kConnecting;
   const auto keepalive = std::chrono::duration_cast<std::chrono::seconds>(settings_.keepalive).count();
-  const int error =
-      mosquitto_connect_async(client_.get(), address.c_str(), settings_.port, static_cast<int>(keepalive));
+  const int error = wire_.run([&] {
+    return mosquitto_connect_async(client_.get(), address.c_str(), settings_.port, static_cast<int>(keepalive));
+  });
   if (error > MOSQ_ERR_SUCCESS) {
     last_failure_ = text_of(error);
     return try_next_address();
@@ -245,7 +251,19 @@ void Connection::try_next_address() {
   watch();
 }
 
-void Connection::timed_out() { failed("no answer in time"); }
+void Connection::timed_out() {
+  const bool waits_for_tls =
+      state_ == State::kConnecting && Wire::shakes_hands(client_.get()) && !Wire::wants_write(client_.get());
+  failed(waits_for_tls ? connectors::kSilentInHandshake : "no answer in time");
+}
+
+std::string Connection::explain(int error) const {
+  if (error == MOSQ_ERR_SUCCESS) return "the broker closed the connection";
+  const bool may_need_tls =
+      state_ == State::kConnecting && !settings_.tls && (error == MOSQ_ERR_CONN_LOST || error == MOSQ_ERR_PROTOCOL);
+  if (!may_need_tls) return text_of(error);
+  return "the broker ended the connection without an answer; if it needs TLS on this port, set tls.enabled";
+}
 
 // The pauses keep growing while connections are brief, because a broker may accept each one and close it again. Returns
 // a hint for the notice.
@@ -259,7 +277,8 @@ std::string Connection::note_loss() {
   return " (if this repeats, another client may have the same client_id, or the broker may refuse a message)";
 }
 
-void Connection::failed(const std::string& why) {
+void Connection::failed(const std::string& reason) {
+  const std::string why = wire_.problem().empty() ? reason : wire_.problem();
   if (state_ == State::kLeaving) {
     finish_leaving();
     // Not on_notice, because a program may destroy what that function uses once it has called stop().
@@ -283,7 +302,7 @@ void Connection::failed(const std::string& why) {
   const std::string text = was_up ? "lost the connection to " + where() + ": " + why + note_loss()
                                   : "no connection to " + where() + ": " + why;
   if (was_up) told_.clear();
-  const bool tell = told_.empty();
+  const bool tell = told_.empty() || (!wire_.problem().empty() && text != told_);
   if (tell) told_ = text;
   call_later(timer_, backoff_.next(), &Connection::attempt);
   if (was_up) {
@@ -303,12 +322,18 @@ void Connection::refuse(const std::string& why) {
 // Waits until libmosquitto can read or write.
 void Connection::watch() {
   wait_readable();
-  if (mosquitto_want_write(client_.get())) wait_writable();
+  if (Wire::wants_write(client_.get())) wait_writable();
 }
 
 void Connection::wait_readable() {
   if (reading_ || !may_read() || !socket_) return;
   reading_ = true;
+  if (Wire::has_decrypted(client_.get())) {
+    return loop_->post(guarded([](Connection& self) {
+      self.reading_ = false;
+      self.read();
+    }));
+  }
   socket_->async_wait(asio::posix::stream_descriptor::wait_read,
                       guarded([](Connection& self, const std::error_code& error) {
                         self.reading_ = false;
@@ -328,25 +353,27 @@ void Connection::wait_writable() {
 
 bool Connection::more_to_read() {
   char byte = 0;
-  return ::recv(socket_->native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0;
+  return Wire::has_decrypted(client_.get()) || ::recv(socket_->native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0;
 }
 
 void Connection::read() {
   for (int i = 0; i < kReadsInARow && may_read(); ++i) {
     check_from_ = TimePoint::min();
     const auto current = attempt_;
-    if (!settle(mosquitto_loop_read(client_.get(), 1)) || current != attempt_) return;
+    const int error = wire_.run([this] { return mosquitto_loop_read(client_.get(), 1); });
+    if (!settle(error) || current != attempt_) return;
     if (!more_to_read()) break;
   }
   watch();
 }
 
 void Connection::write() {
-  // If the broker has closed the connection, writing fails, and its last acknowledgements would not be read.
+  if (Wire::shakes_hands(client_.get())) return read();
+  // If the broker has closed the connection, writing fails. Its last acknowledgements or its alert would not be read.
   const auto current = attempt_;
-  if (state_ == State::kUp && may_read() && more_to_read()) read();
+  if ((state_ == State::kUp || (state_ == State::kConnecting && settings_.tls)) && may_read() && more_to_read()) read();
   if (current != attempt_ || state_ == State::kLeaving) return;
-  if (settle(mosquitto_loop_write(client_.get(), 1))) watch();
+  if (settle(wire_.run([this] { return mosquitto_loop_write(client_.get(), 1); }))) watch();
 }
 
 bool Connection::settle(int error) {
@@ -359,6 +386,7 @@ bool Connection::settle(int error) {
     if (*answer != 0 && *answer != kUnavailable) return refuse(text), false;
     if (*answer == kUnavailable) return failed(text), false;
     state_ = State::kUp;
+    wire_.forget_problem();  // of another address
     loop_->cancel(timer_);
     up_since_ = loop_->now();
     if (!std::exchange(told_, "").empty()) {
@@ -380,7 +408,7 @@ bool Connection::settle(int error) {
   if (unsubscribed_ && state_ == State::kLeaving) return finish_leaving(), false;
   if (!refusal_.empty()) return refuse(std::exchange(refusal_, "")), false;
   if (error != MOSQ_ERR_SUCCESS || mosquitto_socket(client_.get()) == -1) {
-    return failed(error == MOSQ_ERR_SUCCESS ? "the broker closed the connection" : text_of(error)), false;
+    return failed(explain(error)), false;
   }
   return true;
 }
@@ -424,7 +452,7 @@ void Connection::tick() {
   call_later(ticker_, settings_.keepalive / 5, &Connection::tick);
   if (paused_) return ping_by_hand();
   if (loop_->now() < check_from_) return;
-  if (settle(mosquitto_loop_misc(client_.get()))) watch();
+  if (settle(wire_.run([this] { return mosquitto_loop_misc(client_.get()); }))) watch();
 }
 
 // Replaces libmosquitto's own pings while nothing is read. libmosquitto would close the connection, because it does not
@@ -434,7 +462,7 @@ void Connection::ping_by_hand() {
   if (mosquitto_want_write(client_.get())) return wait_writable();  // any data keeps the connection open
   if (loop_->now() - last_ping_ < settings_.keepalive / 2) return;
   last_ping_ = loop_->now();
-  const auto sent = ::send(socket_->native_handle(), kPing, sizeof kPing, MSG_NOSIGNAL | MSG_DONTWAIT);
+  const auto sent = Wire::send(client_.get(), socket_->native_handle(), kPing);
   const bool nothing_sent = sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
   if (sent != sizeof kPing && !nothing_sent) failed(sent < 0 ? std::strerror(errno) : "a ping was sent only in part");
 }

@@ -12,6 +12,7 @@
 
 #include "penstock/connectors/mqtt.hpp"
 #include "runtime/connectors/mqtt/limits.hpp"
+#include "runtime/connectors/mqtt/wire.hpp"
 
 struct mosquitto;
 struct mosquitto_message;
@@ -28,12 +29,13 @@ struct Settings {
   Interval keepalive{};
   Interval connect_timeout{};
   ReconnectOptions reconnect;
-  int unacknowledged = 20;  // the limit of unacknowledged messages
+  std::shared_ptr<connectors::TlsContext> tls;  // null for plain text
+  int unacknowledged = 20;                      // the limit of unacknowledged messages
   // Connects with MQTT 5 and without a session, to learn limits(). Each open() makes one attempt, without notices.
   bool asks_for_limits = false;
 };
 
-// Takes the settings that the options of source and sink have in common.
+// Takes the settings that the options of source and sink have in common. Throws Error for invalid TLS options.
 template <class Options>
 Settings settings_of(const char* call, const Options& options) {
   return {.call = call,
@@ -44,7 +46,8 @@ Settings settings_of(const char* call, const Options& options) {
           .password = options.password,
           .keepalive = options.keepalive,
           .connect_timeout = options.connect_timeout,
-          .reconnect = options.reconnect};
+          .reconnect = options.reconnect,
+          .tls = connectors::TlsContext::of_client(call, options.tls, options.host)};
 }
 
 // Throws Error for invalid settings.
@@ -123,7 +126,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Handles the events that the callbacks of libmosquitto have noted. Returns false if the connection has ended.
   bool settle(int error);
-  void failed(const std::string& why);
+  std::string explain(int error) const;
+  void failed(const std::string& reason);
   void refuse(const std::string& why);
   std::string note_loss();
   void finish_leaving();
@@ -136,6 +140,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<mosquitto, Destroy> make_client();
 
   const Settings settings_;
+  Wire wire_;
   std::weak_ptr<Events> events_;
   std::unique_ptr<mosquitto, Destroy> client_;
   std::shared_ptr<Loop> loop_;

@@ -1,11 +1,11 @@
 #include "penstock/connectors/from_http_server.hpp"
 
+#include "runtime/connectors/net/bearer_token.hpp"
 #include "runtime/connectors/net/server_source.hpp"
 
 #include <algorithm>
 #include <array>
 #include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <optional>
 #include <string_view>
@@ -16,7 +16,6 @@ namespace {
 namespace beast = boost::beast;
 namespace http = beast::http;
 using boost::system::error_code;
-using net::tcp;
 
 constexpr auto kLinger = std::chrono::seconds{2};
 
@@ -71,8 +70,8 @@ class HttpConnection : public net::Connection {
  public:
   using Parser = http::request_parser<http::string_body>;
 
-  HttpConnection(tcp::socket socket, const HttpServerOptions& options, net::Post<HttpRequest> post)
-      : stream_(std::move(socket)), options_(options), post_(std::move(post)) {}
+  HttpConnection(std::shared_ptr<net::Channel> channel, const HttpServerOptions& options, net::Post<HttpRequest> post)
+      : channel_(std::move(channel)), options_(options), post_(std::move(post)) {}
 
   boost::asio::awaitable<void> serve() override {
     for (bool goes_on = true; goes_on;) goes_on = co_await serve_one();
@@ -81,7 +80,7 @@ class HttpConnection : public net::Connection {
   // If a delivered request still needs its answer, the connection closes after that.
   void close() override {
     closes_ = true;
-    if (!answers_) stream_.close();
+    if (!answers_) channel_->close();
   }
 
  private:
@@ -89,10 +88,15 @@ class HttpConnection : public net::Connection {
   boost::asio::awaitable<bool> serve_one() {
     Parser parser;
     parser.body_limit(std::uint64_t{options_.max_body_bytes});
-    stream_.expires_after(options_.read_timeout);
+    channel_->expires_after(options_.read_timeout);
     error_code error;
-    co_await http::async_read_header(stream_, buffer_, parser, net::into(error));
+    co_await http::async_read_header(*channel_, buffer_, parser, net::into(error));
     is_head_ = parser.get().method() == http::verb::head;
+    if ((!error || error == http::error::body_limit) && !admit(parser.get())) {
+      co_await answer(http::status::unauthorized, "send the token in the header 'Authorization: Bearer TOKEN'", 11,
+                      false);
+      co_return false;
+    }
     if (error) {
       co_await refuse(error);
       co_return false;
@@ -105,9 +109,9 @@ class HttpConnection : public net::Connection {
         co_return false;
       }
       http::response<http::string_body> go_on(http::status::continue_, version);
-      co_await http::async_write(stream_, go_on, boost::asio::use_awaitable);
+      co_await http::async_write(*channel_, go_on, boost::asio::use_awaitable);
     }
-    co_await http::async_read(stream_, buffer_, parser, net::into(error));
+    co_await http::async_read(*channel_, buffer_, parser, net::into(error));
     if (error) {
       co_await refuse(error);
       co_return false;
@@ -120,7 +124,7 @@ class HttpConnection : public net::Connection {
       co_await answer(refusal->status, refusal->text, version, keep_alive);
       co_return keep_alive;
     }
-    stream_.expires_never();
+    channel_->expires_never();
     std::vector<HttpRequest> elements;
     elements.push_back(element_of(parser.release()));
     co_await post_->deliver(std::move(elements), [this](detail::Flight busy, const std::exception_ptr& failure) {
@@ -132,6 +136,16 @@ class HttpConnection : public net::Connection {
     co_await answer(status, text, version, keep_alive && !closes_);
     answers_.reset();
     co_return keep_alive && !closes_;
+  }
+
+  // Checks the token. It removes the header, so that the token reaches no log or file as a part of the element.
+  bool admit(Parser::value_type& request) {
+    if (options_.bearer_token.empty()) return true;
+    const std::string authorization(request[http::field::authorization]);
+    request.erase(http::field::authorization);
+    if (net::is_authorized(authorization, options_.bearer_token)) return true;
+    challenge_ = net::challenge_for(authorization);
+    return false;
   }
 
   std::optional<Refusal> judge(const Parser::value_type& request) const {
@@ -153,37 +167,37 @@ class HttpConnection : public net::Connection {
   boost::asio::awaitable<void> answer(http::status status, std::string text, unsigned version, bool keep_alive) {
     http::response<http::string_body> response(status, version);
     response.set(http::field::content_type, "text/plain");
+    if (status == http::status::unauthorized) response.set(http::field::www_authenticate, challenge_);
     if (status == http::status::method_not_allowed) response.set(http::field::allow, "POST, PUT");
     if (status == http::status::service_unavailable) response.set(http::field::retry_after, "1");
     response.body() = text + "\n";
     response.keep_alive(keep_alive);
     response.prepare_payload();
     if (is_head_) response.body().clear();  // Content-Length stays: RFC 9110, section 9.3.2
-    stream_.expires_after(options_.read_timeout);
-    co_await http::async_write(stream_, response, boost::asio::use_awaitable);
+    channel_->expires_after(options_.read_timeout);
+    co_await http::async_write(*channel_, response, boost::asio::use_awaitable);
   }
 
   // Reads and ignores further data until the client pauses, for at most read_timeout. If unread bytes were left,
   // closing would reset the connection. A client that sends its whole body before it reads would not get its answer.
   boost::asio::awaitable<void> hang_up() {
-    error_code error;
-    stream_.socket().shutdown(tcp::socket::shutdown_send, error);
-    if (error) co_return;
+    channel_->end_writing();
     using Clock = std::chrono::steady_clock;
     const auto begin = Clock::now();
     std::array<char, 16 * 1024> bytes;
     while (Clock::now() - begin < std::max<Duration>(options_.read_timeout, kLinger)) {
-      stream_.expires_after(kLinger);
-      co_await stream_.async_read_some(boost::asio::buffer(bytes), boost::asio::use_awaitable);
+      channel_->expires_after(kLinger);
+      co_await channel_->async_read_some(boost::asio::buffer(bytes), boost::asio::use_awaitable);
     }
   }
 
-  beast::tcp_stream stream_;
+  const std::shared_ptr<net::Channel> channel_;
   beast::flat_buffer buffer_;
   const HttpServerOptions options_;
   net::Post<HttpRequest> post_;
   std::optional<detail::Flight> answers_;  // set while a delivered request waits for its answer
   bool unavailable_ = false;               // whether that request failed without a fault of its own
+  std::string challenge_;                  // for a request without the token
   bool is_head_ = false;
   bool closes_ = false;
 };
@@ -195,18 +209,21 @@ void check(const HttpServerOptions& options) {
   options.max_body_bytes.at_least(1, "from_http_server(): max_body_bytes");
   options.max_waiting.at_least(1, "from_http_server(): max_waiting");
   options.read_timeout.positive("from_http_server(): read_timeout");
+  net::check_bearer_token("from_http_server", options.bearer_token);
 }
 
 }  // namespace
 
 Source<HttpRequest> from_http_server(std::uint16_t port, HttpServerOptions options) {
   check(options);
-  net::ListenOptions listen{"from_http_server", options.address, port, options.max_connections, options.on_listen};
+  net::ListenOptions listen{"from_http_server",      options.address,   port,
+                            options.max_connections, options.on_listen, options.tls};
   const LoopRef loop = std::exchange(options.loop, {});
   return net::make_server_source<HttpRequest>(
       std::move(listen), loop, net::AtStop::kDrop,
-      [options = std::move(options)](tcp::socket socket, const std::string&, net::Post<HttpRequest> post) {
-        return std::make_shared<HttpConnection>(std::move(socket), options, std::move(post));
+      [options = std::move(options)](std::shared_ptr<net::Channel> channel, const std::string&,
+                                     net::Post<HttpRequest> post) {
+        return std::make_shared<HttpConnection>(std::move(channel), options, std::move(post));
       });
 }
 

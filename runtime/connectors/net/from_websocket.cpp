@@ -1,13 +1,13 @@
 #include "penstock/connectors/from_websocket.hpp"
 
+#include "runtime/connectors/net/bearer_token.hpp"
 #include "runtime/connectors/net/reading_connection.hpp"
 #include "runtime/connectors/net/websocket_pong.hpp"
 
-#include <array>
 #include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
 #include <boost/beast/websocket.hpp>
+#include <string_view>
 #include <utility>
 
 namespace penstock {
@@ -17,23 +17,23 @@ namespace beast = boost::beast;
 namespace http = beast::http;
 namespace websocket = beast::websocket;
 using boost::system::error_code;
-using net::tcp;
 
 constexpr auto kServerHandshake = std::chrono::seconds{5};
 
 class MessageConnection : public net::ReadingConnection {
  public:
-  MessageConnection(tcp::socket socket, const std::string& peer, std::size_t max_bytes, std::size_t ahead,
-                    net::Post<std::string> post)
-      : ReadingConnection(socket.get_executor(), "from_websocket(): " + peer, std::move(post)),
-        socket_(std::move(socket)),
-        max_bytes_(max_bytes),
-        ahead_(ahead) {}
+  MessageConnection(std::shared_ptr<net::Channel> channel, const std::string& peer,
+                    const WebsocketServerOptions& options, net::Post<std::string> post)
+      : ReadingConnection(std::move(channel), "from_websocket(): " + peer, std::move(post)),
+        token_(options.bearer_token),
+        max_bytes_(options.max_message_bytes),
+        ahead_(options.max_waiting_bytes) {}
 
  private:
   // Reads ahead of the stream, because a ping can only be answered after the messages before it were read.
   boost::asio::awaitable<void> read() override {
-    co_await shake_hands();
+    const bool accepted = co_await shake_hands();
+    if (!accepted) co_return;
     if (finishing()) say_goodbye();
     for (bool more = true; more;) {
       beast::flat_buffer buffer;
@@ -51,12 +51,10 @@ class MessageConnection : public net::ReadingConnection {
 
   // Writes the close frame itself, because async_close() would discard the messages before the client's answer.
   void say_goodbye() override {
-    if (!requested_) return socket_.close();
+    if (!requested_) return channel().close();
     if (!stream_.is_open() || std::exchange(closing_, true)) return;
-    constexpr std::array<unsigned char, 4> kGoingAway = {0x88, 0x02, 0x03, 0xE9};  // RFC 6455, 5.5.1, with code 1001
-    error_code ignored;
-    socket().non_blocking(true, ignored);
-    socket().write_some(boost::asio::buffer(kGoingAway), ignored);
+    constexpr std::string_view kGoingAway = "\x88\x02\x03\xE9";  // RFC 6455, 5.5.1, with code 1001
+    channel().write_now(kGoingAway);
     // Beast would answer the client's close frame with a second one.
     stream_.control_callback([this](websocket::frame_type type, beast::string_view) {
       if (type == websocket::frame_type::close) stop_waiting();
@@ -64,20 +62,28 @@ class MessageConnection : public net::ReadingConnection {
   }
 
   void hang_up() override {
-    if (!stream_.is_open() || std::exchange(closing_, true)) return socket_.close();
+    if (!stream_.is_open() || std::exchange(closing_, true)) return channel().close();
     stream_.async_close(websocket::close_code::going_away,
-                        [this, self = shared_from_this()](error_code) { socket_.close(); });
+                        [this, self = shared_from_this()](error_code) { channel().close(); });
   }
 
-  tcp::socket& socket() override { return socket_.socket(); }
   bool peer_resends() const override { return resends_; }
 
-  boost::asio::awaitable<void> shake_hands() {
-    socket_.expires_after(kServerHandshake);
+  // Returns whether the client may send.
+  boost::asio::awaitable<bool> shake_hands() {
+    channel().expires_after(kServerHandshake);
     beast::flat_buffer buffer;
-    http::request<http::empty_body> request;
-    co_await http::async_read(socket_, buffer, request, boost::asio::use_awaitable);
-    socket_.expires_never();
+    http::request_parser<http::empty_body> parser;
+    co_await http::async_read_header(channel(), buffer, parser, boost::asio::use_awaitable);
+    const auto& request = parser.get();
+    const std::string authorization(request[http::field::authorization]);
+    if (!net::is_authorized(authorization, token_)) {
+      channel().write_now("HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: " + net::challenge_for(authorization) +
+                          "\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+      co_return false;
+    }
+    if (!parser.is_done()) co_return false;  // a handshake has no body
+    channel().expires_never();
     requested_ = true;
     // The to_websocket() of earlier releases has no header of its own.
     resends_ = request[net::kPongHeader] == net::kPongAfterDelivery;
@@ -86,6 +92,7 @@ class MessageConnection : public net::ReadingConnection {
     stream_.set_option(websocket::stream_base::timeout{kServerHandshake, websocket::stream_base::none(), false});
     stream_.read_message_max(max_bytes_);
     co_await stream_.async_accept(request, boost::asio::use_awaitable);
+    co_return true;
   }
 
   void too_big(error_code error) {
@@ -94,9 +101,8 @@ class MessageConnection : public net::ReadingConnection {
                                                 std::to_string(max_bytes_) + "); its connection was closed")));
   }
 
-  beast::tcp_stream socket_;
-  // A WebSocket compiles much faster on a plain socket and without compression.
-  websocket::stream<tcp::socket&, false> stream_{socket_.socket()};
+  websocket::stream<net::Channel&, false> stream_{channel()};  // it compiles much faster without compression
+  const std::string token_;
   const std::size_t max_bytes_;
   std::size_t ahead_;
   bool requested_ = false;  // whether the request of the handshake was read
@@ -109,12 +115,15 @@ class MessageConnection : public net::ReadingConnection {
 Source<std::string> from_websocket(std::uint16_t port, WebsocketServerOptions options) {
   options.max_message_bytes.at_least(1, "from_websocket(): max_message_bytes");
   options.max_waiting_bytes.at_least(0, "from_websocket(): max_waiting_bytes");
-  net::ListenOptions listen{"from_websocket", options.address, port, options.max_connections, options.on_listen};
+  net::check_bearer_token("from_websocket", options.bearer_token);
+  net::ListenOptions listen{"from_websocket",        options.address,   port,
+                            options.max_connections, options.on_listen, options.tls};
+  const LoopRef loop = std::exchange(options.loop, {});
   return net::make_server_source<std::string>(
-      std::move(listen), options.loop, net::AtStop::kDeliver,
-      [max_bytes = options.max_message_bytes, ahead = options.max_waiting_bytes](
-          tcp::socket socket, const std::string& peer, net::Post<std::string> post) {
-        return std::make_shared<MessageConnection>(std::move(socket), peer, max_bytes, ahead, std::move(post));
+      std::move(listen), loop, net::AtStop::kDeliver,
+      [options = std::move(options)](std::shared_ptr<net::Channel> channel, const std::string& peer,
+                                     net::Post<std::string> post) {
+        return std::make_shared<MessageConnection>(std::move(channel), peer, options, std::move(post));
       });
 }
 

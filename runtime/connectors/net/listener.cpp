@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 
 namespace penstock::net {
 namespace {
@@ -18,6 +19,7 @@ using boost::system::error_code;
 
 constexpr auto kPauseAfterFailure = std::chrono::milliseconds{100};
 constexpr auto kFinishTimeout = std::chrono::seconds{1};  // for peers to close their connections
+constexpr int kWarningsPerMinute = 10;
 
 // Otherwise a child process would inherit the socket and keep the port or the connection open.
 void close_on_exec(int descriptor) { fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
@@ -53,8 +55,10 @@ void check(const ListenOptions& options) {
   options.max_connections.at_least(1, std::string(options.call) + "(): max_connections");
 }
 
-Listener::Listener(const boost::asio::any_io_executor& executor, ListenOptions options, Make make, Report report)
+Listener::Listener(const boost::asio::any_io_executor& executor, ListenOptions options,
+                   std::shared_ptr<connectors::TlsContext> tls, Make make, Report report)
     : options_(std::move(options)),
+      tls_(std::move(tls)),
       make_(std::move(make)),
       report_(std::move(report)),
       acceptor_(executor),
@@ -159,25 +163,45 @@ void Listener::serve(tcp::socket socket) {
   const auto peer = socket.remote_endpoint(error);
   if (error) return;  // the peer has disconnected
   set_up(socket);
-  auto connection = make_(std::move(socket), text_of(peer));
+  auto channel = std::make_shared<Channel>(std::move(socket), Channel::Role::server, tls_);
+  auto connection = make_(channel, text_of(peer));
   connections_.insert(connection);
   if (state_ != State::kListening) connection->finish();
   if (state_ == State::kOverdue) connection->stop_waiting();
-  boost::asio::co_spawn(acceptor_.get_executor(), run(shared_from_this(), std::move(connection)),
+  boost::asio::co_spawn(acceptor_.get_executor(),
+                        run(shared_from_this(), std::move(connection), std::move(channel), text_of(peer)),
                         boost::asio::detached);
 }
 
-boost::asio::awaitable<void> Listener::run(std::shared_ptr<Listener> self, std::shared_ptr<Connection> connection) {
+boost::asio::awaitable<void> Listener::run(std::shared_ptr<Listener> self, std::shared_ptr<Connection> connection,
+                                           std::shared_ptr<Channel> channel, std::string peer) {
   try {
+    if (channel->uses_tls()) channel->expires_after(self->options_.tls.handshake_timeout);
+    co_await channel->shake_hands();
+    channel->expires_never();
     co_await connection->serve();
   } catch (const boost::system::system_error&) {
   } catch (...) {
     self->report_(std::current_exception());
   }
   if (self->connections_.erase(connection) == 0) co_return;  // close() closes it
+  if (const std::string problem = channel->problem(); !problem.empty()) self->warn(peer, problem);
   connection->close();
   self->accept();
   self->tell_if_done();
+}
+
+// Not an error of the source, because then any stranger could make drain() throw.
+void Listener::warn(const std::string& peer, const std::string& problem) {
+  if (const auto now = std::chrono::steady_clock::now(); now >= warnings_until_) {
+    warnings_until_ = now + std::chrono::minutes{1};
+    warnings_ = 0;
+  }
+  if (warnings_ == kWarningsPerMinute) return;
+  const bool is_last = ++warnings_ == kWarningsPerMinute;
+  detail::log(LogLevel::kWarning, std::string(options_.call) + "()",
+              "closed the connection of " + peer + ": " + problem +
+                  (is_last ? " (further warnings in this minute are not logged)" : ""));
 }
 
 }  // namespace penstock::net

@@ -1,11 +1,12 @@
 // The protocol-independent part of a server: listens on a port and keeps the connections.
 #pragma once
 
-#include "runtime/connectors/net/boost_asio.hpp"
+#include "runtime/connectors/net/channel.hpp"
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -17,8 +18,6 @@
 #include "penstock/size.hpp"
 
 namespace penstock::net {
-
-using boost::asio::ip::tcp;
 
 // One connection of a server. Use it on the loop's thread only.
 class Connection {
@@ -41,6 +40,7 @@ struct ListenOptions {
   std::uint16_t port = 0;
   Size max_connections = 0;
   std::function<void(std::uint16_t port)> on_listen;
+  TlsServerOptions tls;
 };
 
 // Throws Error for invalid options.
@@ -49,10 +49,12 @@ void check(const ListenOptions& options);
 // Accepts up to max_connections connections. Others wait in the backlog of the port. Use it on the loop's thread only.
 class Listener : public std::enable_shared_from_this<Listener> {
  public:
-  using Make = std::function<std::shared_ptr<Connection>(tcp::socket socket, std::string peer)>;
+  using Make = std::function<std::shared_ptr<Connection>(std::shared_ptr<Channel> channel, std::string peer)>;
   using Report = std::function<void(std::exception_ptr error)>;
 
-  Listener(const boost::asio::any_io_executor& executor, ListenOptions options, Make make, Report report);
+  // `tls` is null for plain text.
+  Listener(const boost::asio::any_io_executor& executor, ListenOptions options,
+           std::shared_ptr<connectors::TlsContext> tls, Make make, Report report);
 
   // Returns the port. Throws Error if it cannot listen there.
   std::uint16_t open();
@@ -70,9 +72,12 @@ class Listener : public std::enable_shared_from_this<Listener> {
   void accepted(boost::system::error_code error, tcp::socket socket);
   void serve(tcp::socket socket);
   void accept_after_a_pause();
-  static boost::asio::awaitable<void> run(std::shared_ptr<Listener> self, std::shared_ptr<Connection> connection);
+  static boost::asio::awaitable<void> run(std::shared_ptr<Listener> self, std::shared_ptr<Connection> connection,
+                                          std::shared_ptr<Channel> channel, std::string peer);
+  void warn(const std::string& peer, const std::string& problem);
 
   const ListenOptions options_;
+  const std::shared_ptr<connectors::TlsContext> tls_;
   Make make_;
   Report report_;
   tcp::acceptor acceptor_;
@@ -83,6 +88,8 @@ class Listener : public std::enable_shared_from_this<Listener> {
   bool accepting_ = false;
   bool failing_ = false;  // the last accept failed
   std::set<std::shared_ptr<Connection>> connections_;
+  std::chrono::steady_clock::time_point warnings_until_;  // the end of the minute in which they are counted
+  int warnings_ = 0;
 };
 
 // Returns "127.0.0.1:8080" or "[::1]:8080".

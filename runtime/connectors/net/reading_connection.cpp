@@ -14,11 +14,11 @@ constexpr std::size_t kBytesPerPiece = 32;  // so that empty messages count too
 
 }  // namespace
 
-ReadingConnection::ReadingConnection(const boost::asio::any_io_executor& executor, std::string subject,
-                                     Post<std::string> post)
-    : subject_(std::move(subject)),
+ReadingConnection::ReadingConnection(std::shared_ptr<Channel> channel, std::string subject, Post<std::string> post)
+    : channel_(std::move(channel)),
+      subject_(std::move(subject)),
       post_(std::move(post)),
-      wake_(executor, boost::asio::steady_timer::time_point::max()) {}
+      wake_(channel_->get_executor(), boost::asio::steady_timer::time_point::max()) {}
 
 boost::asio::awaitable<void> ReadingConnection::serve() {
   try {
@@ -45,7 +45,7 @@ void ReadingConnection::finish() {
 // Reads then return the data that has arrived, and after that the end.
 void ReadingConnection::stop_waiting() {
   boost::system::error_code ignored;
-  socket().shutdown(tcp::socket::shutdown_both, ignored);
+  channel_->socket().shutdown(tcp::socket::shutdown_both, ignored);
 }
 
 boost::asio::awaitable<bool> ReadingConnection::keep(std::string piece, std::size_t ahead) {

@@ -15,7 +15,7 @@ namespace penstock::net {
 class ReadingConnection : public Connection, public std::enable_shared_from_this<ReadingConnection> {
  public:
   // `subject` begins messages: "from_tcp(): 10.0.0.5:41234".
-  ReadingConnection(const boost::asio::any_io_executor& executor, std::string subject, Post<std::string> post);
+  ReadingConnection(std::shared_ptr<Channel> channel, std::string subject, Post<std::string> post);
 
   boost::asio::awaitable<void> serve() final;
   void close() final;
@@ -32,12 +32,12 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   // Tells the peer to stop sending, without ending read().
   virtual void say_goodbye() = 0;
   virtual void hang_up() = 0;
-  virtual tcp::socket& socket() = 0;
   // Whether the peer sends elements again if the connection ends before they are confirmed.
   virtual bool peer_resends() const { return false; }
 
   // Stores a piece, and waits until at most `ahead` bytes are undelivered. Returns whether to read more.
   boost::asio::awaitable<bool> keep(std::string piece, std::size_t ahead);
+  Channel& channel() const { return *channel_; }
   bool finishing() const { return finishing_; }
   const std::string& subject() const { return subject_; }
   Mailbox<std::string>& post() const { return *post_; }
@@ -46,6 +46,7 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
   void post_next();
   boost::asio::awaitable<void> changed();
 
+  const std::shared_ptr<Channel> channel_;
   const std::string subject_;
   const Post<std::string> post_;
   boost::asio::steady_timer wake_;

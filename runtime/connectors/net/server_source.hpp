@@ -19,7 +19,8 @@ template <class T>
 using Post = std::shared_ptr<Mailbox<T>>;
 
 template <class T>
-using MakeConnection = std::function<std::shared_ptr<Connection>(tcp::socket socket, std::string peer, Post<T> post)>;
+using MakeConnection =
+    std::function<std::shared_ptr<Connection>(std::shared_ptr<Channel> channel, std::string peer, Post<T> post)>;
 
 // Closes the server when the coroutine that runs it is destroyed.
 template <class T>
@@ -54,6 +55,7 @@ asio::awaitable<void> emit_letter(Emitter<T> out, Post<T> post, typename Mailbox
 template <class T>
 struct Server {
   ListenOptions options;
+  std::shared_ptr<connectors::TlsContext> tls;
   MakeConnection<T> make;
   bool stopped = false;
   std::weak_ptr<Listener> listener = {};  // of the current run
@@ -75,9 +77,9 @@ asio::awaitable<void> run_server(Emitter<T> out, std::shared_ptr<Server<T>> serv
   asio::steady_timer wake(out.executor(), asio::steady_timer::time_point::max());
   const auto post = std::make_shared<Mailbox<T>>(wake);
   const auto listener = std::make_shared<Listener>(
-      executor_of(out.loop()), server->options,
-      [make = server->make, post](tcp::socket socket, std::string peer) {
-        return make(std::move(socket), std::move(peer), post);
+      executor_of(out.loop()), server->options, server->tls,
+      [make = server->make, post](std::shared_ptr<Channel> channel, std::string peer) {
+        return make(std::move(channel), std::move(peer), post);
       },
       [post](std::exception_ptr error) { post->report(std::move(error)); });
   const Closing<T> closing{listener, post};
@@ -102,7 +104,8 @@ template <class T>
 Source<T> make_server_source(ListenOptions options, const LoopRef& loop, AtStop at_stop, MakeConnection<T> make) {
   check(options);
   const char* const kind = options.call;
-  const auto server = std::make_shared<Server<T>>(Server<T>{std::move(options), std::move(make)});
+  auto tls = connectors::TlsContext::of_server(std::string(kind) + "()", options.tls);
+  const auto server = std::make_shared<Server<T>>(Server<T>{std::move(options), std::move(tls), std::move(make)});
   std::function<void()> on_stop;
   if (at_stop == AtStop::kDeliver) on_stop = [server] { server->stop(); };
   return detail::make_coroutine_source<T>(kind,

@@ -1,9 +1,11 @@
 #include "runtime/connectors/net/uplink.hpp"
 
+#include "runtime/connectors/net/listener.hpp"
 #include "runtime/connectors/net/loop_executor.hpp"
 
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/connect.hpp>
 #include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -30,11 +32,12 @@ awaitable<void> wait(boost::asio::steady_timer& timer) {
 
 }  // namespace
 
-Uplink::Uplink(const boost::asio::any_io_executor& executor, std::string subject, ReconnectOptions reconnect)
+Uplink::Uplink(const boost::asio::any_io_executor& executor, Destination destination, ReconnectOptions reconnect)
     : executor_(executor),
-      subject_(std::move(subject)),
+      destination_(std::move(destination)),
       reconnect_(std::move(reconnect)),
       backoff_(reconnect_),
+      resolver_(executor),
       wake_(executor, kNever),
       timer_(executor) {}
 
@@ -113,6 +116,10 @@ awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
     if (complaint.refusal && !self->abandoned_) self->blame(std::move(complaint.refusal));
     self->written_ = 0;
     if (self->is_done()) break;
+    if (std::string problem = self->channel_->problem(); !problem.empty()) {
+      why = std::move(problem);
+      declined = true;
+    }
     self->lost(complaint.text.empty() ? why : complaint.text, declined);
     co_await self->pause();
   }
@@ -128,6 +135,7 @@ awaitable<void> Uplink::connect_in_time() {
   });
   std::exception_ptr error;
   try {
+    co_await open_channel();
     co_await connect();
   } catch (...) {
     error = std::current_exception();
@@ -135,7 +143,24 @@ awaitable<void> Uplink::connect_in_time() {
   if (timer_.cancel() == 0) throw Error("no answer within 5 s");  // the timer has expired
   if (error) std::rethrow_exception(error);
   lost_ = nullptr;
-  if (std::exchange(outage_, false)) detail::notice(reconnect_, subject_, "connected again");
+  if (std::exchange(outage_, false)) detail::notice(reconnect_, destination_.subject, "connected again");
+}
+
+awaitable<void> Uplink::open_channel() {
+  cut_ = false;
+  channel_ = std::make_shared<Channel>(tcp::socket(executor_), Channel::Role::client, destination_.tls);
+  const auto endpoints =
+      co_await resolver_.async_resolve(destination_.host, destination_.port, boost::asio::use_awaitable);
+  if (cut_) throw boost::system::system_error(boost::asio::error::operation_aborted);
+  co_await boost::asio::async_connect(channel_->socket(), endpoints, boost::asio::use_awaitable);
+  set_up(channel_->socket());
+  co_await channel_->shake_hands();
+}
+
+void Uplink::cut() {
+  cut_ = true;
+  resolver_.cancel();
+  if (channel_) channel_->close();
 }
 
 awaitable<void> Uplink::read_until_lost(std::shared_ptr<Uplink> self) {
@@ -193,7 +218,7 @@ awaitable<void> Uplink::pause() {
 void Uplink::lost(const std::string& why, bool declined) {
   if (std::exchange(outage_, true) && (!declined || why == told_)) return;
   told_ = why;
-  detail::notice(reconnect_, subject_, "no connection (" + why + "); connecting again");
+  detail::notice(reconnect_, destination_.subject, "no connection (" + why + "); connecting again");
 }
 
 }  // namespace penstock::net

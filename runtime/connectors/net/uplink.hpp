@@ -1,7 +1,7 @@
 // The connection of a sink. It keeps the elements until they have arrived, and reconnects when it is lost.
 #pragma once
 
-#include "runtime/connectors/net/boost_asio.hpp"
+#include "runtime/connectors/net/channel.hpp"
 
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
@@ -20,13 +20,20 @@
 
 namespace penstock::net {
 
+// The server of a sink.
+struct Destination {
+  std::string subject;  // begins the notices: "to_tcp(localhost:9000)"
+  std::string host;
+  std::string port;
+  std::shared_ptr<connectors::TlsContext> tls;  // null for plain text
+};
+
 // Derived classes implement the protocol. Call the functions on the loop's thread, unless a comment allows any thread.
 class Uplink : public std::enable_shared_from_this<Uplink> {
  public:
   using Sent = absl::AnyInvocable<void(std::exception_ptr)>;
 
-  // `subject` begins the notices: "to_tcp(localhost:9000)".
-  Uplink(const boost::asio::any_io_executor& executor, std::string subject, ReconnectOptions reconnect);
+  Uplink(const boost::asio::any_io_executor& executor, Destination destination, ReconnectOptions reconnect);
   virtual ~Uplink() = default;
 
   // Throws if the element can never be sent, even over a new connection.
@@ -54,13 +61,14 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   };
 
   // These functions throw boost::system::system_error if the connection was lost or cut.
+  // connect() begins the protocol on a new channel().
   virtual boost::asio::awaitable<void> connect() = 0;
   virtual boost::asio::awaitable<void> write(Batch batch) = 0;
   // Reads and ignores incoming data until the connection is lost.
   virtual boost::asio::awaitable<void> read() = 0;
   virtual boost::asio::awaitable<void> say_goodbye() = 0;
   // Closes the connection immediately, so that the functions above return.
-  virtual void cut() = 0;
+  virtual void cut();
   // Called once after each connection.
   virtual Complaint take_complaint() { return {}; }
 
@@ -68,6 +76,8 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   void confirm(std::uint64_t number);
   std::uint64_t written() const { return first_ + written_; }
   const boost::asio::any_io_executor& executor() const { return executor_; }
+  const Destination& destination() const { return destination_; }
+  Channel& channel() const { return *channel_; }
 
  private:
   struct Outgoing {
@@ -78,6 +88,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   static boost::asio::awaitable<void> run(std::shared_ptr<Uplink> self);
   static boost::asio::awaitable<void> read_until_lost(std::shared_ptr<Uplink> self);
   boost::asio::awaitable<void> connect_in_time();
+  boost::asio::awaitable<void> open_channel();
   boost::asio::awaitable<void> write_until_done();
   boost::asio::awaitable<void> write_some();
   boost::asio::awaitable<void> leave();
@@ -90,19 +101,22 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   bool is_done() const { return abandoned_ || (finished_ && outgoing_.empty()); }
 
   const boost::asio::any_io_executor executor_;
-  const std::string subject_;
+  const Destination destination_;
   const ReconnectOptions reconnect_;
   detail::Backoff backoff_;
-  boost::asio::steady_timer wake_;   // cancelled when there may be something to write
-  boost::asio::steady_timer timer_;  // for connecting, closing and pauses
-  std::deque<Outgoing> outgoing_;    // at most max_in_flight of the sink
-  std::size_t written_ = 0;          // how many of them were written to this connection
-  std::uint64_t first_ = 0;          // the number of the first of them
-  std::uint64_t first_here_ = 0;     // the number of the first element of this connection
-  std::uint64_t suspects_end_ = 0;   // elements with a smaller number are written one at a time
-  std::string told_;                 // the reason in the last notice
-  std::exception_ptr lost_;          // why the connection was lost
+  tcp::resolver resolver_;
+  std::shared_ptr<Channel> channel_;  // of the latest attempt
+  boost::asio::steady_timer wake_;    // cancelled when there may be something to write
+  boost::asio::steady_timer timer_;   // for connecting, closing and pauses
+  std::deque<Outgoing> outgoing_;     // at most max_in_flight of the sink
+  std::size_t written_ = 0;           // how many of them were written to this connection
+  std::uint64_t first_ = 0;           // the number of the first of them
+  std::uint64_t first_here_ = 0;      // the number of the first element of this connection
+  std::uint64_t suspects_end_ = 0;    // elements with a smaller number are written one at a time
+  std::string told_;                  // the reason in the last notice
+  std::exception_ptr lost_;           // why the connection was lost
   bool running_ = false;
+  bool cut_ = false;
   bool reading_ = false;
   bool writing_ = false;
   bool leaving_ = false;

@@ -10,7 +10,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
-#include <sstream>
 
 extern char** environ;
 
@@ -129,11 +128,14 @@ std::string MqttBroker::retained(const std::string& topic) {
 }
 
 bool MqttBroker::logs(const std::string& text) const {
-  return eventually([&] {
-    std::stringstream log;
-    log << std::ifstream(folder_ / "log").rdbuf();
-    return log.str().find(text) != std::string::npos;
-  });
+  return eventually([&] { return times_logged(text) > 0; });
+}
+
+int MqttBroker::times_logged(const std::string& text) const {
+  std::ifstream log(folder_ / "log");
+  int count = 0;
+  for (std::string line; std::getline(log, line);) count += line.find(text) != std::string::npos ? 1 : 0;
+  return count;
 }
 
 }  // namespace penstock::testing

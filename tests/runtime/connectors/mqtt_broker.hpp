@@ -43,6 +43,8 @@ class MqttBroker {
   std::string retained(const std::string& topic);
   // Waits until the broker has logged this text.
   bool logs(const std::string& text) const;
+  // Returns the number of lines in the log so far that contain this text.
+  int times_logged(const std::string& text) const;
 
  private:
   void run(const std::string& command) const;

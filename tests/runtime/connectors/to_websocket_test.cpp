@@ -237,7 +237,6 @@ TEST(ToWebsocket, ReleasesItsElementsWhenItIsDestroyedWithoutAServer) {
 
 TEST(ToWebsocket, RefusesInvalidOptions) {
   EXPECT_THROW(to_websocket("http://localhost"), Error);
-  EXPECT_THROW(to_websocket("wss://localhost"), Error);
   EXPECT_THROW(to_websocket("ws://"), Error);
   EXPECT_THROW(to_websocket("ws://localhost:none/"), Error);
   EXPECT_THROW(to_websocket("ws://localhost:70000"), Error);

@@ -16,6 +16,7 @@
 // The server answers other requests itself. These answers are not errors of the source:
 //
 // - 400: the request is not valid HTTP.
+// - 401, with WWW-Authenticate: the request does not have the bearer_token. The server closes the connection.
 // - 404: the path is not below options.path.
 // - 405: the method is neither POST nor PUT.
 // - 413: the body exceeds max_body_bytes.
@@ -28,7 +29,8 @@
 // stop() closes the port and all connections immediately. A request that has not been delivered by then gets no answer,
 // so its client must send it again.
 //
-// Security: there is no TLS; use a proxy for it.
+// Security: with a bearer_token, each request needs the header "Authorization: Bearer TOKEN". The server checks it before
+// it reads the body, and removes the header from the element. Set tls too, or the token travels as plain text.
 //
 // Parameters:
 // - port: the port to listen on. 0 chooses a free one, and the next start() uses it again.
@@ -41,6 +43,8 @@
 // - options.read_timeout: the time limit for receiving a request, and for sending an answer. Default: 30 s.
 // - options.on_listen: called with the port when the server starts to listen.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
+// - options.tls: the certificate and key for TLS (tls.hpp). Default: plain text.
+// - options.bearer_token: the token that clients must send. Default: they need none.
 //
 // Errors: from_http_server() throws Error for invalid options. If the server cannot listen on the port, the source's
 // ErrorPolicy handles the error; by default, drain() throws it. The message has the address and the reason. The source
@@ -63,6 +67,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/connectors/tls.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {
@@ -73,7 +78,7 @@ struct HttpRequest {
   std::string method;
   // The path and the query, unchanged: "/orders/7?fast=1". If the client sent a whole URI, scheme and host are removed.
   std::string target;
-  // The names and values of the headers, unchanged.
+  // The names and values of the headers, unchanged. Authorization is removed if the server has a bearer_token.
   std::vector<std::pair<std::string, std::string>> headers;
   // The content of the request.
   std::string body;
@@ -97,6 +102,10 @@ struct HttpServerOptions {
   std::function<void(std::uint16_t port)> on_listen = {};
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // The certificate and key for TLS. Default: plain text.
+  TlsServerOptions tls = {};
+  // Clients must send this token in the header "Authorization: Bearer TOKEN". Default: they need none.
+  std::string bearer_token = {};
 };
 
 // Returns a source that listens for HTTP requests and emits each POST and PUT. Port 0 chooses a free one.

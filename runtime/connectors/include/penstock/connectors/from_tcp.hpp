@@ -8,7 +8,8 @@
 // in the middle of a line, that part is dropped, because it may be incomplete.
 //
 // Back-pressure: the server reads more from a connection only when all its previous lines have been delivered. So if
-// the stream is slow, the senders block. Connections take turns. Each one needs memory for one line and 16 KiB.
+// the stream is slow, the senders block. Connections take turns. Each one needs memory for one line and 16 KiB,
+// and more for the buffers of TLS.
 //
 // stop() and close() close the port, and the sending side of each connection. Senders then have 1 s to close their side.
 // The source delivers all lines that arrive until then, up to 16 MiB more from each connection. drain() and close() wait
@@ -17,6 +18,10 @@
 // TCP does not tell a sender which lines were delivered. So lines are lost if the program crashes, if the source is
 // destroyed, or if a sender continues after that second. A connection whose peer disappeared without closing it is
 // detected within two minutes.
+//
+// Security: any client that reaches the port can send lines, unless tls.client_authority_file demands a certificate. A
+// client with a certificate must read until the connection ends, or the ticket of TLS 1.3 stays unread. Its system would
+// then reset the connection and drop unsent lines. A source without TLS closes a connection that begins with TLS.
 //
 // Parameters:
 // - port: the port to listen on. 0 chooses a free one, and the next start() uses it again.
@@ -27,6 +32,7 @@
 // - options.max_connections: the number of connections at a time. Further clients wait until one closes. Default: 1024.
 // - options.on_listen: called with the port when the server starts to listen.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
+// - options.tls: the certificate and key for TLS (tls.hpp). Default: plain text.
 //
 // Errors: from_tcp() throws Error for invalid options. The source's ErrorPolicy handles the following errors; by
 // default, drain() throws them:
@@ -48,6 +54,7 @@
 #include <functional>
 #include <string>
 
+#include "penstock/connectors/tls.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {
@@ -66,6 +73,8 @@ struct FromTcpOptions {
   std::function<void(std::uint16_t port)> on_listen = {};
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // The certificate and key for TLS. Default: plain text.
+  TlsServerOptions tls = {};
 };
 
 // Returns a source that listens on a TCP port and emits each line it receives. Port 0 chooses a free one.

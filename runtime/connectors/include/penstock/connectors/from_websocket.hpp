@@ -23,8 +23,9 @@
 // destroys the source, unless they come from to_websocket(). A connection whose peer disappeared without closing it is
 // detected within two minutes.
 //
-// Security: there is no TLS; use a proxy for it. Any web page that is open in a browser on this machine can connect to
-// the server, because browsers allow this for WebSockets.
+// Security: by default, any web page that is open in a browser on this machine can connect to the server, because
+// browsers allow this for WebSockets. With a bearer_token, a handshake without the header "Authorization: Bearer TOKEN"
+// gets status 401. Scripts in a browser cannot send this header. Set tls too, or the token travels as plain text.
 //
 // Parameters:
 // - port: the port to listen on. 0 chooses a free one, and the next start() uses it again.
@@ -35,6 +36,8 @@
 // - options.on_listen: called with the port when the server starts to listen.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
 // - options.max_waiting_bytes: how many bytes of one connection may wait for delivery. Default: 1 MiB.
+// - options.tls: the certificate and key for TLS (tls.hpp). Default: plain text.
+// - options.bearer_token: the token that clients must send. Default: they need none.
 //
 // Errors: from_websocket() throws Error for invalid options. The source's ErrorPolicy handles the following errors; by
 // default, drain() throws them:
@@ -57,6 +60,7 @@
 #include <functional>
 #include <string>
 
+#include "penstock/connectors/tls.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {
@@ -76,6 +80,10 @@ struct WebsocketServerOptions {
   // How many bytes of one connection may wait for delivery. Up to this limit, the server answers pings while the stream
   // is slow. Each message counts with 32 further bytes, and one message may exceed the limit. Default: 1 MiB.
   Size max_waiting_bytes = 1 << 20;
+  // The certificate and key for TLS. Default: plain text.
+  TlsServerOptions tls = {};
+  // Clients must send this token in the header "Authorization: Bearer TOKEN". Default: they need none.
+  std::string bearer_token = {};
 };
 
 // Returns a source that listens for WebSocket connections and emits each message. Port 0 chooses a free one.

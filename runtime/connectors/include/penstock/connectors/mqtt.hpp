@@ -1,7 +1,8 @@
 // from_mqtt(filters), to_mqtt(options): a source that emits the messages of an MQTT broker, and a sink that publishes
 // messages.
 //
-// Link penstock::mqtt. The protocol is MQTT 3.1.1 over TCP.
+// Link penstock::mqtt. The protocol is MQTT 3.1.1 over TCP. The option tls encrypts it (tls.hpp). Without it, the
+// password travels as plain text. With it, the program ignores SIGPIPE, unless it has a handler.
 //
 //   broker  -a-b-c---------------d-      from_mqtt: between c and d the connection is lost and found again
 //   out     -a-b-c-------------c-d-      at QoS 1 a message may come twice
@@ -37,9 +38,9 @@
 // filters.
 //
 // Back-pressure: when max_waiting messages or max_waiting_bytes wait for delivery, the source stops reading, and the
-// broker stores further messages. At QoS 2, the messages that the broker is already sending still arrive. The
-// connection stays open. A broker that limits how much it stores for a slow client may drop messages or disconnect the
-// client.
+// broker stores further messages. At QoS 2, the messages that the broker is already sending still arrive. With TLS, up
+// to 16 KiB more arrive. The connection stays open. A broker that limits how much it stores for a slow client may drop
+// messages or disconnect the client.
 //
 // With a client_id, QoS 1 or 2 and the default of max_waiting, a slow stream lets fewer messages wait: as many as it
 // delivers in 10 s, but at least 250. The broker keeps the others, so the program can exit sooner. Any other value of
@@ -91,6 +92,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/connectors/tls.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/source.hpp"
@@ -136,6 +138,8 @@ struct FromMqttOptions {
   ReconnectOptions reconnect = {};
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // Encrypts the connection. Set the port too: brokers usually have TLS on 8883. Default: plain text.
+  TlsClientOptions tls = {};
 };
 
 // Returns a source that emits the messages of topics that match the filters. + matches one level, and # matches all
@@ -170,6 +174,8 @@ struct ToMqttOptions {
   ReconnectOptions reconnect = {};
   // The loop that the sink runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // Encrypts the connection. Set the port too: brokers usually have TLS on 8883. Default: plain text.
+  TlsClientOptions tls = {};
 };
 
 // The result of to_mqtt(), for Stream<T>::pipe().

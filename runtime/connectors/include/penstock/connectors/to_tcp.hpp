@@ -11,6 +11,10 @@
 // operating system had not accepted are resent, with those that were written together with them. So a receiver can get
 // some elements twice. If this matters, use to_websocket().
 //
+// With TLS, the same holds for the encrypted bytes. A receiver that demands a certificate may refuse it after the
+// handshake. So the sink first waits for the receiver's session ticket, or for 2 s if none comes. Without TLS, the sink
+// cannot know in advance that a receiver needs TLS, and loses the elements that it writes.
+//
 // The end of the stream sends all elements and closes the connection. Destroying the sink or its graph drops the
 // elements that have not been written: call drain() or close() first. Closing takes up to 5 s and continues in the
 // background. The sink ignores all data that the receiver sends.
@@ -20,6 +24,7 @@
 // - options.delimiter: sent after each element. Default: "\n".
 // - options.max_in_flight: the in-flight limit. Default: 64 elements.
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
+// - options.tls: encrypts the connection (tls.hpp). Default: plain text.
 //
 // Errors: to_tcp() throws Error for invalid options. Elements do not fail: they wait for a connection.
 //
@@ -36,6 +41,7 @@
 #include <string>
 #include <type_traits>
 
+#include "penstock/connectors/tls.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/stream.hpp"
 
@@ -50,6 +56,8 @@ struct ToTcpOptions {
   std::optional<Size> window = {};  // the old name of max_in_flight
   // The pauses between attempts to connect. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
+  // Encrypts the connection. Default: plain text.
+  TlsClientOptions tls = {};
 };
 
 // The result of to_tcp(), for Stream<std::string>::pipe().

@@ -17,13 +17,16 @@
 //
 // The end of the stream sends all elements and closes the connection. Destroying the sink or its graph drops the
 // elements that have not been written: call drain() or close() first. Closing takes up to 5 s and continues in the
-// background. The sink ignores all messages that the server sends. There is no TLS.
+// background. The sink ignores all messages that the server sends.
 //
 // Parameters:
-// - uri: the server, as ws://host[:port][/path]. Default port: 80.
+// - uri: the server, as ws://host[:port][/path], or with wss:// for TLS. Default port: 80, or 443 for TLS. Messages do
+//   not show the path and the query, because they may contain a secret.
 // - options.binary: sends binary messages instead of text messages. Default: false.
 // - options.max_in_flight: the in-flight limit. Default: 64 elements.
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
+// - options.tls: the certificates for wss:// (tls.hpp). Default: the sink trusts the authorities of the system.
+// - options.bearer_token: sent in the header Authorization. With ws://, it travels as plain text. Default: none.
 //
 // Errors: to_websocket() throws Error for an invalid uri and for invalid options. The sink's ErrorPolicy handles an
 // element that fails, and the other elements continue:
@@ -48,6 +51,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/connectors/tls.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/stream.hpp"
 
@@ -62,6 +66,10 @@ struct ToWebsocketOptions {
   std::optional<Size> window = {};  // the old name of max_in_flight
   // The pauses between attempts to connect. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
+  // The certificates for a uri with wss://. Default: the sink trusts the authorities of the system.
+  TlsClientOptions tls = {};
+  // Sent in the header "Authorization: Bearer TOKEN" of the handshake. Default: none.
+  std::string bearer_token = {};
 };
 
 // The result of to_websocket(), for Stream<std::string>::pipe().
@@ -88,7 +96,7 @@ class ToWebsocket {
   ToWebsocketOptions options_;
 };
 
-// Returns a sink for Stream<std::string>::pipe() that sends each element to the server at ws://host[:port][/path].
+// Returns a sink for Stream<std::string>::pipe() that sends each element to the server at a ws:// or wss:// uri.
 // Throws Error for an invalid uri and for invalid options.
 inline ToWebsocket to_websocket(std::string uri, ToWebsocketOptions options = {}) {
   return ToWebsocket(std::move(uri), std::move(options));

@@ -1,0 +1,18 @@
+// The token in the HTTP header Authorization: RFC 6750.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace penstock::net {
+
+// Throws Error if the header cannot hold the token. `call` begins the message: "to_websocket".
+void check_bearer_token(const char* call, std::string_view token);
+
+// Whether the value of the header has the token, or the token is empty. The time does not depend on where they differ.
+bool is_authorized(std::string_view authorization, std::string_view token);
+
+// The value of the header WWW-Authenticate for a request that was not authorized.
+std::string challenge_for(std::string_view authorization);
+
+}  // namespace penstock::net

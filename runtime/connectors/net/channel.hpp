@@ -1,0 +1,128 @@
+// A TCP connection with or without TLS. Both are one type, so the templates of Beast are compiled only once.
+#pragma once
+
+#include "runtime/connectors/net/boost_asio.hpp"
+
+#include <boost/asio/async_result.hpp>
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/beast/websocket/teardown.hpp>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "penstock/interval.hpp"
+#include "runtime/connectors/net/tls_session.hpp"
+
+namespace penstock::net {
+
+using boost::asio::ip::tcp;
+
+// An asynchronous stream for Asio and Beast. Use it on the loop's thread only, where it also calls the handlers.
+//
+// It does not use asio::ssl::stream, which cannot end its sending side and continue to read. A source must do that at
+// stop(), or it would lose the data in flight.
+class Channel : public std::enable_shared_from_this<Channel> {
+ public:
+  using executor_type = tcp::socket::executor_type;
+  using Role = boost::beast::role_type;
+
+  // `tls` is null for plain text.
+  Channel(tcp::socket socket, Role role, std::shared_ptr<connectors::TlsContext> tls);
+
+  // Call it when the socket is connected, before any read or write. Throws boost::system::system_error.
+  boost::asio::awaitable<void> shake_hands();
+  // For a client whose protocol has no answers: waits until the server has accepted the client's certificate. It may
+  // drop data of the server. Throws boost::system::system_error.
+  boost::asio::awaitable<void> wait_until_accepted();
+
+  template <class Buffers, class Token>
+  auto async_read_some(const Buffers& buffers, Token&& token) {
+    boost::asio::mutable_buffer first;
+    const auto end = boost::asio::buffer_sequence_end(buffers);
+    for (auto each = boost::asio::buffer_sequence_begin(buffers); each != end && first.size() == 0; ++each) {
+      first = *each;
+    }
+    return boost::asio::async_initiate<Token, Signature>(
+        [this, first](auto handler) { read(first, std::move(handler)); }, token);
+  }
+
+  // Completes when the operating system has accepted the bytes, also if they are encrypted.
+  template <class Buffers, class Token>
+  auto async_write_some(const Buffers& buffers, Token&& token) {
+    Pieces pieces;
+    const auto end = boost::asio::buffer_sequence_end(buffers);
+    for (auto each = boost::asio::buffer_sequence_begin(buffers); each != end; ++each) pieces.emplace_back(*each);
+    return boost::asio::async_initiate<Token, Signature>(
+        [this](auto handler, const Pieces& all) { write(all, std::move(handler)); }, token, std::move(pieces));
+  }
+
+  // Reads data that has already arrived. The error is would_block if there is none.
+  std::size_t read_now(boost::asio::mutable_buffer buffer, boost::system::error_code& error);
+  // Sends a few bytes without waiting, and ignores errors.
+  void write_now(std::string_view bytes);
+  // Tells the peer that nothing more follows. Reading remains possible.
+  void end_writing();
+  // Closes the connection immediately. Operations that wait fail.
+  void close();
+
+  // Closes the connection after this time.
+  void expires_after(Duration time);
+  void expires_never();
+  // From now on, only a read reports that the peer has closed the connection. Writes seem to succeed.
+  void read_to_the_end() { reads_to_the_end_ = true; }
+
+  // Why TLS has failed, or that only one side uses it. Empty for all other failures.
+  std::string problem() const;
+  bool uses_tls() const { return tls_ != nullptr; }
+  tcp::socket& socket() { return socket_; }
+  executor_type get_executor() { return socket_.get_executor(); }
+
+  friend void beast_close_socket(Channel& channel) { channel.close(); }
+  template <class Handler>
+  friend void async_teardown(Role role, Channel& channel, Handler&& handler) {
+    channel.tear_down(role, std::forward<Handler>(handler));
+  }
+
+ private:
+  using Signature = void(boost::system::error_code, std::size_t);
+  using Done = absl::AnyInvocable<Signature>;
+  using Pieces = std::vector<boost::asio::const_buffer>;
+
+  void read(boost::asio::mutable_buffer buffer, Done done);
+  void read_later(boost::asio::mutable_buffer buffer, Done done);
+  void receive(boost::system::error_code& error);
+  std::size_t inspect(const void* data, std::size_t size, boost::system::error_code& error);
+  void write(const Pieces& pieces, Done done);
+  void wrote(boost::system::error_code error, std::size_t bytes, std::size_t all, Done done);
+  bool send_output();
+  void flush();
+  void flush_then(std::size_t bytes, Done done);
+  void end_session();
+  void tear_down(Role role, absl::AnyInvocable<void(boost::system::error_code)> done);
+  void explain_handshake(boost::system::error_code error);
+
+  tcp::socket socket_;
+  const Role role_;
+  const std::shared_ptr<connectors::TlsContext> tls_;
+  std::optional<TlsSession> session_;
+  boost::asio::steady_timer timer_;
+  std::string output_;  // encrypted bytes that the operating system has not accepted yet
+  std::string problem_;
+  boost::system::error_code write_error_;  // after a failed write, Asio would wait for an event that never comes
+  bool established_ = false;               // whether the TLS handshake is complete
+  bool inspected_ = false;                 // whether the peer has sent anything
+  bool flushing_ = false;
+  bool ending_ = false;
+  bool expired_ = false;
+  bool reads_to_the_end_ = false;
+};
+
+}  // namespace penstock::net

@@ -1,0 +1,91 @@
+#include "runtime/connectors/net/tls_session.hpp"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <new>
+#include <utility>
+
+#include "runtime/connectors/tls/tls_failure.hpp"
+
+namespace penstock::net {
+
+TlsSession::TlsSession(std::shared_ptr<connectors::TlsContext> context)
+    : context_(std::move(context)), ssl_(context_->make_connection()) {
+  SSL_set_bio(ssl_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  if (SSL_get_rbio(ssl_.get()) == nullptr || SSL_get_wbio(ssl_.get()) == nullptr) throw std::bad_alloc();
+  if (context_->settings().is_server) return;
+  SSL_set_msg_callback(ssl_.get(), &TlsSession::on_message);
+  SSL_set_msg_callback_arg(ssl_.get(), this);
+}
+
+// A server that asks for a certificate can send a ticket only after it has accepted the client: RFC 8446, 4.6.1.
+void TlsSession::on_message(int sent, int /*version*/, int type, const void* bytes, std::size_t size, SSL* /*ssl*/,
+                            void* self) {
+  if (sent != 0 || type != SSL3_RT_HANDSHAKE || size == 0) return;
+  const unsigned char message = *static_cast<const unsigned char*>(bytes);
+  if (message == SSL3_MT_CERTIFICATE_REQUEST) static_cast<TlsSession*>(self)->being_checked_ = true;
+  if (message == SSL3_MT_NEWSESSION_TICKET) static_cast<TlsSession*>(self)->being_checked_ = false;
+}
+
+bool TlsSession::may_be_refused() const { return being_checked_ && SSL_version(ssl_.get()) >= TLS1_3_VERSION; }
+
+void TlsSession::receive(std::string_view encrypted) {
+  const int size = static_cast<int>(encrypted.size());
+  if (BIO_write(SSL_get_rbio(ssl_.get()), encrypted.data(), size) != size) throw std::bad_alloc();
+}
+
+void TlsSession::take_output(std::string& encrypted) {
+  BIO* const output = SSL_get_wbio(ssl_.get());
+  const std::size_t size = BIO_ctrl_pending(output);
+  if (size == 0) return;
+  encrypted.resize(encrypted.size() + size);
+  BIO_read(output, encrypted.data() + encrypted.size() - size, static_cast<int>(size));
+}
+
+bool TlsSession::shake_hands() {
+  ERR_clear_error();
+  const int result = SSL_do_handshake(ssl_.get());
+  if (result != 1) note_failure(result);
+  return result == 1;
+}
+
+std::size_t TlsSession::read(char* data, std::size_t size) {
+  std::size_t all = 0;
+  while (all < size && !ended_) {
+    std::size_t bytes = 0;
+    ERR_clear_error();
+    if (SSL_read_ex(ssl_.get(), data + all, size - all, &bytes) != 1) {
+      note_failure(0);
+      break;
+    }
+    all += bytes;
+  }
+  return all;
+}
+
+bool TlsSession::write(std::string_view text) {
+  if (ended_writing_ || !problem_.empty()) return false;
+  if (text.empty()) return true;
+  std::size_t bytes = 0;
+  ERR_clear_error();
+  if (SSL_write_ex(ssl_.get(), text.data(), text.size(), &bytes) == 1) return true;
+  note_failure(0);
+  return false;
+}
+
+void TlsSession::end_writing() {
+  if (std::exchange(ended_writing_, true) || !problem_.empty()) return;
+  SSL_shutdown(ssl_.get());  // only once, because a second call would discard the data that still arrives
+  ERR_clear_error();
+}
+
+void TlsSession::note_failure(int result) {
+  const int error = SSL_get_error(ssl_.get(), result);
+  if (error == SSL_ERROR_WANT_READ) return;
+  ended_ = true;
+  if (error != SSL_ERROR_ZERO_RETURN) problem_ = connectors::explain_failure(context_->settings(), ssl_.get());
+  ERR_clear_error();
+}
+
+}  // namespace penstock::net

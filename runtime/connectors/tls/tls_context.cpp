@@ -1,0 +1,223 @@
+#include "runtime/connectors/tls/tls_context.hpp"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <new>
+#include <system_error>
+#include <utility>
+
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/connectors/tls/tls_failure.hpp"
+
+namespace penstock::connectors {
+namespace {
+
+// A file, and the option that names it.
+class PemFile {
+ public:
+  // Throws Error if the file cannot be read.
+  PemFile(const std::string& call, const char* option, std::string path)
+      : subject_(call + ": tls." + option), path_(std::move(path)) {
+    if (path_.find("-----BEGIN") != std::string::npos) {  // the other messages would show the key
+      throw Error(subject_ + " must be the name of a file, not its content");
+    }
+    std::FILE* const file = std::fopen(path_.c_str(), "re");
+    const int error = file == nullptr || (std::fgetc(file) == EOF && std::ferror(file) != 0) ? errno : 0;
+    if (file != nullptr) std::fclose(file);
+    if (error != 0) fail("cannot be read: " + std::generic_category().message(error));
+  }
+
+  const char* path() const { return path_.c_str(); }
+  [[noreturn]] void fail(const std::string& why) const {
+    ERR_clear_error();
+    throw Error(subject_ + " '" + path_ + "' " + why);
+  }
+
+ private:
+  std::string subject_;
+  std::string path_;
+};
+
+void load_authorities(SSL_CTX* context, const TlsContext::Settings& settings) {
+  if (settings.authority_file.empty()) {
+    SSL_CTX_set_default_verify_paths(context);
+    return;
+  }
+  const PemFile file(settings.call, settings.is_server ? "client_authority_file" : "authority_file",
+                     settings.authority_file);
+  if (SSL_CTX_load_verify_file(context, file.path()) != 1) {
+    file.fail("has no valid certificate in PEM format (" + openssl_reason() + ")");
+  }
+  // An intermediate authority in the file is enough, so the user need not trust everything below its root.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+}
+
+void load_identity(SSL_CTX* context, const TlsContext::Settings& settings) {
+  const PemFile certificate(settings.call, "certificate_file", settings.certificate_file);
+  const PemFile key(settings.call, "key_file", settings.key_file);
+  bool encrypted = false;
+  // Without a callback, OpenSSL would ask for the password on the terminal.
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void* asked) {
+    if (asked != nullptr) *static_cast<bool*>(asked) = true;
+    return -1;
+  });
+  SSL_CTX_set_default_passwd_cb_userdata(context, &encrypted);
+  const bool has_key = SSL_CTX_use_PrivateKey_file(context, key.path(), SSL_FILETYPE_PEM) == 1;
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
+  if (!has_key) {
+    key.fail(encrypted ? "is encrypted; decrypt it with `openssl pkey`" : "has no valid private key in PEM format");
+  }
+  if (SSL_CTX_use_certificate_chain_file(context, certificate.path()) != 1) {
+    certificate.fail("has no valid certificate in PEM format (" + openssl_reason() + ")");
+  }
+  if (SSL_CTX_check_private_key(context) != 1) {
+    key.fail("does not match the certificate in '" + settings.certificate_file + "'");
+  }
+}
+
+SslContext load(const TlsContext::Settings& settings) {
+  ERR_clear_error();
+  SslContext context = blank_context();
+  if (settings.verifies) load_authorities(context.get(), settings);
+  if (!settings.certificate_file.empty()) load_identity(context.get(), settings);
+  if (settings.is_server) {
+    // A ticket tells to_tcp() that its certificate was accepted. Other clients get none: if a sender closes without
+    // reading it, its system resets the connection and drops the data that it has not sent yet.
+    SSL_CTX_set_num_tickets(context.get(), settings.verifies ? 1 : 0);
+    SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
+    // Without a name, OpenSSL refuses a client that has a certificate and returns with a ticket.
+    constexpr unsigned char kName[] = "penstock";
+    SSL_CTX_set_session_id_context(context.get(), kName, sizeof kName);
+  }
+  ERR_clear_error();
+  return context;
+}
+
+// Returns a text that changes if one of the files is written, replaced or given other permissions.
+std::string versions_of(const TlsContext::Settings& settings) {
+  std::string text;
+  for (const auto* path : {&settings.authority_file, &settings.certificate_file, &settings.key_file}) {
+    struct stat status = {};
+    if (path->empty() || ::stat(path->c_str(), &status) != 0) continue;
+    text += std::to_string(status.st_ino) + " " + std::to_string(status.st_size) + " " +
+            std::to_string(status.st_ctim.tv_sec) + " " + std::to_string(status.st_ctim.tv_nsec) + " ";
+  }
+  return text;
+}
+
+bool expect_host(SSL* ssl, std::string name) {
+  // The extension SNI must have neither an IP address nor a final dot: RFC 6066, section 3.
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1) return true;
+  if (name.size() > 1 && name.back() == '.') name.pop_back();
+  SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  return SSL_set1_host(ssl, name.c_str()) == 1 && SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;
+}
+
+}  // namespace
+
+void FreeTls::operator()(SSL_CTX* context) const { SSL_CTX_free(context); }
+void FreeTls::operator()(SSL* ssl) const { SSL_free(ssl); }
+
+SslContext blank_context() {
+  SslContext context(SSL_CTX_new(TLS_method()));
+  if (!context) throw Error("OpenSSL cannot start: " + openssl_reason());
+  // The configuration of the system may demand a later version.
+  if (SSL_CTX_get_min_proto_version(context.get()) < TLS1_2_VERSION) {
+    SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  }
+  SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
+  SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  return context;
+}
+
+bool asks_for_tls(const TlsClientOptions& options) {
+  return options.enabled || options.skip_verification || !options.authority_file.empty() ||
+         !options.certificate_file.empty() || !options.key_file.empty() || !options.host_name.empty();
+}
+
+std::shared_ptr<TlsContext> TlsContext::of_client(std::string call, const TlsClientOptions& options,
+                                                  const std::string& host) {
+  constexpr std::size_t kLongestHostName = 255;
+  if (!asks_for_tls(options)) return nullptr;
+  if (options.certificate_file.empty() != options.key_file.empty()) {
+    throw Error(call + ": set both tls.certificate_file and tls.key_file, or neither");
+  }
+  if (options.skip_verification && !options.authority_file.empty()) {
+    throw Error(call + ": tls.skip_verification would ignore tls.authority_file; set only one of them");
+  }
+  const std::string& name = options.host_name.empty() ? host : options.host_name;
+  if (name.size() > kLongestHostName) throw Error(call + ": the host name for TLS has more than 255 bytes");
+  return std::make_shared<TlsContext>(Settings{.call = std::move(call),
+                                               .verifies = !options.skip_verification,
+                                               .authority_file = options.authority_file,
+                                               .certificate_file = options.certificate_file,
+                                               .key_file = options.key_file,
+                                               .host_name = name});
+}
+
+std::shared_ptr<TlsContext> TlsContext::of_server(std::string call, const TlsServerOptions& options) {
+  options.handshake_timeout.positive(call + ": tls.handshake_timeout");
+  if (options.certificate_file.empty() && options.key_file.empty() && options.client_authority_file.empty()) {
+    return nullptr;
+  }
+  if (options.certificate_file.empty() || options.key_file.empty()) {
+    throw Error(call + ": a server with TLS needs both tls.certificate_file and tls.key_file");
+  }
+  return std::make_shared<TlsContext>(Settings{.call = std::move(call),
+                                               .is_server = true,
+                                               .verifies = !options.client_authority_file.empty(),
+                                               .authority_file = options.client_authority_file,
+                                               .certificate_file = options.certificate_file,
+                                               .key_file = options.key_file});
+}
+
+TlsContext::TlsContext(Settings settings)
+    : settings_(std::move(settings)), versions_(versions_of(settings_)), context_(load(settings_)) {}
+
+Ssl TlsContext::make_connection() {
+  Ssl ssl(SSL_new(current().get()));
+  if (!ssl || !adopt(ssl.get())) throw std::bad_alloc();
+  settings_.is_server ? SSL_set_accept_state(ssl.get()) : SSL_set_connect_state(ssl.get());
+  return ssl;
+}
+
+bool TlsContext::adopt(SSL* ssl) {
+  const SslContext context = current();
+  if (SSL_set1_param(ssl, SSL_CTX_get0_param(context.get())) != 1) return false;
+  if (!settings_.is_server) {
+    SSL_set_tlsext_host_name(ssl, nullptr);
+    if (!expect_host(ssl, settings_.host_name)) return false;
+  }
+  if (!settings_.verifies) SSL_set_verify(ssl, SSL_VERIFY_NONE, nullptr);
+  ERR_clear_error();
+  return SSL_set_SSL_CTX(ssl, context.get()) != nullptr;  // last, so that a failure above leaves no authority trusted
+}
+
+SslContext TlsContext::current() {
+  std::string problem;
+  SslContext context;
+  {
+    const detail::MutexLock lock(mutex_);
+    if (std::string versions = versions_of(settings_); versions != versions_) {
+      versions_ = std::move(versions);
+      try {
+        context_ = load(settings_);
+      } catch (const Error& error) {
+        problem = error.what();
+      }
+    }
+    SSL_CTX_up_ref(context_.get());
+    context.reset(context_.get());
+  }
+  if (!problem.empty()) detail::log(LogLevel::kWarning, "tls", problem + "; the previous files stay in use");
+  return context;
+}
+
+}  // namespace penstock::connectors

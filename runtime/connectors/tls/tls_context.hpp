@@ -1,0 +1,61 @@
+// The certificates and the rules for the TLS connections of one connector.
+#pragma once
+
+#include <openssl/types.h>
+
+#include <memory>
+#include <string>
+
+#include "penstock/connectors/tls.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::connectors {
+
+struct FreeTls {
+  void operator()(SSL_CTX* context) const;
+  void operator()(SSL* ssl) const;
+};
+using SslContext = std::unique_ptr<SSL_CTX, FreeTls>;
+using Ssl = std::unique_ptr<SSL, FreeTls>;
+
+// Returns a context that trusts no authority and has no certificate.
+SslContext blank_context();
+
+bool asks_for_tls(const TlsClientOptions& options);
+
+// Thread-safe.
+class TlsContext {
+ public:
+  struct Settings {
+    std::string call;  // begins messages: "to_tcp()"
+    bool is_server = false;
+    bool verifies = false;  // whether the peer needs a trusted certificate
+    std::string authority_file;
+    std::string certificate_file;
+    std::string key_file;
+    std::string host_name;  // of the server, if this is a client
+  };
+
+  // These return null if the options do not ask for TLS. They throw Error for invalid options and files.
+  static std::shared_ptr<TlsContext> of_client(std::string call, const TlsClientOptions& options,
+                                               const std::string& host);
+  static std::shared_ptr<TlsContext> of_server(std::string call, const TlsServerOptions& options);
+
+  explicit TlsContext(Settings settings);
+
+  const Settings& settings() const { return settings_; }
+  // Returns the state for a new connection. Throws std::bad_alloc.
+  Ssl make_connection();
+  // Applies the certificates and rules to a connection that has sent nothing yet. Returns false if that fails.
+  bool adopt(SSL* ssl);
+
+ private:
+  SslContext current();
+
+  const Settings settings_;
+  detail::Mutex mutex_;
+  std::string versions_ PENSTOCK_GUARDED_BY(mutex_);  // of the files, when they were last read
+  SslContext context_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::connectors

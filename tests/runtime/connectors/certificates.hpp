@@ -1,0 +1,41 @@
+// Makes authorities and certificates for tests, in temporary folders.
+#pragma once
+
+#include <openssl/types.h>
+
+#include <memory>
+#include <string>
+
+#include "penstock/connectors/tls.hpp"
+#include "tests/runtime/temp_folder.hpp"
+
+namespace penstock::testing {
+
+struct CertificateOptions {
+  std::string names = "DNS:localhost,IP:127.0.0.1";
+  int last_day = 1;      // counted from today; a negative number makes an expired certificate
+  std::string password;  // encrypts the key
+};
+
+struct CertificateFiles {
+  std::string certificate;
+  std::string key;
+
+  TlsServerOptions server() const { return {.certificate_file = certificate, .key_file = key}; }
+};
+
+class TestAuthority {
+ public:
+  TestAuthority();
+
+  std::string file() const { return folder_ / "authority.pem"; }
+  // Writes NAME.pem and NAME.key. It replaces earlier files of that name.
+  CertificateFiles issue(const std::string& name, const CertificateOptions& options = {}) const;
+
+ private:
+  TempFolder folder_;
+  std::shared_ptr<EVP_PKEY> key_;
+  std::shared_ptr<X509> certificate_;
+};
+
+}  // namespace penstock::testing
