@@ -422,8 +422,10 @@ void Connection::subscribe(const std::vector<std::string>& filters, int qos) {
 
 int Connection::publish(const std::string& topic, std::string_view payload, int qos, bool retained) {
   int number = 0;
-  const int error = mosquitto_publish(client_.get(), &number, topic.c_str(), static_cast<int>(payload.size()),
-                                      payload.data(), qos, retained);
+  const int error = wire_.run([&] {
+    return mosquitto_publish(client_.get(), &number, topic.c_str(), static_cast<int>(payload.size()), payload.data(),
+                             qos, retained);
+  });
   switch (error) {
     case MOSQ_ERR_SUCCESS:
     case MOSQ_ERR_NO_CONN:  // for these errors, libmosquitto keeps the message, and the next read() detects them

@@ -25,7 +25,8 @@ class Wire {
 
   // Call it for each new client. Throws Error if libmosquitto was built without TLS.
   void set_up(mosquitto* client) const;
-  // Runs a function of libmosquitto that connects, reads or writes. Returns its error code.
+  // Runs a function of libmosquitto that connects, reads or writes. Returns its error code. A failure of TLS becomes
+  // a lost connection.
   int run(absl::FunctionRef<int()> call);
 
   // Why TLS has failed since forget_problem(). Empty if it has not.
