@@ -6,6 +6,7 @@
 #include <future>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include <spdlog/fmt/fmt.h>
 #include "absl/functional/function_ref.h"
@@ -59,7 +60,7 @@ std::string checked(const std::string& address) {
 }
 
 // Lets other clients of this program connect to a local cluster, whose token is random, with the address alone.
-std::string token_of_client_at(const std::string& address) {
+std::optional<proto_access::Credentials> credentials_of_client_at(const std::string& address) {
   std::vector<std::shared_ptr<ClientState>>
       clients;  // the last reference to a client may go here, which must happen without the lock
   {
@@ -67,15 +68,52 @@ std::string token_of_client_at(const std::string& address) {
     for (const auto& client : current_clients()) clients.push_back(client.lock());
   }
   for (const auto& client : clients) {
-    if (client && client->driver->address() == address) return client->driver->token();
+    if (client && client->driver->address() == address) return client->driver->credentials();
   }
-  return "";
+  return std::nullopt;
 }
 
-client::DriverOptions options_for(const std::string& address, const ClientOptions& given) {
+void act_for_tasks(client::DriverOptions& options, const TaskCluster& cluster) {
+  options.credentials = *std::static_pointer_cast<const proto_access::Credentials>(cluster.credentials);
+  options.address = cluster.scheduler;
+  options.worker = cluster.worker;
+  options.task_key = cluster.task_key;
+}
+
+// Returns whether a task connects to its own cluster, for which it needs the certificate of its worker.
+bool is_own_cluster(const TaskCluster& cluster, const std::string& address) {
+  return std::static_pointer_cast<const proto_access::Credentials>(cluster.credentials)->uses_tls() &&
+         (address.empty() || checked(address) == cluster.scheduler);
+}
+
+client::DriverOptions options_for(std::string address, const ClientOptions& given) {
   auto options = driver_options(given);
-  options.address = checked(address);
-  if (options.token.empty()) options.token = token_of_client_at(options.address);
+  std::string access = address.ends_with(".json") ? std::exchange(address, "") : given.access;
+  if (const char* const named = std::getenv("PENSTOCK_SCHEDULER"); named != nullptr && address.empty()) address = named;
+  if (access.empty() && given.token.empty()) {
+    if (TaskHost* const host = task_context().host; host != nullptr && is_own_cluster(host->cluster(), address)) {
+      act_for_tasks(options, host->cluster());
+      return options;
+    }
+    access = proto_access::path_from_environment();
+    const auto known = address.empty() ? std::nullopt : credentials_of_client_at(checked(address));
+    if (known && (options.credentials.token().empty() || known->token() == options.credentials.token())) {
+      options.credentials = *known;
+      access.clear();
+    }
+  }
+  if (!access.empty()) {
+    auto credentials = proto_access::Credentials::from_file(access, proto_access::Role::kClient);
+    if (!credentials.ok()) throw Error(std::string(credentials.status().message()));
+    options.credentials = *std::move(credentials);
+  }
+  options.address = options.credentials.current_address(address);
+  if (options.address.empty()) {
+    throw Error(
+        "\"\" is not the address of a scheduler: the host is missing. Pass host:port, or name an access file with an "
+        "address in ClientOptions::access or PENSTOCK_ACCESS");
+  }
+  options.address = checked(options.address);
   return options;
 }
 
@@ -95,7 +133,7 @@ client::DriverOptions driver_options(const ClientOptions& given) {
   client::DriverOptions options;
   options.name = given.name.empty() ? proto_random::name_of_process(program_invocation_short_name) : given.name;
   options.weight = given.weight.count_at_least(1, "ClientOptions::weight");
-  options.token = proto_token::given_or_from_environment(given.token);
+  options.credentials = proto_access::Credentials(proto_token::given_or_from_environment(given.token));
   options.connect_timeout =
       std::chrono::ceil<std::chrono::milliseconds>(given.connect_timeout.positive("ClientOptions::connect_timeout"));
   options.max_tasks = given.max_tasks.at_least(1, "ClientOptions::max_tasks");
@@ -172,9 +210,8 @@ Client client_of_tasks(detail::TaskCluster& cluster) {
     ClientOptions options;
     options.name = "tasks of " + cluster.worker;
     options.weight = kWeightOfTasks;
-    options.token = cluster.token;
     auto connection = detail::driver_options(options);
-    connection.address = cluster.scheduler;
+    detail::act_for_tasks(connection, cluster);
     connection.channel = std::static_pointer_cast<proto_channel::InProcessChannel>(cluster.channel);
     connection.has_own_workers = cluster.channel != nullptr;
     cluster.client =
@@ -257,6 +294,7 @@ void Client::start_asking(std::optional<std::vector<std::string>> retired, Liste
     if (!answer.ok()) {
       return listed(std::make_exception_ptr(Error(std::string(answer.status().message()))), {});
     }
+    if (!answer->error().empty()) return listed(std::make_exception_ptr(Error(answer->error())), {});
     std::vector<WorkerInfo> workers;
     for (auto& info : *answer->mutable_workers()) {
       auto& worker = workers.emplace_back(WorkerInfo{std::move(*info.mutable_name()), info.threads(), info.memory(),
@@ -420,7 +458,7 @@ std::vector<WorkerInfo> Client::retire_workers(const std::vector<std::string>& n
 unsigned Client::workers() const { return driver().workers(); }
 unsigned Client::threads() const { return driver().threads(); }
 std::string Client::address() const { return driver().address(); }
-std::string Client::token() const { return driver().token(); }
+std::string Client::token() const { return driver().credentials().token(); }
 std::string Client::dashboard() const { return driver().dashboard(); }
 
 void Client::wait_for_workers(Size count, Interval timeout) const {

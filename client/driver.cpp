@@ -24,7 +24,11 @@ bool is_this_machine(const std::string& address) {
 }
 
 proto_link::LinkOptions link_options(const DriverOptions& options) {
-  proto_link::LinkOptions link{options.address, options.channel, options.token, proto_channel::kClientSession,
+  proto_link::LinkOptions link{options.address,
+                               options.channel,
+                               options.credentials,
+                               &log(),
+                               proto_channel::kClientSession,
                                "the scheduler at " + options.address + " refused this client: "};
   link.policy.welcome_timeout = std::min<Duration>(link.policy.welcome_timeout, options.connect_timeout);
   link.policy.first_timeout = options.connect_timeout;
@@ -60,7 +64,7 @@ Driver::Driver(DriverOptions options, Ready ready)
       dropped_(std::make_shared<DroppedHandles>([this] { link_.wake(Clock::now() + proto_limits::kLongestHold); })),
       state_{.core = {}, .ready = std::move(ready)},
       streams_([this] { make_round_trip(*this); }),
-      fetcher_(options_.token),
+      fetcher_(options_.credentials),
       link_(link_options(options_), *this) {
   if (!options_.shared_memory || (options_.channel == nullptr && !is_this_machine(options_.address))) return;
   cluster_.shares = true;
@@ -207,7 +211,11 @@ void Driver::tell(const TellWait& action) {
              (action.plan != nullptr
                   ? worker_command(options_.address, action.plan->stages(), action.plan->options().resources)
                   : worker_command(options_.address));
-    if (!options_.token.empty()) advice += " (and set PENSTOCK_TOKEN in its environment to this cluster's token)";
+    if (options_.credentials.uses_tls()) {
+      advice += " --access worker.json";
+    } else if (!options_.credentials.token().empty()) {
+      advice += " (and set PENSTOCK_TOKEN in its environment to this cluster's token)";
+    }
   }
   log().warn("tasks wait: {}. {}", action.reason, advice);
 }
@@ -220,6 +228,8 @@ void Driver::hello(ClientLink::Outgoing& message) {
   proto_features::announce(hello);
   hello.set_name(options_.name);
   hello.set_weight(options_.weight);
+  hello.set_worker(options_.worker);
+  hello.set_task_key(options_.task_key);
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "penstock/loop.hpp"
+#include "proto/access/credentials.hpp"
 
 namespace penstock::proto_channel {
 class InProcessChannel;
@@ -19,7 +20,9 @@ struct DriverOptions {
   std::shared_ptr<proto_channel::InProcessChannel> channel;  // instead of the address: inside one process
   std::string name;                                          // shown in the dashboard
   unsigned weight = 1;
-  std::string token;
+  proto_access::Credentials credentials;
+  std::string worker;    // for the client of a worker's tasks
+  std::string task_key;  // the same
   std::chrono::milliseconds connect_timeout{5000};
   std::size_t max_tasks = 1'000'000;  // see Driver::wait_for_room()
   std::size_t max_bytes = std::size_t{2} << 30;

@@ -21,7 +21,7 @@ class Fetcher {
 
   static constexpr std::size_t kThreads = 4;  // started when needed
 
-  explicit Fetcher(std::string token) : shared_(std::make_shared<Shared>(std::move(token))) {}
+  explicit Fetcher(const proto_access::Credentials& credentials) : shared_(std::make_shared<Shared>(credentials)) {}
   // Unfinished reads end with CANCELLED.
   ~Fetcher() { stop(); }
   Fetcher(const Fetcher&) = delete;
@@ -38,7 +38,7 @@ class Fetcher {
     Done done;
   };
   struct Shared {
-    explicit Shared(std::string token) : reader(std::move(token)) {}
+    explicit Shared(const proto_access::Credentials& credentials) : reader(credentials) {}
     proto_values::ValueReader reader;
     detail::Mutex mutex;
     std::condition_variable changed;

@@ -25,7 +25,8 @@ FROM $BASE AS runtime
 COPY deploy/packages.txt deploy/install-packages.sh /tmp/deploy/
 RUN /tmp/deploy/install-packages.sh run \
  && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/deploy \
- && useradd --system --uid 10001 --user-group --no-create-home --home-dir /nonexistent penstock
+ && useradd --system --uid 10001 --user-group --no-create-home --home-dir /nonexistent penstock \
+ && install -d -o penstock -g penstock -m 700 /var/lib/penstock/access /var/lib/penstock/worker /var/lib/penstock/client
 USER 10001
 WORKDIR /
 STOPSIGNAL SIGTERM
@@ -43,11 +44,14 @@ RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARK
  && strip -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
  && rm -rf build
 
-# Listens on all addresses of its container, so it requires PENSTOCK_TOKEN.
+# Listens on all addresses of its container, so it requires PENSTOCK_ACCESS or PENSTOCK_TOKEN.
 FROM runtime AS scheduler
 COPY deploy/check-health.sh /usr/local/bin/penstock-check-health
 COPY --from=sdk /usr/local/bin/penstock-scheduler /usr/local/bin/penstock /usr/local/bin/
-ENV PENSTOCK_ADDRESS=0.0.0.0 PENSTOCK_DASHBOARD_ADDRESS=0.0.0.0 PENSTOCK_DASHBOARD_PORT=8787
+# With these links, workers and clients can mount a volume that has only their own file.
+RUN ln -s ../worker/worker.json ../client/client.json /var/lib/penstock/access
+# PENSTOCK_SCHEDULER is for the program `penstock`.
+ENV PENSTOCK_ADDRESS=0.0.0.0 PENSTOCK_DASHBOARD_ADDRESS=0.0.0.0 PENSTOCK_DASHBOARD_PORT=8787 PENSTOCK_SCHEDULER=127.0.0.1
 EXPOSE 8786 8787
 HEALTHCHECK --interval=5s --timeout=3s --retries=3 CMD ["penstock-check-health"]
 ENTRYPOINT ["penstock-scheduler"]

@@ -18,7 +18,7 @@ x-build: &build
     PRESET: ${PENSTOCK_PRESET:-release}
 
 x-environment: &environment
-  PENSTOCK_TOKEN: ${PENSTOCK_TOKEN:?Set it to a secret of your choice. See deploy/README.md}
+  PENSTOCK_TOKEN: ${PENSTOCK_TOKEN:-} # for programs without an access file
 
 services:
   scheduler:
@@ -29,7 +29,13 @@ services:
       target: scheduler
     environment:
       <<: *environment
+      PENSTOCK_ACCESS: /var/lib/penstock/access
+      PENSTOCK_ADVERTISE: scheduler
       PENSTOCK_DASHBOARD_ALLOWED_HOSTS: ${PENSTOCK_DASHBOARD_ALLOWED_HOSTS:-localhost,scheduler} # and all numeric addresses
+    volumes:
+      - access:/var/lib/penstock/access
+      - worker-access:/var/lib/penstock/worker
+      - client-access:/var/lib/penstock/client
     ports:
       - "127.0.0.1:${PENSTOCK_DASHBOARD_PORT:-8787}:8787"
     healthcheck: # the image defines the test
@@ -41,8 +47,11 @@ services:
     build: *build
     environment:
       <<: *environment
+      PENSTOCK_ACCESS: /var/lib/penstock/worker/worker.json
       PENSTOCK_WORKER_THREADS: ${PENSTOCK_WORKER_THREADS:-1}
       PENSTOCK_WORKER_MAX_VALUE_BYTES: ${PENSTOCK_WORKER_MAX_VALUE_BYTES:-}
+    volumes:
+      - worker-access:/var/lib/penstock/worker:ro
     stop_grace_period: 14s # six seconds more than PENSTOCK_GRACE, for destructors
     depends_on:
       scheduler:
@@ -57,7 +66,9 @@ services:
     command: [/data]
     environment:
       <<: *environment
+      PENSTOCK_ACCESS: /var/lib/penstock/client/client.json
     volumes:
+      - client-access:/var/lib/penstock/client:ro
       - type: bind
         source: ${PENSTOCK_DATA:-/usr/share/doc}
         target: /data
@@ -67,3 +78,9 @@ services:
         condition: service_healthy
       worker:
         condition: service_started
+
+# The scheduler creates the access files at its first start. Workers and clients see only their own.
+volumes:
+  access:
+  worker-access:
+  client-access:

@@ -36,13 +36,15 @@ if(abseil_is_installed)
   endif()
 endif()
 
-penstock_library(penstock_transport frame.cpp link/guarded_server.cpp link/listener.cpp link/poller.cpp
+find_package(nlohmann_json REQUIRED)
+penstock_library(penstock_transport access/access_file.cpp access/certificate.cpp access/credentials.cpp access/gate.cpp
+  access/holder.cpp frame.cpp own_addresses.cpp link/guarded_server.cpp link/listener.cpp link/poller.cpp
   sha256.cpp values/shared_bytes.cpp values/value_reader.cpp)
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
-  PRIVATE absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto)
-# OpenSSL is updated often. Then only this file is compiled again.
-set_source_files_properties(sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  PRIVATE absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+# OpenSSL is updated often. Then only these files are compiled again.
+set_source_files_properties(access/certificate.cpp sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 find_package(CLI11 REQUIRED)
 penstock_library(penstock_command_line command_line.cpp config_file.cpp config_value.cpp)

@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
 #include <string>
 #include <string_view>
@@ -15,16 +16,26 @@
 
 namespace penstock::proto_random {
 
+inline void fill(void* bytes, std::size_t count) {
+  std::size_t have = 0;
+  while (have < count) {
+    const ssize_t got = getrandom(static_cast<char*>(bytes) + have, count - have, 0);
+    if (got < 0 && errno != EINTR) std::abort();
+    if (got > 0) have += static_cast<std::size_t>(got);
+  }
+}
+
+inline std::uint64_t number() {
+  std::uint64_t value = 0;
+  fill(&value, sizeof value);
+  return value;
+}
+
 // Returns random lower-case letters and digits. Each has five random bits.
 inline std::string letters(std::size_t count) {
   constexpr std::array<char, 33> kLetters{"abcdefghijkmnpqrstuvwxyz23456789"};  // without l, o, 0 and 1
   std::string text(count, '\0');
-  std::size_t have = 0;
-  while (have < count) {
-    const ssize_t got = getrandom(text.data() + have, count - have, 0);
-    if (got < 0 && errno != EINTR) std::abort();
-    if (got > 0) have += static_cast<std::size_t>(got);
-  }
+  fill(text.data(), count);
   for (char& letter : text) letter = kLetters[static_cast<unsigned char>(letter) % 32];
   return text;
 }

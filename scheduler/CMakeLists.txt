@@ -3,6 +3,13 @@ add_subdirectory(core)
 add_subdirectory(dashboard)
 
 penstock_library(penstock_scheduler
+  access/asio_ssl.cpp
+  access/authority.cpp
+  access/dashboard_login.cpp
+  access/folder.cpp
+  access/https_front.cpp
+  access/keeper.cpp
+  access/tickets.cpp
   driver.cpp
   program_store.cpp
   server.cpp
@@ -10,19 +17,21 @@ penstock_library(penstock_scheduler
   wire.cpp)
 target_link_libraries(penstock_scheduler PUBLIC
   penstock_scheduler_core penstock_dashboard penstock_transport penstock_runtime
-  absl::status absl::statusor spdlog::spdlog)
+  absl::status absl::statusor spdlog::spdlog
+  PRIVATE absl::strings OpenSSL::SSL OpenSSL::Crypto)
+set_source_files_properties(access/asio_ssl.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 penstock_library(penstock_scheduler_options options.cpp)
 target_link_libraries(penstock_scheduler_options PUBLIC penstock_scheduler PRIVATE penstock_command_line)
 penstock_program(penstock-scheduler main.cpp)
 target_link_libraries(penstock-scheduler PRIVATE penstock_scheduler_options)
 
-# The dashboard in a terminal.
-penstock_program(penstock-cli cli/http.cpp cli/main.cpp cli/report.cpp cli/state_file.cpp)
+# The dashboard in a terminal, and the commands for the access folder.
+penstock_program(penstock-cli cli/access.cpp cli/connection.cpp cli/dashboard.cpp cli/http.cpp cli/main.cpp cli/report.cpp cli/state_file.cpp)
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(penstock-cli
-  PRIVATE penstock_asio penstock_command_line penstock_runtime fmt::fmt ${penstock_restinio}
+  PRIVATE penstock_asio penstock_command_line penstock_runtime penstock_scheduler fmt::fmt OpenSSL::SSL ${penstock_restinio}
           nlohmann_json::nlohmann_json $<TARGET_NAME_IF_EXISTS:penstock_persist>)
 target_compile_definitions(penstock-cli PRIVATE PENSTOCK_HAS_LLHTTP=$<BOOL:${PENSTOCK_LINKS_RESTINIO}>
                            PENSTOCK_HAS_PERSIST=$<TARGET_EXISTS:penstock_persist>)

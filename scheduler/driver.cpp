@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "proto/features.hpp"
+#include "scheduler/core/wording.hpp"
 #include "scheduler/log.hpp"
 
 namespace penstock::scheduler {
@@ -35,6 +36,17 @@ grpc::Status stopping() { return {grpc::StatusCode::UNAVAILABLE, "the scheduler 
 std::string old_protocol(std::string_view who, std::uint32_t protocol) {
   return fmt::format("{} speaks protocol {}, but this scheduler needs at least {}. Upgrade it to a newer Penstock", who,
                      protocol, proto_limits::kProtocolVersion);
+}
+
+std::string certificate_of(const proto_access::Holder& holder) {
+  return holder.has_certificate() ? holder.in_words() : "";
+}
+
+void grant_rights(ClientJoined& joined, const proto_access::Holder& holder) {
+  joined.rights.certificate = certificate_of(holder);
+  joined.rights.is_admin = holder.role == proto_access::Role::kAdmin;
+  joined.rights.is_worker = holder.role == proto_access::Role::kWorker;
+  if (joined.program) joined.program->has_certificate = holder.has_certificate();
 }
 
 // The approximate size of an item without its payload. Counting it also limits batches of tiny tasks.
@@ -90,7 +102,7 @@ template <class PeerType, class Batch>
 bool Driver::admit(PeerType& peer, const Batch& first, const char* who) {
   if (!first.has_hello()) {
     peer.close({grpc::StatusCode::INVALID_ARGUMENT, "the first message of a session must contain a hello"});
-    unreadable(peer.id);
+    unreadable(peer.id, peer.holder());
     return false;
   }
   std::string refusal;
@@ -99,6 +111,7 @@ bool Driver::admit(PeerType& peer, const Batch& first, const char* who) {
     refusal = welcome(peer, first.hello().protocol(), who);
     if (refusal.empty()) {
       peers_of(peer).emplace(peer.id, peer.shared_from_this());
+      if constexpr (std::is_same_v<PeerType, WorkerPeer>) tell_revoked(peer);
       return true;
     }
   }
@@ -116,6 +129,7 @@ void Driver::received(ClientPeer& peer, wire::ClientFrame&& frame) {
   std::optional<Event> uploaded;
   if (frame.batch.has_program()) uploaded = programs_.add(client, wire::piece_of(frame));
   std::vector<Event> events = wire::events_of(client, std::move(frame));
+  if (auto* const joined = std::get_if<ClientJoined>(&events.front())) grant_rights(*joined, peer.holder());
   if (uploaded) events.push_back(*std::move(uploaded));
   handle_all(std::move(events));
   peer.flush();
@@ -127,18 +141,37 @@ void Driver::received(WorkerPeer& peer, wire::WorkerFrame&& frame) {
   } else if (!admit(peer, frame.batch, "worker")) {
     return;
   }
-  handle_all(wire::events_of(WorkerId{peer.id}, std::move(frame)));
+  std::vector<Event> events = wire::events_of(WorkerId{peer.id}, std::move(frame));
+  if (auto* const joined = std::get_if<WorkerJoined>(&events.front()))
+    joined->certificate = certificate_of(peer.holder());
+  handle_all(std::move(events));
   peer.flush();
 }
 
-void Driver::unreadable(std::uint64_t peer) {
+void Driver::unreadable(std::uint64_t peer, const proto_access::Holder& holder) {
   dropped_connection();
-  warnings_.warn(fmt::format("dropped peer {}: it sent bytes that are not a message of this protocol", peer), now());
+  warnings_.warn(fmt::format("dropped peer {}: it sent bytes that are not a message of this protocol{}", peer,
+                             with_certificate(certificate_of(holder))),
+                 now());
 }
 
-void Driver::refused_token(const std::string& who) {
-  dropped_connection();
-  warnings_.warn(fmt::format("refused a connection from {}: wrong token", who), now());
+void Driver::set_revoked(const proto_access::Revoked& names) {
+  Afterwards afterwards;
+  {
+    const detail::MutexLock lock(mutex_);
+    revoked_.emplace().mutable_names()->Assign(names.begin(), names.end());
+    for (auto& [id, peer] : workers_) {
+      tell_revoked(*peer);
+      afterwards.workers.push_back(peer);
+    }
+  }
+  carry_out(std::move(afterwards));
+}
+
+void Driver::tell_revoked(WorkerPeer& peer) {
+  if (!revoked_) return;
+  const v1::RevokedNames& names = *revoked_;
+  peer.append(kItemBytes, [&](auto& inbox) { *inbox.batch.mutable_revoked() = names; });
 }
 
 void Driver::stopped_reading(std::uint64_t peer, std::size_t bytes) {

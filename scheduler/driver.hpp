@@ -16,6 +16,7 @@
 
 #include "cluster.pb.h"
 #include "penstock/detail/mutex.hpp"
+#include "proto/access/gate.hpp"
 #include "proto/limits.hpp"
 #include "proto/warnings.hpp"
 #include "scheduler/core/core.hpp"
@@ -49,7 +50,7 @@ class Driver {
 
   void received(ClientPeer& peer, wire::ClientFrame&& frame);
   void received(WorkerPeer& peer, wire::WorkerFrame&& frame);
-  void unreadable(std::uint64_t peer);
+  void unreadable(std::uint64_t peer, const proto_access::Holder& holder);
   void stopped_reading(std::uint64_t peer, std::size_t bytes);
   void gone(ClientPeer& peer);
   void gone(WorkerPeer& peer);
@@ -62,8 +63,8 @@ class Driver {
   std::optional<absl::Cord> program(const std::string& sha256) const { return programs_.find(sha256); }
   // Counts a connection that did not speak the protocol.
   void dropped_connection() { ++dropped_connections_; }
-  // Logs and counts a connection with a wrong token.
-  void refused_token(const std::string& who);
+  // Tells present and later workers, which check certificates when they serve stored values.
+  void set_revoked(const proto_access::Revoked& names);
 
   // Disables warnings about lost peers, because the cluster is about to stop.
   void expect_end() { ending_ = true; }
@@ -99,6 +100,7 @@ class Driver {
   void handle_all(std::vector<Event>&& events);
   void handle(Event&& event) PENSTOCK_REQUIRES(mutex_);
   void execute() PENSTOCK_REQUIRES(mutex_);
+  void tell_revoked(WorkerPeer& peer) PENSTOCK_REQUIRES(mutex_);
   void run_timer();
   void excuse_paused_peers() PENSTOCK_REQUIRES(mutex_);
 
@@ -138,7 +140,8 @@ class Driver {
   // Reports of hosts that have no answer yet.
   std::unordered_map<std::uint64_t, HostAnswer> reports_ PENSTOCK_GUARDED_BY(mutex_);
   ProgramStore programs_;
-  std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);  // a member, to reuse its memory
+  std::optional<v1::RevokedNames> revoked_ PENSTOCK_GUARDED_BY(mutex_);  // with TLS
+  std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);              // a member, to reuse its memory
   Afterwards afterwards_ PENSTOCK_GUARDED_BY(mutex_);
   bool heartbeat_due_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::atomic<bool> ending_ = false;

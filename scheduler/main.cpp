@@ -28,6 +28,9 @@ int main(int argc, char** argv) {
   if (!(*server)->dashboard_url().empty()) {
     log().info("dashboard: {}", (*server)->dashboard_url());
   }
+  if ((*server)->dashboard_url().starts_with("https:")) {
+    log().info("for a login link, run: penstock dashboard --access {}", options.server.access);
+  }
   int signal = 0;
   sigwait(&stop, &signal);
   log().info("stopping on signal {}", signal);

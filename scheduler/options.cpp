@@ -31,8 +31,15 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
                 server.dashboard_allowed_hosts, ',');
   bool no_dashboard = false;
   line.add_flag({"--no-dashboard", "", "PENSTOCK_NO_DASHBOARD", "Do not serve the dashboard"}, no_dashboard);
+  line.add_text({"--access", "FOLDER", "PENSTOCK_ACCESS",
+                 "Use TLS. The first start creates this folder, with the access files for clients, workers and admins"},
+                server.access);
+  line.add_text({"--advertise", "ADDRESS", "PENSTOCK_ADVERTISE",
+                 "Address of this scheduler in the access files, host or host:port\n"
+                 "Default: --address, or for 0.0.0.0 the address of this machine's default route"},
+                server.advertise);
   line.add_secret({"--token", "SECRET", "PENSTOCK_TOKEN",
-                   "Secret that clients and workers must know. Better set the environment variable:\n"
+                   "Secret for clients and workers without TLS. Better set the environment variable:\n"
                    "other users of this machine can read command lines"},
                   server.token);
   line.add_flag({"--allow-insecure", "", "PENSTOCK_ALLOW_INSECURE",

@@ -19,7 +19,7 @@ namespace penstock::scheduler {
 // In and Out are the batch messages of the two directions. The Handler has these functions:
 //
 //   void received(Peer&, Frame<In>&&);  // on a thread of the poller, one call at a time
-//   void unreadable(id);                // the peer sent something else, and the connection is closed
+//   void unreadable(id, holder);        // the peer sent something else, and the connection is closed
 //   void stopped_reading(id, bytes);    // too many bytes waited for the peer, and the connection is closed
 //   std::size_t max_waiting_bytes() const;
 //   void gone(Peer&);                   // the last call; the peer may be destroyed right after it
@@ -107,8 +107,11 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
     read_.Clear();
     if (!readable) {
       close({grpc::StatusCode::INVALID_ARGUMENT, "these bytes are not a message of Penstock's protocol"});
-      handler_.unreadable(id);
+      handler_.unreadable(id, holder());
       return;
+    }
+    if (const std::int64_t end = in_.batch.certificate_expires(); end > 0) {
+      note_renewal(proto_access::WallTime(std::chrono::seconds(end)));
     }
     handler_.received(*this, std::move(in_));
     read_soon(read_);

@@ -10,7 +10,11 @@
 #include "proto/link/guarded_server.hpp"
 #include "proto/link/in_process_channel.hpp"
 #include "proto/link/listener.hpp"
+#include "proto/own_addresses.hpp"
 #include "proto/random.hpp"
+#include "scheduler/access/dashboard_login.hpp"
+#include "scheduler/access/https_front.hpp"
+#include "scheduler/access/keeper.hpp"
 #include "scheduler/dashboard/server.hpp"
 #include "scheduler/driver.hpp"
 #include "scheduler/log.hpp"
@@ -23,18 +27,47 @@ namespace {
 constexpr unsigned kCoresPerThread = 8;
 constexpr unsigned kMostThreads = 8;
 
-bool is_loopback(const std::string& address) {
-  return address == "localhost" || address == "::1" || address.starts_with("127.");
-}
+using proto_address::is_loopback;
 
 absl::Status check(const ServerOptions& options) {
-  if (is_loopback(options.address) || !options.token.empty() || options.allow_insecure) {
+  if (is_loopback(options.address) || !options.access.empty() || !options.token.empty() || options.allow_insecure) {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
       "refusing to listen on " + options.address +
-      " without a token, because anyone who can connect could run code on the workers. Set PENSTOCK_TOKEN to a "
-      "secret, for workers and clients too, or pass --allow-insecure if you trust everyone on this network");
+      " without a token or an access folder, because anyone who can connect could run code on the workers. Pass "
+      "--access "
+      "FOLDER for TLS. Or set PENSTOCK_TOKEN to a secret, for workers and clients too, or pass --allow-insecure if you "
+      "trust everyone on this network");
+}
+
+void warn_of_plain_text(const ServerOptions& options) {
+  if (options.own_credentials.uses_tls()) return;
+  if (!options.access.empty() && !options.token.empty()) {
+    log().warn(
+        "a token is set besides --access. So the scheduler also accepts this token without TLS, and the dashboard has "
+        "no login. Remove PENSTOCK_TOKEN when all clients and workers have access files");
+  } else if (options.access.empty() && !is_loopback(options.address)) {
+    log().warn(
+        "listening on {} without TLS, so others on this network can read all elements{}. The safe way is "
+        "penstock-scheduler --access FOLDER",
+        options.address, options.token.empty() ? " and run code on the workers" : " and the token");
+  }
+}
+
+absl::StatusOr<std::unique_ptr<AccessKeeper>> open_access(const ServerOptions& options, std::uint16_t port) {
+  const auto address = address_for_files(options.advertise, options.address, port);
+  if (!address.ok()) return address.status();
+  std::set<std::string> hosts;
+  for (const std::string& host : options.dashboard_allowed_hosts) hosts.insert(host_of(host));
+  AccessFolder folder(options.access);
+  const auto is_new = folder.prepare(*address, std::move(hosts));
+  if (!is_new.ok()) return is_new.status();
+  if (*is_new) {
+    log().info("created an authority, and client.json, worker.json and admin.json in {}. They have the address {}",
+               options.access, *address);
+  }
+  return AccessKeeper::open(std::move(folder), options.token);
 }
 
 }  // namespace
@@ -44,14 +77,63 @@ struct Server::Parts {
 
   ~Parts() {
     driver.expect_end();
+    if (keeper) keeper->stop();
     if (in_process) in_process->close();
     if (server) server->listener().stop();
     driver.shut_down();
     if (server) server->stop(std::chrono::milliseconds(500));
+    https.reset();
     dashboard.reset();
   }
 
+  absl::Status start_dashboard(const ServerOptions& options) {
+    DashboardOptions with{.address = options.dashboard_address,
+                          .port = options.dashboard_port,
+                          .allowed_hosts = options.dashboard_allowed_hosts,
+                          .allowed_hosts_option = options.dashboard_allowed_hosts_option};
+    const bool has_login = keeper && options.token.empty() && !is_loopback(options.dashboard_address);
+    if (has_login) {
+      with.address = "127.0.0.1";
+      with.port = 0;
+      std::erase(with.allowed_hosts, "");
+      if (with.allowed_hosts.empty()) with.allowed_hosts = {"*"};
+      with.login = dashboard_login(*keeper, "penstock-" + std::to_string(port));
+    }
+    auto started = Dashboard::start(std::move(with), [this] {
+      Snapshot snapshot = driver.snapshot();
+      if (keeper) snapshot.certificates = keeper->certificates();
+      return snapshot;
+    });
+    if (!started.ok()) return started.status();
+    dashboard = *std::move(started);
+    dashboard_url = dashboard->url();
+    return has_login ? start_https(options) : absl::OkStatus();
+  }
+
+  absl::Status start_https(const ServerOptions& options) {
+    auto front = HttpsFront::start(
+        {options.dashboard_address, options.dashboard_port, dashboard->port(), keeper->credentials()});
+    if (!front.ok()) return front.status();
+    https = *std::move(front);
+    const std::string advertised = keeper->credentials().access()->address;
+    const bool is_everywhere = options.dashboard_address == "0.0.0.0" || options.dashboard_address == "::";
+    const auto address = address_for_files(is_everywhere ? advertised.substr(0, advertised.rfind(':')) : "",
+                                           options.dashboard_address, https->port());
+    dashboard_url = "https://" + address.value_or("") + "/";
+    return address.status();
+  }
+
+  v1::Login log_in(const proto_access::Holder& holder) const {
+    v1::Login login;
+    login.set_dashboard(dashboard_url);
+    if (https) login.set_ticket(link_ticket(*keeper, holder));
+    return login;
+  }
+
   Driver driver;
+  std::uint16_t port = 0;
+  std::unique_ptr<AccessKeeper> keeper;  // null without TLS
+  std::unique_ptr<HttpsFront> https;     // null without a login
   std::unique_ptr<proto_service::GuardedServer> server;
   std::shared_ptr<proto_channel::InProcessChannel> in_process;
   std::unique_ptr<Dashboard> dashboard;
@@ -63,40 +145,55 @@ Server::~Server() = default;
 
 absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
   if (auto status = check(options); !status.ok()) return status;
+  if (!options.access.empty()) {
+    options.core.advice.no_worker = "Start one with: penstock-worker --access worker.json --app ./YOUR_PROGRAM";
+  }
   auto listener = proto_service::Listener::open(options.address, options.port, log(), "cluster port");
   if (!listener.ok()) return listener.status();
   auto parts = std::make_unique<Parts>(DriverOptions{options.core, proto_random::letters(16), /*dashboard=*/"",
                                                      options.max_waiting_bytes, options.paused_workers});
   Driver& driver = parts->driver;
+  parts->port = (*listener)->port();
+  if (!options.access.empty()) {
+    auto keeper = open_access(options, parts->port);
+    if (!keeper.ok()) return keeper.status();
+    parts->keeper = *std::move(keeper);
+    driver.set_revoked(parts->keeper->revoked());
+  }
+  if (options.dashboard) {
+    if (auto status = parts->start_dashboard(options); !status.ok()) return status;
+    driver.set_dashboard(parts->dashboard_url);
+  }
+  AccessKeeper* const keeper = parts->keeper.get();
+  proto_access::Credentials credentials(options.token);
+  if (options.own_credentials.uses_tls()) credentials = options.own_credentials;
+  if (keeper != nullptr) credentials = keeper->credentials();
   auto server = proto_service::GuardedServer::start(
       *std::move(listener),
-      {.token = options.token,
-       .methods = methods_of(driver),
-       .refused = [&driver](const std::string& peer) { driver.refused_token(peer); },
+      {.credentials = credentials,
+       .methods = methods_of(driver, [own = parts.get()](const auto& holder) { return own->log_in(holder); }),
        .dropped = [&driver] { driver.dropped_connection(); },
        .idle_timeout = options.idle_timeout,
-       .threads = std::clamp(std::thread::hardware_concurrency() / kCoresPerThread, 1U, kMostThreads)});
+       .threads = std::clamp(std::thread::hardware_concurrency() / kCoresPerThread, 1U, kMostThreads),
+       .revoked = keeper != nullptr ? keeper->revoked() : proto_access::Revoked()});
   if (!server.ok()) return server.status();
   parts->server = *std::move(server);
-  parts->in_process =
-      std::make_shared<proto_channel::InProcessChannel>(parts->server->server(), parts->server->poller());
-
-  if (options.dashboard) {
-    auto dashboard = Dashboard::start({.address = options.dashboard_address,
-                                       .port = options.dashboard_port,
-                                       .allowed_hosts = options.dashboard_allowed_hosts,
-                                       .allowed_hosts_option = options.dashboard_allowed_hosts_option},
-                                      [&driver] { return driver.snapshot(); });
-    if (!dashboard.ok()) return dashboard.status();
-    parts->dashboard = std::move(*dashboard);
-    parts->dashboard_url = parts->dashboard->url();
-    parts->driver.set_dashboard(parts->dashboard_url);
+  proto_service::GuardedServer& guarded = *parts->server;
+  parts->in_process = std::make_shared<proto_channel::InProcessChannel>(guarded.server(), guarded.poller());
+  if (keeper != nullptr) {
+    keeper->start({.revoked =
+                       [&guarded, &driver](const proto_access::Revoked& names) {
+                         guarded.set_revoked(names);
+                         driver.set_revoked(names);
+                       },
+                   .connected = [&guarded] { return guarded.holders(); }});
   }
+  warn_of_plain_text(options);
   return std::unique_ptr<Server>(new Server(std::move(parts)));
 }
 
 void Server::expect_end() { parts_->driver.expect_end(); }
-std::uint16_t Server::port() const { return parts_->server->listener().port(); }
+std::uint16_t Server::port() const { return parts_->port; }
 const std::string& Server::dashboard_url() const { return parts_->dashboard_url; }
 std::shared_ptr<proto_channel::InProcessChannel> Server::in_process_channel() { return parts_->in_process; }
 

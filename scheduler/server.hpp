@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/access/credentials.hpp"
 #include "proto/limits.hpp"
 #include "scheduler/core/types.hpp"
 
@@ -21,7 +22,7 @@ class InProcessChannel;
 namespace penstock::scheduler {
 
 struct ServerOptions {
-  std::string address = "127.0.0.1";  // other machines can connect only with a token or allow_insecure
+  std::string address = "127.0.0.1";  // other machines can connect only with access, a token or allow_insecure
   std::uint16_t port = 8786;          // 0: any free port
   bool dashboard = true;
   std::string dashboard_address = "127.0.0.1";
@@ -38,6 +39,10 @@ struct ServerOptions {
   // For a cluster on one machine: returns the workers that a debugger holds, about once per heartbeat. They are not lost
   // because they are silent, and neither is any peer after this process was paused.
   std::function<std::vector<std::string>()> paused_workers;
+  std::string access = {};     // the access folder, which is created if necessary; empty: no TLS
+  std::string advertise = {};  // the address in the access files; empty: one of this machine
+  proto_access::Credentials own_credentials =
+      {};  // of Client::local(): TLS without a folder, if they have a certificate
 };
 
 class Server {

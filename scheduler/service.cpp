@@ -77,13 +77,23 @@ class ProgramCall final : public RequestCall<v1::ProgramName> {
     bool owned = false;
     piece_.Clear();  // gRPC aborts if the buffer is still in use
     grpc::SerializationTraits<v1::ProgramPiece>::Serialize(piece, &piece_, &owned);
-    write(piece_);
+    write_part(piece_);
   }
 
   const Driver& driver_;
   absl::Cord bytes_;
   std::size_t offset_ = 0;
   grpc::ByteBuffer piece_;  // used by the pending write
+};
+
+class LoginCall final : public RequestCall<v1::LoginRequest> {
+ public:
+  LoginCall(AcceptedPtr accepted, LogIn log_in) : RequestCall(std::move(accepted)), log_in_(std::move(log_in)) {}
+
+ private:
+  void requested(v1::LoginRequest&& /*request*/) override { answer(log_in_(holder())); }
+
+  const LogIn log_in_;
 };
 
 template <class Kind>
@@ -93,13 +103,19 @@ auto starter(Driver& driver) {
 
 }  // namespace
 
-proto_service::Methods methods_of(Driver& driver) {
-  return {{proto_channel::kClientSession, [&](AcceptedPtr call) { ClientPeer::start(driver, std::move(call)); }},
-          {proto_channel::kWorkerSession, [&](AcceptedPtr call) { WorkerPeer::start(driver, std::move(call)); }},
-          {"/penstock.v1.Cluster/ReportExit", starter<ExitCall>(driver)},
-          {"/penstock.v1.Cluster/HostPrograms", starter<HostCall>(driver)},
-          {"/penstock.v1.Cluster/LaunchWorkers", starter<LauncherCall>(driver)},
-          {"/penstock.v1.Cluster/ReadProgram", starter<ProgramCall>(driver)}};
+proto_service::Methods methods_of(Driver& driver, LogIn log_in) {
+  using enum proto_access::Role;
+  const auto client = [&driver](AcceptedPtr call) { ClientPeer::start(driver, std::move(call)); };
+  const auto worker = [&driver](AcceptedPtr call) { WorkerPeer::start(driver, std::move(call)); };
+  const auto login = [log_in](AcceptedPtr call) { (new LoginCall(std::move(call), log_in))->start(); };
+  // A worker has a client for its tasks, which core/rights.cpp restricts.
+  return {{proto_channel::kClientSession, {{kClient, kWorker}, "submit tasks", client}},
+          {proto_channel::kWorkerSession, {{kWorker}, "register as a worker", worker}},
+          {"/penstock.v1.Cluster/ReportExit", {{kWorker}, "report the end of a worker", starter<ExitCall>(driver)}},
+          {"/penstock.v1.Cluster/HostPrograms", {{kWorker}, "run uploaded programs", starter<HostCall>(driver)}},
+          {"/penstock.v1.Cluster/LaunchWorkers", {{kWorker}, "start workers", starter<LauncherCall>(driver)}},
+          {"/penstock.v1.Cluster/ReadProgram", {{kWorker}, "read uploaded programs", starter<ProgramCall>(driver)}},
+          {"/penstock.v1.Cluster/LogIn", {{kClient}, "open the dashboard", login}}};
 }
 
 }  // namespace penstock::scheduler

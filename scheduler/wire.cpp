@@ -44,12 +44,13 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   event.resource_group = std::move(*hello.mutable_resource_group());
   event.leave_when_idle = duration_of(hello.leave_when_idle_ns());
   event.launcher = std::move(*hello.mutable_launcher());
+  event.task_key = std::move(*hello.mutable_task_key());
   return event;
 }
 
 ProgramOffer offer_of(v1::ProgramOffer&& message) {
   return {std::move(*message.mutable_sha256()), message.size(), std::move(*message.mutable_build_id()),
-          std::move(*message.mutable_name())};
+          std::move(*message.mutable_name()), message.has_certificate()};
 }
 
 StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
@@ -118,6 +119,8 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     v1::ClientHello& hello = *batch.mutable_hello();
     ClientJoined event{client, std::move(*hello.mutable_name()), std::max(hello.weight(), 1U)};
     if (hello.has_program()) event.program = offer_of(std::move(*hello.mutable_program()));
+    event.rights.worker = std::move(*hello.mutable_worker());
+    event.rights.task_key = std::move(*hello.mutable_task_key());
     events.emplace_back(std::move(event));
   } else {
     events.emplace_back(ClientHeard{client});
@@ -280,6 +283,7 @@ v1::HostOrders message_of(SendOrders&& action) {
     program.set_size(offer.size);
     program.set_build_id(std::move(offer.build_id));
     program.set_name(std::move(offer.name));
+    program.set_has_certificate(offer.has_certificate);
   }
   return orders;
 }
@@ -383,6 +387,7 @@ void add(WorkerInbox& inbox, const SendFree& action) {
     auto& name = *inbox.batch.add_free();
     name.set_task(static_cast<std::uint64_t>(value.task));
     name.set_attempt(value.attempt);
+    name.set_client(static_cast<std::uint64_t>(action.owner));
   }
 }
 

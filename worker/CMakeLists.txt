@@ -31,7 +31,6 @@ penstock_library(penstock_worker
   system/control_groups.cpp
   system/environment.cpp
   system/library_threads.cpp
-  system/local_address.cpp
   system/process_stat.cpp
   system/stop_signals.cpp
   values/input_assembler.cpp

@@ -13,6 +13,7 @@
 #include <memory>
 #include <string>
 
+#include "proto/access/credentials.hpp"
 #include "worker/driver.hpp"
 #include "worker/system/black_box.hpp"
 
@@ -28,8 +29,9 @@ class InputAssembler;
 struct WorkerAddress {
   std::string worker;     // the worker's name
   std::string scheduler;  // host:port
-  std::string token;
+  proto_access::Credentials credentials;
   std::shared_ptr<proto_channel::InProcessChannel> channel;  // used instead of the address; can be null
+  std::string task_key = {};                                 // as in Identity
 };
 
 class Executor {

@@ -9,8 +9,8 @@
 
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
+#include "proto/own_addresses.hpp"
 #include "worker/log.hpp"
-#include "worker/system/local_address.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -21,7 +21,7 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::milliseconds kFarewell{300};
 
 proto_link::LinkOptions link_options(const LinkOptions& options) {
-  proto_link::LinkOptions link{options.scheduler, options.channel, options.identity.token,
+  proto_link::LinkOptions link{options.scheduler, options.channel, options.credentials, &log(),
                                proto_channel::kWorkerSession};
   link.policy = options.policy;
   return link;
@@ -127,9 +127,10 @@ std::optional<LinkEnd> Link::wait_until(Clock::time_point deadline) {
 // Tries again with each connection, because the name of the scheduler may not be known before.
 void Link::serve_values() {
   if (value_server_ || !driver_->values()->keeps_values()) return;
-  const auto host = local_address_towards(options_.channel ? "" : options_.scheduler);
+  const auto host = proto_address::local_address_towards(
+      options_.channel ? "" : options_.credentials.current_address(options_.scheduler));
   if (!host.ok()) return;  // the connection fails too, and says so
-  auto server = ValueServer::start(driver_->values(), *host, options_.identity.token);
+  auto server = ValueServer::start(driver_->values(), *host, options_.credentials);
   if (server.ok()) {
     value_server_ = *std::move(server);
   } else if (!std::exchange(said_no_values_, true)) {
@@ -161,7 +162,24 @@ std::shared_ptr<Link::Session> Link::session() {
   return session_;
 }
 
+// Takes the revoked names, and removes requests to free values of other clients.
+void Link::apply_access_rules(v1::WorkerInbox& inbox) {
+  if (inbox.has_revoked() && value_server_) {
+    value_server_->set_revoked({inbox.revoked().names().begin(), inbox.revoked().names().end()});
+  }
+  if (inbox.free().empty()) return;
+  auto& names = *inbox.mutable_free();
+  const auto foreign = std::remove_if(names.begin(), names.end(), [this](const v1::ValueName& name) {
+    return name.client() != 0 &&
+           driver_->values()->belongs_to_another({TaskId{name.task()}, name.attempt()}, ClientId{name.client()});
+  });
+  if (foreign == names.end()) return;
+  warnings_.warn("refused to free a value, because it belongs to another client", Clock::now());
+  names.erase(foreign, names.end());
+}
+
 void Link::received(SchedulerLink::Inbox& inbox) {
+  apply_access_rules(inbox.batch);
   wire::decode(inbox, options_.bind, inbound_);
   driver_->arrived(inbound_);
   if (inbox.batch.leave()) link_.hang_up("the scheduler is stopping");

@@ -13,7 +13,9 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/link/link.hpp"
+#include "proto/warnings.hpp"
 #include "worker/driver.hpp"
+#include "worker/log.hpp"
 #include "worker/system/black_box.hpp"
 #include "worker/system/process_stat.hpp"
 #include "worker/values/value_server.hpp"
@@ -32,6 +34,7 @@ struct LinkOptions {
   Binder bind = bind_stages;
   std::shared_ptr<BlackBox> black_box = nullptr;  // is told how much shared memory there is; can be null
   proto_link::Policy policy = {};
+  proto_access::Credentials credentials = {};
 };
 
 struct LinkEnd {
@@ -81,6 +84,7 @@ class Link final : private SchedulerLink::Owner {
 
   std::shared_ptr<Session> session();
   void serve_values();
+  void apply_access_rules(v1::WorkerInbox& inbox);
   void stuck();
   bool leave_because(LinkEnd::Reason reason);
 
@@ -90,6 +94,7 @@ class Link final : private SchedulerLink::Owner {
   std::atomic<bool> leaving_{false};
   std::atomic<bool> retired_{false};  // the scheduler has asked for that
   std::atomic<LinkEnd::Reason> left_because_{LinkEnd::Reason::kLeft};
+  proto_service::Warnings warnings_{log(), "stored values"};
   Inbound inbound_;  // reused by each message
 
   // Of the link's thread:

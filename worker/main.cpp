@@ -37,7 +37,7 @@ using Supervisors = std::vector<std::unique_ptr<Supervisor>>;
 SupervisorOptions worker_options(const ProgramOptions& program) {
   SupervisorOptions options;
   options.settings = program.settings;
-  options.token = program.token;
+  options.credentials = program.credentials;
   options.workers_here = program.workers;
   if (options.settings.name.empty()) options.settings.name = default_worker_name();
   if (!options.settings.max_value_bytes && program.through.empty()) {

@@ -42,8 +42,12 @@ std::string read_workers(const std::string& text, ProgramOptions& options) {
 
 void declare(CommandLine& line, ProgramOptions& options) {
   line.add_config_file();
-  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER", "Address of the scheduler, host:port"},
+  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER",
+                 "Address of the scheduler, host:port\nDefault: the one in the access file, or else 127.0.0.1:8786"},
                 options.settings.scheduler);
+  line.add_text({"--access", "FILE", "PENSTOCK_ACCESS",
+                 "Access file such as worker.json, from the scheduler's access folder. Turns TLS on"},
+                options.settings.access);
   line.add_text({"--app", "PROGRAM", "PENSTOCK_APP",
                  "Program whose tasks the workers run. Its main() must begin with penstock::init()"},
                 options.app);
@@ -72,7 +76,7 @@ void declare(CommandLine& line, ProgramOptions& options) {
                  "Default: half of its memory limit, or of its share of the machine's memory"},
                 options.settings.max_value_bytes);
   line.add_secret({"--token", "SECRET", "PENSTOCK_TOKEN",
-                   "Secret of the scheduler. Better set the environment variable:\n"
+                   "Secret of a scheduler without TLS. Better set the environment variable:\n"
                    "other users of this machine can read command lines"},
                   options.token);
   line.add_duration(
@@ -117,7 +121,23 @@ absl::Status check_program(const std::string& path) {
   return absl::OkStatus();
 }
 
+absl::Status read_credentials(ProgramOptions& options) {
+  auto credentials =
+      proto_access::Credentials::from_file(options.settings.access, proto_access::Role::kWorker, options.token);
+  absl::Status status = credentials.ok() ? credentials->refresh() : credentials.status();
+  if (!status.ok()) return status;
+  options.credentials = *std::move(credentials);
+  if (options.settings.scheduler.empty()) options.settings.scheduler = options.credentials.current_address("");
+  if (options.settings.scheduler.empty()) options.settings.scheduler = WorkerSettings().scheduler;
+  if (!options.accept_uploads || !options.credentials.uses_tls()) return status;
+  const proto_access::Holder holder = options.credentials.access()->holder;
+  if (holder.role == proto_access::Role::kWorker) return status;
+  return absl::InvalidArgumentError(absl::StrCat("--accept-uploads would give ", holder.in_words(),
+                                                 " to uploaded programs. Use the access file of a worker"));
+}
+
 absl::Status check(ProgramOptions& options) {
+  if (absl::Status status = read_credentials(options); !status.ok()) return status;
   auto address = proto_address::complete(options.settings.scheduler);
   if (!address.ok()) return address.status();
   options.settings.scheduler = *address;
@@ -159,6 +179,7 @@ ParsedOptions parse_options(int argc, const char* const* argv) {
   ProgramOptions options;
   CommandLine line("penstock-worker",
                    "Runs tasks for a Penstock scheduler, in worker processes that are restarted when they die.");
+  options.settings.scheduler.clear();
   declare(line, options);
   std::ostringstream text;
   if (const auto code = line.parse(argc, argv, text, text)) {

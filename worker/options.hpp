@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "proto/access/credentials.hpp"
 #include "worker/system/settings.hpp"
 
 namespace penstock::worker {
@@ -15,12 +16,13 @@ struct ProgramOptions {
   WorkerSettings settings{.grace = std::chrono::seconds(8)};  // of each worker
   std::string app;                                            // empty: only libraries or uploaded programs
   std::vector<std::string> app_args;
-  std::string token;            // the scheduler's token
-  unsigned workers = 1;         // the minimum
-  unsigned max_workers = 1;     // if it is larger, the number follows the load
-  std::string through;          // the command of an engine; empty: the workers run on this machine
-  bool accept_uploads = false;  // run programs that clients upload
-  unsigned max_programs = 4;    // how many of them run at the same time
+  std::string token;                      // the scheduler's token
+  proto_access::Credentials credentials;  // from the token and `settings.access`
+  unsigned workers = 1;                   // the minimum
+  unsigned max_workers = 1;               // if it is larger, the number follows the load
+  std::string through;                    // the command of an engine; empty: the workers run on this machine
+  bool accept_uploads = false;            // run programs that clients upload
+  unsigned max_programs = 4;              // how many of them run at the same time
   std::string log_level = "info";
 
   bool needs_launcher() const { return !through.empty() || workers < max_workers; }

@@ -19,6 +19,8 @@
 #include <penstock/worker.hpp>
 
 #include "proto/descriptors.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
 #include "worker/crash/crash_handler.hpp"
 #include "worker/log.hpp"
 #include "worker/process_end.hpp"
@@ -83,7 +85,9 @@ void obey_signals(Worker& worker, std::chrono::milliseconds grace, bool supervis
 // Logs why the worker has ended, and returns the exit code for that.
 int conclude(const Worker& worker, const WorkerEnd& end, const std::string& scheduler) {
   if (end.reason == WorkerEnd::Reason::kRefused) {
-    log().error("the scheduler at {} refused this worker: {}", scheduler, end.text);
+    const bool is_complete = end.text.starts_with(proto_channel::kCannotJoin);
+    log().error("{}", is_complete ? end.text
+                                  : absl::StrCat("the scheduler at ", scheduler, " refused this worker: ", end.text));
     return kExitRefused;
   }
   if (end.reason == WorkerEnd::Reason::kAbandoned) {
@@ -122,7 +126,11 @@ void run_worker_process() {
   if (const absl::Status loaded = load_libraries(settings.load); !loaded.ok()) {
     refuse(std::string(loaded.message()));
   }
-  const WorkerParts parts = parts_of(*environment);
+  auto credentials = proto_access::Credentials::from_file(settings.access, proto_access::Role::kWorker,
+                                                          proto_token::from_environment());
+  if (!credentials.ok()) refuse(std::string(credentials.status().message()));
+  WorkerParts parts = parts_of(*environment);
+  parts.credentials = *std::move(credentials);
   guard_process(environment->supervisor, parts.black_box);
   if (parts.black_box && parts.black_box->crash() != nullptr) record_crashes(*parts.black_box->crash());
   // Never destroyed, because the signal thread may use it until the process ends.

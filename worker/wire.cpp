@@ -168,6 +168,7 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
   hello.set_resource_group(identity.resource_group);
   hello.set_leave_when_idle_ns(static_cast<std::uint64_t>(identity.leave_when_idle.count()));
   hello.set_launcher(identity.launcher);
+  hello.set_task_key(identity.task_key);
   for (detail::Module& module : detail::task_modules()) {
     v1::Module& out = *hello.add_modules();
     out.set_build_id(std::move(module.build_id));

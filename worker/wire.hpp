@@ -22,7 +22,7 @@ struct Identity {
   std::uint32_t threads = 1;
   std::uint64_t memory_limit = 0;  // 0: unlimited
   bool supervised = false;
-  std::string token;                     // sent to the scheduler; can be empty
+  std::string task_key;                  // a secret with which its tasks submit tasks
   proto_resources::Resources resources;  // that its tasks can take
   std::string resource_group;            // workers with the same group share their resources; empty: not shared
   std::string values_address;            // of its ValueServer

@@ -27,13 +27,25 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
+// Also puts the address of the access file into the options.
+proto_access::Credentials credentials_of(WorkerOptions& options) {
+  const bool uses_environment = options.access.empty() && options.token.empty();
+  auto credentials = proto_access::Credentials::from_file(
+      uses_environment ? proto_access::path_from_environment() : options.access, proto_access::Role::kWorker,
+      proto_token::given_or_from_environment(options.token));
+  if (!credentials.ok()) throw Error(std::string(credentials.status().message()));
+  const std::string address = credentials->current_address("");
+  if (!address.empty() && (options.scheduler.empty() || options.scheduler == WorkerOptions().scheduler))
+    options.scheduler = address;
+  return *std::move(credentials);
+}
+
 WorkerOptions completed(WorkerOptions options) {
   detail::begin_cluster();
   if (options.name.empty()) options.name = worker::default_worker_name();
   if (options.threads.at_least(0, "WorkerOptions::threads") == 0) options.threads = worker::usable_cpus();
   options.threads = std::min<std::size_t>(options.threads, worker::BlackBox::kMaxThreads);
   options.memory_limit.at_least(0, "WorkerOptions::memory_limit");
-  options.token = proto_token::given_or_from_environment(options.token);
   if (!options.max_value_bytes) options.max_value_bytes = worker::default_value_bytes(options.memory_limit, 1);
   options.max_value_bytes->at_least(0, "WorkerOptions::max_value_bytes");
   return options;
@@ -56,17 +68,21 @@ proto_resources::Resources resources_of(const WorkerOptions& options) {
 }
 
 worker::LinkOptions link_options(const WorkerOptions& options, worker::WorkerParts& parts,
-                                 std::shared_ptr<worker::BlackBox> black_box) {
+                                 std::shared_ptr<worker::BlackBox> black_box, const std::string& task_key) {
   worker::LinkOptions link;
   link.black_box = std::move(black_box);
   link.scheduler = options.scheduler;
   link.channel = std::move(parts.channel);
-  link.identity = {options.name,          static_cast<std::uint32_t>(options.threads),
-                   options.memory_limit,  options.supervised,
-                   options.token,         resources_of(options),
+  link.identity = {options.name,
+                   static_cast<std::uint32_t>(options.threads),
+                   options.memory_limit,
+                   options.supervised,
+                   task_key,
+                   resources_of(options),
                    options.resource_group};
   link.identity.leave_when_idle = options.leave_when_idle.not_negative("WorkerOptions::leave_when_idle");
   link.identity.launcher = std::move(parts.launcher);
+  link.credentials = *parts.credentials;
   link.bind = std::move(parts.bind);
   link.policy.first_timeout = link.policy.reconnect_timeout =
       options.reconnect_timeout.not_negative("WorkerOptions::reconnect_timeout");
@@ -108,13 +124,16 @@ struct Worker::State {
         channel(parts.channel),
         black_box(std::move(parts.black_box)),
         openmp_threads(parts.openmp_threads),
-        link(link_options(options, parts, black_box), driver) {}
+        credentials(*parts.credentials),
+        link(link_options(options, parts, black_box, task_key), driver) {}
 
   const WorkerOptions options;
   const std::shared_ptr<worker::Driver> driver;
   const std::shared_ptr<proto_channel::InProcessChannel> channel;  // to a scheduler in this process, or null
   const std::shared_ptr<worker::BlackBox> black_box;
   const unsigned openmp_threads;
+  const proto_access::Credentials credentials;
+  const std::string task_key = proto_random::token();
   worker::Link link;
   detail::Mutex mutex;
   std::unique_ptr<worker::Executor> executor PENSTOCK_GUARDED_BY(mutex);
@@ -122,8 +141,10 @@ struct Worker::State {
 
 Worker::Worker(WorkerOptions options) : Worker(std::move(options), worker::WorkerParts{}) {}
 
-Worker::Worker(WorkerOptions options, worker::WorkerParts parts)
-    : state_(std::make_unique<State>(completed(std::move(options)), std::move(parts))) {}
+Worker::Worker(WorkerOptions options, worker::WorkerParts parts) {
+  if (!parts.credentials) parts.credentials = credentials_of(options);
+  state_ = std::make_unique<State>(completed(std::move(options)), std::move(parts));
+}
 
 Worker::~Worker() {
   if (detail::cluster_stayed_in_parent()) {
@@ -138,11 +159,11 @@ void Worker::start() {
   if (state_->executor) return;
   const WorkerOptions& options = state_->options;
   if (*options.max_value_bytes > 0) detail::limit_shared_values(*options.max_value_bytes);
-  auto inputs = std::make_shared<worker::InputAssembler>(options.name, state_->driver->values(), options.token);
+  auto inputs = std::make_shared<worker::InputAssembler>(options.name, state_->driver->values(), state_->credentials);
   state_->executor = std::make_unique<worker::Executor>(
       state_->driver, std::move(inputs), options.threads,
-      worker::WorkerAddress{options.name, options.scheduler, options.token, state_->channel}, state_->black_box,
-      state_->openmp_threads);
+      worker::WorkerAddress{options.name, options.scheduler, state_->credentials, state_->channel, state_->task_key},
+      state_->black_box, state_->openmp_threads);
   state_->link.start();
 }
 

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
+#include "proto/access/credentials.hpp"
 #include "worker/binder.hpp"
 #include "worker/system/black_box.hpp"
 
@@ -18,6 +20,7 @@ struct WorkerParts {
   Binder bind = bind_stages;
   std::string launcher = {};    // the name of the launcher that has started this worker, if any
   unsigned openmp_threads = 0;  // for each task; 0: as OpenMP decides
+  std::optional<proto_access::Credentials> credentials = {};  // replace the token and the access file of the options
 };
 
 // Returns a unique name of host name, process id and random letters.

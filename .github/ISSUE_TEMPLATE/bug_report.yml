@@ -25,7 +25,7 @@ body:
       label: Log
       description: >-
         The output of your program, the scheduler and the workers. Set PENSTOCK_LOG_LEVEL=debug to get more.
-        Remove secrets, such as the value of PENSTOCK_TOKEN.
+        Remove secrets, such as the value of PENSTOCK_TOKEN or the content of an access file.
       render: text
   - type: input
     id: version

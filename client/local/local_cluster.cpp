@@ -14,6 +14,7 @@
 #include "penstock/worker.hpp"
 #include "proto/random.hpp"
 #include "proto/resources.hpp"
+#include "scheduler/access/authority.hpp"
 #include "scheduler/server.hpp"
 #include "worker/supervisor/launcher.hpp"
 #include "worker/supervisor/supervisor.hpp"
@@ -108,7 +109,7 @@ worker::SupervisorOptions process_options(const LocalCluster& cluster, const Loc
   with.settings.scheduler = "127.0.0.1:" + std::to_string(cluster.server->port());
   with.settings.threads = *options.threads;
   with.settings.resources = options.resources;
-  with.token = token;
+  with.credentials = proto_access::Credentials(token);
   with.workers_here = count_of(options.workers);
   return with;
 }
@@ -171,15 +172,26 @@ class RetireAtExit {
 // Destroyed after the program's global variables, whose destructors may still wait for tasks.
 [[gnu::init_priority(101)]] RetireAtExit retire_at_exit;
 
-void add_launcher(LocalCluster& cluster, const LocalOptions& options, const std::string& token) {
-  worker::LauncherOptions with{process_options(cluster, options, token), options.through};
+// The certificates exist only in memory, and are valid for longer than a program runs.
+proto_access::Credentials issue(const scheduler::Authority& authority, proto_access::Role role,
+                                const std::string& token) {
+  const auto access = authority.issue({.name = name_of(role), .role = role, .lifetime = std::chrono::days(3650)});
+  auto credentials = access.ok() ? proto_access::Credentials::from_text(text_of(*access), token) : access.status();
+  if (!credentials.ok()) throw Error("Client::local(): " + std::string(credentials.status().message()));
+  return *std::move(credentials);
+}
+
+void add_launcher(LocalCluster& cluster, const LocalOptions& options, proto_access::Credentials credentials) {
+  worker::LauncherOptions with{process_options(cluster, options, ""), options.through};
+  with.worker.credentials = std::move(credentials);
   with.worker.settings.name = "worker";
   with.worker.settings.reconnect_timeout = kOrphanTimeout;
   with.min_workers = with.max_workers = options.workers.count_at_least(1, "LocalOptions::workers");
   cluster.launcher = std::make_shared<worker::Launcher>(std::move(with));
 }
 
-std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, const std::string& token,
+std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options,
+                                                const proto_access::Credentials& credentials,
                                                 const std::shared_ptr<DebuggedWorkers>& debugged) {
   scheduler::ServerOptions server;
   server.port = 0;
@@ -187,7 +199,8 @@ std::unique_ptr<scheduler::Server> start_server(const LocalOptions& options, con
   server.dashboard_port = options.dashboard_port;
   server.dashboard_allowed_hosts = options.dashboard_allowed_hosts;
   server.dashboard_allowed_hosts_option = "LocalOptions::dashboard_allowed_hosts";
-  server.token = token;
+  server.token = credentials.token();
+  server.own_credentials = credentials;
   server.core.no_worker_timeout = kNoWorkerTimeout;
   server.core.advice = {
       .no_worker = options.mode == Client::Workers::kProcesses
@@ -227,6 +240,9 @@ Client Client::local(LocalOptions options) {
     throw Error(
         "ClientOptions::upload is for Client::connect() only: the workers of Client::local() already run this program");
   }
+  if (!options.client.access.empty()) {
+    throw Error("ClientOptions::access is for Client::connect() only: Client::local() makes its own secrets");
+  }
   const bool has_engine = !options.through.empty();
   if (has_engine && (!processes || options.workers == 0)) {
     throw Error("LocalOptions::through needs worker processes and their number: set `workers`, and do not set `mode`");
@@ -235,17 +251,28 @@ Client Client::local(LocalOptions options) {
   options.threads->at_least(0, "LocalOptions::threads");
   if (options.workers.at_least(0, "LocalOptions::workers") == 0) options.workers = worker::usable_cpus();
   auto connection = detail::driver_options(options.client);
-  if (connection.token.empty())
-    connection.token = proto_random::token();  // other users of this machine can reach the port, too
+  // Other users of this machine can reach the port, too.
+  const std::string token =
+      connection.credentials.token().empty() ? proto_random::token() : connection.credentials.token();
+  connection.credentials = proto_access::Credentials(token);
   if (const auto resources = proto_resources::parse(options.resources); !resources.ok()) {
     throw Error("LocalOptions::resources: " + std::string(resources.status().message()));
   }
   auto cluster = std::make_shared<LocalCluster>();
-  cluster->server = start_server(options, connection.token, cluster->debugged);
-  if (has_engine) add_launcher(*cluster, options, connection.token);
+  if (has_engine) {
+    const auto authority = scheduler::Authority::create();
+    if (!authority.ok()) throw Error("Client::local(): " + std::string(authority.status().message()));
+    connection.credentials = issue(*authority, proto_access::Role::kAdmin, token);
+    cluster->server =
+        start_server(options, issue(*authority, proto_access::Role::kScheduler, token), cluster->debugged);
+    // The workers' tasks may do what they may do in other local clusters.
+    add_launcher(*cluster, options, connection.credentials);
+  } else {
+    cluster->server = start_server(options, connection.credentials, cluster->debugged);
+  }
   for (unsigned number = 1; !has_engine && number <= options.workers; ++number) {
-    processes ? add_process_worker(*cluster, options, connection.token, number)
-              : add_thread_worker(*cluster, options, connection.token, number);
+    processes ? add_process_worker(*cluster, options, token, number)
+              : add_thread_worker(*cluster, options, token, number);
   }
   if (processes) retire_at_exit.add(*cluster);
   connection.address = "127.0.0.1:" + std::to_string(cluster->server->port());

@@ -12,7 +12,7 @@ if(PENSTOCK_BUILD_CLUSTER)
   endif()
   find_package(fmt REQUIRED)
   find_package(spdlog REQUIRED)
-  find_package(OpenSSL REQUIRED COMPONENTS Crypto)
+  find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 
   # penstock_restinio has the libraries to link for RESTinio and its HTTP parser.
   find_package(restinio REQUIRED)

@@ -4,7 +4,8 @@
 #   sbatch --ntasks=32 --cpus-per-task=8 --time=60 cluster.sbatch ./your_program ARGUMENTS...
 #
 # Each Slurm task is one worker. The scheduler and the program run on the first node. The program finds the address of
-# the scheduler in the environment variable PENSTOCK_SCHEDULER. Penstock's programs must be in PATH.
+# the scheduler in the variable PENSTOCK_SCHEDULER, and its access file in PENSTOCK_ACCESS.
+# Penstock's programs must be in PATH.
 #
 #SBATCH --job-name=penstock
 #SBATCH --no-kill
@@ -12,9 +13,16 @@ set -euo pipefail
 program=$(command -v "${1:?name your program: sbatch cluster.sbatch ./your_program}") ||
   { echo "there is no program $1" >&2; exit 2; }
 
-PENSTOCK_TOKEN=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+access=$(mktemp -d)
+trap 'rm -rf "$access"' EXIT
 port=${PENSTOCK_PORT:-$((20000 + SLURM_JOB_ID % 10000))}  # other jobs may run on the same node
-export PENSTOCK_TOKEN PENSTOCK_SCHEDULER=127.0.0.1:$port
+export PENSTOCK_ACCESS=$access PENSTOCK_SCHEDULER=127.0.0.1:$port
+unset PENSTOCK_TOKEN
+if ! grep -q PENSTOCK_ACCESS "$program"; then  # it may be built with a version of Penstock that has no TLS
+  PENSTOCK_TOKEN=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+  export PENSTOCK_TOKEN
+fi
+penstock access create >/dev/null
 
 # Without the timeout, a job whose workers cannot start would wait until its time limit.
 penstock-scheduler --address 0.0.0.0 --port "$port" --no-worker-timeout 120 &
@@ -25,5 +33,5 @@ penstock-worker --app "$program" --workers "${SLURM_NTASKS:-$SLURM_JOB_NUM_NODES
 workers=$!
 
 # The workers stop first, because the scheduler retires them.
-trap 'set +e; kill $workers; wait $workers; kill $scheduler; wait' EXIT
+trap 'set +e; kill $workers; wait $workers; kill $scheduler; wait; rm -rf "$access"' EXIT
 "$@"

@@ -3,7 +3,7 @@
 #
 #   workers.sh ./your_program 2..32 --cpus-per-task=8 --time=60
 #
-# The arguments are the program, the number of workers, and options for srun. Set PENSTOCK_TOKEN and other options of
+# The arguments are the program, the number of workers, and options for srun. Set PENSTOCK_ACCESS and other options of
 # penstock-worker in the environment.
 set -eu
 usage="usage: workers.sh PROGRAM WORKERS [OPTIONS FOR SRUN...]"

@@ -34,7 +34,8 @@ namespace demo {
 namespace {
 
 struct Options {
-  std::string scheduler = "127.0.0.1:8786";
+  std::string scheduler;
+  std::string access;
   unsigned workers = 1;  // start when this many workers are connected
   bool json = false;
   bool no_single = false;
@@ -223,8 +224,10 @@ void print_json(const Run& run, const std::optional<Run>& single) {
 Options parse(int argc, char** argv) {
   Options options;
   penstock::proto_command_line::CommandLine line("penstock-demo", "Counts the words of files on a Penstock cluster.");
-  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER", "Address of the scheduler, host:port"},
+  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER",
+                 "Address of the scheduler, host:port\nDefault: the one in the access file, or else 127.0.0.1:8786"},
                 options.scheduler);
+  line.add_text({"--access", "FILE", "PENSTOCK_ACCESS", "Access file for TLS, such as client.json"}, options.access);
   line.add_number({"--wait-for-workers", "N", "", "Start when this many workers are connected"}, options.workers, 0,
                   1'000'000);
   line.add_flag({.name = "--json", .help = "End with the totals as one JSON object on standard output"}, options.json);
@@ -234,6 +237,7 @@ Options parse(int argc, char** argv) {
                     options.at_least);
   line.add_arguments({"paths", "...", "", "Files and folders\nDefault: /usr/include /usr/share/doc"}, options.paths);
   if (const auto code = line.parse(argc, argv, std::cout, std::cerr)) std::exit(*code);
+  if (options.scheduler.empty() && options.access.empty()) options.scheduler = "127.0.0.1:8786";
   if (options.paths.empty()) {
     for (const char* path : {"/usr/include", "/usr/share/doc"}) {
       if (std::filesystem::exists(path)) options.paths.push_back(path);
@@ -244,7 +248,7 @@ Options parse(int argc, char** argv) {
 
 int run(const Options& options) {
   if (options.json) report_to = stderr;
-  auto client = penstock::Client::connect(options.scheduler);
+  auto client = penstock::Client::connect(options.scheduler, {.access = options.access});
   client.wait_for_workers(options.workers, 60s);
   if (!client.dashboard().empty()) say("dashboard: {}", client.dashboard());
 

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "proto/limits.hpp"
 
@@ -13,6 +14,9 @@ namespace penstock::proto_channel {
 // Messages of these methods are written and read with proto/frame.hpp.
 inline constexpr char kClientSession[] = "/penstock.v1.Cluster/ClientSession";
 inline constexpr char kWorkerSession[] = "/penstock.v1.Cluster/WorkerSession";
+
+// Begins the reason if a process and its scheduler do not trust each other.
+inline constexpr std::string_view kCannotJoin = "cannot join the scheduler at ";
 
 // Calls set(name, value) for each argument that differs from gRPC's default. Frames and windows are larger than for web
 // pages, so that values of megabytes do not travel in hundreds of pieces.

@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "penstock/detail/mutex.hpp"
+#include "proto/access/credentials.hpp"
 #include "proto/frame.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/link/poller.hpp"
-#include "proto/link/token.hpp"
 
 namespace penstock::proto_link {
 
@@ -46,9 +46,9 @@ class Connection final {
   }
 
   // Sends the first message.
-  void start(const char* method, const std::string& token, proto_frame::Frame<Up>& hello) {
+  void start(const char* method, const proto_access::Credentials& credentials, proto_frame::Frame<Up>& hello) {
     heard_ = Clock::now().time_since_epoch().count();
-    proto_token::show(context_, token);
+    credentials.show(context_);
     written_ = proto_frame::encode(hello);
     stream_ = stub_.PrepareCall(&context_, method, poller_->queue());
     stream_->StartCall(starting_.start());
@@ -56,6 +56,7 @@ class Connection final {
 
   // Sends the message and clears it. Wait for written() before the next call. Sends nothing if the connection has ended.
   void send(proto_frame::Frame<Up>& frame) {
+    if (renewed_.load(std::memory_order_relaxed) != 0) frame.batch.set_certificate_expires(renewed_.exchange(0));
     written_ = proto_frame::encode(frame);
     frame.clear();  // inputs are not kept until the next message
     const detail::MutexLock lock(mutex_);
@@ -70,6 +71,8 @@ class Connection final {
     ++open_;
     stream_->WritesDone(leaving_.start());
   }
+  // The next message tells the scheduler of a renewed certificate.
+  void note_renewal(proto_access::WallTime expires) { renewed_ = expires.time_since_epoch().count(); }
   // The connection ends soon.
   void cancel() { context_.TryCancel(); }
 
@@ -167,6 +170,7 @@ class Connection final {
   proto_frame::Frame<Down> inbox_;
   std::weak_ptr<Connection> self_;
   std::atomic<Clock::rep> heard_{0};
+  std::atomic<std::int64_t> renewed_{0};
   std::atomic<int> open_conditions_{2};
   bool is_up_ = false;  // for the reading thread
   detail::Mutex mutex_;

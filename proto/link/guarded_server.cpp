@@ -2,11 +2,15 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "proto/link/channel.hpp"
-#include "proto/link/token.hpp"
 
 namespace penstock::proto_service {
 namespace {
+
+constexpr int kTimeoutsToRead = 6;
+// Each certificate has its own line in the log, unless there are more than this in a second.
+constexpr std::size_t kMaxRefusalLines = 16;
 
 // Ends a call without reading anything.
 class Refusal final : public Call {
@@ -22,7 +26,12 @@ class Refusal final : public Call {
 }  // namespace
 
 GuardedServer::GuardedServer(std::unique_ptr<Listener> listener, GuardedOptions options)
-    : options_(std::move(options)), listener_(std::move(listener)) {}
+    : options_(std::move(options)),
+      gate_(options_.credentials),
+      listener_(std::move(listener)),
+      warnings_(listener_->log(), listener_->name()) {
+  gate_.set_revoked(options_.revoked);
+}
 
 absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_ptr<Listener> listener,
                                                                     GuardedOptions options) {
@@ -33,8 +42,21 @@ absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS, static_cast<int>(made->options_.idle_timeout.count()));
   proto_channel::each_server_argument([&](const char* name, int value) { builder.AddChannelArgument(name, value); });
   builder.SetMaxReceiveMessageSize(proto_limits::kMaxMessageBytes);  // otherwise gRPC uses its default
-  auto acceptor = builder.experimental().AddExternalConnectionAcceptor(
-      grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, grpc::InsecureServerCredentials());
+  const auto acceptor_with = [&builder](std::shared_ptr<grpc::ServerCredentials> credentials) {
+    return builder.experimental().AddExternalConnectionAcceptor(
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, std::move(credentials));
+  };
+  // A server with TLS takes plain connections too, so that it can tell them why it refuses their calls. The listener
+  // is a little less patient than gRPC, which would close a connection without a message.
+  Listener::Options listening{.plain = acceptor_with(grpc::InsecureServerCredentials()),
+                              .dropped = made->options_.dropped,
+                              .tick = [server = made.get()] { server->cancel_unwanted(); },
+                              .patience = made->options_.idle_timeout * 8 / 10};
+  if (made->options_.credentials.uses_tls()) {
+    auto tls = made->options_.credentials.for_server();
+    if (!tls.ok()) return tls.status();
+    listening.tls = acceptor_with(*std::move(tls));
+  }
   auto queue = builder.AddCompletionQueue();
   made->queue_ = queue.get();
   made->poller_ = std::make_shared<proto_link::Poller>(std::move(queue));
@@ -42,7 +64,7 @@ absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_
   made->poller_->start(made->options_.threads);
   if (!made->server_) return absl::InternalError("gRPC could not start a server. Its own messages above say why");
   made->accept();
-  made->listener_->start(std::move(acceptor), made->options_.dropped);
+  made->listener_->start(std::move(listening));
   return made;
 }
 
@@ -71,18 +93,93 @@ void GuardedServer::accepted(bool ok) {
   AcceptedPtr call = std::move(next_);
   if (!ok) return;  // the server stops
   accept();
-  const std::string peer = call->context.peer();
-  if (!proto_token::is_shown(call->context, options_.token)) {
-    if (options_.refused) options_.refused(peer);
-    return Refusal::start(std::move(call),
-                          {grpc::StatusCode::UNAUTHENTICATED,
-                           "the token is missing or wrong: set PENSTOCK_TOKEN to the scheduler's token"});
-  }
-  listener_->trust(peer);
+  absl::StatusOr<proto_access::Holder> holder = gate_.identify(call->context);
+  if (!holder.ok()) return refuse(std::move(call), holder.status());
   const auto method = options_.methods.find(call->context.method());
+  if (method != options_.methods.end() && holder->role != proto_access::Role::kAdmin &&
+      !method->second.roles.contains(holder->role)) {
+    return refuse(std::move(call),
+                  absl::PermissionDeniedError(absl::StrCat(holder->in_words(), " may not ", method->second.purpose,
+                                                           ". Use an access file with another role")));
+  }
+  listener_->trust(call->context.peer(), holder->has_certificate() ? holder->in_words() : "");
   if (method == options_.methods.end())
     return Refusal::start(std::move(call), {grpc::StatusCode::UNIMPLEMENTED, "there is no such method"});
-  method->second(std::move(call));
+  call->expires = holder->expires;
+  call->holder = *std::move(holder);
+  list(*call);
+  method->second.start(std::move(call));
+}
+
+void GuardedServer::refuse(AcceptedPtr call, const absl::Status& why) {
+  const std::string reason(why.message());
+  const std::string peer = call->context.peer();
+  const std::string line = absl::StrCat("refused a connection from ", peer_in_words(peer), ": ",
+                                        reason.starts_with("the token") ? "wrong token" : reason);
+  bool is_news = false;
+  if (reason.starts_with("certificate")) {
+    const detail::MutexLock lock(mutex_);
+    is_news = refusals_.size() < kMaxRefusalLines && refusals_.insert(reason).second;
+  }
+  if (is_news) {
+    listener_->log().warn("{}: {}", listener_->name(), line);
+  } else {
+    warnings_.warn(line, Warnings::Clock::now());
+  }
+  listener_->note_refusal(peer);
+  options_.dropped();
+  Refusal::start(std::move(call), {static_cast<grpc::StatusCode>(why.code()), reason});
+}
+
+void GuardedServer::list(Accepted& call) {
+  call.silent_since = Accepted::Clock::now();
+  call.listed = {&call, [this](Accepted* ended) {
+                   const detail::MutexLock lock(mutex_);
+                   admitted_.erase(ended);
+                 }};
+  const detail::MutexLock lock(mutex_);
+  admitted_.insert(&call);
+}
+
+void GuardedServer::cancel_unwanted() {
+  const auto now = Accepted::Clock::now();
+  std::vector<std::string> revoked;
+  std::vector<std::string> slow;
+  {
+    const detail::MutexLock lock(mutex_);
+    refusals_.clear();
+    std::erase_if(admitted_, [&](Accepted* call) {
+      const bool is_silent = call->silent_since.load() < now - options_.idle_timeout;
+      const bool is_slow = is_silent || call->unread_since.load() < now - kTimeoutsToRead * options_.idle_timeout;
+      if (!is_slow && !gate_.is_revoked(call->holder)) return false;
+      const char* const slowness = is_silent ? "it did not send its first message in time" : "it reads too slowly";
+      (is_slow ? slow : revoked)
+          .push_back(absl::StrCat("dropped a call from ", peer_in_words(call->context.peer()),
+                                  call->holder.has_certificate() ? " with " + call->holder.in_words() : "", ": ",
+                                  is_slow ? slowness : "it was revoked"));
+      call->context.TryCancel();
+      return true;
+    });
+  }
+  for (const std::string& line : revoked) listener_->log().warn("{}: {}", listener_->name(), line);
+  for (const std::string& line : slow) {
+    warnings_.warn(line, now);
+    options_.dropped();
+  }
+}
+
+std::vector<proto_access::Holder> GuardedServer::holders() {
+  std::vector<proto_access::Holder> all;
+  const detail::MutexLock lock(mutex_);
+  for (const Accepted* call : admitted_) {
+    if (!call->holder.has_certificate()) continue;
+    proto_access::Holder& holder = all.emplace_back(call->holder);
+    if (const proto_access::WallTime renewed = call->expires; renewed != holder.expires) {
+      holder.begins = renewed - (holder.expires - holder.begins);  // the new certificate probably lives as long
+      holder.expires = renewed;
+    }
+  }
+  return all;
 }
 
 }  // namespace penstock::proto_service

@@ -1,7 +1,7 @@
-// A gRPC server that accepts only calls with the right token.
+// A gRPC server that accepts only calls with the token, or with a certificate whose role allows them.
 //
 // The services that gRPC generates read the request before they call any code of ours. So an unknown client could make
-// the server store a message of the maximum size. This server checks the token first, and reads nothing before that.
+// the server store a message of the maximum size. This server checks the caller first, and reads nothing before that.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -11,27 +11,39 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "penstock/detail/mutex.hpp"
+#include "proto/access/gate.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/listener.hpp"
 #include "proto/link/poller.hpp"
 #include "proto/link/server_call.hpp"
+#include "proto/warnings.hpp"
 
 namespace penstock::proto_service {
 
-// By path, such as "/penstock.v1.Values/Read". Each function starts a Call.
-using Methods = std::map<std::string, std::function<void(AcceptedPtr)>>;
+struct Method {
+  std::set<proto_access::Role> roles;      // that may call it, besides admins
+  std::string purpose;                     // follows "may not" in a refusal
+  std::function<void(AcceptedPtr)> start;  // starts a Call
+};
+
+// By path, such as "/penstock.v1.Values/Read".
+using Methods = std::map<std::string, Method>;
 
 struct GuardedOptions {
-  std::string token;  // empty: all calls are allowed
+  proto_access::Credentials credentials;  // neither a token nor TLS: all calls are allowed
   Methods methods;
-  std::function<void(const std::string& peer)> refused = nullptr;  // is told of each call with a wrong token
-  std::function<void()> dropped = [] {};                           // as in Listener::start()
+  std::function<void()> dropped = [] {};  // for each connection or call that is refused or dropped
+  // For the first call of a connection, and for the first message of a call. A peer has six times as long to read a part
+  // of an answer.
   std::chrono::milliseconds idle_timeout = proto_limits::kIdleTimeout;
   unsigned threads = 1;
+  proto_access::Revoked revoked = {};  // at the start
 };
 
 class GuardedServer {
@@ -46,6 +58,11 @@ class GuardedServer {
   // poller().
   void stop(std::chrono::milliseconds patience);
 
+  // Refuses these certificates, and cancels their calls within a second. Thread-safe.
+  void set_revoked(proto_access::Revoked names) { gate_.set_revoked(std::move(names)); }
+  // Returns the certificate of each open call. Thread-safe.
+  std::vector<proto_access::Holder> holders();
+
   Listener& listener() { return *listener_; }
   grpc::Server& server() { return *server_; }
   // Other calls of this process can use it too, which saves context switches.
@@ -55,9 +72,14 @@ class GuardedServer {
   GuardedServer(std::unique_ptr<Listener> listener, GuardedOptions options);
   void accept();
   void accepted(bool ok);
+  void refuse(AcceptedPtr call, const absl::Status& why);
+  void list(Accepted& call);
+  void cancel_unwanted();
 
   const GuardedOptions options_;
+  proto_access::Gate gate_;
   const std::unique_ptr<Listener> listener_;
+  Warnings warnings_;
   std::shared_ptr<proto_link::Poller> poller_;
   grpc::ServerCompletionQueue* queue_ = nullptr;  // of the poller
   grpc::AsyncGenericService service_;
@@ -67,7 +89,9 @@ class GuardedServer {
 
   detail::Mutex mutex_;
   std::condition_variable changed_;
-  std::size_t calls_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // including next_
+  std::size_t calls_ PENSTOCK_GUARDED_BY(mutex_) = 0;           // including next_
+  std::set<Accepted*> admitted_ PENSTOCK_GUARDED_BY(mutex_);    // and not cancelled
+  std::set<std::string> refusals_ PENSTOCK_GUARDED_BY(mutex_);  // that were logged in this second
 };
 
 }  // namespace penstock::proto_service

@@ -15,6 +15,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
+#include "proto/link/access_watch.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/link/connection.hpp"
@@ -26,7 +27,8 @@ namespace penstock::proto_link {
 struct LinkOptions {
   std::string address;                                       // host:port
   std::shared_ptr<proto_channel::InProcessChannel> channel;  // used instead of the address; may be null
-  std::string token;
+  proto_access::Credentials credentials;
+  spdlog::logger* log;
   const char* method;   // the path of the call
   std::string refused;  // begins the text of a refusal
   Policy policy = {};
@@ -42,7 +44,7 @@ inline Ended ended_of(const grpc::Status& status, const LinkOptions& options, do
         random};
   }
   if (status.ok()) return {Ending::kLost, "the scheduler closed the connection", random};
-  const std::string& why = status.error_message();
+  const std::string why = options.credentials.explain(status);
   if (status.error_code() == grpc::StatusCode::ALREADY_EXISTS) return {Ending::kNameTaken, why, random};
   if (proto_channel::is_final(status.error_code())) return {Ending::kRefused, options.refused + why, random};
   return {Ending::kLost, why, random};
@@ -83,7 +85,11 @@ class Link final : private Connection<Up, Down>::Owner {
   };
 
   // The owner must exist until the link is destroyed.
-  Link(LinkOptions options, Owner& owner) : options_(std::move(options)), owner_(owner), dialler_(options_.policy) {}
+  Link(LinkOptions options, Owner& owner)
+      : options_(std::move(options)),
+        owner_(owner),
+        dialler_(options_.policy),
+        watch_(options_.credentials, *options_.log) {}
   ~Link() { stop(); }
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
@@ -123,6 +129,7 @@ class Link final : private Connection<Up, Down>::Owner {
       sleeps_until_ = TimePoint::max().time_since_epoch().count();
       TimePoint next = owner_.tick(Connection::Clock::now());
       if (const auto deadline = dialler_.next_deadline()) next = std::min(next, *deadline);
+      if (is_up_) next = std::min(next, watch_.next_look());
       std::vector<Event> events;
       {
         detail::UniqueLock lock(mutex_);
@@ -135,7 +142,28 @@ class Link final : private Connection<Up, Down>::Owner {
       if (connection_) handle(Heard{connection_->heard()});
       for (const Event& event : events) handle(event);
       handle(Tick{});
+      if (is_up_ && Connection::Clock::now() >= watch_.next_look()) look_at_access();
     }
+  }
+
+  // A renewed certificate needs no new connection, so running tasks and stored values are not lost.
+  void look_at_access() {
+    const absl::Status status = watch_.look(Connection::Clock::now());
+    if (!status.ok()) return handle(HangUp{std::string(status.message())});
+    connection_->note_renewal(options_.credentials.access()->holder.expires);
+  }
+
+  // Trying again does not help at the start. Later it does, because somebody can replace the file or correct a clock.
+  Ended distrusted(const std::string& why, double random) {
+    if (!was_up_ || !options_.credentials.is_renewable()) {
+      return {Ending::kRefused, std::string(proto_channel::kCannotJoin) + options_.address + ": " + why, random};
+    }
+    const auto now = Connection::Clock::now();
+    if (now >= next_distrust_warning_) {
+      options_.log->warn("{}{}: {}. Trying again", proto_channel::kCannotJoin, options_.address, why);
+      next_distrust_warning_ = now + std::chrono::minutes(1);
+    }
+    return {Ending::kLost, why, random};
   }
 
   void handle(const Event& event) {
@@ -151,6 +179,9 @@ class Link final : private Connection<Up, Down>::Owner {
   }
 
   void carry_out(const Dial&) {
+    if (const absl::Status file = options_.credentials.refresh(); !file.ok()) {
+      return post(distrusted(std::string(file.message()), 1));
+    }
     Outgoing hello;
     owner_.hello(hello);
     std::shared_ptr<Poller> poller = owner_.poller();
@@ -160,9 +191,11 @@ class Link final : private Connection<Up, Down>::Owner {
     }
     const auto start = [&](std::shared_ptr<grpc::Channel> channel) {
       connection_ = Connection::create(std::move(channel), poller, *this);
-      connection_->start(options_.method, options_.token, hello);
+      connection_->start(
+          options_.method,
+          options_.channel ? proto_access::Credentials(options_.credentials.token()) : options_.credentials, hello);
     };
-    if (!options_.channel) return start(proto_channel::connect(options_.address));
+    if (!options_.channel) return start(options_.credentials.connect(options_.address));
     if (!options_.channel->start_call(start)) {
       post(Ended{Ending::kRefused,
                  "the local cluster has stopped: keep the result of Client::local() while you use the cluster", 0});
@@ -193,7 +226,9 @@ class Link final : private Connection<Up, Down>::Owner {
                          ". Upgrade penstock-scheduler",
                      true);
     }
+    was_up_ = true;
     is_up_ = true;
+    next_distrust_warning_ = {};
     owner_.up(connection, welcome);
     post(Welcomed{std::chrono::milliseconds(std::max(welcome.heartbeat_ms(), 1U)),
                   std::chrono::milliseconds(std::max(welcome.silence_ms(), 1U))});
@@ -203,15 +238,21 @@ class Link final : private Connection<Up, Down>::Owner {
   }
   void written() override { owner_.written(); }
   void ended(const grpc::Status& status) override {
-    post(ended_of(status, options_, std::uniform_real_distribution<>(0, 1)(random_)));
+    const double random = std::uniform_real_distribution<>(0, 1)(random_);
+    const std::string distrust = options_.credentials.distrust_in(status);
+    post(distrust.empty() ? ended_of(status, options_, random) : distrusted(distrust, random));
   }
 
   const LinkOptions options_;
   Owner& owner_;
   Dialler dialler_;                         // of the thread
+  AccessWatch watch_;                       // of the thread
   std::shared_ptr<Connection> connection_;  // of the thread
   bool over_ = false;                       // of the thread
   std::atomic<bool> is_up_{false};          // the owner knows of the session
+  // The thread uses these two only while there is no connection.
+  bool was_up_ = false;
+  TimePoint next_distrust_warning_{};
   std::minstd_rand random_{std::random_device{}()};
   std::atomic<TimePoint::rep> sleeps_until_{0};
   std::atomic<std::thread::id> thread_id_{};  // for stop(), because a join on another thread changes thread_

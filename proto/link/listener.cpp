@@ -28,6 +28,11 @@ using Clock = std::chrono::steady_clock;
 // The first bytes of every HTTP/2 connection (RFC 9113, section 3.4).
 constexpr std::string_view kGreeting = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
+// The first bytes of TLS: a record of the handshake, in version 3.x (RFC 8446, section 5.1).
+constexpr std::string_view kTlsGreeting = "\x16\x03";
+// Any text makes the client's handshake fail with an error that it can tell from a broken connection.
+constexpr std::string_view kNoTls = "This port does not use TLS.\n";
+
 // The time before the next attempt after accept() has failed, for example without a free file descriptor.
 constexpr std::chrono::milliseconds kPause{100};
 
@@ -65,7 +70,6 @@ tcp::endpoint endpoint_of(const std::string& peer) {
 
 // Everything except open(), stop() and the check in trust() runs on the listener's thread.
 struct Listener::State {
-  // A connection that has not shown the token.
   struct Stranger {
     explicit Stranger(tcp::socket accepted) : socket(std::move(accepted)), timeout(socket.get_executor()) {}
     tcp::socket socket;
@@ -74,11 +78,13 @@ struct Listener::State {
     std::size_t have = 0;
     tcp::endpoint from;
     bool is_handed_over = false;
+    bool uses_tls = false;
+    bool was_refused = false;
     std::list<std::shared_ptr<Stranger>>::iterator position;  // in `strangers`
   };
   using StrangerPtr = std::shared_ptr<Stranger>;
 
-  State(spdlog::logger& log, std::string name) : warnings(log, std::move(name)) {}
+  State(spdlog::logger& logger, std::string title) : log(logger), name(std::move(title)), warnings(log, name) {}
 
   absl::Status open(const std::string& address, std::uint16_t port) {
     std::error_code error;
@@ -128,13 +134,16 @@ struct Listener::State {
     // Drops the oldest, so that strangers cannot keep others out.
     if (strangers.size() >= kMaxStrangers) {
       drop(*strangers.front(),
-           fmt::format("more than {} connections have not shown the token, and this is the oldest", kMaxStrangers));
+           fmt::format("more than {} connections have not shown the token or a certificate, and this is the oldest",
+                       kMaxStrangers));
     }
     stranger->position = strangers.insert(strangers.end(), stranger);
-    stranger->timeout.expires_after(kGreetingTimeout);
+    stranger->timeout.expires_after(options.patience);
     stranger->timeout.async_wait([this, stranger](std::error_code cancelled) {
-      const bool is_silent = stranger->socket.is_open() && !stranger->is_handed_over;
-      if (!cancelled && is_silent) drop(*stranger, "it did not send an HTTP/2 greeting in time");
+      if (cancelled || !stranger->socket.is_open()) return;
+      if (stranger->was_refused) return close(*stranger);
+      drop(*stranger,
+           stranger->is_handed_over ? "it did not make a call in time" : "it did not send an HTTP/2 greeting in time");
     });
     read(std::move(stranger));
   }
@@ -151,12 +160,21 @@ struct Listener::State {
     if (!stranger->socket.is_open()) return;  // dropped already
     stranger->have += bytes;
     const std::string_view said(stranger->greeting.data(), stranger->have);
-    const bool polite = said == kGreeting.substr(0, said.size());
+    stranger->uses_tls = said.starts_with(kTlsGreeting);
+    if (stranger->uses_tls) return options.tls ? hand_over(stranger) : refuse_tls(*stranger);
+    const bool polite = kGreeting.starts_with(said) || kTlsGreeting.starts_with(said);
     if (!error && polite && said.size() < kGreeting.size()) return read(stranger);
     if (!polite) return drop(*stranger, "it does not speak HTTP/2");
     // A connection that only opens and closes, such as a port check, is not an error.
     if (error) return close(*stranger);
     hand_over(stranger);
+  }
+
+  void refuse_tls(Stranger& stranger) {
+    std::error_code ignored;
+    stranger.socket.send(asio::buffer(kNoTls), 0, ignored);
+    drop(stranger,
+         "it uses TLS, but this port does not. Start the scheduler with --access, or connect without the file");
   }
 
   // gRPC gets a second descriptor, which it closes on its own. With ours, the listener can end the connection if there are
@@ -167,30 +185,48 @@ struct Listener::State {
     socket.set_option(tcp::no_delay(true), error);
     const int descriptor = ::fcntl(socket.native_handle(), F_DUPFD_CLOEXEC, 0);  // non-blocking, like ours
     if (descriptor < 0) return drop(*stranger, "no file descriptor is left");
-    stranger->timeout.cancel();
     stranger->is_handed_over = true;
     ++handed_over;
     socket.async_wait(tcp::socket::wait_error, [this, stranger](std::error_code) {
-      if (stranger->socket.is_open()) close(*stranger);  // gRPC has ended the connection
+      if (!stranger->socket.is_open()) return;
+      // gRPC has ended the connection.
+      if (!stranger->uses_tls || stranger->was_refused) return close(*stranger);
+      drop(*stranger, "it ended in or after the TLS handshake. The peer may expect another authority: see its log");
     });
-    grpc::Slice greeting(stranger->greeting.data(), stranger->greeting.size());
+    grpc::Slice greeting(stranger->greeting.data(), stranger->have);
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.listener_fd = acceptor.native_handle();
     connection.fd = descriptor;
     connection.read_buffer = grpc::ByteBuffer(&greeting, 1);
-    grpc_acceptor->HandleNewConnection(&connection);
+    (stranger->uses_tls ? options.tls : options.plain)->HandleNewConnection(&connection);
   }
 
-  void trust(const tcp::endpoint& peer) {
+  Stranger* find(const tcp::endpoint& peer) {
     const auto found = std::find_if(strangers.begin(), strangers.end(), [&](const StrangerPtr& stranger) {
       return stranger->is_handed_over && stranger->from == peer;
     });
-    if (found != strangers.end()) forget(**found);
+    return found != strangers.end() ? found->get() : nullptr;
+  }
+
+  void trust(const tcp::endpoint& peer, const std::string& certificate) {
+    Stranger* const stranger = find(peer);
+    if (stranger == nullptr) return;
+    if (!certificate.empty()) log.info("{}: connection from {} with {}", name, in_words(peer), certificate);
+    forget(*stranger);
+  }
+
+  void tick() {
+    ticker.expires_after(std::chrono::seconds(1));
+    ticker.async_wait([this](std::error_code cancelled) {
+      if (cancelled) return;
+      options.tick();
+      tick();
+    });
   }
 
   void drop(Stranger& stranger, std::string_view why) {
     warnings.warn(fmt::format("dropped a connection from {}: {}", in_words(stranger.from), why), Clock::now());
-    dropped();
+    options.dropped();
     close(stranger);
   }
 
@@ -214,10 +250,12 @@ struct Listener::State {
   asio::io_context context{1};
   tcp::acceptor acceptor{context};
   asio::steady_timer retry{context};
-  Acceptor grpc_acceptor;
-  std::function<void()> dropped;
+  asio::steady_timer ticker{context};
+  Options options;
   std::list<StrangerPtr> strangers;         // the oldest first
   std::atomic<std::size_t> handed_over{0};  // the number of strangers that gRPC has
+  spdlog::logger& log;
+  const std::string name;
   Warnings warnings;
   std::thread thread;
 };
@@ -233,16 +271,24 @@ Listener::Listener(std::unique_ptr<State> state) : state_(std::move(state)) {}
 
 Listener::~Listener() { stop(); }
 
-void Listener::start(Acceptor acceptor, std::function<void()> dropped) {
-  state_->grpc_acceptor = std::move(acceptor);
-  state_->dropped = std::move(dropped);
+void Listener::start(Options options) {
+  state_->options = std::move(options);
+  state_->tick();
   state_->accept();
   state_->thread = std::thread([state = state_.get()] { state->context.run(); });
 }
 
-void Listener::trust(const std::string& peer) {
+void Listener::trust(const std::string& peer, std::string certificate) {
   if (state_->handed_over == 0) return;  // nearly always, so most calls do not wake the thread
-  asio::post(state_->context, [state = state_.get(), endpoint = endpoint_of(peer)] { state->trust(endpoint); });
+  asio::post(state_->context, [state = state_.get(), endpoint = endpoint_of(peer), shown = std::move(certificate)] {
+    state->trust(endpoint, shown);
+  });
+}
+
+void Listener::note_refusal(const std::string& peer) {
+  asio::post(state_->context, [state = state_.get(), endpoint = endpoint_of(peer)] {
+    if (State::Stranger* const stranger = state->find(endpoint)) stranger->was_refused = true;
+  });
 }
 
 void Listener::stop() {
@@ -257,5 +303,12 @@ void Listener::stop() {
 }
 
 std::uint16_t Listener::port() const { return state_->acceptor.local_endpoint().port(); }
+spdlog::logger& Listener::log() const { return state_->log; }
+const std::string& Listener::name() const { return state_->name; }
+
+std::string peer_in_words(const std::string& peer) {
+  const tcp::endpoint endpoint = endpoint_of(peer);
+  return endpoint.port() != 0 ? in_words(endpoint) : peer;
+}
 
 }  // namespace penstock::proto_service

@@ -1,5 +1,6 @@
-// Accepts connections for a gRPC server. Hands those that begin like HTTP/2 over to gRPC. Logs and drops all others, which
-// gRPC would drop without a message. Limits the number of connections that have not shown the token.
+// Accepts connections for a gRPC server. Hands those that begin like HTTP/2 or TLS over to gRPC. Logs and drops all
+// others, which gRPC would drop without a message. Limits the number and the time of strangers, which are connections
+// that have shown neither the token nor a valid certificate.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -13,6 +14,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "proto/limits.hpp"
 
 namespace penstock::proto_service {
 
@@ -20,10 +22,15 @@ class Listener {
  public:
   using Acceptor = std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor>;
 
-  // The time that a connection has for its first 24 bytes. After them, gRPC's idle timeout applies.
-  static constexpr std::chrono::seconds kGreetingTimeout{10};
-  // The maximum number of connections that have not shown the token. If there are more, the oldest is dropped. Each uses up
-  // to two file descriptors.
+  struct Options {
+    Acceptor plain;
+    Acceptor tls = nullptr;                                           // null: connections with TLS are dropped
+    std::function<void()> dropped = [] {};                            // for each dropped connection
+    std::function<void()> tick = [] {};                               // once in a second
+    std::chrono::milliseconds patience = proto_limits::kIdleTimeout;  // how long a connection may stay a stranger
+  };
+
+  // If there are more strangers, the oldest is dropped. Each uses up to two file descriptors.
   static constexpr std::size_t kMaxStrangers = 256;
 
   // Listens on the port, or returns why it cannot. `address` is an IP address or a host name of this machine, of which
@@ -34,22 +41,27 @@ class Listener {
   // Calls stop().
   ~Listener();
 
-  // Call it once, after the gRPC server has started. `dropped` is called on the listener's thread for each dropped
-  // connection.
-  void start(
-      Acceptor acceptor, std::function<void()> dropped = [] {});
-  // Tells the listener that a call on this connection has shown the token. `peer` is the name that gRPC gives to the other
-  // side of the call. Thread-safe. Returns immediately.
-  void trust(const std::string& peer);
+  // Call it once, after the gRPC server has started. The functions are called on the listener's thread.
+  void start(Options options);
+  // Tells the listener that this connection is no stranger. `peer` is the name that gRPC gives to the other side of a
+  // call. Logs the certificate once for each connection, unless it is empty. Thread-safe. Returns immediately.
+  void trust(const std::string& peer, std::string certificate = "");
+  // Tells the listener that the log already says why this stranger was refused.
+  void note_refusal(const std::string& peer);
   // Closes the port, and all connections that gRPC does not have yet.
   void stop();
 
   std::uint16_t port() const;
+  spdlog::logger& log() const;
+  const std::string& name() const;
 
  private:
   struct State;
   explicit Listener(std::unique_ptr<State> state);
   std::unique_ptr<State> state_;
 };
+
+// Turns gRPC's name for the other side of a call into "10.0.0.7:5000".
+std::string peer_in_words(const std::string& peer);
 
 }  // namespace penstock::proto_service

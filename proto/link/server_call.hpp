@@ -6,18 +6,30 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <utility>
 
+#include "proto/access/holder.hpp"
 #include "proto/link/poller.hpp"
 
 namespace penstock::proto_service {
 
 // A call that has arrived. Nothing has been read yet.
 struct Accepted {
+  using Clock = std::chrono::steady_clock;
+  static constexpr Clock::time_point kNever = Clock::time_point::max();
+
   std::shared_ptr<void> counted;  // the server waits for it when it stops
   grpc::GenericServerContext context;
   grpc::GenericServerAsyncReaderWriter stream{&context};
+  proto_access::Holder holder;
+  // The peer can tell of a renewed certificate without a new connection.
+  std::atomic<proto_access::WallTime> expires{};
+  // The server cancels calls whose peer is too slow. Sessions have heartbeats instead, after their first message.
+  std::atomic<Clock::time_point> silent_since{Clock::now()};  // until the first message
+  std::atomic<Clock::time_point> unread_since{kNever};        // while a part of an answer waits for the peer
+  std::shared_ptr<void> listed;                               // in the server; destroyed first
 };
 using AcceptedPtr = std::unique_ptr<Accepted>;
 
@@ -28,6 +40,9 @@ class Call {
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
   virtual ~Call() = default;
+
+  const proto_access::Holder& holder() const { return accepted_->holder; }
+  void note_renewal(proto_access::WallTime expires) { accepted_->expires = expires; }
 
  protected:
   explicit Call(AcceptedPtr accepted) : accepted_(std::move(accepted)) {}
@@ -47,8 +62,14 @@ class Call {
     ++open_;
     accepted_->stream.Write(message, writing_.start());
   }
+  // The same, for a peer that must read it in time.
+  void write_part(const grpc::ByteBuffer& message) {
+    accepted_->unread_since = Accepted::Clock::now();
+    write(message);
+  }
   void finish(const grpc::Status& status) { accepted_->stream.Finish(status, finishing_.start()); }
   void finish_with(const grpc::ByteBuffer& last) {
+    accepted_->unread_since = Accepted::Clock::now();
     accepted_->stream.WriteAndFinish(last, {}, grpc::Status::OK, finishing_.start());
   }
   // Makes the pending read and write fail.
@@ -65,6 +86,7 @@ class Call {
   void read_next(bool /*ok*/) { accepted_->stream.Read(next_, reading_.start()); }
   void was_read(bool ok) {
     proto_link::Poller::has_read(next_->Length());
+    accepted_->silent_since.store(Accepted::kNever, std::memory_order_relaxed);
     on_read(ok);
     one_is_done(ok);
   }

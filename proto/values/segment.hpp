@@ -8,6 +8,8 @@
 #include <string>
 #include <utility>
 
+#include "proto/random.hpp"
+
 namespace penstock::proto_values {
 
 // Closes the descriptor in its destructor.
@@ -51,7 +53,7 @@ class Mapping {
 
 // The first bytes of a segment. They describe the value that it contains.
 struct SegmentHead {
-  std::atomic<std::uint64_t> use;    // the number of values so far; names end with it
+  std::atomic<std::uint64_t> use;    // random for each value, so that its name cannot be guessed
   std::atomic<std::uint64_t> begin;  // the position of the first byte
   std::atomic<std::uint64_t> size;   // of the value
 };
@@ -69,7 +71,7 @@ class Segment {
   static inline bool ignore_readers = false;
 
   // Invalidates the name of the value. Readers that already have it can go on.
-  void forget() { ++head().use; }
+  void forget() { head().use = proto_random::number(); }
   // Returns whether the memory can be used for another value, because nobody reads the old one. Call forget() first.
   bool is_free() const;
   // Begins a value. Returns its first byte.

@@ -16,7 +16,6 @@
 #include <fstream>
 #include <functional>
 #include <map>
-#include <random>
 #include <thread>
 #include <vector>
 
@@ -352,9 +351,6 @@ struct Sharing {
     return foreign.trim(since) || segments;
   }
 
-  // Random, also in a process that fork() has made. Otherwise parent and child would use the same names.
-  const std::uint64_t process = std::random_device{}() | std::uint64_t{std::random_device{}()} << 32;
-  std::atomic<std::uint64_t> last_name{0};
   std::atomic<std::size_t> in_use{0};  // segments
   std::atomic<std::size_t> bytes{0};   // of these
   std::atomic<bool> trims{false};
@@ -412,10 +408,7 @@ const std::string& this_machine() {
   return machine;
 }
 
-std::string unique_name() {
-  Sharing& sharing = Sharing::current();
-  return absl::StrCat("penstock-value-", absl::Hex(sharing.process), "-", ++sharing.last_name);
-}
+std::string unique_name() { return "penstock-value-" + proto_random::letters(26); }
 
 // ---- values -------------------------------------------------------------------------------------
 

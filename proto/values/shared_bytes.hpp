@@ -29,7 +29,7 @@ namespace penstock::proto_values {
 // process ids.
 const std::string& this_machine();
 
-// Returns a globally unique name.
+// Returns a globally unique name that nobody can guess.
 std::string unique_name();
 
 // A view of bytes, and the object that keeps them alive.

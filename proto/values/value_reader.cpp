@@ -12,8 +12,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "proto/link/channel.hpp"
-#include "proto/link/token.hpp"
 
 namespace penstock::proto_values {
 namespace {
@@ -191,7 +189,7 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) 
     return absl::ResourceExhaustedError(absl::StrCat("no memory for a value of ", value.size(), " bytes"));
   Reading reading(*this, const_cast<char*>(bytes.view.data()), bytes.view.size());
   reading.context.set_deadline(std::chrono::system_clock::now() + time_for(value.size()));
-  proto_token::show(reading.context, token_);
+  credentials_.show(reading.context);
   v1::ReadValue request;
   request.set_task(value.task());
   request.set_attempt(value.attempt());
@@ -207,11 +205,14 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) 
 
 std::shared_ptr<grpc::Channel> ValueReader::channel_to(const std::string& address) {
   std::map<std::string, Peer> old;  // destroyed after the lock is released
+  std::shared_ptr<grpc::Channel> outdated;
+  const std::string serial = credentials_.uses_tls() ? credentials_.access()->holder.serial : "";
   const detail::MutexLock lock(mutex_);
   if (channels_.size() >= kMaxChannels) old = std::exchange(channels_, {});
   Peer& peer = channels_[address];
   if (std::chrono::steady_clock::now() < peer.unreachable_until) return nullptr;
-  if (!peer.channel) peer.channel = proto_channel::connect(address);
+  if (std::exchange(peer.serial, serial) != serial) outdated.swap(peer.channel);
+  if (!peer.channel) peer.channel = credentials_.connect(address, proto_access::Role::kWorker);
   return peer.channel;
 }
 

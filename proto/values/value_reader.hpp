@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "cluster.grpc.pb.h"
 #include "penstock/detail/mutex.hpp"
+#include "proto/access/credentials.hpp"
 #include "proto/values/shared_bytes.hpp"
 
 namespace penstock::proto_values {
@@ -25,8 +26,7 @@ absl::StatusOr<Bytes> read_here(const v1::KeptValue& value);
 // Thread-safe. Must not be destroyed on a gRPC thread.
 class ValueReader {
  public:
-  // `token` is the scheduler's token.
-  explicit ValueReader(std::string token) : token_(std::move(token)) {}
+  explicit ValueReader(proto_access::Credentials credentials = {}) : credentials_(std::move(credentials)) {}
 
   // Blocks until the value has been read. Errors: NOT_FOUND if the worker no longer has it, UNAVAILABLE if the worker
   // cannot be reached, and DATA_LOSS if the value does not have the announced size.
@@ -39,6 +39,7 @@ class ValueReader {
   struct Peer {
     std::shared_ptr<grpc::Channel> channel;
     std::chrono::steady_clock::time_point unreachable_until;
+    std::string serial = {};  // of the certificate that the channel shows
   };
 
   absl::StatusOr<Bytes> read_from_worker(const v1::KeptValue& value);
@@ -48,7 +49,7 @@ class ValueReader {
   bool connects(grpc::Channel& channel);
   bool is_cancelled();
 
-  const std::string token_;
+  const proto_access::Credentials credentials_;
   detail::Mutex mutex_;
   std::map<std::string, Peer> channels_ PENSTOCK_GUARDED_BY(mutex_);  // at most kMaxChannels
   std::set<grpc::ClientContext*> reading_ PENSTOCK_GUARDED_BY(mutex_);

@@ -4,20 +4,18 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <array>
-#include <asio.hpp>
-#include <chrono>
 #include <stdexcept>
 
+#include "scheduler/cli/connection.hpp"
 #include "scheduler/cli/http_parser.hpp"
 
 namespace penstock::cli {
 namespace {
 
-constexpr std::chrono::seconds kAnswerTimeout{10};
 constexpr std::size_t kMaxAnswerBytes = std::size_t{1} << 30;
 
 struct Url {
+  bool is_https = false;
   std::string authority;  // the host and the port, as the user wrote them
   std::string host;
   std::string port;
@@ -35,12 +33,9 @@ std::string percent_encoded(const std::string& path) {
 Url parse_url(std::string text) {
   text.erase(std::min(text.find_first_of("?#"), text.find_last_not_of(" \t\r\n") + 1));
   const std::size_t scheme = text.find("://");
-  if (strncasecmp(text.c_str(), "https://", 8) == 0) {
-    throw std::runtime_error("--dashboard: https is not supported. Use an address with http://, or a tunnel");
-  }
-  if (scheme != std::string::npos) text.erase(0, scheme + 3);
-
   Url url;
+  url.is_https = strncasecmp(text.c_str(), "https://", 8) == 0;
+  if (scheme != std::string::npos) text.erase(0, scheme + 3);
   url.authority = text.substr(0, text.find('/'));
   if (url.authority.find('@') != std::string::npos) {
     throw std::runtime_error("--dashboard: an address with a user name is not supported. Use a tunnel");
@@ -51,7 +46,8 @@ Url parse_url(std::string text) {
 
   const std::size_t colon = url.authority.rfind(':');
   const bool has_port = colon != std::string::npos && url.authority.find(']', colon) == std::string::npos;
-  const char* const default_port = scheme != std::string::npos && !url.path.empty() ? "80" : "8787";
+  const char* const scheme_port = url.is_https ? "443" : "80";
+  const char* const default_port = scheme != std::string::npos && !url.path.empty() ? scheme_port : "8787";
   url.port = has_port ? url.authority.substr(colon + 1) : default_port;
   url.host = has_port ? url.authority.substr(0, colon) : url.authority;
   if (url.host.size() > 2 && url.host.front() == '[') url.host = url.host.substr(1, url.host.size() - 2);
@@ -84,55 +80,61 @@ Callbacks answer_callbacks() {
 }
 
 // Does not wait for the end of the connection, because a proxy may keep it open.
-Answer read_answer(asio::ip::tcp::iostream& stream) {
+Answer read_answer(Connection& connection) {
   const Callbacks callbacks = answer_callbacks();
   Answer answer;
   Parser parser{};
   expect_response(parser, callbacks);
   parser.data = &answer;
-  std::array<char, 4096> bytes{};
   while (!answer.is_complete && answer.is_http) {
-    if (stream.peek() == std::char_traits<char>::eof()) {
-      if (stream.error() == asio::error::eof) parse(parser, callbacks, {});
+    const std::string bytes = connection.read();
+    if (bytes.empty()) {
+      if (connection.has_ended()) parse(parser, callbacks, {});
       break;
     }
-    const auto size = static_cast<std::size_t>(stream.readsome(bytes.data(), bytes.size()));
-    answer.is_http = parse(parser, callbacks, {bytes.data(), size}) || answer.is_complete;
+    answer.is_http = parse(parser, callbacks, bytes) || answer.is_complete;
   }
   return answer;
 }
 
 }  // namespace
 
-nlohmann::json ask(const std::string& dashboard, const std::string& path) {
+nlohmann::json ask(const std::string& dashboard, const std::string& path, const Secrets& secrets) {
   const Url url = parse_url(dashboard);
   const std::string where = url.authority + url.path;
-  asio::ip::tcp::iostream stream;
-  stream.expires_after(kAnswerTimeout);
-  stream.connect(url.host, url.port);
-  Answer answer;
-  if (stream) {  // otherwise reading would overwrite the error
-    stream << fmt::format("GET {}{} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n\r\n", url.path, path, url.authority)
-           << std::flush;
-    answer = read_answer(stream);
+  Connection connection(url.host, url.port);
+  if (url.is_https && connection.error().empty() && !connection.start_tls(secrets.authority)) {
+    throw std::runtime_error("cannot use https with " + where + ": " + connection.error());
   }
+  const bool has_ticket = url.is_https && !secrets.ticket.empty();
+  connection.write(fmt::format("GET {}{} HTTP/1.1\r\nHost: {}\r\n{}Connection: close\r\n\r\n", url.path, path,
+                               url.authority, has_ticket ? "Authorization: Bearer " + secrets.ticket + "\r\n" : ""));
+  const Answer answer = read_answer(connection);
   if (answer.is_http && answer.status == 0) {
-    throw std::runtime_error("no dashboard at " + where + ": " + stream.error().message() +
+    throw std::runtime_error("no dashboard at " + where + ": " + connection.error() +
                              ". Start penstock-scheduler, or name its dashboard with --dashboard HOST:PORT");
   }
   if (answer.is_http && !answer.is_complete) {
-    throw std::runtime_error("the answer of " + where + " is incomplete: " + stream.error().message());
+    throw std::runtime_error("the answer of " + where + " is incomplete: " + connection.error());
   }
   auto value = nlohmann::json::parse(answer.body, nullptr, false);
   if (answer.is_complete && answer.status == 200 && value.is_object()) return value;
-  if (answer.status == 403 && value.contains("error") && value["error"].is_string()) {
-    throw std::runtime_error("the server at " + where + " refused the request: " + value["error"].get<std::string>());
+  if (answer.status >= 400 && answer.status <= 403 && value.contains("error") && value["error"].is_string()) {
+    const std::string text = "the server at " + where + " refused the request: " + value["error"].get<std::string>();
+    if (answer.status == 401) throw LoginNeeded(text);
+    throw std::runtime_error(text);
   }
   if (answer.status > 200 && answer.status != 404) {
     throw std::runtime_error(fmt::format("the server at {} answered {} {}. Check --dashboard, and the proxy if any",
                                          where, answer.status, reason_of(answer.status)));
   }
   throw std::runtime_error("the server at " + where + " is not a dashboard of this version of Penstock");
+}
+
+std::string page_of(const std::string& dashboard) {
+  const Url url = parse_url(dashboard);
+  const std::string host = url.host.find(':') == std::string::npos ? url.host : "[" + url.host + "]";
+  return fmt::format("{}://{}:{}{}/", url.is_https ? "https" : "http", host, url.port, url.path);
 }
 
 }  // namespace penstock::cli

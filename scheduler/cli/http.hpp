@@ -2,13 +2,27 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <stdexcept>
 #include <string>
 
 namespace penstock::cli {
 
+// Both are used only with https.
+struct Secrets {
+  std::string authority;  // that has issued the scheduler's certificate; others must be trusted by the system
+  std::string ticket;
+};
+
+struct LoginNeeded : std::runtime_error {
+  using runtime_error::runtime_error;
+};
+
 // `dashboard` is HOST:PORT, or the address of the page, such as http://127.0.0.1:8787/ or http://proxy/penstock/. The
-// default port is 8787, but 80 for an address with http:// and a path. Waits for at most 10 s. Throws
+// default port is 8787, but that of the scheme for an address with a scheme and a path. Waits for at most 10 s. Throws
 // std::runtime_error with a text for the user.
-nlohmann::json ask(const std::string& dashboard, const std::string& path);
+nlohmann::json ask(const std::string& dashboard, const std::string& path, const Secrets& secrets);
+
+// Returns the address of the first page, with a slash at its end.
+std::string page_of(const std::string& dashboard);
 
 }  // namespace penstock::cli

@@ -1,4 +1,4 @@
-// penstock: shows what the dashboard shows, in a terminal.
+// penstock: shows what the dashboard shows, in a terminal, and manages access files.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -14,7 +14,8 @@
 
 #include "proto/command_line.hpp"
 #include "proto/printable.hpp"
-#include "scheduler/cli/http.hpp"
+#include "scheduler/cli/access.hpp"
+#include "scheduler/cli/dashboard.hpp"
 #include "scheduler/cli/report.hpp"
 #include "scheduler/cli/state_file.hpp"
 
@@ -41,9 +42,9 @@ void print(const std::string& text) {
   check_output(std::fwrite(shown.data(), 1, shown.size(), stdout) == shown.size() && std::fflush(stdout) == 0);
 }
 
-[[noreturn]] void top(const std::string& dashboard, bool as_json) {
+[[noreturn]] void top(Dashboard& dashboard, bool as_json) {
   while (true) {
-    const json overview = ask(dashboard, kOverview);
+    const json overview = dashboard.ask(kOverview);
     if (as_json) {
       print(overview.dump() + "\n");
     } else {
@@ -54,14 +55,14 @@ void print(const std::string& text) {
   }
 }
 
-json trace(const std::string& dashboard, unsigned seconds) {
+json trace(Dashboard& dashboard, unsigned seconds) {
   Trace trace;
-  json status = ask(dashboard, kStatus);
+  json status = dashboard.ask(kStatus);
   const double begin = status["at"];
   const std::string since = "?all_threads&since=" + std::to_string(begin);
   for (unsigned i = 0; i < seconds; ++i) {
     std::this_thread::sleep_for(std::chrono::seconds(1));
-    trace.add(ask(dashboard, kStatus + since));
+    trace.add(dashboard.ask(kStatus + since));
   }
   return trace.events();
 }
@@ -81,17 +82,23 @@ int show_state(const std::string& path, bool as_json) {
 
 int run(int argc, char** argv) {
   CommandLine line("penstock",
-                   "Shows what a Penstock cluster does.\n\n"
+                   "Shows what a Penstock cluster does, and manages its access files.\n\n"
                    "Exit codes: 0 if all is well, 1 if `status` finds a problem or `state` cannot read its file,\n"
                    "2 after another error");
-  std::string dashboard = "127.0.0.1:8787";
+  Dashboard::Options where;
   bool as_json = false;
   std::uint64_t id = 0;
   unsigned seconds = 10;
   std::string state_file;
   line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD",
-                 "Address of the scheduler's dashboard: HOST:PORT, or a URL such as http://proxy/penstock/"},
-                dashboard);
+                 "Address of the scheduler's dashboard: HOST:PORT, or a URL such as http://proxy/penstock/\n"
+                 "Default: 127.0.0.1:8787, or with --access the one that the scheduler tells"},
+                where.address);
+  line.add_text({"--access", "PATH", "PENSTOCK_ACCESS", "Access file of a client or an admin, or the access folder"},
+                where.access);
+  line.add_text({"--scheduler", "ADDRESS", "PENSTOCK_SCHEDULER",
+                 "With --access: address of the scheduler, host:port\nDefault: the one in the access file"},
+                where.scheduler);
   const auto with_json = [&](const char* name, const char* help) {
     CommandLine command = line.add_subcommand(name, help);
     command.add_flag({.name = "--json", .help = "Print JSON"}, as_json);
@@ -110,6 +117,9 @@ int run(int argc, char** argv) {
   CommandLine of_state = with_json("state", "List the nodes in a state file of persist(). Needs no cluster");
   of_state.add_text({.name = "file", .value = "FILE", .help = "The state file. Its program may be running"},
                     state_file);
+  const CommandLine of_dashboard =
+      line.add_subcommand("dashboard", "Print the link to the dashboard. A login link is valid for five minutes");
+  AccessCommands access(line);
   std::ostringstream help;
   if (const auto code = line.parse(argc, argv, help, std::cerr)) {
     print(help.str());
@@ -117,11 +127,17 @@ int run(int argc, char** argv) {
   }
 
   if (of_state.is_chosen()) return show_state(state_file, as_json);
+  if (access.is_chosen()) {
+    print(access.run(where.access));
+    return 0;
+  }
+  Dashboard dashboard(where);
+  if (of_dashboard.is_chosen()) print(dashboard.link() + "\n");
   if (of_top.is_chosen()) top(dashboard, as_json);
   if (of_trace.is_chosen()) print(trace(dashboard, seconds).dump() + "\n");
-  if (of_save.is_chosen()) print(page(ask(dashboard, kOverview), ask(dashboard, kStatus)));
+  if (of_save.is_chosen()) print(page(dashboard.ask(kOverview), dashboard.ask(kStatus)));
   if (of_errors.is_chosen()) {
-    const json status = ask(dashboard, kStatus);
+    const json status = dashboard.ask(kStatus);
     const json& all = status["errors"];
     const auto one = std::find_if(all.begin(), all.end(), [&](const json& each) { return each["id"] == id; });
     if (id > 0 && one == all.end())
@@ -133,7 +149,7 @@ int run(int argc, char** argv) {
     }
   }
   if (!of_status.is_chosen() && !of_streams.is_chosen() && !of_workers.is_chosen()) return 0;
-  const json overview = ask(dashboard, kOverview);
+  const json overview = dashboard.ask(kOverview);
   if (of_streams.is_chosen()) print(as_json ? overview["streams"].dump(1) + "\n" : streams(overview));
   if (of_workers.is_chosen()) print(as_json ? overview["workers"].dump(1) + "\n" : workers(overview));
   if (!of_status.is_chosen()) return 0;

@@ -17,6 +17,7 @@ penstock_library(penstock_scheduler_core
   pools.cpp
   programs.cpp
   resources.cpp
+  rights.cpp
   run_time_estimate.cpp
   scaling.cpp
   snapshot.cpp

@@ -96,6 +96,7 @@ struct SendRetire {
 struct SendFree {
   WorkerId worker;
   std::vector<ValueName> values;
+  ClientId owner{};  // only values of this client are freed; 0: of any client
 };
 
 // The client has disconnected, so the worker can free its values.

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "scheduler/core/event.hpp"
 #include "scheduler/core/lane.hpp"
 #include "scheduler/core/plan_table.hpp"
 #include "scheduler/core/program.hpp"
@@ -26,6 +27,8 @@ struct ClientPlan {
 struct Client {
   ClientId id{};
   std::string name;
+  Rights rights;
+  std::optional<TimePoint> refusal_logged;
   TimePoint joined;
   TimePoint heard;
   std::optional<std::uint64_t> last_id;

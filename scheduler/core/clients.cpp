@@ -9,6 +9,9 @@ void Core::State::on(ClientJoined& event) {
     return;
   }
   std::string refusal = refusal_of(event);
+  if (refusal.empty() && event.rights.is_worker && event.rights.task_key.empty()) {
+    refusal = event.rights.certificate + " may submit tasks only from inside a task. Use the access file of a client";
+  }
   if (refusal.empty() && clients.size() >= options.max_clients) {
     refusal = "the scheduler has " + counted(clients.size(), "client") + ", its limit";
   }
@@ -22,10 +25,11 @@ void Core::State::on(ClientJoined& event) {
   client->id = event.client;
   client->name = std::move(event.name);
   client->weight = event.weight;
+  client->rights = std::move(event.rights);
   client->joined = client->heard = now;
   Client& joined = clients.add(std::move(client));
-  log(Log::Level::kInfo, "client " + in_quotes(joined.name) + " joined");
-  if (event.program) take_offer(joined, *std::move(event.program));
+  log(Log::Level::kInfo, "client " + in_quotes(joined.name) + " joined" + with_certificate(joined.rights.certificate));
+  if (event.program && !joined.rights.is_worker) take_offer(joined, *std::move(event.program));
   tell_cluster_state(joined);
 }
 

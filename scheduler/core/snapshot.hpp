@@ -332,6 +332,13 @@ struct WorkerExitSnapshot {
   std::string output = {};            // the last lines
 };
 
+struct CertificateSnapshot {
+  std::string name;
+  std::string role;
+  double seconds_left = 0;  // of the one with this name that expires first
+  bool expires_soon = false;
+};
+
 struct Snapshot {
   bool is_local = false;  // of a program without a cluster
   TimePoint at;
@@ -341,7 +348,8 @@ struct Snapshot {
   std::uint64_t assigned = 0;        // on workers: running or sent in advance
   std::uint64_t workers_wanted = 0;  // for the present load
   Counters counters;
-  double throughput = 0;   // tasks that finished in the last full second
+  std::vector<CertificateSnapshot> certificates;  // in the access folder and of open connections
+  double throughput = 0;                          // tasks that finished in the last full second
   double latency_p50 = 0;  // seconds from submission to outcome, over the last 10 s; 0 without tasks
   double latency_p99 = 0;
   HistogramSnapshot latency;            // since the start

@@ -36,6 +36,12 @@ struct WhyNobody;
 struct Core::State {
   State(const CoreOptions& core_options, TimePoint at);
 
+  // ---- rights.cpp
+  // Each returns why the client may not do that, and logs it, or returns an empty string.
+  std::string refusal_outside_task(Client& client);
+  std::string refusal_unless_admin(Client& client, std::string_view action);
+  std::string logged_refusal(Client& client, std::string text);
+
   // ---- clients.cpp
   void on(ClientJoined& event);
   void on(ClientLeft& event);

@@ -43,8 +43,9 @@ struct ValueName {
 struct ProgramOffer {
   std::string sha256;  // identifies the program
   std::uint64_t size = 0;
-  std::string build_id;  // of the module with its tasks
-  std::string name;      // the name of the file, for people
+  std::string build_id;          // of the module with its tasks
+  std::string name;              // the name of the file, for people
+  bool has_certificate = false;  // its client uses TLS, so the program needs no token
 
   friend bool operator==(const ProgramOffer&, const ProgramOffer&) = default;
 };

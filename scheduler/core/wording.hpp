@@ -70,4 +70,9 @@ std::string refusal_of(const ProgramOffer& offer, std::uint64_t max_bytes);
 // Returns why a plan is refused, or an empty string. Does not consider the plans that there are already.
 std::string refusal_of(const PlanDefined& defined);
 
+// Ends the line about a peer that has joined.
+inline std::string with_certificate(const std::string& certificate) {
+  return certificate.empty() ? "" : "; it has " + certificate;
+}
+
 }  // namespace penstock::scheduler

@@ -47,6 +47,9 @@ struct Worker {
   Duration leave_when_idle{0};  // 0: never
   std::string launcher;         // empty: none
   TimePoint launcher_heard;
+  std::string task_key;
+  std::string certificate;
+  std::optional<TimePoint> task_ended;  // the last time
 
   Pool* pool = nullptr;  // null while it is leaving
   Hook<Worker> hook;     // in the pool's list for its credit

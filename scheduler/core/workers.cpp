@@ -46,6 +46,8 @@ void Core::State::on(WorkerJoined& event) {
   worker->stock = stock_of(*worker);
   worker->leave_when_idle = event.leave_when_idle;
   worker->launcher = std::move(event.launcher);
+  worker->task_key = std::move(event.task_key);
+  worker->certificate = std::move(event.certificate);
   worker->joined = worker->heard = worker->needed = worker->launcher_heard = now;
   worker->timelines.resize(event.threads);
   admit(workers.add(std::move(worker)), event.modules);
@@ -78,7 +80,11 @@ void Core::State::on(WorkersAsked& event) {
 }
 
 void Core::State::on(WorkersRetired& event) {
-  if (hear(event.client) == nullptr) return;
+  Client* const client = hear(event.client);
+  if (client == nullptr) return;
+  if (std::string refusal = refusal_unless_admin(*client, "retire workers"); !refusal.empty()) {
+    return emit(SendAnswer{event.client, event.request, std::move(refusal)});
+  }
   SendWorkers answer{event.client, event.request, {}};
   for (const std::string& name : event.names) {
     const auto found = workers_by_name.find(name);
@@ -175,7 +181,8 @@ void Core::State::admit(Worker& worker, const std::vector<ModuleInfo>& modules) 
   no_worker_logged = false;
   log(Log::Level::kInfo, "worker " + in_quotes(worker.name) + " joined with " + counted(worker.threads, "thread") +
                              " and " + counted(modules.size(), "module") +
-                             (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)));
+                             (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)) +
+                             with_certificate(worker.certificate));
   if (pools.admit(worker, modules)) consider_all_waits();
   refresh_credit(worker);
   for (Requirement* requirement : worker.pool->requirements) requirement->backlog_since.reset();

@@ -184,7 +184,7 @@ void add_peers(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       counter("penstock_refused_peers_total", "Clients and workers that were refused.", counters.refused_peers));
   out.push_back(
       counter("penstock_dropped_connections_total",
-              "Dropped connections to the cluster port: wrong protocol or token, or the peer stopped reading.",
+              "Dropped connections to the cluster port: wrong protocol, token or certificate, or a slow peer.",
               counters.dropped_connections));
   out.push_back(labelled(family("penstock_dropped_messages_total", MetricType::Counter,
                                 "Ignored messages of clients and workers that were outdated or unknown."),
@@ -323,6 +323,20 @@ void add_http(const HttpCounters& http, std::vector<MetricFamily>& out) {
                       static_cast<double>(http.open_connections)));
 }
 
+void add_certificates(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
+  if (snapshot.certificates.empty()) return;
+  MetricFamily left = family("penstock_certificate_expiry_seconds", MetricType::Gauge,
+                             "Time until a certificate in the access folder or of a connection expires.");
+  double soon = 0;
+  for (const CertificateSnapshot& certificate : snapshot.certificates) {
+    left.metric.push_back(metric(MetricType::Gauge, certificate.seconds_left));
+    left.metric.back().label = {{"name", certificate.name}, {"role", certificate.role}};
+    soon += certificate.expires_soon ? 1 : 0;
+  }
+  out.push_back(std::move(left));
+  out.push_back(gauge("penstock_certificates_expiring", "Certificates that must be renewed soon.", soon));
+}
+
 }  // namespace
 
 std::string metrics_text(const Snapshot& snapshot, const HttpCounters& http) {
@@ -334,6 +348,7 @@ std::string metrics_text(const Snapshot& snapshot, const HttpCounters& http) {
   add_peers(snapshot, families);
   add_streams(snapshot, families);
   add_http(http, families);
+  add_certificates(snapshot, families);
   std::ostringstream out;
   prometheus::TextSerializer().Serialize(out, families);
   return out.str();

@@ -7,6 +7,7 @@
 //   penstock_workers_wanted                                       for the present load
 //   penstock_stuck_tasks                   now; tasks that have run for much longer than usual
 //   penstock_worker_memory_bytes{worker}, penstock_worker_cpu_cores{worker}
+//   penstock_certificate_expiry_seconds{name,role}, penstock_certificates_expiring   with an access folder
 //   penstock_dropped_messages_total{kind="outcome|submit|other"}, penstock_http_..., and a few more
 #pragma once
 

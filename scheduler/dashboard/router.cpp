@@ -1,5 +1,6 @@
 #include "scheduler/dashboard/router.hpp"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
@@ -95,6 +96,38 @@ HttpResponse asset(std::string_view name, std::string_view if_none_match) {
   return out;
 }
 
+HttpResponse login_needed(std::string_view path, const std::string& why) {
+  HttpResponse out =
+      refusal(path, 401, "Unauthorized", why + " `penstock dashboard --access FILE` prints a login link.");
+  out.fields.emplace_back("WWW-Authenticate", "Bearer");
+  return out;
+}
+
+HttpResponse log_in(const Login& login, std::string_view query) {
+  constexpr std::string_view kName = "ticket=";
+  const auto cookie = query.starts_with(kName) ? login.cookie_for(query.substr(kName.size())) : std::nullopt;
+  if (!cookie) return login_needed("/login", "This link is not valid, or it is older than five minutes.");
+  HttpResponse out = moved("./");
+  out.fields.emplace_back("Set-Cookie", login.cookie_name + "=" + *cookie + "; Secure; HttpOnly; SameSite=Lax");
+  out.fields.emplace_back("Cache-Control", "no-store");
+  return out;
+}
+
+bool may_read(const Login& login, std::string_view path, const HttpRequest& request) {
+  if (path == "/health" || path == "/favicon.ico" || path.starts_with("/assets/")) return true;
+  constexpr absl::string_view kBearer = "Bearer ";
+  if (absl::StartsWithIgnoreCase(absl_view(request.authorization), kBearer) &&
+      login.accepts_bearer(request.authorization.substr(kBearer.size()), path)) {
+    return true;
+  }
+  for (absl::string_view cookie : absl::StrSplit(absl_view(request.cookie), ';')) {
+    cookie = absl::StripAsciiWhitespace(cookie);
+    if (!absl::ConsumePrefix(&cookie, login.cookie_name + "=")) continue;
+    if (login.accepts_cookie({cookie.data(), cookie.size()})) return true;
+  }
+  return false;
+}
+
 // Pages may load scripts, styles and data only from this server, and no other page may embed them in a frame.
 void add_security_fields(HttpResponse& out) {
   out.fields.emplace_back("Content-Security-Policy",
@@ -111,8 +144,12 @@ void add_security_fields(HttpResponse& out) {
 }  // namespace
 
 Router::Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
-               std::chrono::steady_clock::duration reuse, AllowedHosts hosts)
-    : take_snapshot_(std::move(snapshot)), counters_(std::move(counters)), reuse_(reuse), hosts_(std::move(hosts)) {}
+               std::chrono::steady_clock::duration reuse, AllowedHosts hosts, std::optional<Login> login)
+    : take_snapshot_(std::move(snapshot)),
+      counters_(std::move(counters)),
+      reuse_(reuse),
+      hosts_(std::move(hosts)),
+      login_(std::move(login)) {}
 
 const Snapshot& Router::snapshot() {
   const auto now = std::chrono::steady_clock::now();
@@ -140,6 +177,10 @@ HttpResponse Router::respond(const HttpRequest& request) {
   } else if (request.method != "GET" && request.method != "HEAD") {
     out = refusal(path, 405, "Method Not Allowed", "Only GET and HEAD are allowed.");
     out.fields.emplace_back("Allow", "GET, HEAD");
+  } else if (login_ && path == "/login") {
+    out = log_in(*login_, query);
+  } else if (login_ && !may_read(*login_, path, request)) {
+    out = login_needed(path, "This dashboard needs a login.");
   } else {
     out = route(path, query, request);
   }

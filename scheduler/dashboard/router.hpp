@@ -7,6 +7,9 @@
 //                         &output_of=<id of a worker> adds the last lines of its output
 //   GET /metrics          metrics.hpp
 //   GET /health           {"status": "ok", ...}
+//   GET /login?ticket=... with a Login: sets a cookie, and redirects to the pages
+//
+// With a Login, everything except /health and /assets/ needs its cookie or a bearer token, and otherwise gets 401.
 //
 // HEAD gives the same answer without the body. Other methods get 405, and other paths 404. Errors are JSON ({"error":
 // "..."}) for paths below /api/, and a page for others. A host that is not allowed gets 403, except from /health.
@@ -25,6 +28,7 @@
 #include "scheduler/core/snapshot.hpp"
 #include "scheduler/dashboard/allowed_hosts.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
+#include "scheduler/dashboard/login.hpp"
 
 namespace penstock::scheduler {
 
@@ -33,6 +37,8 @@ struct HttpRequest {
   std::string_view target;         // path and query
   std::string_view if_none_match;  // the value of that header field, or empty
   std::string_view host = {};      // the same
+  std::string_view cookie = {};
+  std::string_view authorization = {};
 };
 
 struct HttpResponse {
@@ -47,7 +53,7 @@ class Router {
  public:
   // Reuses a snapshot that is younger than `reuse`, so that many viewers do not slow the scheduler down.
   Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
-         std::chrono::steady_clock::duration reuse, AllowedHosts hosts = {});
+         std::chrono::steady_clock::duration reuse, AllowedHosts hosts = {}, std::optional<Login> login = {});
 
   HttpResponse respond(const HttpRequest& request);
 
@@ -60,6 +66,7 @@ class Router {
   const std::function<HttpCounters()> counters_;
   const std::chrono::steady_clock::duration reuse_;
   AllowedHosts hosts_;
+  const std::optional<Login> login_;
   std::optional<Snapshot> last_;
   std::chrono::steady_clock::time_point taken_;
   std::chrono::system_clock::time_point wall_;

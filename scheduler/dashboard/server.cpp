@@ -148,7 +148,7 @@ class Dashboard::Server {
         traffic_(options_.max_connections, options_.read_timeout),
         router_(
             std::move(snapshot), [this] { return traffic_.counters(); }, options_.reuse_snapshot,
-            allowed_hosts(options_, address_)),
+            allowed_hosts(options_, address_), options_.login),
         watch_timer_(context_) {}
 
   ~Server() {
@@ -231,10 +231,11 @@ class Dashboard::Server {
     };
     HttpResponse response;
     try {
-      response = router_.respond(
-          {method, target, field(restinio::http_field::if_none_match), field(restinio::http_field::host)});
+      response = router_.respond({method, target, field(restinio::http_field::if_none_match),
+                                  field(restinio::http_field::host), field(restinio::http_field::cookie),
+                                  field(restinio::http_field::authorization)});
     } catch (const std::exception& error) {
-      log().error("dashboard: {} failed: {}", target, error.what());
+      log().error("dashboard: {} failed: {}", target.substr(0, target.find('?')), error.what());
       response = {500, "Internal Server Error", {{"Content-Type", "text/plain"}}, "failed\n"};
     }
     traffic_.answered(request->connection_id(), response.status);

@@ -21,6 +21,7 @@
 
 #include "scheduler/core/snapshot.hpp"
 #include "scheduler/dashboard/http_counters.hpp"
+#include "scheduler/dashboard/login.hpp"
 
 namespace penstock::scheduler {
 
@@ -36,6 +37,7 @@ struct DashboardOptions {
   // not loopback, all names are allowed, because containers and services have names that this process cannot know.
   std::vector<std::string> allowed_hosts = {};
   std::string allowed_hosts_option = "--dashboard-allowed-hosts";  // how users set them, for error messages
+  std::optional<Login> login = {};                                 // none: everybody who can connect may read
 };
 
 class Dashboard {

@@ -2,8 +2,9 @@
 //
 //   checked_stream MILLISECONDS ELEMENTS [WORKERS PREFIX]
 //
-// Each element takes MILLISECONDS. SIGTERM ends the stream early. The scheduler is at PENSTOCK_SCHEDULER, or with a
-// prefix in this process. Logs each machine that has run an element, and prints the totals. If TEST_EXIT is set, it
+// Each element takes MILLISECONDS. SIGTERM ends the stream early. The scheduler is at PENSTOCK_SCHEDULER, as in
+// PENSTOCK_ACCESS, or with a prefix in this process. If TEST_PASS_ON is set, a large value first travels from one worker
+// to another. Logs each machine that has run an element, and prints the totals. If TEST_EXIT is set, it
 // then calls exit(), which destroys neither the stream nor the client, and a global destructor waits for a last task.
 #include <unistd.h>
 
@@ -43,6 +44,15 @@ Result work(int number, int milliseconds) {
   return {number, this_machine(), padding_of(number)};
 }
 
+void pass_value_on(const penstock::Client& client) {
+  client.wait_for_workers(2);
+  const auto workers = client.list_workers();
+  const auto large = client.with({.worker = workers[0].name}).submit([] { return std::string(100'000, 'y'); });
+  const auto size =
+      client.with({.worker = workers[1].name}).submit([](const std::string& text) { return text.size(); }, large);
+  std::cout << "passed on " << size.get() << std::endl;
+}
+
 struct LastTask {
   std::optional<penstock::Future<Result>> future;
   ~LastTask() {
@@ -55,9 +65,9 @@ struct LastTask {
 int main(int argc, char** argv) try {
   penstock::init();
   const auto client =
-      argc > 4
-          ? penstock::Client::local({.workers = std::atoi(argv[3]), .through = argv[4], .dashboard = false})
-          : penstock::Client::connect(std::getenv("PENSTOCK_SCHEDULER"), {.connect_timeout = std::chrono::seconds(60)});
+      argc > 4 ? penstock::Client::local({.workers = std::atoi(argv[3]), .through = argv[4], .dashboard = false})
+               : penstock::Client::connect("", {.connect_timeout = std::chrono::seconds(60)});
+  if (std::getenv("TEST_PASS_ON") != nullptr) pass_value_on(client);
   std::signal(SIGTERM, [](int) { stopped = true; });
   int emitted = 0, delivered = 0, wrong = 0;
   std::set<std::string> machines;

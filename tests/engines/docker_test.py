@@ -1,6 +1,7 @@
 """Tests deploy/swarm.yaml, and `docker run` as a prefix, with the Docker engine of this machine."""
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 
@@ -60,6 +61,22 @@ def swarm_updates_all_services_in_the_middle_of_a_stream(cluster):
         run(f"docker service update --force --detach {NAME}_scheduler")
         stream.wait_for_log("reconnected to the scheduler")
         stop(stream)
+
+
+def swarm_runs_a_stream_with_tls(cluster):
+    if run("docker info --format '{{.Swarm.LocalNodeState}}'") != "inactive":
+        skip("this machine is part of a swarm, which the test must not disturb")
+    with contextlib.ExitStack() as cleanup:
+        image = build_image(cluster, cleanup, 1)
+        run("docker swarm init --advertise-addr 127.0.0.1 --listen-addr 127.0.0.1")
+        cleanup.callback(run, "docker swarm leave --force")
+        commands = re.findall(r"^#   (.*)", (SOURCE / "deploy/swarm-tls.yaml").read_text(), re.M)
+        script = " && ".join(commands).replace("myapp", image).replace("deploy/", f"{SOURCE}/deploy/")
+        run(script.removesuffix("penstock") + f"--resolve-image never {NAME}", cwd=cluster.path,
+            env={**os.environ, "PATH": cluster.env["PATH"], "PENSTOCK_SCHEDULER_IMAGE": "penstock-scheduler:test", "PENSTOCK_REPLICAS": "1"})
+        cleanup.callback(run, f"docker service scale --detach {NAME}_worker=0 && sleep 2")
+        assert "0 lost" in run(f"docker run --rm --network {NAME}_default --user $(id -u) --volume $PWD/cluster/client.json:/client.json "
+                               f"--env PENSTOCK_ACCESS=/client.json --entrypoint {APP} {image} 1 100", cwd=cluster.path)
 
 
 if __name__ == "__main__":

@@ -1,15 +1,17 @@
 """Tests deploy/kubernetes and deploy/systemd: validates the files, and runs the real programs with their settings."""
 import re
+import shutil
 import urllib.request
 
 import yaml
 
 from engine import BRIDGE, SOURCE, main, run, stop, wait_for_machines
+from tls_test import get, penstock
 
 
-def kubernetes_objects():
+def kubernetes_objects(folder="kubernetes"):
     """Returns what kustomize makes of the folder, by kind and name."""
-    text = run(f"kubectl kustomize '{SOURCE}/deploy/kubernetes'")
+    text = run(f"kubectl kustomize '{SOURCE}/deploy/{folder}'")
     return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(text)}
 
 
@@ -68,6 +70,61 @@ def kubernetes_settings_make_a_cluster(cluster):
     cluster.wait_for_metric("workers", 2)
     stop(stream)
     assert job.wait() == 0
+
+
+def kubernetes_settings_make_a_cluster_with_tls(cluster):
+    objects = kubernetes_objects("kubernetes-tls")
+    scaled = objects.pop(("ScaledJob", "penstock-extra-worker"))["spec"]
+    login = objects.pop(("TriggerAuthentication", scaled["triggers"][0]["authenticationRef"]["name"]))["spec"]
+    (cluster.path / "all.yaml").write_text(yaml.safe_dump_all(objects.values()))
+    assert run(f"kubernetes-validate --strict {cluster.path}/all.yaml").count("passed for resource") == 4
+    (cluster.path / "hosts").write_text(f"{BRIDGE} penstock-scheduler penstock-scheduler.default.svc\n")
+    run(f"mount --bind {cluster.path}/hosts /etc/hosts")
+    access = cluster.path / "cluster"
+    penstock(cluster, "access", "create", "--access", access, "--advertise", "penstock-scheduler.default.svc")
+    secrets = {"penstock-scheduler": ["scheduler.json", "metrics.token", "authority.pem"], "penstock-worker": ["worker.json"]}
+
+    def start_pod(spec, *command):
+        (mount,), (volume,) = container_of(spec)["volumeMounts"], spec["template"]["spec"]["volumes"]
+        assert mount["name"] == volume["name"]
+        files = " ".join(secrets[volume["secret"]["secretName"]])
+        folder = mount["mountPath"]
+        prepare = f"mkdir -p {folder} && mount -t tmpfs tmpfs {folder} && cd {access} && cp {files} {folder} && " \
+                  f'mount -o remount,ro {folder} && exec "$@"'
+        return cluster.start("pod", ["unshare", "--mount", "sh", "-c", prepare, "sh", *command],
+                             {each["name"]: each["value"] for each in container_of(spec)["env"]})
+
+    start_pod(objects["Deployment", "penstock-scheduler"]["spec"], cluster.scheduler_bin, "--address", "0.0.0.0",
+              "--dashboard-address", "0.0.0.0").wait_for_log("dashboard: ")
+    assert get(f"http://{BRIDGE}:8787/health")[0] == 200
+    files = {each["parameter"]: access / each["key"] for each in login["secretTargetRef"] if each["key"] in secrets[each["name"]]}
+    metrics = get(scaled["triggers"][0]["metadata"]["url"], files["ca"], Authorization="Bearer " + files["token"].read_text())
+    assert "penstock_workers_wanted" in metrics[2]
+    for spec in (objects["Deployment", "penstock-worker"]["spec"], scaled["jobTargetRef"]):
+        start_pod(spec, cluster.worker_bin, "--app", cluster.app).wait_for_log("connected to the scheduler")
+    cluster.env = {"PENSTOCK_ACCESS": str(access / "client.json")}
+    assert cluster.stream(1, 100).wait() == 0
+
+
+def systemd_settings_make_a_cluster_with_tls(cluster):
+    run("mount -t tmpfs tmpfs /var/lib")
+    chapter = (SOURCE / "docs/guide/16-more-machines.md").read_text()
+    services = []
+    for name in ("scheduler", "worker"):
+        unit = (SOURCE / f"deploy/systemd/penstock-{name}.service").read_text()
+        folder = f"/run/credentials/penstock-{name}.service"
+        options = re.search(rf"# /etc/penstock/{name}.conf\n(.*?)\n(\n|```)", chapter, re.S)[1]
+        run(f"mkdir -p {folder} && cat >{folder}/config", input=options.replace("/usr/local/bin/your_program", str(cluster.app)))
+        if name == "worker":
+            shutil.copy("/var/lib/penstock/worker.json", f"{folder}/{re.search('LoadCredential=(.*):.*worker.json', unit)[1]}")
+        else:
+            assert "StateDirectory=penstock\n" in unit
+        services.append(cluster.start(name, ["sh", "-c", "exec " + re.search("ExecStart=(.*)", unit)[1]],
+                                      {"CREDENTIALS_DIRECTORY": folder, "PATH": cluster.env["PATH"]}))
+        services[-1].wait_for_log("dashboard: |connected to the scheduler")
+    cluster.env = {"PENSTOCK_ACCESS": "/var/lib/penstock/client.json"}
+    assert cluster.stream(1, 100).wait() == 0
+    stop(*reversed(services))
 
 
 def systemd_accepts_the_units(cluster):

@@ -72,7 +72,7 @@ def runs_a_cluster_in_one_allocation(cluster):
     assert job.wait(100) == 0, output.read_text()
     text = output.read_text()
     assert "3000 elements, 0 lost, 0 wrong" in text and text.count("ran on node") == 3 and "is lost" not in text, text
-    assert text.count("joined with") == 6, text
+    assert text.count("joined with") == text.count('it has certificate "worker"') == 6 and "token" not in text, text
     local = cluster.stream(20, 1_000_000, 3, "srun -n1 -c2")
     wait_for_machines(local, 3)
     stop(local)

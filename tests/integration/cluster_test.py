@@ -139,7 +139,7 @@ class Cluster:
         process = self.start("scheduler", [*prefix, self.scheduler_bin, "--port", port,
                                            "--dashboard-port", 0, *options], env)
         self.address = process.wait_for_log(r"clients and workers: (\S+)").group(1)
-        self.dashboard = process.wait_for_log(r"dashboard: (http://[^/\s]+)").group(1)
+        self.dashboard = process.wait_for_log(r"dashboard: (https?://[^/\s]+)").group(1)
         return process
 
     def worker(self, name, *options, app=None, env=None):

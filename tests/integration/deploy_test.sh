@@ -20,8 +20,7 @@ export PENSTOCK_TAG=test
 export PENSTOCK_PRESET=dev  # see copy_sources
 export PENSTOCK_DASHBOARD_PORT=0  # any free port
 export PENSTOCK_WORKER_THREADS=1
-PENSTOCK_TOKEN=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
-export PENSTOCK_TOKEN
+unset PENSTOCK_TOKEN PENSTOCK_ACCESS
 
 say() { printf '==> %4d s  %s\n' "$SECONDS" "$*"; }
 fail() { echo "FAILED: $*" >&2; exit 1; }
@@ -165,7 +164,15 @@ scheduler() { "${compose[@]}" ps -q scheduler; }
 
 # dashboard PATH EXPRESSION: evaluates a jq expression on the answer.
 dashboard() {
-  curl --silent --fail --noproxy '*' --max-time 3 "http://$(docker port "$scheduler" 8787/tcp | head -1)$1" | jq "$2"
+  fetch "$scheme://$(docker port "$scheduler" 8787/tcp | head -1)$1" | jq "$2"
+}
+scheme=https
+fetch() {
+  curl --silent --fail --noproxy '*' --max-time 3 --cacert "$scratch/authority.pem" -b "$scratch/cookies" -c "$scratch/cookies" "$1"
+}
+log_in() {
+  docker exec "$scheduler" cat /var/lib/penstock/access/authority.pem >"$scratch/authority.pem"
+  fetch "$(docker exec "$scheduler" penstock dashboard --dashboard "$(docker port "$scheduler" 8787/tcp | head -1)")"
 }
 has_workers() { [ "$(dashboard /health .workers)" = "$1" ]; }
 newest_worker() { dashboard /api/v1/status '[.workers[].id] | max'; }
@@ -216,13 +223,18 @@ say "starting the cluster"
 quietly 120 "${compose[@]}" up -d --no-build --scale "worker=$workers" scheduler worker
 scheduler=$(scheduler)
 until_true 60 "the scheduler's container is healthy" is_healthy "$scheduler"
+! dashboard /api/v1/status . || fail "the dashboard needs no login"
+log_in
 until_true 60 "$workers workers are there" has_workers "$workers"
 mapfile -t containers < <("${compose[@]}" ps -q worker)
 [ "${#containers[@]}" = "$workers" ] || fail "${#containers[@]} containers of workers"
 
-if timeout --foreground 60 "${compose[@]}" run --rm -T -e PENSTOCK_TOKEN=other demo /data \
-  >"$scratch/log" 2>&1; then fail "an application with another token was let in"; fi
-grep -i "token" "$scratch/log" || fail "it was not turned away because of its token"
+[ "$(docker exec "${containers[0]}" find /var/lib/penstock -type f)" = /var/lib/penstock/worker/worker.json ] ||
+  fail "a worker sees other secrets than its own"
+
+if timeout --foreground 60 "${compose[@]}" run --rm -T -e PENSTOCK_ACCESS= demo /data \
+  >"$scratch/log" 2>&1; then fail "an application without an access file was let in"; fi
+grep "only TLS" "$scratch/log" || fail "it was not turned away because of that"
 
 say "counting"
 # Each worker gets a tenth of a core until two of them are killed. Otherwise a fast machine would finish too early.
@@ -255,4 +267,12 @@ kill_from_host "$scheduler"
 until_true 30 "the scheduler was restarted" was_restarted "$scheduler"
 until_true 60 "its workers have come back" has_workers $((workers + 1))
 until_true 60 "and it is healthy" is_healthy "$scheduler"
+
+say "adding a token"
+export PENSTOCK_TOKEN=secret
+quietly 120 "${compose[@]}" up -d --no-build --no-deps scheduler
+scheduler=$(scheduler) scheme=http
+until_true 60 "the workers are back, and the dashboard needs no login" has_workers $((workers + 1))
+dashboard /api/v1/status .workers >/dev/null
+quietly 120 "${compose[@]}" run --rm -T --no-deps -e PENSTOCK_ACCESS= demo --no-single /etc/passwd
 say "passed"

@@ -141,7 +141,7 @@ def answers_in_a_terminal_below_the_path_of_a_proxy(cluster):
         with server(lambda _, answer=answer: answer) as address:
             done = penstock(cluster, address + "/closes", "workers")
             assert done.returncode == 2 and said in done.stderr, done
-    assert "https is not supported" in penstock(cluster, cluster.dashboard.replace("http", "https"), "workers").stderr
+    assert "cannot use https with" in penstock(cluster, cluster.dashboard.replace("http", "https"), "workers").stderr
 
 
 def shows_the_dashboard_below_the_path_of_a_proxy(cluster):

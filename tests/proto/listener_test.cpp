@@ -41,7 +41,7 @@ class ClusterPort : public ::testing::Test {
     auto listener = Listener::open("127.0.0.1", 0, log_, "cluster port");
     ASSERT_TRUE(listener.ok()) << listener.status();
     listener_ = std::move(*listener);
-    listener_->start(std::make_unique<FakeAcceptor>(said_, accepted_), [this] { ++dropped_; });
+    listener_->start({.plain = std::make_unique<FakeAcceptor>(said_, accepted_), .dropped = [this] { ++dropped_; }});
   }
   void TearDown() override {
     listener_.reset();

@@ -13,9 +13,11 @@ target_compile_definitions(scheduler_test PRIVATE
   PENSTOCK_SCENARIO_DIR="${PROJECT_SOURCE_DIR}/tests/scenarios/scheduler")
 
 penstock_test(scheduler_server_test LABEL integration
-  SOURCES driver_test.cpp local_dashboard_test.cpp program_store_test.cpp server_test.cpp strangers_test.cpp
+  SOURCES access_test.cpp driver_test.cpp local_dashboard_test.cpp program_store_test.cpp roles_test.cpp
+          server_test.cpp strangers_test.cpp
           ${PROJECT_SOURCE_DIR}/scheduler/cli/report.cpp
-  LIBRARIES penstock_scheduler penstock_transport penstock::dashboard penstock::penstock)
+  LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock)
+target_compile_definitions(scheduler_server_test PRIVATE PENSTOCK_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # Serves the dashboard with example data.
 penstock_test_program(dashboard_preview dashboard_preview.cpp)

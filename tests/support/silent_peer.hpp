@@ -7,16 +7,21 @@
 #include <asio.hpp>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <system_error>
 
 namespace penstock {
 
 class SilentPeer {
  public:
-  SilentPeer(const std::string& host, std::uint16_t port) {
+  // The first bytes of HTTP/2, and a SETTINGS frame (type 4) without settings.
+  static constexpr std::string_view kPlain{"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33};
+  // The beginning of a TLS record of 257 bytes.
+  static constexpr std::string_view kTls = "\x16\x03\x01\x01\x01";
+
+  SilentPeer(const std::string& host, std::uint16_t port, std::string_view greeting = kPlain) {
     socket_.connect({asio::ip::make_address(host), port});
-    // The first bytes of HTTP/2, and a SETTINGS frame (type 4) without settings.
-    asio::write(socket_, asio::buffer(std::string("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33)));
+    asio::write(socket_, asio::buffer(greeting));
   }
 
   // Waits until the server has closed the connection. Returns false after 20 s.

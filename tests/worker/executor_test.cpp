@@ -56,7 +56,7 @@ class WorkerExecutor : public ::testing::Test {
   void start(std::shared_ptr<const RunnablePlan> function, std::shared_ptr<BlackBox> box = nullptr) {
     values_->open();
     executor_ =
-        std::make_unique<Executor>(driver_, inputs_, 3, WorkerAddress{"worker", "", "", nullptr}, std::move(box));
+        std::make_unique<Executor>(driver_, inputs_, 3, WorkerAddress{"worker", "", {}, nullptr}, std::move(box));
     driver_->connected(outbox_);
     outbox_->pump();
     Inbound inbound = definition(std::move(function));
@@ -75,7 +75,7 @@ class WorkerExecutor : public ::testing::Test {
   void make(std::uint64_t max_value_bytes) {
     values_ = std::make_shared<ValueStore>(ValueStoreLimits{max_value_bytes});
     driver_ = std::make_shared<Driver>(CoreOptions{.threads = 3, .max_queued = 100'000}, values_);
-    inputs_ = std::make_shared<InputAssembler>("worker", values_, /*token=*/"");
+    inputs_ = std::make_shared<InputAssembler>("worker", values_, proto_access::Credentials());
     outbox_ = std::make_shared<CollectingOutbox>(driver_);
   }
 

@@ -60,7 +60,7 @@ TEST(Garbage, IsNotAcceptedAsAValue) {
   v1::KeptValue value;
   value.set_size(100);
   value.set_address(worker.address());
-  EXPECT_FALSE(proto_values::ValueReader("").read(value).ok());
+  EXPECT_FALSE(proto_values::ValueReader().read(value).ok());
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ class Input : public ::testing::Test {
  protected:
   std::shared_ptr<ValueStore> store_ = std::make_shared<ValueStore>(ValueStoreLimits{1000});
   std::vector<std::shared_ptr<const proto_values::SharedBytes>> others_;
-  InputAssembler assembler_{"w1", store_, ""};
+  InputAssembler assembler_{"w1", store_, {}};
   v1::KeptInputs kept_;
   std::vector<std::uint32_t> lost_;
 };

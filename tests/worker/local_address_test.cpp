@@ -1,10 +1,12 @@
-#include "worker/system/local_address.hpp"
+#include "proto/own_addresses.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace penstock::worker {
 namespace {
+
+using proto_address::local_address_towards;
 
 using ::testing::AnyOf;
 

@@ -72,7 +72,7 @@ class Server : public ::testing::Test {
  protected:
   void SetUp() override { start(kToken); }
   void start(const std::string& token) {
-    auto server = ValueServer::start(store_, "127.0.0.1", token);
+    auto server = ValueServer::start(store_, "127.0.0.1", proto_access::Credentials(token));
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = *std::move(server);
   }
@@ -150,7 +150,7 @@ TEST_F(Server, AsksForNoTokenWhenTheClusterHasNone) {
 TEST_F(Server, IsReadByAValueReader) {
   const std::string bytes = bytes_of(3 * kPiece);
   hold(1, bytes);
-  proto_values::ValueReader reader(kToken);
+  proto_values::ValueReader reader{proto_access::Credentials(kToken)};
   const auto read = reader.read(location(1, bytes.size()));
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_EQ(read->view, bytes);
@@ -229,7 +229,7 @@ TEST_F(Server, ServesReadersDespiteManyConnectionsWithoutTheToken) {
 
 TEST(ValueServer, OpensTheStore) {
   const auto store = std::make_shared<ValueStore>(ValueStoreLimits{100});
-  const auto server = ValueServer::start(store, "127.0.0.1", "");
+  const auto server = ValueServer::start(store, "127.0.0.1", {});
   ASSERT_TRUE(server.ok()) << server.status();
   std::string bytes = "bytes";
   EXPECT_NE(store->admit(bytes), nullptr);
@@ -237,7 +237,7 @@ TEST(ValueServer, OpensTheStore) {
 
 TEST(ValueServer, SaysWhenItCannotListen) {
   const auto store = std::make_shared<ValueStore>(ValueStoreLimits{100});
-  EXPECT_TRUE(absl::IsUnavailable(ValueServer::start(store, "192.0.2.1", "").status()));
+  EXPECT_TRUE(absl::IsUnavailable(ValueServer::start(store, "192.0.2.1", {}).status()));
   std::string bytes = "bytes";
   EXPECT_EQ(store->admit(bytes), nullptr);
 }

@@ -63,7 +63,7 @@ TEST_F(EmbeddedWorker, LetsOthersReadALargeResultFromMemoryAndOverTheNetwork) {
   session_->run(1, 1, kLarge);
   v1::KeptValue value = kept();
   EXPECT_EQ(value.worker(), "embedded");
-  proto_values::ValueReader reader("");
+  proto_values::ValueReader reader;
   auto read = reader.read(value);
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_EQ(read->view, kLarge);
@@ -103,7 +103,7 @@ TEST_F(EmbeddedWorker, FreesAStoredResultWhenTheSchedulerSaysSo) {
   session_->send(inbox);
   session_->run(2, 1, "x");  // uses the same connection, so the first message has been read when this task is done
   EXPECT_EQ(session_->outcomes(1).size(), 1u);
-  EXPECT_TRUE(absl::IsNotFound(proto_values::ValueReader("").read(value).status()));
+  EXPECT_TRUE(absl::IsNotFound(proto_values::ValueReader().read(value).status()));
 }
 
 TEST_F(EmbeddedWorker, SendsALargeResultWithItsOutcomeIfItMayStoreNothing) {
@@ -120,7 +120,7 @@ TEST_F(EmbeddedWorker, ItsValuesCannotBeReadAfterItWasDestroyed) {
   session_->run(1, 1, kLarge);
   const v1::KeptValue value = kept();
   worker_.reset();
-  EXPECT_FALSE(proto_values::ValueReader("").read(value).ok());
+  EXPECT_FALSE(proto_values::ValueReader().read(value).ok());
 }
 
 TEST_F(EmbeddedWorker, StopsInTimeAlthoughAFunctionIsStuck) {

@@ -9,8 +9,10 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 
 #include "proto/link/token.hpp"
 #include "proto/log.hpp"
@@ -28,7 +30,13 @@ constexpr const char* kOutliveSigterm = "trap : TERM; ";
 
 constexpr std::string_view kTokenLine = "token=";
 constexpr std::size_t kMaxTokenLine = 64 << 10;
-constexpr int kInputTimeoutMs = 5000;  // for an engine that neither forwards nor closes standard input
+// The content of the access file follows the token, in Base64. A terminal cuts long lines off, so it has several lines.
+// An empty one is the last.
+constexpr std::string_view kAccessLine = "access=";
+constexpr std::size_t kAccessLineBytes = 256;
+constexpr const char* kAccessVariable = "PENSTOCK_ACCESS_CONTENT";
+constexpr const char* kAccessFollows = "-";  // instead of the path
+constexpr int kInputTimeoutMs = 5000;        // for an engine that neither forwards nor closes standard input
 
 std::string percent_encoded(std::string_view text) {
   std::string out;
@@ -54,7 +62,7 @@ std::string percent_decoded(std::string_view text) {
 }
 
 // Returns an empty string if the engine does not forward standard input.
-std::string token_from_input() {
+std::string line_from_input(std::string_view beginning) {
   std::string line;
   pollfd input{STDIN_FILENO, POLLIN, 0};
   char c = 0;
@@ -62,7 +70,26 @@ std::string token_from_input() {
          c != '\n') {
     line += c;
   }
-  return line.starts_with(kTokenLine) ? percent_decoded(line.substr(kTokenLine.size())) : "";
+  return line.starts_with(beginning) ? line.substr(beginning.size()) : "";
+}
+
+absl::StatusOr<proto_access::Credentials> launched_credentials(const std::string& access, std::string token) {
+  token = proto_token::given_or_from_environment(std::move(token));
+  if (access != kAccessFollows) return proto_access::Credentials::from_file(access, proto_access::Role::kWorker, token);
+  std::string encoded;
+  for (std::string line;
+       encoded.size() <= proto_access::kMaxFileBytes && !(line = line_from_input(kAccessLine)).empty();) {
+    encoded += line;
+  }
+  if (const char* const variable = std::getenv(kAccessVariable); variable != nullptr && encoded.empty())
+    encoded = variable;
+  unsetenv(kAccessVariable);
+  std::string text;
+  if (encoded.empty() || !absl::WebSafeBase64Unescape(encoded, &text)) {
+    return absl::InvalidArgumentError(
+        "the access file has not arrived. The command of --through must forward standard input or the environment");
+  }
+  return proto_access::Credentials::from_text(text, token);
 }
 
 std::vector<std::string> own_arguments() {
@@ -75,13 +102,16 @@ std::vector<std::string> own_arguments() {
 }
 
 absl::StatusOr<SupervisorOptions> launched_options() {
-  std::string token = token_from_input();  // first: if standard input is closed, another file would get its number
+  // First: if standard input is closed, another file would get its number.
+  std::string token = percent_decoded(line_from_input(kTokenLine));
   auto environment = read_environment([](const char* name) -> std::optional<std::string> {
     const char* value = std::getenv(name);
     if (value == nullptr) return std::nullopt;
     return percent_decoded(value);
   });
   if (!environment.ok()) return environment.status();
+  auto credentials = launched_credentials(environment->settings.access, std::move(token));
+  if (!credentials.ok()) return credentials.status();
   const auto scheduler = choose_address(environment->settings.scheduler);
   if (!scheduler.ok()) return scheduler.status();
   environment->settings.scheduler = *scheduler;
@@ -90,20 +120,33 @@ absl::StatusOr<SupervisorOptions> launched_options() {
   return SupervisorOptions{.program = kThisProgram,
                            .args = own_arguments(),
                            .settings = environment->settings,
-                           .token = std::move(token),
+                           .credentials = *std::move(credentials),
                            .workers_here = workers_here};
 }
 
 }  // namespace
 
 Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker, const Surroundings& surroundings) {
+  const std::string& token = worker.credentials.token();
   Spawn spawn{.program = "/bin/sh",
               .args = {"-c", absl::StrCat(kOutliveSigterm, absl::StripAsciiWhitespace(prefix), " \"$@\""), "sh", "env"},
-              .input = std::string(kTokenLine) + percent_encoded(worker.token) + "\n",
+              .input = std::string(kTokenLine) + percent_encoded(token) + "\n",
               .without_terminal = true,
               .surroundings = &surroundings};
-  Variables settings = to_variables(
-      {.settings = worker.settings, .launcher_workers = worker.workers_here, .launcher_cpus = name_of_cpus()});
+  WorkerSettings there = worker.settings;
+  there.access = worker.credentials.path();
+  // Workers on this machine read the file themselves, and so they see when it is renewed.
+  if (worker.credentials.uses_tls() && !prefix.empty()) {
+    there.access = kAccessFollows;
+    const std::string encoded = absl::WebSafeBase64Escape(text_of(*worker.credentials.access()));
+    for (const absl::string_view line : absl::StrSplit(encoded, absl::ByLength(kAccessLineBytes))) {
+      absl::StrAppend(&spawn.input, std::string(kAccessLine), line, "\n");
+    }
+    absl::StrAppend(&spawn.input, std::string(kAccessLine), "\n");
+    spawn.variables.emplace_back(kAccessVariable, encoded);
+  }
+  Variables settings =
+      to_variables({.settings = there, .launcher_workers = worker.workers_here, .launcher_cpus = name_of_cpus()});
   const std::string_view level = surroundings.value_of(proto_log::kEnvironment);
   if (!level.empty()) settings.emplace_back(proto_log::kEnvironment, level);
   for (const auto& [name, value] : settings) {
@@ -111,12 +154,22 @@ Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker,
   }
   spawn.args.push_back(worker.program);
   spawn.args.insert(spawn.args.end(), worker.args.begin(), worker.args.end());
-  if (!worker.token.empty()) spawn.variables.emplace_back(proto_token::kEnvironment, worker.token);
+  if (!token.empty()) spawn.variables.emplace_back(proto_token::kEnvironment, token);
   return spawn;
 }
 
-std::string without_token(std::string output, const std::string& token) {
-  if (!token.empty()) absl::StrReplaceAll({{"=" + percent_encoded(token), "=***"}, {"=" + token, "=***"}}, &output);
+SecretHider::SecretHider(const Spawn& command, const std::string& token) {
+  if (!token.empty()) replacements_ = {{"=" + percent_encoded(token), "=***"}, {"=" + token, "=***"}};
+  constexpr std::size_t kShortestSecret = 16;  // the last line can be shorter, and has nothing of the key
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(command.input, '\n'))) {
+    if (line.starts_with(kAccessLine) && line.size() >= kAccessLine.size() + kShortestSecret) {
+      replacements_.emplace_back(line.substr(kAccessLine.size()), "***");
+    }
+  }
+}
+
+std::string SecretHider::operator()(std::string output) const {
+  absl::StrReplaceAll(replacements_, &output);
   return output;
 }
 

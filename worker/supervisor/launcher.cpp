@@ -12,13 +12,12 @@
 
 #include "cluster.grpc.pb.h"
 #include "proto/descriptors.hpp"
-#include "proto/link/channel.hpp"
-#include "proto/link/token.hpp"
 #include "proto/random.hpp"
 #include "worker/core/fleet.hpp"
 #include "worker/log.hpp"
 #include "worker/supervisor/launched.hpp"
 #include "worker/supervisor/scheduler_address.hpp"
+#include "worker/supervisor/scheduler_calls.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -38,7 +37,6 @@ SupervisorOptions portable(SupervisorOptions worker) {
   for (std::string& library : worker.settings.load) {
     if (library.find('/') != std::string::npos) library = absolute(library);
   }
-  worker.token = proto_token::given_or_from_environment(std::move(worker.token));
   worker.settings.launcher = proto_random::letters(12);
   // Without a scheduler, nothing else could stop the worker.
   if (worker.settings.reconnect_timeout.count() == 0) worker.settings.reconnect_timeout = std::chrono::seconds(60);
@@ -57,10 +55,10 @@ std::string mistake_in(const std::string& prefix, const SupervisorOptions& worke
 }
 
 // Begins each line with the name of the worker, unless its supervisor has done that.
-LineTail forwarding_tail(const std::string& worker, const std::string& token) {
-  return LineTail([worker, token, prefix = "[" + worker + "] "](std::string_view line) {
+LineTail forwarding_tail(const std::string& worker, const SecretHider& hider) {
+  return LineTail([worker, hider, prefix = "[" + worker + "] "](std::string_view line) {
     if (line.starts_with(prefix)) line.remove_prefix(prefix.size());
-    detail::forward_log(worker, without_token(std::string(line), token));
+    detail::forward_log(worker, hider(std::string(line)));
   });
 }
 
@@ -92,6 +90,7 @@ class Launcher::Thread {
   struct Command {
     ChildProcess process;
     LineTail tail;
+    SecretHider hider;
     std::optional<Clock::time_point> warn_at = Clock::now() + kWarnAfter;  // unless its worker has connected
   };
 
@@ -107,10 +106,10 @@ class Launcher::Thread {
     message.set_room(state.room);
     message.set_at_once(state.at_once);
 
-    if (!stub_) stub_ = v1::Cluster::NewStub(proto_channel::connect(worker_.settings.scheduler));
+    if (!stub_) stub_ = v1::Cluster::NewStub(connect_anew(worker_));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kOrdersTimeout);
-    proto_token::show(context, worker_.token);
+    worker_.credentials.show(context);
     v1::LauncherOrders orders;
     if (const grpc::Status status = stub_->LaunchWorkers(&context, message, &orders); !status.ok()) {
       unanswered(status);
@@ -140,14 +139,17 @@ class Launcher::Thread {
 
   void unanswered(const grpc::Status& status) {
     stub_.reset();  // gRPC would delay a reconnect on the old channel
+    const std::string why = worker_.credentials.explain(status);
+    const bool is_distrusted = !worker_.credentials.distrust_in(status).empty();
     const std::chrono::duration<double> timeout = options_.reconnect_timeout;
-    if (proto_channel::is_final(status.error_code())) {
-      stop_because(fmt::format("the scheduler at {} refused the workers: {}", worker_.settings.scheduler,
-                               status.error_message()));
+    if (is_refusal(worker_, status) || (is_distrusted && addresses_.empty())) {
+      stop_because(is_distrusted
+                       ? fmt::format("{}{}: {}", proto_channel::kCannotJoin, worker_.settings.scheduler, why)
+                       : fmt::format("the scheduler at {} refused the workers: {}", worker_.settings.scheduler, why));
     } else if (!alone_since_) {
       alone_since_ = Clock::now();
       log().warn("cannot connect to the scheduler at {}: {}. No worker starts until it answers",
-                 worker_.settings.scheduler, status.error_message());
+                 worker_.settings.scheduler, why);
     } else if (timeout.count() > 0 && Clock::now() - *alone_since_ >= timeout) {
       stop_because(
           fmt::format("could not reach the scheduler at {} for {} s", worker_.settings.scheduler, timeout.count()));
@@ -202,7 +204,7 @@ class Launcher::Thread {
         how += ". The command must run as long as its worker, and main() must begin with penstock::init()";
       }
       if (const std::string lines = command.tail.last_lines(); !lines.empty()) how += ". Its last lines:\n" + lines;
-      handle(fleet::Ended{name, without_token(std::move(how), worker_.token)});
+      handle(fleet::Ended{name, command.hider(std::move(how))});
       commands_.erase(each);
     }
   }
@@ -225,10 +227,13 @@ class Launcher::Thread {
       worker.program = program_.path_for_others();
       for (std::size_t i = 0; i < libraries_.size(); ++i) worker.settings.load[i] = libraries_[i].path_for_others();
     }
-    auto process = ChildProcess::spawn(launch_command(options_.through, worker, surroundings_));
+    worker.credentials.refresh().IgnoreError();
+    const Spawn spawn = launch_command(options_.through, worker, surroundings_);
+    const SecretHider hider(spawn, worker.credentials.token());
+    auto process = ChildProcess::spawn(spawn);
     if (!process.ok()) return handle(fleet::Ended{action.worker, std::string(process.status().message())});
     log().info("starting {}{}", action.worker, action.is_extra ? ", because tasks wait" : "");
-    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker, worker_.token)});
+    commands_.emplace(action.worker, Command{*std::move(process), forwarding_tail(action.worker, hider), hider});
   }
 
   void perform(const fleet::Terminate& action) {

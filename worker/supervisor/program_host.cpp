@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <random>
 #include <utility>
 
 #include <grpcpp/grpcpp.h>
@@ -13,10 +12,11 @@
 #include "cluster.grpc.pb.h"
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
-#include "proto/link/token.hpp"
+#include "proto/random.hpp"
 #include "proto/sha256.hpp"
 #include "worker/log.hpp"
 #include "worker/supervisor/program_file.hpp"
+#include "worker/supervisor/scheduler_calls.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -38,11 +38,6 @@ bool may_come_later(const absl::Status& status) {
          absl::IsDeadlineExceeded(status);
 }
 
-std::uint64_t random_number() {
-  std::random_device random;
-  return std::uint64_t{random()} << 32 | random();
-}
-
 }  // namespace
 
 struct ProgramHost::Program {
@@ -55,7 +50,8 @@ struct ProgramHost::Program {
   std::vector<std::unique_ptr<Supervisor>> supervisors;
 };
 
-ProgramHost::ProgramHost(ProgramHostOptions options) : options_(std::move(options)), instance_(random_number()) {}
+ProgramHost::ProgramHost(ProgramHostOptions options)
+    : options_(std::move(options)), instance_(proto_random::number()) {}
 
 ProgramHost::~ProgramHost() {
   request_stop();
@@ -105,11 +101,11 @@ void ProgramHost::report() {
     v1::HostOrders orders;
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kReportTimeout);
-    proto_token::show(context, options_.worker.token);
+    options_.worker.credentials.show(context);
     reporting_ = &context;
     lock.unlock();
     // Uses a new channel after a failure, because gRPC would delay a reconnect on the old one.
-    if (!stub) stub = v1::Cluster::NewStub(proto_channel::connect(options_.worker.settings.scheduler));
+    if (!stub) stub = v1::Cluster::NewStub(connect_anew(options_.worker));
     const grpc::Status status = stub->HostPrograms(&context, report, &orders);
     lock.lock();
     reporting_ = nullptr;
@@ -133,7 +129,7 @@ void ProgramHost::report() {
       break;
     }
     // gRPC also returns UNIMPLEMENTED for an answer that it cannot read.
-    if (proto_channel::is_final(status.error_code()) && status.error_code() != grpc::StatusCode::UNIMPLEMENTED) {
+    if (is_refusal(options_.worker, status) && status.error_code() != grpc::StatusCode::UNIMPLEMENTED) {
       refusal_ = status.error_message();
       log().error("the scheduler at {} refused to send programs to this worker: {}", options_.worker.settings.scheduler,
                   refusal_);
@@ -143,7 +139,8 @@ void ProgramHost::report() {
     }
     if (!std::exchange(complained, true)) {
       log().warn("{} cannot report to the scheduler at {}: {}. Trying again until it answers",
-                 options_.worker.settings.name, options_.worker.settings.scheduler, status.error_message());
+                 options_.worker.settings.name, options_.worker.settings.scheduler,
+                 options_.worker.credentials.explain(status));
     }
     pause(lock, next_pause);
     next_pause = std::min(next_pause * 2, options_.longest_pause);
@@ -249,12 +246,12 @@ absl::Status ProgramHost::bring(Program& program) {
 }
 
 absl::Status ProgramHost::read(Program& program) {
-  const auto stub = v1::Cluster::NewStub(proto_channel::connect(options_.worker.settings.scheduler));
+  const auto stub = v1::Cluster::NewStub(connect_anew(options_.worker));
   grpc::ClientContext context;
   // The deadline is necessary because a scheduler on a failed machine does not answer.
   context.set_deadline(std::chrono::system_clock::now() + kReadTimeout +
                        std::chrono::microseconds(program.offer.size()));
-  proto_token::show(context, options_.worker.token);
+  options_.worker.credentials.show(context);
   {
     const detail::MutexLock lock(mutex_);
     const auto wanted = programs_.find(program.offer.sha256());
@@ -298,6 +295,7 @@ void ProgramHost::start(Program& program) {
   for (unsigned number = 1; number <= options_.workers; ++number) {
     SupervisorOptions worker = options_.worker;
     worker.program = program.file->path();
+    if (program.offer.has_certificate()) worker.credentials = worker.credentials.without_token();
     worker.title = program.offer.name();
     // The first worker of each program shares its resources with the first worker of --app, and so on.
     worker.settings.resource_group = worker.settings.name;

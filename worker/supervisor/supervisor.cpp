@@ -17,7 +17,6 @@
 #include <penstock/log.hpp>
 
 #include "cluster.grpc.pb.h"
-#include "proto/link/channel.hpp"
 #include "proto/link/token.hpp"
 #include "worker/crash/crash_text.hpp"
 #include "worker/log.hpp"
@@ -92,24 +91,26 @@ struct Supervisor::Life {
 // Reports to the scheduler how a child ended. If that fails, it only logs a warning.
 class Supervisor::Reporter {
  public:
-  Reporter(std::string scheduler, std::string token) : scheduler_(std::move(scheduler)), token_(std::move(token)) {}
+  Reporter(std::string scheduler, proto_access::Credentials credentials)
+      : scheduler_(std::move(scheduler)), credentials_(std::move(credentials)) {}
 
   // Uses a new channel, because gRPC would delay a reconnect on an old one.
   void report(const v1::WorkerExit& exit, std::chrono::milliseconds timeout) {
-    const auto stub = v1::Cluster::NewStub(proto_channel::connect(scheduler_));
+    credentials_.refresh().IgnoreError();
+    const auto stub = v1::Cluster::NewStub(credentials_.connect(scheduler_));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + timeout);
-    proto_token::show(context, token_);
+    credentials_.show(context);
     v1::WorkerExitAck ack;
     const grpc::Status status = stub->ReportExit(&context, exit, &ack);
     if (!status.ok()) {
-      log().warn("could not report to the scheduler how {} ended: {}", exit.worker(), status.error_message());
+      log().warn("could not report to the scheduler how {} ended: {}", exit.worker(), credentials_.explain(status));
     }
   }
 
  private:
   const std::string scheduler_;
-  const std::string token_;
+  const proto_access::Credentials credentials_;
 };
 
 Supervisor::Supervisor(SupervisorOptions options)
@@ -120,7 +121,6 @@ Supervisor::Supervisor(SupervisorOptions options)
       next_pause_(options_.first_pause) {
   PENSTOCK_CHECK(stop_fd_ >= 0);
   if (options_.settings.name.empty()) options_.settings.name = default_worker_name();
-  options_.token = proto_token::given_or_from_environment(std::move(options_.token));
 }
 
 Supervisor::~Supervisor() {
@@ -163,7 +163,7 @@ std::optional<SupervisorEnd> Supervisor::wait_for(std::chrono::milliseconds time
 }
 
 void Supervisor::run() {
-  reporter_ = std::make_unique<Reporter>(options_.settings.scheduler, options_.token);
+  reporter_ = std::make_unique<Reporter>(options_.settings.scheduler, options_.credentials);
   std::optional<SupervisorEnd> end;
   while (!end) {
     if (stopping()) {
@@ -195,8 +195,13 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   environment.settings.grace = std::max(options_.settings.grace - kChildMargin, options_.settings.grace / 2);
   environment.black_box_fd = (*black_box)->fd();
   environment.supervisor = getpid();
+  options_.credentials.refresh().IgnoreError();  // the child says what is wrong
+  environment.settings.scheduler = options_.credentials.current_address(options_.settings.scheduler);
+  environment.settings.access = options_.credentials.path();
   Variables variables = to_variables(environment);
-  if (!options_.token.empty()) variables.emplace_back(proto_token::kEnvironment, options_.token);
+  if (options_.credentials.uses_tls() || !options_.credentials.token().empty()) {
+    variables.emplace_back(proto_token::kEnvironment, options_.credentials.token());
+  }
   const unsigned cpus = cpus_of_a_task(options_.workers_here, options_.settings.threads);
   for (auto& limit : library_thread_variables(surroundings_, cpus)) variables.push_back(std::move(limit));
   auto child = ChildProcess::spawn({.program = program_.path(),

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
+#include "proto/access/credentials.hpp"
 #include "worker/supervisor/pinned_file.hpp"
 #include "worker/supervisor/surroundings.hpp"
 #include "worker/system/environment.hpp"
@@ -29,7 +30,7 @@ struct SupervisorOptions {
   std::string title{};            // a name that replaces its path in messages and in argv[0]
   std::vector<std::string> args;  // the program's arguments
   WorkerSettings settings{};
-  std::string token;  // the scheduler's token; empty: from the environment
+  proto_access::Credentials credentials{};  // replace `settings.access`; the child gets no other token
 
   unsigned workers_here = 1;                     // how many workers share the CPUs, including this one
   std::chrono::milliseconds first_pause{100};    // before a restart; doubles while children fail to connect

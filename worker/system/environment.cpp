@@ -25,6 +25,7 @@ constexpr const char* kLeaveWhenIdle = "PENSTOCK_LEAVE_WHEN_IDLE_MS";
 constexpr const char* kLauncher = "PENSTOCK_LAUNCHER";
 constexpr const char* kLauncherWorkers = "PENSTOCK_LAUNCHER_WORKERS";
 constexpr const char* kLauncherCpus = "PENSTOCK_LAUNCHER_CPUS";
+constexpr const char* kAccess = "PENSTOCK_ACCESS";
 constexpr const char* kBlackBox = "PENSTOCK_BLACK_BOX_FD";
 constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
 
@@ -71,6 +72,7 @@ Variables to_variables(const Environment& environment) {
           {kLauncher, environment.settings.launcher},
           {kLauncherWorkers, absl::StrCat(environment.launcher_workers)},
           {kLauncherCpus, environment.launcher_cpus},
+          {kAccess, environment.settings.access},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
           {kSupervisor, absl::StrCat(environment.supervisor)}};
 }
@@ -95,6 +97,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   out.settings.resources = lookup(kResources).value_or("");
   out.settings.resource_group = lookup(kResourceGroup).value_or("");
   out.settings.launcher = lookup(kLauncher).value_or("");
+  out.settings.access = lookup(kAccess).value_or("");
   out.launcher_cpus = lookup(kLauncherCpus).value_or("");
   out.settings.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
   return out;

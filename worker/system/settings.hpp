@@ -24,6 +24,7 @@ struct WorkerSettings {
   std::chrono::milliseconds reconnect_timeout{0};  // as in WorkerOptions
   std::chrono::milliseconds leave_when_idle{0};    // as in WorkerOptions
   std::string launcher{};                          // as in WorkerParts
+  std::string access{};                            // the path of the access file; empty: no TLS
 };
 
 }  // namespace penstock::worker

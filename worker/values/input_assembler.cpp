@@ -82,7 +82,7 @@ absl::StatusOr<TaskInput> InputAssembler::assemble(const absl::Cord& input, cons
 absl::StatusOr<Bytes> InputAssembler::read(const v1::KeptValue& value) {
   if (value.worker() != worker_) return reader_.read(value);
   const ValueStore::Value own = own_->find({TaskId{value.task()}, value.attempt()});
-  if (!own || (!value.name().empty() && own->name() != value.name()))
+  if (!own || ((needs_names_ || !value.name().empty()) && own->name() != value.name()))
     return absl::NotFoundError(absl::StrCat("worker ", worker_, " no longer has the value"));
   if (own->size() != value.size()) {
     return absl::DataLossError(absl::StrCat("a value of worker ", worker_, " does not have the announced size"));

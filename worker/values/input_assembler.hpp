@@ -19,9 +19,10 @@ namespace penstock::worker {
 // Thread-safe. Must not be destroyed on a gRPC thread.
 class InputAssembler {
  public:
-  // `worker` is the name of this worker, whose values are in `own`. `token` is the scheduler's token.
-  InputAssembler(std::string worker, std::shared_ptr<const ValueStore> own, std::string token)
-      : worker_(std::move(worker)), own_(std::move(own)), reader_(std::move(token)) {}
+  // `worker` is the name of this worker, whose values are in `own`.
+  InputAssembler(std::string worker, std::shared_ptr<const ValueStore> own,
+                 const proto_access::Credentials& credentials)
+      : worker_(std::move(worker)), own_(std::move(own)), needs_names_(credentials.uses_tls()), reader_(credentials) {}
 
   // `kept` is a serialised KeptInputs. Blocks while values are read. If one value is the whole input, it is not copied.
   // Errors: INVALID_ARGUMENT if `kept` is invalid. Every other error says why a value could not be read, and `lost`
@@ -33,6 +34,7 @@ class InputAssembler {
 
   const std::string worker_;
   const std::shared_ptr<const ValueStore> own_;
+  const bool needs_names_;  // the name of a value shows that the task's client may read it
   proto_values::ValueReader reader_;
 };
 

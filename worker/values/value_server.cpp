@@ -40,6 +40,11 @@ grpc::ByteBuffer piece_of(const Bytes& bytes) {
   return grpc::ByteBuffer(slices.data(), slices.size());
 }
 
+proto_service::Warnings& warnings() {
+  static auto* const all = new proto_service::Warnings(log(), "value port");
+  return *all;
+}
+
 // Sends one value. gRPC finishes each write when the reader has room for more, so there is one piece at a time.
 class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
  public:
@@ -48,6 +53,11 @@ class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
 
  private:
   void requested(v1::ReadValue&& wanted) override {
+    if (wanted.name().empty() && holder().role != proto_access::Role::kAdmin) {
+      const std::string why = holder().in_words() + " may not read values of other clients";
+      warnings().warn("refused a call: " + why, std::chrono::steady_clock::now());
+      return finish({grpc::StatusCode::PERMISSION_DENIED, why});
+    }
     const ValueStore::Value value = values_.find({TaskId{wanted.task()}, wanted.attempt()});
     if (!value || (!wanted.name().empty() && value->name() != wanted.name())) {
       return finish({grpc::StatusCode::NOT_FOUND, "this worker no longer has the value"});
@@ -63,7 +73,7 @@ class ReadCall final : public proto_service::RequestCall<v1::ReadValue> {
     const std::size_t size = std::min(left_.view.size(), proto_limits::kValuePieceBytes);
     piece_ = piece_of({left_.view.substr(0, size), left_.owner});
     left_.view.remove_prefix(size);
-    write(piece_);
+    write_part(piece_);
   }
 
   const ValueStore& values_;
@@ -78,17 +88,22 @@ ValueServer::ValueServer(std::unique_ptr<proto_service::GuardedServer> server, s
 ValueServer::~ValueServer() = default;
 
 std::shared_ptr<proto_link::Poller> ValueServer::poller() const { return server_->poller(); }
+void ValueServer::set_revoked(proto_access::Revoked names) { server_->set_revoked(std::move(names)); }
 
 absl::StatusOr<std::unique_ptr<ValueServer>> ValueServer::start(std::shared_ptr<ValueStore> values,
-                                                                const std::string& host, const std::string& token) {
+                                                                const std::string& host,
+                                                                const proto_access::Credentials& credentials,
+                                                                std::chrono::milliseconds idle_timeout) {
   // The system's functions want "::1" where gRPC wants "[::1]".
   const std::string address(absl::StripSuffix(absl::StripPrefix(host, "["), "]"));
   auto listener = proto_service::Listener::open(address, 0, log(), "value port");
   if (!listener.ok()) return listener.status();
   const std::uint16_t port = (*listener)->port();
   const auto read = [values](proto_service::AcceptedPtr call) { (new ReadCall(std::move(call), *values))->start(); };
-  auto server =
-      proto_service::GuardedServer::start(*std::move(listener), {token, {{"/penstock.v1.Values/Read", read}}});
+  const proto_service::Method method{{proto_access::Role::kClient, proto_access::Role::kWorker}, "read values", read};
+  auto server = proto_service::GuardedServer::start(
+      *std::move(listener),
+      {.credentials = credentials, .methods = {{"/penstock.v1.Values/Read", method}}, .idle_timeout = idle_timeout});
   if (!server.ok()) return server.status();
   values->open();
   return std::unique_ptr<ValueServer>(new ValueServer(*std::move(server), absl::StrCat(host, ":", port)));

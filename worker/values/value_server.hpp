@@ -1,11 +1,14 @@
 // Serves the stored values of this worker to clients and other workers (the service Values in cluster.proto).
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
 
+#include "proto/access/gate.hpp"
+#include "proto/limits.hpp"
 #include "worker/values/value_store.hpp"
 
 namespace penstock::proto_link {
@@ -18,13 +21,14 @@ class GuardedServer;
 namespace penstock::worker {
 
 // Sends each value in pieces, as fast as the reader accepts them, without copying it. The value stays in memory until
-// the reader has it, disconnects or runs out of time.
+// the reader has it, disconnects or reads too slowly.
 class ValueServer {
  public:
-  // Listens on any free port of `host`, which must be an address of this machine, and opens the store. Readers need
-  // `token`, unless it is empty.
-  static absl::StatusOr<std::unique_ptr<ValueServer>> start(std::shared_ptr<ValueStore> values, const std::string& host,
-                                                            const std::string& token);
+  // Listens on any free port of `host`, which must be an address of this machine, and opens the store. Readers need the
+  // token or a certificate, if `credentials` has one of them.
+  static absl::StatusOr<std::unique_ptr<ValueServer>> start(
+      std::shared_ptr<ValueStore> values, const std::string& host, const proto_access::Credentials& credentials,
+      std::chrono::milliseconds idle_timeout = proto_limits::kIdleTimeout);
   // Ends all reads. Must not run on a gRPC thread.
   ~ValueServer();
   ValueServer(const ValueServer&) = delete;
@@ -33,6 +37,7 @@ class ValueServer {
   // Returns host:port.
   const std::string& address() const { return address_; }
   std::shared_ptr<proto_link::Poller> poller() const;
+  void set_revoked(proto_access::Revoked names);
 
  private:
   ValueServer(std::unique_ptr<proto_service::GuardedServer> server, std::string address);

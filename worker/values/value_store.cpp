@@ -23,8 +23,7 @@ StoredValue::StoredValue(std::string bytes)
         auto own = std::make_shared<const std::string>(std::move(bytes));
         const std::string_view view = *own;
         return proto_values::Bytes{view, std::move(own)};
-      }()),
-      name_(proto_values::unique_name()) {}
+      }()) {}
 
 std::shared_ptr<void> ValueStore::take_room(std::uint64_t bytes, std::size_t descriptors) {
   if (!open_ || !take(room_->bytes, bytes, limits_.max_bytes)) return nullptr;
@@ -72,6 +71,12 @@ ValueStore::Value ValueStore::find(ValueName name) const {
   const detail::MutexLock lock(mutex_);
   const auto found = held_.find(name);
   return found == held_.end() ? nullptr : found->second.value;
+}
+
+bool ValueStore::belongs_to_another(ValueName name, ClientId client) const {
+  const detail::MutexLock lock(mutex_);
+  const auto found = held_.find(name);
+  return found != held_.end() && found->second.client != client;
 }
 
 void ValueStore::free(std::span<const ValueName> names) {

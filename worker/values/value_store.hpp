@@ -34,10 +34,10 @@ class StoredValue : public std::enable_shared_from_this<StoredValue> {
       : StoredValue(bytes->bytes(), bytes->location()) {}
   // Bytes that this or another process shares.
   StoredValue(proto_values::Bytes bytes, proto_values::Location location)
-      : bytes_(std::move(bytes)), name_(location.name), location_(std::move(location)) {}
+      : bytes_(std::move(bytes)), location_(std::move(location)) {}
 
   std::size_t size() const { return bytes_.view.size(); }
-  // The globally unique name of the value.
+  // The globally unique name of the value. Only those who may read the value know it.
   const std::string& name() const { return name_; }
   // Where other processes can read it. Null if the value is on the heap.
   const proto_values::Location* location() const { return location_ ? &*location_ : nullptr; }
@@ -48,7 +48,7 @@ class StoredValue : public std::enable_shared_from_this<StoredValue> {
   friend class ValueStore;
 
   const proto_values::Bytes bytes_;
-  const std::string name_;
+  const std::string name_ = proto_values::unique_name();
   const std::optional<proto_values::Location> location_;
   mutable std::shared_ptr<void> room_;  // that it takes in a ValueStore
 };
@@ -92,6 +92,8 @@ class ValueStore {
   void hold(ClientId client, ValueName name, Value value);
   // Returns null if the value is not stored.
   Value find(ValueName name) const;
+  // Returns whether the value is stored, but not for this client.
+  bool belongs_to_another(ValueName name, ClientId client) const;
   // Removes these values. Ignores unknown names.
   void free(std::span<const ValueName> names);
   // Removes all values of the client.

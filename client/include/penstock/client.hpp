@@ -27,6 +27,7 @@
 // Example:
 //
 //   auto client = penstock::Client::connect("10.0.0.5:8786");   // a running scheduler
+//   auto secure = penstock::Client::connect("client.json");     // the same with TLS
 //   auto local = penstock::Client::local();                     // starts a scheduler and workers
 //   auto future = client.submit(increment, 41);
 //   std::vector<int> all = client.gather(client.map(increment, std::vector{1, 2, 3}));
@@ -83,6 +84,9 @@ struct ClientOptions {
   // The loop on which gather() delivers if the local stream has none. Default: a thread of the client. With
   // async_connect(): the executor of the completion token.
   LoopRef loop = {};
+  // The path of an access file such as client.json, for TLS. It replaces the token, and has the scheduler's address. It
+  // is read again at each reconnect. Default: PENSTOCK_ACCESS from the environment, unless `token` is set.
+  std::string access = {};
 };
 
 // How Client::local() starts its workers.
@@ -96,7 +100,7 @@ struct LocalOptions {
   std::optional<Size> threads = {};  // of each worker; default: 1, but with `through` one for each CPU that it may use
   std::string resources = {};        // of each worker, for TaskOptions::resources: "gpu=1, memory=4GiB"
   // Starts each worker with this shell command before its own, such as "srun -n1 -c8" or "ssh HOST". This program must
-  // have the same path there, and `workers` must be set. The scheduler then accepts other machines that have its token.
+  // have the same path there, and `workers` must be set. The scheduler then accepts other machines, and the workers use TLS.
   // local() blocks until the first worker has connected, and throws Error if the command fails repeatedly.
   std::string through = {};
   bool dashboard = true;
@@ -137,7 +141,9 @@ class Client {
   Client() = default;
 
   // Connects to the scheduler at host:port. Throws Error if it does not answer in time or refuses the client.
-  static Client connect(const std::string& address, ClientOptions options = {});
+  // Instead of the address you can name an access file that ends in .json. Without an address, it uses the variable
+  // PENSTOCK_SCHEDULER, or else the address in the access file.
+  static Client connect(const std::string& address = "", ClientOptions options = {});
 
   // Connects without blocking. Completes with void(std::exception_ptr, Client). In a co_await expression, pass the
   // options in a variable, because GCC 12 destroys a temporary there twice.

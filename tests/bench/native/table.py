@@ -14,8 +14,8 @@ from collections import defaultdict
 
 PREFIX, BUILD, SECTIONS = sys.argv[1:4]
 ROUNDS = int(os.environ.get("ROUNDS") or 3)
-PROGRAMS = {"pen-proc": "penstock", "pen-thread": "penstock", "pen-cluster": "penstock", "tbb": "tbb",
-            "mpi-shm": "mpi", "mpi-tcp": "mpi", "zmq": "zmq", "loop": "loop", "pen-local": "penstock",
+PROGRAMS = {"pen-proc": "penstock", "pen-thread": "penstock", "pen-cluster": "penstock", "pen-tls": "penstock",
+            "tbb": "tbb", "mpi-shm": "mpi", "mpi-tcp": "mpi", "zmq": "zmq", "loop": "loop", "pen-local": "penstock",
             "grpc-relay": "grpc"}
 SYSTEMS = (os.environ.get("SYSTEMS") or ",".join(PROGRAMS)).split(",")
 if unknown := [s for s in SYSTEMS if s not in PROGRAMS]:
@@ -23,8 +23,8 @@ if unknown := [s for s in SYSTEMS if s not in PROGRAMS]:
 COLUMNS = [s for s in SYSTEMS if s not in ("pen-local", "grpc-relay")]
 WITH_RELAY = [s for s in SYSTEMS if s != "pen-local"]
 SHAPE_COLUMNS = [s for s in SYSTEMS if s in ("pen-proc", "pen-cluster")]
-MARKDOWN_COLUMNS = {"pen-proc": "`Client::local()`", "pen-cluster": "separate cluster", "zmq": "ZeroMQ",
-                    "mpi-shm": "MPI, shared memory", "tbb": "oneTBB", "grpc-relay": "gRPC relay"}
+MARKDOWN_COLUMNS = {"pen-proc": "`Client::local()`", "pen-cluster": "separate cluster", "pen-tls": "with TLS",
+                    "zmq": "ZeroMQ", "mpi-shm": "MPI, shared memory", "tbb": "oneTBB", "grpc-relay": "gRPC relay"}
 GRAINS = [0, 1, 10, 100, 1000]
 SIZES = [1, 16, 64, 256, 4096]
 CASES = {
@@ -69,12 +69,16 @@ def start_cluster(stack, program, link=None, ms=0):
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = str(free.getsockname()[1])
-    stack.enter_context(background(f"{PREFIX}/bin/penstock-scheduler", "--port", port, "--dashboard-port", "0",
-                                   "--log-level", "error", stdout=subprocess.DEVNULL))
+    scheduler = stack.enter_context(background(f"{PREFIX}/bin/penstock-scheduler", "--port", port, "--dashboard-port", "0",
+                                               "--log-level", "error", stdout=subprocess.DEVNULL))
     for _ in range(500):
         with socket.socket() as probe:
             if probe.connect_ex(("127.0.0.1", int(port))) == 0:
                 break
+        time.sleep(0.01)
+    while "PENSTOCK_ACCESS" in os.environ and not os.path.exists(os.environ["PENSTOCK_ACCESS"] + "/scheduler.json"):
+        if scheduler.poll() is not None:
+            sys.exit("the scheduler has not created its access folder")
         time.sleep(0.01)
     ports = {"client": port, "worker": port}
     if link:
@@ -90,7 +94,10 @@ def run(system, cases, column=None, link=(None, 0), program=None):
     with contextlib.ExitStack() as stack:
         os.environ["BENCH_TMP"] = stack.enter_context(tempfile.TemporaryDirectory())  # the workers need it too
         command = [f"{BUILD}/{program or 'with_' + PROGRAMS[system]}"]
-        if system == "pen-cluster":
+        if system == "pen-tls":
+            os.environ["PENSTOCK_ACCESS"] = os.environ["BENCH_TMP"] + "/access"  # for the scheduler, the workers and the client
+            stack.callback(os.environ.pop, "PENSTOCK_ACCESS")
+        if system in ("pen-cluster", "pen-tls"):
             command.append(start_cluster(stack, command[0], *link))
         elif system.startswith("pen-"):
             command.append({"pen-proc": "processes", "pen-thread": "threads", "pen-local": "local"}[system])

@@ -2,11 +2,11 @@
 //
 // A worker runs the tasks that are compiled into this program, and those of libraries that were loaded with dlopen
 // before start(). Large results stay in the worker as stored values. Clients and other workers read them at a separate
-// port, which requires the scheduler's token.
+// port, which requires a certificate of the cluster or its token.
 //
 // If a task could crash, use the program penstock-worker instead, so that the crash does not affect your program.
 //
-// Errors: the constructor throws Error for invalid options. wait() returns the reason why a worker ended, for example
+// Errors: the constructor throws Error for invalid options and for an unusable access file. wait() returns the reason why a worker ended, for example
 // because the scheduler refused it.
 //
 // Thread safety: all functions are thread-safe, except the constructor and the destructor. Tasks run on the worker's
@@ -37,7 +37,8 @@ struct WorkerParts;
 
 // Options of a Worker.
 struct WorkerOptions {
-  // The address of the scheduler, as host:port. Default: "127.0.0.1:8786".
+  // The address of the scheduler, as host:port. Default: "127.0.0.1:8786". The address in an access file replaces this
+  // default, but not "localhost:8786".
   std::string scheduler = "127.0.0.1:8786";
   // The name of the worker, unique in the cluster. Default: made of the host name, the process id and random letters.
   std::string name;
@@ -64,6 +65,9 @@ struct WorkerOptions {
   Interval reconnect_timeout = {};
   // The scheduler retires the worker after this time without tasks and stored values. Default: 0, which means never.
   Interval leave_when_idle = {};
+  // The path of an access file such as worker.json, for TLS. It is read again at each reconnect. Default: the
+  // environment variable PENSTOCK_ACCESS, unless `token` is set.
+  std::string access = {};
 };
 
 // The reason why a worker ended.

@@ -18,10 +18,11 @@ namespace penstock::detail {
 
 // How tasks reach the scheduler. Each worker has one. It outlives the threads of the worker.
 struct TaskCluster {
-  std::string worker;             // the worker's name
-  std::string scheduler;          // host:port
-  std::string token;              // the scheduler's secret
-  std::shared_ptr<void> channel;  // an InProcessChannel that is used instead of the address; may be null
+  std::string worker;                       // the worker's name
+  std::string scheduler;                    // host:port
+  std::shared_ptr<const void> credentials;  // the worker's proto_access::Credentials
+  std::string task_key;                     // shows the scheduler that a client belongs to this worker's tasks
+  std::shared_ptr<void> channel;            // an InProcessChannel that is used instead of the address; may be null
 
   Mutex mutex;
   std::shared_ptr<void> client PENSTOCK_GUARDED_BY(mutex);  // shared by all tasks and created by the first

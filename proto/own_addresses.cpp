@@ -1,5 +1,8 @@
-#include "worker/system/local_address.hpp"
+#include "proto/own_addresses.hpp"
 
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -12,10 +15,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 
-namespace penstock::worker {
+namespace penstock::proto_address {
 namespace {
 
 constexpr const char* kLoopback = "127.0.0.1";
+constexpr std::size_t kMaxAddresses = 16;
+// An address that is reserved for documentation, so only the default route leads there.
+constexpr const char* kFarAway = "203.0.113.1:9";
 
 // Returns an empty string if there is no route.
 std::string local_end_towards(const addrinfo& there) {
@@ -56,4 +62,21 @@ absl::StatusOr<std::string> local_address_towards(const std::string& address) {
   return absl::UnavailableError(absl::StrCat("there is no route to ", host));
 }
 
-}  // namespace penstock::worker
+std::vector<std::string> own_hosts() {
+  std::vector<std::string> hosts;
+  ifaddrs* first = nullptr;
+  if (getifaddrs(&first) != 0) return hosts;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> all(first, freeifaddrs);
+  for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+    if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != AF_INET || (each->ifa_flags & IFF_UP) == 0) continue;
+    char host[INET_ADDRSTRLEN];
+    inet_ntop(AF_INET, &reinterpret_cast<const sockaddr_in*>(each->ifa_addr)->sin_addr, host, sizeof host);
+    if (!is_loopback(host)) hosts.emplace_back(host);
+  }
+  const std::string outward = local_address_towards(kFarAway).value_or("");
+  std::stable_partition(hosts.begin(), hosts.end(), [&](const std::string& host) { return host == outward; });
+  if (hosts.size() > kMaxAddresses) hosts.resize(kMaxAddresses);
+  return hosts;
+}
+
+}  // namespace penstock::proto_address

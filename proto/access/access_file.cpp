@@ -1,0 +1,125 @@
+#include "proto/access/access_file.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <system_error>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "proto/access/certificate.hpp"
+#include "proto/address.hpp"
+
+namespace penstock::proto_access {
+namespace {
+
+absl::Status failure_from_errno() {
+  return {errno == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kUnavailable,
+          std::generic_category().message(errno)};
+}
+
+absl::Status read_part(const nlohmann::json& file, const char* name, const std::string& folder, std::string& pem) {
+  const auto found = file.find(name);
+  if (found == file.end() || !found->is_string()) {
+    return absl::InvalidArgumentError(absl::StrCat("it has no text \"", name, "\""));
+  }
+  pem = found->get<std::string>();
+  if (absl::StrContains(pem, "-----BEGIN")) return absl::OkStatus();
+  auto content = read_small_file(std::filesystem::path(folder) / pem);
+  if (!content.ok()) {  // the text may be a damaged key, so the message does not repeat it
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", name, "\" is neither PEM nor the name of a readable file: ", content.status().message()));
+  }
+  pem = *std::move(content);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string path_from_environment() {
+  const char* const path = std::getenv(kEnvironment);
+  return path == nullptr ? "" : path;
+}
+
+std::string file_at(const std::string& path, Role role) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::current_path(error) / path;
+  return std::filesystem::is_directory(absolute, error) ? absolute / (name_of(role) + ".json") : absolute;
+}
+
+absl::StatusOr<std::string> read_small_file(const std::string& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);  // a pipe must not block
+  if (file < 0) return failure_from_errno();
+  const absl::Cleanup closer = [file] { close(file); };
+  struct stat facts {};
+  if (fstat(file, &facts) != 0) return failure_from_errno();
+  if (!S_ISREG(facts.st_mode)) return absl::InvalidArgumentError("it is not a regular file");
+  std::string text;
+  std::array<char, 4096> piece{};
+  while (text.size() <= kMaxFileBytes) {
+    const ssize_t size = read(file, piece.data(), piece.size());
+    if (size == 0) return text;
+    if (size < 0 && errno != EINTR) return failure_from_errno();
+    if (size > 0) text.append(piece.data(), static_cast<std::size_t>(size));
+  }
+  return absl::InvalidArgumentError("it is larger than 1 MiB");
+}
+
+absl::StatusOr<Access> parse_access(std::string_view text, const std::string& folder) {
+  const nlohmann::json file = nlohmann::json::parse(text, nullptr, false);
+  if (!file.is_object()) {
+    return absl::InvalidArgumentError(
+        "it is not a complete JSON object in UTF-8. Copy it again from the access folder");
+  }
+  Access access;
+  if (const auto address = file.find("address"); address != file.end() && *address != "") {
+    if (!address->is_string()) return absl::InvalidArgumentError("\"address\" is not a text such as \"host:8786\"");
+    auto complete = proto_address::complete(address->get<std::string>());
+    if (!complete.ok()) return complete.status();
+    access.address = *std::move(complete);
+  }
+  absl::Status status = read_part(file, "authority", folder, access.authority);
+  status.Update(read_part(file, "certificate", folder, access.certificate));
+  status.Update(read_part(file, "key", folder, access.key));
+  if (!status.ok()) return status;
+  auto holder = holder_of(access.certificate);
+  if (!holder.ok()) return holder.status();
+  holder =
+      verify(access.certificate, access.authority, holder->role == Role::kScheduler ? Use::kListens : Use::kConnects);
+  if (holder.ok() && holder->role == Role::kWorker)
+    holder = verify(access.certificate, access.authority, Use::kListens);
+  status = holder.ok() ? check_key(access.certificate, access.key) : holder.status();
+  if (!status.ok()) return status;
+  access.holder = *std::move(holder);
+  return access;
+}
+
+absl::StatusOr<Access> read_access(const std::string& path) {
+  if (absl::StrContains(path, "-----BEGIN")) {
+    return absl::InvalidArgumentError(
+        "the name of the access file contains a key. Pass the name instead of the content");
+  }
+  const auto text = read_small_file(path);
+  auto access = text.ok() ? parse_access(*text, std::filesystem::path(path).parent_path()) : text.status();
+  if (access.ok()) return access;
+  return absl::Status(access.status().code(), absl::StrCat("cannot ", text.ok() ? "use" : "read", " the access file ",
+                                                           path, ": ", access.status().message()));
+}
+
+std::string text_of(const Access& access) {
+  const nlohmann::json file{{"address", access.address},
+                            {"authority", access.authority},
+                            {"certificate", access.certificate},
+                            {"key", access.key}};
+  return file.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+}
+
+}  // namespace penstock::proto_access

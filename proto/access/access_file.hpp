@@ -1,0 +1,45 @@
+// An access file: everything that a process needs to join a cluster with TLS.
+//
+//   {"address": "10.0.0.5:8786", "authority": "-----BEGIN...", "certificate": "-----BEGIN...", "key": "-----BEGIN..."}
+//
+// Instead of PEM, the last three may name a file, relative to the access file. The address is optional.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "proto/access/holder.hpp"
+
+namespace penstock::proto_access {
+
+inline constexpr const char* kEnvironment = "PENSTOCK_ACCESS";
+inline constexpr std::size_t kMaxFileBytes = 1 << 20;
+
+struct Access {
+  std::string address;  // host:port of the scheduler
+  std::string authority;
+  std::string certificate;  // with its chain
+  std::string key;
+  Holder holder = {};  // of the certificate
+};
+
+// Returns the value of PENSTOCK_ACCESS, or an empty string.
+std::string path_from_environment();
+
+// Returns an absolute path. For a folder, it is that of ROLE.json in it.
+std::string file_at(const std::string& path, Role role);
+
+// Reads a regular file of at most kMaxFileBytes. NOT_FOUND: there is none. Errors do not repeat the path.
+absl::StatusOr<std::string> read_small_file(const std::string& path);
+
+// Checks that the parts belong together, but not the dates. No error repeats the key.
+absl::StatusOr<Access> read_access(const std::string& path);
+// The same for a text. `folder` has the files that it names.
+absl::StatusOr<Access> parse_access(std::string_view text, const std::string& folder = "");
+
+// Returns the content of a file that names no other files.
+std::string text_of(const Access& access);
+
+}  // namespace penstock::proto_access

@@ -1,0 +1,151 @@
+#include "proto/access/certificate.hpp"
+
+#include <algorithm>
+#include <ctime>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "proto/access/openssl.hpp"
+#include "proto/text.hpp"
+
+namespace penstock::proto_access {
+namespace {
+
+constexpr std::size_t kMaxAttributeBytes = 200;
+constexpr std::size_t kMaxSerialBytes = 20;
+
+std::vector<std::string> attributes(const X509_NAME* name, int kind) {
+  std::vector<std::string> values;
+  for (int at = X509_NAME_get_index_by_NID(name, kind, -1); at >= 0; at = X509_NAME_get_index_by_NID(name, kind, at)) {
+    unsigned char* text = nullptr;
+    const int size = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, at)));
+    if (size > 0) values.emplace_back(proto_text::beginning(std::string(text, text + size), kMaxAttributeBytes));
+    OPENSSL_free(text);
+  }
+  return values;
+}
+
+std::string common_name(const X509_NAME* name) {
+  const std::vector<std::string> names = attributes(name, NID_commonName);
+  return names.empty() ? "" : names.front();
+}
+
+WallTime time_of(const ASN1_TIME* time) {
+  std::tm parts{};
+  return ASN1_TIME_to_tm(time, &parts) == 1 ? WallTime(std::chrono::seconds(timegm(&parts))) : WallTime();
+}
+
+void narrow_dates(Holder& holder, const X509* certificate) {
+  holder.begins = std::max(holder.begins, time_of(X509_get0_notBefore(certificate)));
+  holder.expires = std::min(holder.expires, time_of(X509_get0_notAfter(certificate)));
+}
+
+absl::StatusOr<Holder> holder_of(const std::vector<CertificatePtr>& chain) {
+  if (chain.empty()) return absl::InvalidArgumentError("the certificate is not in the format PEM");
+  const X509* const certificate = chain.front().get();
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
+  Holder holder{.name = common_name(subject)};
+  if (holder.name.empty()) return absl::InvalidArgumentError("the certificate has no name: its subject needs a CN");
+  std::vector<Role> roles;
+  for (const std::string& unit : attributes(subject, NID_organizationalUnitName)) {
+    if (!unit.starts_with(kRolePrefix)) continue;
+    if (const auto role = role_named(unit.substr(kRolePrefix.size()))) roles.push_back(*role);
+  }
+  if (roles.size() != 1) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "certificate \"", holder.name, "\" has ", roles.empty() ? "no role" : "several roles",
+        ": its subject needs one of OU=penstock-client, penstock-worker, penstock-admin or penstock-scheduler"));
+  }
+  holder.role = roles.front();
+  for (const std::string& number : attributes(subject, NID_generationQualifier)) {
+    if (!absl::SimpleAtoi(number, &holder.generation)) holder.generation = 0;
+  }
+  const ASN1_INTEGER* const serial = X509_get0_serialNumber(certificate);
+  const unsigned char* const digits = ASN1_STRING_get0_data(serial);
+  holder.serial =
+      absl::BytesToHexString(std::string(digits, digits + ASN1_STRING_length(serial)).substr(0, kMaxSerialBytes));
+  narrow_dates(holder, certificate);
+  return holder;
+}
+
+absl::Status rejection(const Holder& holder, int error, const X509* last, const X509* authority) {
+  switch (error) {
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+      return absl::UnauthenticatedError(absl::StrCat(holder.in_words(), " is from another authority: \"",
+                                                     common_name(X509_get_issuer_name(last)), "\" instead of \"",
+                                                     common_name(X509_get_subject_name(authority)),
+                                                     "\". Use an access file from the scheduler's access folder"));
+    case X509_V_ERR_INVALID_PURPOSE:
+      return absl::UnauthenticatedError(
+          absl::StrCat(holder.in_words(), " is for another purpose. Issue it with the extended key usage ",
+                       holder.role == Role::kClient ? "clientAuth" : "clientAuth and serverAuth"));
+    default:
+      return absl::UnauthenticatedError(
+          absl::StrCat(holder.in_words(), " is not valid: ", X509_verify_cert_error_string(error)));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<Holder> holder_of(std::string_view chain) { return holder_of(read_certificates(chain)); }
+
+absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority, Use use) {
+  const std::vector<CertificatePtr> shown = read_certificates(chain);
+  const std::vector<CertificatePtr> trusted = read_certificates(authority);
+  if (trusted.empty()) return absl::InvalidArgumentError("the authority is not a certificate in the format PEM");
+  absl::StatusOr<Holder> holder = holder_of(shown);
+  STACK_OF(X509)* const others = sk_X509_new_null();
+  const absl::Cleanup clean = [others] {
+    sk_X509_free(others);
+    ERR_clear_error();
+  };
+  if (!holder.ok()) return holder;
+  const Owner<X509_STORE, X509_STORE_free> store(X509_STORE_new());
+  const Owner<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
+  if (others == nullptr || !store || !check) return absl::ResourceExhaustedError("no memory for a certificate");
+  for (const CertificatePtr& each : trusted) X509_STORE_add_cert(store.get(), each.get());
+  for (std::size_t i = 1; i < shown.size(); ++i) sk_X509_push(others, shown[i].get());
+  if (X509_STORE_CTX_init(check.get(), store.get(), shown.front().get(), others) != 1 ||
+      X509_STORE_CTX_set_default(check.get(), use == Use::kListens ? "ssl_server" : "ssl_client") != 1) {
+    return absl::ResourceExhaustedError("no memory for a certificate");
+  }
+  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(check.get());
+  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+  X509_VERIFY_PARAM_set_auth_level(rules, 2);  // RSA with 2048 bits, and no SHA-1
+  if (X509_verify_cert(check.get()) != 1) {
+    return rejection(*holder, X509_STORE_CTX_get_error(check.get()), shown.back().get(), trusted.front().get());
+  }
+  const STACK_OF(X509)* const verified = X509_STORE_CTX_get0_chain(check.get());
+  for (int i = 0; i < sk_X509_num(verified); ++i) narrow_dates(*holder, sk_X509_value(verified, i));
+  return holder;
+}
+
+absl::Status check_dates(const Holder& holder, WallTime now, std::string_view clock) {
+  if (now >= holder.begins && now <= holder.expires) return absl::OkStatus();
+  const std::string time = absl::StrCat(", and the clock of ", std::string(clock), " shows ", in_words(now));
+  if (now < holder.begins) {
+    return absl::UnauthenticatedError(absl::StrCat(holder.in_words(), " is not valid before ", in_words(holder.begins),
+                                                   time, ". Correct the clock that is wrong"));
+  }
+  return absl::UnauthenticatedError(
+      absl::StrCat(holder.in_words(), " expired at ", in_words(holder.expires), time,
+                   ". If the clock is right, run `penstock access renew` and copy the new access file"));
+}
+
+absl::Status check_key(std::string_view chain, std::string_view key) {
+  const KeyPtr secret = read_key(key);
+  if (!secret) return absl::InvalidArgumentError("the key is not a private key in the format PEM without a password");
+  const std::vector<CertificatePtr> certificates = read_certificates(chain);
+  const bool matches = !certificates.empty() && X509_check_private_key(certificates.front().get(), secret.get()) == 1;
+  ERR_clear_error();
+  return matches ? absl::OkStatus() : absl::InvalidArgumentError("the key does not belong to the certificate");
+}
+
+}  // namespace penstock::proto_access

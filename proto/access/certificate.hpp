@@ -1,0 +1,30 @@
+// Reads and verifies certificates. All texts are PEM. A chain begins with the certificate of its holder.
+//
+// gRPC reports every bad certificate as a failed handshake. So it only checks that a peer has the key of its
+// certificate, and these functions check the rest. Host names do not matter, because the role says who a server is.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "proto/access/holder.hpp"
+
+namespace penstock::proto_access {
+
+enum class Use : std::uint8_t { kConnects, kListens };
+
+// Does not verify anything. Fails if the certificate has no name or no role.
+absl::StatusOr<Holder> holder_of(std::string_view chain);
+
+// Checks the signatures and the purpose of the chain, but not its dates. `authority` may have several certificates, and
+// they need not be roots.
+absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority, Use use);
+
+// `clock` names the machine that has told the time: "this machine".
+absl::Status check_dates(const Holder& holder, WallTime now, std::string_view clock);
+
+absl::Status check_key(std::string_view chain, std::string_view key);
+
+}  // namespace penstock::proto_access

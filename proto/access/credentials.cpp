@@ -1,0 +1,244 @@
+#include "proto/access/credentials.hpp"
+
+#include <fcntl.h>
+#include <grpc/support/log.h>
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/security/tls_credentials_options.h>
+#include <grpcpp/version_info.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <functional>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/log.hpp"
+#include "proto/access/certificate.hpp"
+#include "proto/link/channel.hpp"
+#include "proto/link/token.hpp"
+
+namespace penstock::proto_access {
+namespace {
+
+namespace tls = grpc::experimental;
+
+// gRPC wraps the message of a verifier in several others.
+constexpr std::string_view kCauseBegins = "<cause>";
+constexpr std::string_view kCauseEnds = "</cause>";
+
+// A file in memory, for code that needs a path.
+class MemoryFile {
+ public:
+  MemoryFile() = default;
+  MemoryFile(const MemoryFile&) = delete;
+  MemoryFile& operator=(const MemoryFile&) = delete;
+  ~MemoryFile() {
+    if (is_open()) close(number_);
+  }
+
+  bool is_open() const { return number_ >= 0; }
+  std::string path_in(const std::string& process) const { return absl::StrCat("/proc/", process, "/fd/", number_); }
+
+  // The path stays the same, and a reader sees either the old or the new content.
+  absl::Status replace(const std::string& content) {
+    const int next = memfd_create("penstock-access", MFD_CLOEXEC);
+    const bool is_ready = next >= 0 &&
+                          write(next, content.data(), content.size()) == static_cast<ssize_t>(content.size()) &&
+                          (!is_open() || dup3(next, number_, O_CLOEXEC) >= 0);
+    absl::Status status = is_ready ? absl::OkStatus() : absl::ErrnoToStatus(errno, "cannot keep a key in memory");
+    if (is_ready && !is_open()) {
+      number_ = next;
+    } else if (next >= 0) {
+      close(next);
+    }
+    return status;
+  }
+
+ private:
+  int number_ = -1;
+};
+
+// Older versions of gRPC log an error for each failed handshake, so a stranger could flood the log. They also log one
+// whenever a peer uses an address that is not in the certificate, although that is normal here. Later versions log
+// through Abseil instead.
+void quieten_handshakes() {
+#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 65
+  gpr_set_log_function([](gpr_log_func_args* line) {
+    const bool is_about_tls = absl::EndsWith(line->file, "/ssl_transport_security.cc") ||
+                              absl::EndsWith(line->file, "/tls_security_connector.cc");
+    detail::log(is_about_tls ? LogLevel::kDebug : LogLevel::kWarning, "gRPC", line->message);
+  });
+#endif
+}
+
+class ServerVerifier final : public tls::ExternalCertificateVerifier {
+ public:
+  ServerVerifier(std::string authority, Role role) : authority_(std::move(authority)), role_(role) {}
+
+  bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)> /*later*/,
+              grpc::Status* result) override {
+    const grpc::string_ref chain = request->peer_cert_full_chain();
+    const absl::Status status = check({chain.data(), chain.size()});
+    if (status.ok()) {
+      *result = grpc::Status::OK;
+    } else {
+      *result = {grpc::StatusCode::UNAUTHENTICATED,
+                 absl::StrCat(std::string(kCauseBegins), "its ", status.message(), std::string(kCauseEnds))};
+    }
+    return true;
+  }
+  void Cancel(tls::TlsCustomVerificationCheckRequest* /*request*/) override {}
+
+ private:
+  absl::Status check(std::string_view chain) const {
+    const auto holder = verify(chain, authority_, Use::kListens);
+    if (!holder.ok()) return holder.status();
+    if (holder->role != role_ && (role_ != Role::kWorker || holder->role != Role::kAdmin)) {
+      return absl::UnauthenticatedError(
+          absl::StrCat(holder->in_words(), " is not that of a ", name_of(role_), ". Check the address"));
+    }
+    return check_dates(*holder, wall_now(), "this machine");
+  }
+
+  const std::string authority_;
+  const Role role_;
+};
+
+}  // namespace
+
+struct Credentials::State {
+  absl::Status take(Access&& next) PENSTOCK_REQUIRES(mutex) {
+    if (for_server.is_open() && next.certificate != access->certificate) {
+      if (absl::Status status = for_server.replace(next.key + "\n" + next.certificate); !status.ok()) return status;
+    }
+    access = std::make_shared<const Access>(std::move(next));
+    return absl::OkStatus();
+  }
+
+  std::string path;
+  std::string first_address;
+  MemoryFile content;  // of from_text()
+  detail::Mutex mutex;
+  std::shared_ptr<const Access> access PENSTOCK_GUARDED_BY(mutex);
+  MemoryFile for_server PENSTOCK_GUARDED_BY(mutex);  // gRPC changes the certificate of a server only through files
+};
+
+absl::StatusOr<Credentials> Credentials::from_file(const std::string& path, Role role, std::string token) {
+  Credentials made(std::move(token));
+  if (path.empty()) return made;
+  made.state_ = std::make_shared<State>();
+  made.state_->path = file_at(path, role);
+  auto access = read_access(made.state_->path);
+  if (!access.ok()) return access.status();
+  made.state_->first_address = access->address;
+  const detail::MutexLock lock(made.state_->mutex);
+  made.state_->access = std::make_shared<const Access>(*std::move(access));
+  return made;
+}
+
+absl::StatusOr<Credentials> Credentials::from_text(const std::string& text, std::string token) {
+  auto access = parse_access(text);
+  if (!access.ok()) return access.status();
+  Credentials made(std::move(token));
+  made.state_ = std::make_shared<State>();
+  if (absl::Status status = made.state_->content.replace(text); !status.ok()) return status;
+  made.state_->path = made.state_->content.path_in(std::to_string(getpid()));
+  const detail::MutexLock lock(made.state_->mutex);
+  made.state_->access = std::make_shared<const Access>(*std::move(access));
+  return made;
+}
+
+Credentials Credentials::without_token() const {
+  Credentials other = *this;
+  other.token_.clear();
+  return other;
+}
+
+std::string Credentials::path() const { return state_ ? state_->path : ""; }
+
+bool Credentials::is_renewable() const { return state_ && !state_->path.starts_with("/proc/"); }
+
+std::shared_ptr<const Access> Credentials::access() const {
+  const detail::MutexLock lock(state_->mutex);
+  return state_->access;
+}
+
+absl::Status Credentials::refresh() const {
+  if (!state_) return absl::OkStatus();
+  if (is_renewable()) {
+    auto next = read_access(state_->path);
+    if (!next.ok()) return next.status();
+    const detail::MutexLock lock(state_->mutex);
+    if (absl::Status status = state_->take(*std::move(next)); !status.ok()) return status;
+  }
+  absl::Status status = check_dates(access()->holder, wall_now(), "this machine");
+  if (status.ok() || !is_renewable()) return status;
+  return {status.code(), absl::StrCat("cannot use the access file ", state_->path, ": ", status.message())};
+}
+
+std::string Credentials::current_address(const std::string& address) const {
+  if (!state_ || (!address.empty() && address != state_->first_address)) return address;
+  const std::string now = access()->address;
+  return now.empty() ? address : now;
+}
+
+std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, Role server) const {
+  if (!state_) return proto_channel::connect(address);
+  quieten_handshakes();
+  const std::shared_ptr<const Access> own = access();
+  tls::TlsChannelCredentialsOptions options;
+  options.set_certificate_provider(std::make_shared<tls::StaticDataCertificateProvider>(
+      own->authority, std::vector<tls::IdentityKeyCertPair>{{own->key, own->certificate}}));
+  options.watch_root_certs();  // otherwise gRPC loads those of the system
+  options.watch_identity_key_cert_pairs();
+  options.set_verify_server_certs(false);  // the verifier does it, and can say what is wrong
+  options.set_check_call_host(false);
+  options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(own->authority, server));
+  return grpc::CreateCustomChannel(server == Role::kScheduler ? current_address(address) : address,
+                                   tls::TlsCredentials(options), proto_channel::client_arguments());
+}
+
+void Credentials::show(grpc::ClientContext& context) const {
+  if (!state_) proto_token::show(context, token_);
+}
+
+std::string Credentials::distrust_in(const grpc::Status& status) const {
+  if (!state_) return "";
+  const std::string& text = status.error_message();
+  if (status.error_code() == grpc::StatusCode::UNAUTHENTICATED) return text;
+  if (const std::size_t begin = text.find(kCauseBegins); begin != std::string::npos) {
+    const std::string cause = text.substr(begin + kCauseBegins.size());
+    return cause.substr(0, cause.find(kCauseEnds));
+  }
+  if (absl::StrContains(text, "wrong version number") || absl::StrContains(text, "WRONG_VERSION_NUMBER")) {
+    return "it does not use TLS, but this process has an access file. Start the scheduler with --access, or connect "
+           "without the access file";
+  }
+  return "";
+}
+
+std::string Credentials::explain(const grpc::Status& status) const {
+  if (std::string cause = distrust_in(status); !cause.empty()) return cause;
+  if (state_ && absl::StrContains(status.error_message(), "Handshake read failed")) {
+    return "it closed the connection during the TLS handshake, as a scheduler without --access does";
+  }
+  return status.error_message();
+}
+
+absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> Credentials::for_server() const {
+  quieten_handshakes();
+  const detail::MutexLock lock(state_->mutex);
+  const Access& own = *state_->access;
+  if (absl::Status status = state_->for_server.replace(own.key + "\n" + own.certificate); !status.ok()) return status;
+  const std::string file = state_->for_server.path_in("self");
+  tls::TlsServerCredentialsOptions options(std::make_shared<tls::FileWatcherCertificateProvider>(file, file, 1));
+  options.watch_identity_key_cert_pairs();
+  // The Gate verifies it before a call can send anything, and tells the peer what is wrong.
+  options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
+  return tls::TlsServerCredentials(options);
+}
+
+}  // namespace penstock::proto_access

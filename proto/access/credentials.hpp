@@ -1,0 +1,67 @@
+// How a process shows that it belongs to a cluster: with a token, with an access file, or not at all.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "proto/access/access_file.hpp"
+
+namespace grpc {
+class Channel;
+class ClientContext;
+class ServerCredentials;
+class Status;
+}  // namespace grpc
+
+namespace penstock::proto_access {
+
+// Copies share their state. Thread-safe.
+//
+// With an access file, all connections of the process use TLS. It then never sends a token that it has as well, but its
+// servers accept that token.
+class Credentials {
+ public:
+  Credentials() = default;
+  explicit Credentials(std::string token) : token_(std::move(token)) {}
+  // `path` is as for file_at(). If it is empty, the result has only the token.
+  static absl::StatusOr<Credentials> from_file(const std::string& path, Role role, std::string token = "");
+  // From the content of an access file. Child processes can read it at path(), but it is never written to a disk.
+  static absl::StatusOr<Credentials> from_text(const std::string& text, std::string token = "");
+
+  bool uses_tls() const { return state_ != nullptr; }
+  const std::string& token() const { return token_; }
+  Credentials without_token() const;
+  // Returns the absolute path of the access file, or an empty string.
+  std::string path() const;
+  // Returns whether somebody can renew the file.
+  bool is_renewable() const;
+
+  // Returns the last usable content of the file. Only with TLS.
+  std::shared_ptr<const Access> access() const;
+  // Reads the file again. Returns why it cannot be used, which includes its dates.
+  absl::Status refresh() const;
+  // Returns the address in the file now, if `address` is empty or was the one in the file at first.
+  std::string current_address(const std::string& address) const;
+
+  // `server` is kScheduler or kWorker. Uses a new channel, because gRPC delays a reconnect on an old one.
+  std::shared_ptr<grpc::Channel> connect(const std::string& address, Role server = Role::kScheduler) const;
+  // Call it for each call.
+  void show(grpc::ClientContext& context) const;
+  // Returns why the two sides do not trust each other, or an empty string if the call failed for another reason.
+  std::string distrust_in(const grpc::Status& status) const;
+  // Returns the message of a failed call for people.
+  std::string explain(const grpc::Status& status) const;
+
+  // For a server. Only with TLS. After refresh() has found a new certificate, it is used within a second.
+  absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> for_server() const;
+
+ private:
+  struct State;
+
+  std::string token_;
+  std::shared_ptr<State> state_;  // null without TLS
+};
+
+}  // namespace penstock::proto_access

@@ -1,0 +1,31 @@
+#include "proto/access/holder.hpp"
+
+#include <algorithm>
+#include <ctime>
+
+namespace penstock::proto_access {
+
+std::optional<Role> role_named(std::string_view name) {
+  const auto* const found = std::ranges::find(kRoleNames, name);
+  if (found == kRoleNames.end()) return std::nullopt;
+  return static_cast<Role>(found - kRoleNames.begin());
+}
+
+std::string Holder::in_words() const {
+  return "certificate \"" + name + "\" (" + name_of(role) + ", serial " + serial + ")";
+}
+
+bool Holder::expires_soon(WallTime now) const {
+  constexpr std::chrono::seconds kNotice = std::chrono::days(30);
+  return has_certificate() && expires - now <= std::min(kNotice, (expires - begins) / 3);
+}
+
+std::string in_words(WallTime time) {
+  const std::time_t seconds = time.time_since_epoch().count();
+  std::tm parts{};
+  std::array<char, 40> text{};
+  if (gmtime_r(&seconds, &parts) == nullptr) return "an unknown time";
+  return {text.data(), std::strftime(text.data(), text.size(), "%F %T UTC", &parts)};
+}
+
+}  // namespace penstock::proto_access

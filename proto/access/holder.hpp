@@ -1,0 +1,45 @@
+// The holder of a certificate, and its role in a cluster.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace penstock::proto_access {
+
+using WallTime = std::chrono::sys_seconds;
+
+inline WallTime wall_now() { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); }
+
+enum class Role : std::uint8_t { kClient, kWorker, kAdmin, kScheduler };
+
+// In the order of Role. A certificate has its role in the subject, as "OU=penstock-worker".
+inline constexpr std::array<std::string_view, 4> kRoleNames{"client", "worker", "admin", "scheduler"};
+inline constexpr std::string_view kRolePrefix = "penstock-";
+
+inline std::string name_of(Role role) { return std::string(kRoleNames.at(static_cast<std::size_t>(role))); }
+std::optional<Role> role_named(std::string_view name);
+
+struct Holder {
+  std::string name;  // the common name; empty: a peer without a certificate
+  Role role = Role::kAdmin;
+  // How often the name had been revoked when the certificate was issued. Each revocation ends one generation.
+  std::uint32_t generation = 0;
+  std::string serial = {};  // in hexadecimal
+  WallTime begins = WallTime::min();
+  WallTime expires = WallTime::max();  // the first end in its chain
+
+  bool has_certificate() const { return !name.empty(); }
+  // Returns `certificate "alice" (client, serial 1A2B3C4D)`.
+  std::string in_words() const;
+  // Returns whether it is time to renew: 30 days before the end, or in the last third of a shorter life.
+  bool expires_soon(WallTime now) const;
+};
+
+// Returns "2026-03-01 12:00:00 UTC".
+std::string in_words(WallTime time);
+
+}  // namespace penstock::proto_access

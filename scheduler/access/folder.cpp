@@ -1,0 +1,335 @@
+#include "scheduler/access/folder.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "proto/address.hpp"
+#include "proto/own_addresses.hpp"
+#include "proto/random.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+namespace fs = std::filesystem;
+using proto_access::Holder;
+using proto_access::Role;
+
+constexpr const char* kSchedulerName = "scheduler";
+constexpr const char* kAuthorityFile = "/authority.pem";
+constexpr const char* kAuthorityKeyFile = "/authority.key";
+constexpr const char* kRevokedFile = "/revoked.txt";
+constexpr const char* kMetricsTokenFile = "/metrics.token";
+constexpr std::size_t kMaxNameBytes = 64;  // of a common name, by RFC 5280
+constexpr std::size_t kMaxRevokedNameBytes = 200;
+
+absl::Status cannot(const std::string& action, const std::string& path) {
+  return absl::UnavailableError(
+      absl::StrCat("cannot ", action, " ", path, ": ", std::generic_category().message(errno)));
+}
+
+bool is_there(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+class FolderLock {
+ public:
+  explicit FolderLock(const std::string& path) : folder_(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
+    if (folder_ < 0) status = cannot("open the access folder", path);
+    if (folder_ >= 0) flock(folder_, LOCK_EX);  // some network file systems have no locks
+  }
+  ~FolderLock() {
+    if (folder_ < 0) return;
+    fsync(folder_);
+    close(folder_);
+  }
+  FolderLock(const FolderLock&) = delete;
+  FolderLock& operator=(const FolderLock&) = delete;
+
+  absl::Status status;
+
+ private:
+  const int folder_;
+};
+
+// A file can be a link into another folder, such as a volume that only workers mount.
+fs::path behind_link(const fs::path& path) {
+  std::error_code is_no_link;
+  const fs::path target = fs::read_symlink(path, is_no_link);
+  return is_no_link ? path : path.parent_path() / target;
+}
+
+absl::Status write_private(const std::string& path, const std::string& text) {
+  const fs::path target = behind_link(path);
+  std::string draft = target.parent_path() / ".new-XXXXXX";
+  const int file = mkostemp(draft.data(), O_CLOEXEC);  // has the mode 0600
+  if (file < 0) return cannot("write", path);
+  // After `sudo penstock access`, the scheduler's user must still be able to read the file.
+  struct stat folder {};
+  if (geteuid() == 0 && stat(target.parent_path().c_str(), &folder) == 0) {
+    [[maybe_unused]] const int changed = fchown(file, folder.st_uid, folder.st_gid);
+  }
+  errno = ENOSPC;  // for a short write
+  const bool ok = write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(file) == 0 &&
+                  std::rename(draft.c_str(), target.c_str()) == 0;
+  absl::Status status = ok ? absl::OkStatus() : cannot("write", path);
+  close(file);
+  if (!ok) unlink(draft.c_str());
+  return status;
+}
+
+// Returns an empty string if there is no such file. Leaves out what editors add.
+absl::StatusOr<std::string> read_if_there(const std::string& path) {
+  const auto text = proto_access::read_small_file(path);
+  if (absl::IsNotFound(text.status())) return "";
+  if (!text.ok()) return absl::UnavailableError(absl::StrCat("cannot read ", path, ": ", text.status().message()));
+  if (absl::StrContains(*text, '\0')) return absl::InvalidArgumentError(absl::StrCat(path, " is not a text in UTF-8"));
+  return std::string(absl::StripPrefix(*text, "\xEF\xBB\xBF"));
+}
+
+bool consists_of(const std::string& text, std::string_view signs) {
+  return !text.empty() && std::ranges::all_of(text, [&](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || signs.find(c) != std::string_view::npos;
+  });
+}
+
+// A container has other ones after each start, so they are never a reason for a new certificate.
+std::set<std::string> with_own_hosts(std::set<std::string> hosts) {
+  std::array<char, 256> name{};
+  gethostname(name.data(), name.size() - 1);
+  hosts.insert({"localhost", "127.0.0.1", "::1"});
+  if (consists_of(name.data(), ".-_")) hosts.emplace(name.data());
+  for (std::string& host : proto_address::own_hosts()) hosts.insert(std::move(host));
+  return hosts;
+}
+
+}  // namespace
+
+absl::StatusOr<bool> AccessFolder::prepare(const std::string& address, std::set<std::string> hosts) const {
+  std::error_code error;
+  if (fs::is_regular_file(path_, error)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        path_, " is a file, but the scheduler needs an access folder. Check --access and PENSTOCK_ACCESS"));
+  }
+  if (fs::create_directories(path_, error)) fs::permissions(path_, fs::perms::owner_all, error);
+  if (error)
+    return absl::UnavailableError(absl::StrCat("cannot create the access folder ", path_, ": ", error.message()));
+  const FolderLock lock(path_);
+  if (!lock.status.ok()) return lock.status;
+  hosts.insert(host_of(address));
+  std::erase_if(hosts, [](const std::string& host) { return !consists_of(host, ".-_:"); });
+  const bool is_new = !is_there(file_of(kSchedulerName));
+  const absl::Status status = is_new ? create(address, std::move(hosts)) : update(address, std::move(hosts));
+  if (!status.ok()) return status;
+  return is_new;
+}
+
+// Continues after an earlier attempt that was interrupted, and uses an authority that the user has put there.
+absl::Status AccessFolder::create(const std::string& address, std::set<std::string> hosts) const {
+  if (!is_there(path_ + kAuthorityFile)) {
+    const auto key = read_if_there(path_ + kAuthorityKeyFile);
+    const auto made = key.ok() ? Authority::create(*key) : key.status();
+    absl::Status status = made.ok() ? write_private(path_ + kAuthorityKeyFile, made->key) : made.status();
+    if (status.ok()) status = write_private(path_ + kAuthorityFile, made->certificate);
+    if (!status.ok()) return status;
+  }
+  const auto issuer = authority();
+  const auto ended = revoked();
+  absl::Status status = issuer.ok() ? ended.status() : issuer.status();
+  if (status.ok() && metrics_token().empty()) status = write_private(path_ + kMetricsTokenFile, proto_random::token());
+  for (const Role role : {Role::kClient, Role::kWorker, Role::kAdmin, Role::kScheduler}) {
+    CertificateOrder order{.name = name_of(role), .role = role};
+    if (!status.ok() || is_there(file_of(order.name)) || ended->contains(order.name)) continue;
+    if (role == Role::kScheduler) order.hosts = with_own_hosts(std::exchange(hosts, {}));
+    status = issue(*issuer, order, address, file_of(order.name)).status();
+  }
+  return status;
+}
+
+absl::Status AccessFolder::update(const std::string& address, std::set<std::string> hosts) const {
+  if (!is_there(path_ + kAuthorityKeyFile) || access(path_.c_str(), W_OK) != 0) return absl::OkStatus();
+  auto own = proto_access::read_access(file_of(kSchedulerName));
+  if (!own.ok()) return own.status();
+  for (auto& [path, file] : files()) {
+    // Files with another address were edited on purpose.
+    if (own->address == address || !file.ok() || file->address != own->address) continue;
+    if (file->holder.role == Role::kScheduler) continue;
+    file->address = address;
+    if (absl::Status status = write_private(path, text_of(*file)); !status.ok()) return status;
+  }
+  std::set<std::string> known = hosts_in(own->certificate);
+  if (std::ranges::includes(known, hosts)) {
+    if (std::exchange(own->address, address) == address) return absl::OkStatus();
+    return write_private(file_of(kSchedulerName), text_of(*own));
+  }
+  const auto issuer = authority();
+  if (!issuer.ok()) return issuer.status();
+  const CertificateOrder order{
+      .name = kSchedulerName, .role = Role::kScheduler, .hosts = with_own_hosts(std::move(hosts))};
+  return issue(*issuer, order, address, file_of(kSchedulerName)).status();
+}
+
+absl::StatusOr<Authority> AccessFolder::authority() const {
+  const auto certificate = read_if_there(path_ + kAuthorityFile);
+  const auto key = read_if_there(path_ + kAuthorityKeyFile);
+  if (!certificate.ok() || !key.ok()) return certificate.ok() ? key.status() : certificate.status();
+  if (!certificate->empty() && !key->empty()) return Authority{*certificate, *key};
+  return absl::FailedPreconditionError(
+      absl::StrCat(path_,
+                   " cannot issue certificates, because it lacks authority.pem or authority.key. Name the "
+                   "folder that the scheduler has created, or ask the authority of your company"));
+}
+
+absl::StatusOr<Holder> AccessFolder::issue(const Authority& authority, const CertificateOrder& order,
+                                           const std::string& address, const std::string& file) const {
+  auto access = authority.issue(order);
+  if (!access.ok()) return access.status();
+  access->address = address;
+  if (absl::Status status = write_private(file, text_of(*access)); !status.ok()) return status;
+  return access->holder;
+}
+
+absl::StatusOr<Holder> AccessFolder::add(CertificateOrder order) const {
+  if (!consists_of(order.name, ".-_@") || !consists_of(order.name.substr(0, 1), "") ||
+      order.name.size() > kMaxNameBytes || order.name == kSchedulerName) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", order.name,
+                     "\" cannot be a name. Use up to 64 letters, digits and the signs .-_@, begin with "
+                     "a letter or digit, and do not use \"scheduler\""));
+  }
+  const FolderLock lock(path_);
+  const auto issuer = lock.status.ok() ? authority() : lock.status;
+  const auto own = issuer.ok() ? proto_access::read_access(file_of(kSchedulerName)) : issuer.status();
+  const auto ended = own.ok() ? revoked() : own.status();
+  if (!ended.ok()) return ended.status();
+  if (is_there(file_of(order.name))) {
+    return absl::AlreadyExistsError(
+        absl::StrCat(file_of(order.name), " exists already. Choose another name, or renew or revoke this one"));
+  }
+  order.generation = static_cast<std::uint32_t>(ended->count(order.name));
+  return issue(*issuer, order, own->address, file_of(order.name));
+}
+
+absl::StatusOr<bool> AccessFolder::revoke(const std::string& name) const {
+  if (name.empty() || name.size() > kMaxRevokedNameBytes || absl::StripAsciiWhitespace(name) != name ||
+      std::ranges::any_of(name, absl::ascii_iscntrl) || name.ends_with(".json")) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", name, "\" is not the name of a certificate. `penstock access list` shows the names"));
+  }
+  const FolderLock lock(path_);
+  const auto own = lock.status.ok() ? proto_access::read_access(file_of(kSchedulerName)) : lock.status;
+  auto ended = own.ok() ? revoked() : own.status();
+  if (!ended.ok()) return ended.status();
+  if (name == own->holder.name) {
+    return absl::InvalidArgumentError(
+        "the scheduler's own certificate cannot be revoked. If its key was stolen, start with a new access folder");
+  }
+  ended->insert(name);
+  std::string text;
+  for (const std::string& each : *ended) text += each + "\n";
+  if (text.size() > proto_access::kMaxFileBytes) {
+    return absl::ResourceExhaustedError("revoked.txt would be larger than 1 MiB. Start with a new access folder");
+  }
+  if (absl::Status status = write_private(path_ + kRevokedFile, text); !status.ok()) return status;
+  bool had_file = false;
+  for (const auto& [path, file] : files()) {
+    if (!file.ok() || file->holder.name != name) continue;
+    had_file = true;
+    if (is_there(path_ + kAuthorityKeyFile)) unlink(behind_link(path).c_str());
+  }
+  return had_file;
+}
+
+absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name, std::chrono::seconds lifetime) const {
+  const FolderLock lock(path_);
+  auto issuer = lock.status.ok() ? authority() : lock.status;
+  const auto ended = issuer.ok() ? revoked() : issuer.status();
+  if (!ended.ok()) return ended.status();
+  auto chosen = files();
+  for (const auto& [path, file] : chosen) {
+    if (!file.ok() && (name.empty() || path == file_of(name))) {
+      return absl::InvalidArgumentError(absl::StrCat("nothing was renewed: ", file.status().message()));
+    }
+  }
+  std::erase_if(chosen, [&](const auto& each) {
+    const auto& file = each.second;
+    return !file.ok() || is_revoked(file->holder, *ended) || (!name.empty() && file->holder.name != name);
+  });
+  if (chosen.empty()) {
+    return absl::NotFoundError(
+        absl::StrCat(path_, " has no access file for \"", name, "\". `penstock access add` makes one"));
+  }
+  if (name.empty() && issuer->is_own()) {
+    issuer = Authority::create(issuer->key);
+    const absl::Status status =
+        issuer.ok() ? write_private(path_ + kAuthorityFile, issuer->certificate) : issuer.status();
+    if (!status.ok()) return status;
+  }
+  std::vector<Holder> renewed;
+  for (const auto& [path, file] : chosen) {
+    const Holder& old = file->holder;
+    auto holder = issue(*issuer, {old.name, old.role, old.generation, hosts_in(file->certificate), lifetime},
+                        file->address, path);
+    if (!holder.ok()) return holder.status();
+    renewed.push_back(*std::move(holder));
+  }
+  return renewed;
+}
+
+std::map<std::string, absl::StatusOr<proto_access::Access>> AccessFolder::files() const {
+  std::map<std::string, absl::StatusOr<proto_access::Access>> all;
+  std::error_code error;
+  for (fs::directory_iterator each(path_, error); !error && each != fs::directory_iterator(); each.increment(error)) {
+    const std::string path = file_of(each->path().stem());
+    if (each->path().extension() == ".json" && is_there(path)) all.emplace(path, proto_access::read_access(path));
+  }
+  return all;
+}
+
+absl::StatusOr<proto_access::Revoked> AccessFolder::revoked() const {
+  const auto text = read_if_there(path_ + kRevokedFile);
+  if (!text.ok()) return text.status();
+  proto_access::Revoked names;
+  for (const absl::string_view line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
+    names.emplace(absl::StripAsciiWhitespace(line));
+  }
+  return names;
+}
+
+std::string AccessFolder::metrics_token() const {
+  return std::string(absl::StripAsciiWhitespace(read_if_there(path_ + kMetricsTokenFile).value_or("")));
+}
+
+absl::StatusOr<std::string> address_for_files(const std::string& advertised, const std::string& listened,
+                                              unsigned port) {
+  if (!advertised.empty()) {
+    auto address = proto_address::complete(advertised);
+    if (!address.ok()) return absl::InvalidArgumentError(absl::StrCat("--advertise: ", address.status().message()));
+    return *address == advertised ? advertised : absl::StrCat(advertised, ":", port);
+  }
+  if (listened != "0.0.0.0" && listened != "::") {
+    return absl::StrContains(listened, ':') ? absl::StrCat("[", listened, "]:", port)
+                                            : absl::StrCat(listened, ":", port);
+  }
+  const std::vector<std::string> hosts = proto_address::own_hosts();
+  return absl::StrCat(hosts.empty() ? "127.0.0.1" : hosts.front(), ":", port);
+}
+
+std::string host_of(const std::string& address) {
+  if (address.starts_with('[')) return address.substr(1, address.find(']') - 1);
+  return address.substr(0, address.rfind(':'));
+}
+
+}  // namespace penstock::scheduler

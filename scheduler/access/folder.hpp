@@ -1,0 +1,67 @@
+// The access folder of a scheduler:
+//
+//   scheduler.json       the only file that the scheduler needs
+//   NAME.json            access files for clients, workers and admins
+//   authority.pem, .key  for issuing them
+//   revoked.txt          a line for each time that a name was revoked
+//   metrics.token        for Prometheus
+//
+// Each file is replaced in one step, so that running processes can read it at any time. Changes lock the folder.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proto/access/access_file.hpp"
+#include "proto/access/gate.hpp"
+#include "scheduler/access/authority.hpp"
+
+namespace penstock::scheduler {
+
+class AccessFolder {
+ public:
+  explicit AccessFolder(std::string path) : path_(std::move(path)) {}
+
+  const std::string& path() const { return path_; }
+  std::string file_of(const std::string& name) const { return path_ + "/" + name + ".json"; }
+
+  // Creates the folder and its files, unless it has scheduler.json. Then it only updates the address in the files, and
+  // the hosts in the scheduler's certificate, if it has the authority's key. Returns whether it has created them.
+  absl::StatusOr<bool> prepare(const std::string& address, std::set<std::string> hosts) const;
+
+  absl::StatusOr<proto_access::Holder> add(CertificateOrder order) const;
+  // Returns whether the folder had a file with this name. It is deleted, if add() can make a new one.
+  absl::StatusOr<bool> revoke(const std::string& name) const;
+  // Gives new keys and certificates to one name, or to all if it is empty. The old ones stay valid until they expire.
+  absl::StatusOr<std::vector<proto_access::Holder>> renew(const std::string& name, std::chrono::seconds lifetime) const;
+
+  // Returns the content of each access file, by its path.
+  std::map<std::string, absl::StatusOr<proto_access::Access>> files() const;
+  absl::StatusOr<proto_access::Revoked> revoked() const;
+  // Returns an empty string if there is none.
+  std::string metrics_token() const;
+
+ private:
+  absl::Status create(const std::string& address, std::set<std::string> hosts) const;
+  absl::Status update(const std::string& address, std::set<std::string> hosts) const;
+  absl::StatusOr<Authority> authority() const;
+  absl::StatusOr<proto_access::Holder> issue(const Authority& authority, const CertificateOrder& order,
+                                             const std::string& address, const std::string& file) const;
+
+  std::string path_;
+};
+
+// Returns the address for access files: `advertised` with the port added, or else one at which other machines reach a
+// scheduler that listens on `listened`.
+absl::StatusOr<std::string> address_for_files(const std::string& advertised, const std::string& listened,
+                                              unsigned port);
+
+// Returns the host of "host:port", without the brackets of IPv6.
+std::string host_of(const std::string& address);
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,151 @@
+#include "scheduler/access/keeper.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "scheduler/log.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// Certificates take a while to read. So they are read after the folder has changed, and otherwise only this often.
+constexpr std::chrono::minutes kCertificatePeriod{1};
+constexpr std::size_t kMaxWarningsPerHour = 1000;
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<AccessKeeper>> AccessKeeper::open(AccessFolder folder, std::string token) {
+  auto credentials =
+      proto_access::Credentials::from_file(folder.path(), proto_access::Role::kScheduler, std::move(token));
+  if (!credentials.ok()) return credentials.status();
+  if (absl::Status dates = credentials->refresh(); !dates.ok()) return dates;
+  if (const proto_access::Holder holder = credentials->access()->holder;
+      holder.role != proto_access::Role::kScheduler) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(credentials->path(), " has ", holder.in_words(), ", but needs one with OU=penstock-scheduler"));
+  }
+  auto revoked = folder.revoked();
+  if (!revoked.ok()) return revoked.status();
+  std::unique_ptr<AccessKeeper> keeper(new AccessKeeper(std::move(folder), *std::move(credentials)));
+  const detail::MutexLock lock(keeper->mutex_);
+  keeper->revoked_ = *std::move(revoked);
+  return keeper;
+}
+
+void AccessKeeper::start(Options options) {
+  options_ = std::move(options);
+  look();
+  thread_ = std::thread([this] {
+    detail::UniqueLock lock(mutex_);
+    while (!stopped_.wait_for(lock.native(), std::chrono::seconds(1),
+                              [this]() PENSTOCK_REQUIRES(mutex_) { return stopping_; })) {
+      lock.unlock();
+      look();
+      lock.lock();
+    }
+  });
+}
+
+void AccessKeeper::stop() {
+  {
+    const detail::MutexLock lock(mutex_);
+    stopping_ = true;
+  }
+  stopped_.notify_one();
+  if (thread_.joinable()) thread_.join();
+}
+
+void AccessKeeper::look() {
+  read_revoked();
+  std::error_code error;
+  const auto changed = std::filesystem::last_write_time(folder_.path(), error);
+  const bool has_changed = std::exchange(folder_changed_, changed) != changed;
+  if (has_changed || Clock::now() >= read_again_at_) {
+    read_certificates();
+    // A second change can have the same time as the first.
+    read_again_at_ = has_changed ? Clock::now() : Clock::now() + kCertificatePeriod;
+  }
+  check_expiry();
+}
+
+void AccessKeeper::read_revoked() {
+  std::string token = folder_.metrics_token();
+  auto names = folder_.revoked();
+  if (!names.ok()) warn_hourly(absl::StrCat(names.status().message(), ". The names that were in it stay revoked"));
+  std::vector<std::string> added;
+  {
+    const detail::MutexLock lock(mutex_);
+    metrics_token_ = std::move(token);
+    if (!names.ok()) return;
+    // Nothing is taken back, because the file may be missing for a moment while somebody replaces it.
+    std::ranges::set_difference(*names, revoked_, std::back_inserter(added));
+    revoked_.insert(added.begin(), added.end());
+  }
+  if (added.empty()) return;
+  options_.revoked(revoked());
+  for (const std::string& name : added) log().info("the certificates of \"{}\" are revoked", name);
+}
+
+void AccessKeeper::read_certificates() {
+  const std::string before = credentials_.access()->holder.serial;
+  if (const absl::Status status = credentials_.refresh(); !status.ok() && !absl::IsUnauthenticated(status)) {
+    warn_hourly(std::string(status.message()));
+  }
+  const proto_access::Holder own = credentials_.access()->holder;
+  if (own.serial != before)
+    log().info("now using {}, which expires at {}", own.in_words(), proto_access::in_words(own.expires));
+  in_folder_ = {own};
+  for (const auto& [path, file] : folder_.files()) {
+    if (file.ok()) in_folder_.push_back(file->holder);
+  }
+}
+
+void AccessKeeper::check_expiry() {
+  std::map<std::pair<std::string, proto_access::Role>, proto_access::Holder> first_to_expire;
+  const proto_access::Revoked ended = revoked();
+  for (const auto& holders : {in_folder_, options_.connected()}) {
+    for (const proto_access::Holder& holder : holders) {
+      if (is_revoked(holder, ended)) continue;
+      proto_access::Holder& first = first_to_expire.try_emplace({holder.name, holder.role}, holder).first->second;
+      if (holder.expires < first.expires) first = holder;
+    }
+  }
+  const proto_access::WallTime now = proto_access::wall_now();
+  std::vector<CertificateSnapshot> shown;
+  for (const auto& [key, holder] : first_to_expire) {
+    shown.push_back({holder.name, name_of(holder.role), static_cast<double>((holder.expires - now).count()),
+                     holder.expires_soon(now)});
+    if (!shown.back().expires_soon) continue;
+    warn_hourly(
+        absl::StrCat("the certificate of \"", holder.name, "\" ", holder.expires < now ? "expired" : "expires", " at ",
+                     proto_access::in_words(holder.expires),
+                     ". Run `penstock access renew`, and copy the new access file to each machine that uses it"));
+  }
+  const detail::MutexLock lock(mutex_);
+  certificates_ = std::move(shown);
+}
+
+void AccessKeeper::warn_hourly(const std::string& text) {
+  const Clock::time_point now = Clock::now();
+  std::erase_if(warned_, [&](const auto& each) { return now - each.second >= std::chrono::hours(1); });
+  if (warned_.size() < kMaxWarningsPerHour && warned_.emplace(text, now).second) log().warn("{}", text);
+}
+
+proto_access::Revoked AccessKeeper::revoked() const {
+  const detail::MutexLock lock(mutex_);
+  return revoked_;
+}
+
+std::string AccessKeeper::metrics_token() const {
+  const detail::MutexLock lock(mutex_);
+  return metrics_token_;
+}
+
+std::vector<CertificateSnapshot> AccessKeeper::certificates() const {
+  const detail::MutexLock lock(mutex_);
+  return certificates_;
+}
+
+}  // namespace penstock::scheduler

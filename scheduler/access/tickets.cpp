@@ -1,0 +1,61 @@
+#include "scheduler/access/tickets.hpp"
+
+#include <openssl/hmac.h>
+
+#include <array>
+#include <cstdint>
+#include <cstdlib>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "proto/link/token.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+std::string signature_of(TicketKind kind, const std::string& claims, const std::string& secret) {
+  std::vector<unsigned char> text(claims.begin(), claims.end());
+  text.push_back(static_cast<unsigned char>(kind));
+  std::array<unsigned char, EVP_MAX_MD_SIZE> sum{};
+  unsigned size = 0;
+  if (HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()), text.data(), text.size(), sum.data(), &size) ==
+      nullptr) {
+    std::abort();  // there is no memory
+  }
+  return absl::WebSafeBase64Escape(std::string(sum.begin(), sum.begin() + size));
+}
+
+}  // namespace
+
+std::string make_ticket(TicketKind kind, const proto_access::Holder& holder, const std::string& secret,
+                        proto_access::WallTime now) {
+  const proto_access::WallTime end = now + (kind == TicketKind::kLink ? kLinkLifetime : kCookieLifetime);
+  const std::string claims =
+      absl::StrCat(absl::WebSafeBase64Escape(holder.name), ".", holder.generation, ".",
+                   holder.expires.time_since_epoch().count(), ".", end.time_since_epoch().count());
+  return claims + "." + signature_of(kind, claims, secret);
+}
+
+std::optional<proto_access::Holder> read_ticket(TicketKind kind, std::string_view ticket, const std::string& secret,
+                                                proto_access::WallTime now) {
+  const std::size_t dot = ticket.rfind('.');
+  const std::string claims(ticket.substr(0, dot));
+  if (!proto_token::equal(ticket.substr(dot + 1), signature_of(kind, claims, secret))) return std::nullopt;
+  const std::vector<std::string> parts = absl::StrSplit(claims, '.');
+  proto_access::Holder holder;
+  std::int64_t holder_end = 0;
+  std::int64_t ticket_end = 0;
+  if (parts.size() != 4 || !absl::WebSafeBase64Unescape(parts[0], &holder.name) ||
+      !absl::SimpleAtoi(parts[1], &holder.generation) || !absl::SimpleAtoi(parts[2], &holder_end) ||
+      !absl::SimpleAtoi(parts[3], &ticket_end)) {
+    return std::nullopt;
+  }
+  holder.expires = proto_access::WallTime(std::chrono::seconds(holder_end));
+  if (now > holder.expires || now.time_since_epoch().count() > ticket_end) return std::nullopt;
+  return holder;
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,33 @@
+// The commands `penstock access ...`. They change the access folder, and a running scheduler follows it.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "proto/command_line.hpp"
+
+namespace penstock::cli {
+
+class AccessCommands {
+ public:
+  explicit AccessCommands(proto_command_line::CommandLine& line);
+  AccessCommands(const AccessCommands&) = delete;
+  AccessCommands& operator=(const AccessCommands&) = delete;
+
+  bool is_chosen() const { return all_.is_chosen(); }
+  // `access` is the folder or a file in it. Returns the text to print. Throws std::runtime_error with a text for the user.
+  std::string run(const std::string& access) const;
+
+ private:
+  proto_command_line::CommandLine all_;
+  proto_command_line::CommandLine create_;
+  proto_command_line::CommandLine add_;
+  proto_command_line::CommandLine revoke_;
+  proto_command_line::CommandLine renew_;
+  std::string name_;
+  std::string role_;
+  std::string advertise_;
+  std::chrono::seconds lifetime_;
+};
+
+}  // namespace penstock::cli

@@ -1,0 +1,82 @@
+#include "scheduler/cli/dashboard.hpp"
+
+#include <grpcpp/grpcpp.h>
+
+#include <filesystem>
+#include <stdexcept>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "cluster.grpc.pb.h"
+#include "proto/address.hpp"
+#include "scheduler/access/tickets.hpp"
+#include "scheduler/cli/http.hpp"
+
+namespace penstock::cli {
+namespace {
+
+constexpr std::chrono::seconds kLoginTimeout{10};
+
+void check(const absl::Status& status) {
+  if (!status.ok()) throw std::runtime_error(std::string(status.message()));
+}
+
+}  // namespace
+
+Dashboard::Dashboard(Options options)
+    : options_(std::move(options)), address_(options_.address.empty() ? "127.0.0.1:8787" : options_.address) {
+  using proto_access::Role;
+  if (options_.access.empty()) return;
+  const bool is_admin = std::filesystem::exists(proto_access::file_at(options_.access, Role::kAdmin));
+  auto credentials = proto_access::Credentials::from_file(options_.access, is_admin ? Role::kAdmin : Role::kClient);
+  check(credentials.status());
+  credentials_ = *std::move(credentials);
+  log_in();
+}
+
+void Dashboard::log_in() {
+  check(credentials_.refresh());
+  const std::string given = credentials_.current_address(options_.scheduler);
+  if (given.empty()) throw std::runtime_error(credentials_.path() + " has no address. Add --scheduler HOST:PORT");
+  const auto scheduler = proto_address::complete(given);
+  check(scheduler.status());
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kLoginTimeout);
+  v1::Login login;
+  const grpc::Status status = v1::Cluster::NewStub(credentials_.connect(*scheduler))->LogIn(&context, {}, &login);
+  if (!status.ok()) {
+    throw std::runtime_error("cannot log in at the scheduler at " + *scheduler + ": " + credentials_.explain(status));
+  }
+  if (login.dashboard().empty()) throw std::runtime_error("the scheduler at " + *scheduler + " has no dashboard");
+  ticket_ = login.ticket();
+  logged_in_ = std::chrono::steady_clock::now();
+  address_ = options_.address.empty() ? login.dashboard() : options_.address;
+  if (ticket_.empty()) return;
+  if (options_.address.empty() && !options_.scheduler.empty()) {  // the scheduler has another name here
+    address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
+  }
+  if (!absl::StrContains(address_, "://")) address_ = "https://" + address_;
+  if (!absl::StartsWithIgnoreCase(address_, "https://")) {
+    throw std::runtime_error("--dashboard: this dashboard needs a login, so its address must begin with https://");
+  }
+}
+
+nlohmann::json Dashboard::ask(const std::string& path) {
+  if (!credentials_.uses_tls()) return cli::ask(address_, path, {});
+  const auto with_ticket = [&] { return cli::ask(address_, path, {credentials_.access()->authority, ticket_}); };
+  if (!ticket_.empty() && std::chrono::steady_clock::now() - logged_in_ > scheduler::kLinkLifetime / 2) log_in();
+  try {
+    return with_ticket();
+  } catch (const LoginNeeded&) {  // the scheduler's certificate was renewed
+    log_in();
+    return with_ticket();
+  }
+}
+
+std::string Dashboard::link() {
+  if (!ticket_.empty()) return page_of(address_) + "login?ticket=" + ticket_;
+  if (!credentials_.uses_tls()) ask("/api/v2/overview");  // says if the link would not work
+  return page_of(address_);
+}
+
+}  // namespace penstock::cli

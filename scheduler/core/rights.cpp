@@ -1,0 +1,38 @@
+// The rules of roles that depend on the state of the cluster. The server checks the others when a call begins.
+#include <chrono>
+#include <string>
+#include <string_view>
+
+#include "scheduler/core/state.hpp"
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+
+std::string Core::State::refusal_outside_task(Client& client) {
+  const Rights& rights = client.rights;
+  if (!rights.is_worker) return "";
+  if (const auto found = workers_by_name.find(rights.worker); found != workers_by_name.end()) {
+    const Worker& worker = *found->second;
+    // The outcome of a task travels on another connection, so it can overtake what the task has submitted.
+    const bool has_task =
+        !worker.assigned.empty() || (worker.task_ended && now - *worker.task_ended <= options.silence);
+    if (has_task && worker.task_key == rights.task_key) return "";
+  }
+  return logged_refusal(client, rights.certificate + " may use the cluster only from inside a task");
+}
+
+std::string Core::State::refusal_unless_admin(Client& client, std::string_view action) {
+  if (client.rights.is_admin) return "";
+  return logged_refusal(
+      client, client.rights.certificate + " may not " + std::string(action) + ". Use the access file of an admin");
+}
+
+std::string Core::State::logged_refusal(Client& client, std::string text) {
+  if (!client.refusal_logged || now - *client.refusal_logged >= std::chrono::seconds(1)) {
+    client.refusal_logged = now;
+    log(Log::Level::kWarning, "a request of client " + in_quotes(client.name) + " is refused: " + text);
+  }
+  return text;
+}
+
+}  // namespace penstock::scheduler
