@@ -75,15 +75,15 @@ std::optional<proto_access::Credentials> credentials_of_client_at(const std::str
 
 void act_for_tasks(client::DriverOptions& options, const TaskCluster& cluster) {
   options.credentials = *std::static_pointer_cast<const proto_access::Credentials>(cluster.credentials);
-  options.address = cluster.scheduler;
   options.worker = cluster.worker;
   options.task_key = cluster.task_key;
 }
 
-// Returns whether a task connects to its own cluster, for which it needs the certificate of its worker.
-bool is_own_cluster(const TaskCluster& cluster, const std::string& address) {
-  return std::static_pointer_cast<const proto_access::Credentials>(cluster.credentials)->uses_tls() &&
-         (address.empty() || checked(address) == cluster.scheduler);
+// Returns whether a task needs the certificate of its worker. It may know its own scheduler by another name.
+bool needs_certificate(const TaskCluster& cluster, const std::string& address) {
+  const auto credentials = std::static_pointer_cast<const proto_access::Credentials>(cluster.credentials);
+  return credentials->uses_tls() &&
+         (address.empty() || credentials->token().empty() || checked(address) == cluster.scheduler);
 }
 
 client::DriverOptions options_for(std::string address, const ClientOptions& given) {
@@ -91,15 +91,18 @@ client::DriverOptions options_for(std::string address, const ClientOptions& give
   std::string access = address.ends_with(".json") ? std::exchange(address, "") : given.access;
   if (const char* const named = std::getenv("PENSTOCK_SCHEDULER"); named != nullptr && address.empty()) address = named;
   if (access.empty() && given.token.empty()) {
-    if (TaskHost* const host = task_context().host; host != nullptr && is_own_cluster(host->cluster(), address)) {
-      act_for_tasks(options, host->cluster());
-      return options;
-    }
     access = proto_access::path_from_environment();
     const auto known = address.empty() ? std::nullopt : credentials_of_client_at(checked(address));
     if (known && (options.credentials.token().empty() || known->token() == options.credentials.token())) {
       options.credentials = *known;
       access.clear();
+    }
+    TaskHost* const host = task_context().host;
+    const bool has_other_means = known && !known->uses_tls();
+    if (host != nullptr && !has_other_means && needs_certificate(host->cluster(), address)) {
+      act_for_tasks(options, host->cluster());
+      access.clear();
+      if (address.empty()) address = host->cluster().scheduler;
     }
   }
   if (!access.empty()) {
@@ -212,6 +215,7 @@ Client client_of_tasks(detail::TaskCluster& cluster) {
     options.weight = kWeightOfTasks;
     auto connection = detail::driver_options(options);
     detail::act_for_tasks(connection, cluster);
+    connection.address = cluster.scheduler;
     connection.channel = std::static_pointer_cast<proto_channel::InProcessChannel>(cluster.channel);
     connection.has_own_workers = cluster.channel != nullptr;
     cluster.client =

@@ -111,7 +111,7 @@ bool Driver::admit(PeerType& peer, const Batch& first, const char* who) {
     refusal = welcome(peer, first.hello().protocol(), who);
     if (refusal.empty()) {
       peers_of(peer).emplace(peer.id, peer.shared_from_this());
-      if constexpr (std::is_same_v<PeerType, WorkerPeer>) tell_revoked(peer);
+      tell_revoked(peer);
       return true;
     }
   }
@@ -164,11 +164,16 @@ void Driver::set_revoked(const proto_access::Revoked& names) {
       tell_revoked(*peer);
       afterwards.workers.push_back(peer);
     }
+    for (auto& [id, peer] : clients_) {
+      tell_revoked(*peer);
+      afterwards.clients.push_back(peer);
+    }
   }
   carry_out(std::move(afterwards));
 }
 
-void Driver::tell_revoked(WorkerPeer& peer) {
+template <class PeerType>
+void Driver::tell_revoked(PeerType& peer) {
   if (!revoked_) return;
   const v1::RevokedNames& names = *revoked_;
   peer.append(kItemBytes, [&](auto& inbox) { *inbox.batch.mutable_revoked() = names; });

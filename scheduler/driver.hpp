@@ -16,7 +16,7 @@
 
 #include "cluster.pb.h"
 #include "penstock/detail/mutex.hpp"
-#include "proto/access/gate.hpp"
+#include "proto/access/holder.hpp"
 #include "proto/limits.hpp"
 #include "proto/warnings.hpp"
 #include "scheduler/core/core.hpp"
@@ -63,7 +63,7 @@ class Driver {
   std::optional<absl::Cord> program(const std::string& sha256) const { return programs_.find(sha256); }
   // Counts a connection that did not speak the protocol.
   void dropped_connection() { ++dropped_connections_; }
-  // Tells present and later workers, which check certificates when they serve stored values.
+  // Tells present and later peers, which check certificates when they serve or read stored values.
   void set_revoked(const proto_access::Revoked& names);
 
   // Disables warnings about lost peers, because the cluster is about to stop.
@@ -100,7 +100,8 @@ class Driver {
   void handle_all(std::vector<Event>&& events);
   void handle(Event&& event) PENSTOCK_REQUIRES(mutex_);
   void execute() PENSTOCK_REQUIRES(mutex_);
-  void tell_revoked(WorkerPeer& peer) PENSTOCK_REQUIRES(mutex_);
+  template <class PeerType>
+  void tell_revoked(PeerType& peer) PENSTOCK_REQUIRES(mutex_);
   void run_timer();
   void excuse_paused_peers() PENSTOCK_REQUIRES(mutex_);
 

@@ -36,7 +36,8 @@ ProgramOptions parse_options(int argc, const char* const* argv) {
                 server.access);
   line.add_text({"--advertise", "ADDRESS", "PENSTOCK_ADVERTISE",
                  "Address of this scheduler in the access files, host or host:port\n"
-                 "Default: --address, or for 0.0.0.0 the address of this machine's default route"},
+                 "Default: the host that they have. At first --address, or for 0.0.0.0 the address of this machine's "
+                 "default route"},
                 server.advertise);
   line.add_secret({"--token", "SECRET", "PENSTOCK_TOKEN",
                    "Secret for clients and workers without TLS. Better set the environment variable:\n"

@@ -56,17 +56,19 @@ void warn_of_plain_text(const ServerOptions& options) {
 }
 
 absl::StatusOr<std::unique_ptr<AccessKeeper>> open_access(const ServerOptions& options, std::uint16_t port) {
-  const auto address = address_for_files(options.advertise, options.address, port);
+  AccessFolder folder(options.access);
+  const auto before = proto_access::read_access(folder.file_of("scheduler"));
+  const std::string known = before.ok() ? before->address : "";
+  // One start with other options must not send all programs elsewhere. So a host stays until --advertise replaces it.
+  const bool keeps_host = options.advertise.empty() && !known.empty() && !is_loopback(host_of(known));
+  const auto address =
+      address_for_files(keeps_host ? known.substr(0, known.rfind(':')) : options.advertise, options.address, port);
   if (!address.ok()) return address.status();
   std::set<std::string> hosts;
   for (const std::string& host : options.dashboard_allowed_hosts) hosts.insert(host_of(host));
-  AccessFolder folder(options.access);
   const auto is_new = folder.prepare(*address, std::move(hosts));
   if (!is_new.ok()) return is_new.status();
-  if (*is_new) {
-    log().info("created an authority, and client.json, worker.json and admin.json in {}. They have the address {}",
-               options.access, *address);
-  }
+  if (*is_new) log().info("created an authority, and client.json, worker.json and admin.json in {}", options.access);
   return AccessKeeper::open(std::move(folder), options.token);
 }
 
@@ -160,6 +162,10 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
     parts->keeper = *std::move(keeper);
     driver.set_revoked(parts->keeper->revoked());
   }
+  if (parts->keeper && !parts->keeper->credentials().access()->address.empty()) {
+    log().info("the access files have the address {}. --advertise changes it",
+               parts->keeper->credentials().access()->address);
+  }
   if (options.dashboard) {
     if (auto status = parts->start_dashboard(options); !status.ok()) return status;
     driver.set_dashboard(parts->dashboard_url);
@@ -174,18 +180,13 @@ absl::StatusOr<std::unique_ptr<Server>> Server::start(ServerOptions options) {
        .methods = methods_of(driver, [own = parts.get()](const auto& holder) { return own->log_in(holder); }),
        .dropped = [&driver] { driver.dropped_connection(); },
        .idle_timeout = options.idle_timeout,
-       .threads = std::clamp(std::thread::hardware_concurrency() / kCoresPerThread, 1U, kMostThreads),
-       .revoked = keeper != nullptr ? keeper->revoked() : proto_access::Revoked()});
+       .threads = std::clamp(std::thread::hardware_concurrency() / kCoresPerThread, 1U, kMostThreads)});
   if (!server.ok()) return server.status();
   parts->server = *std::move(server);
   proto_service::GuardedServer& guarded = *parts->server;
   parts->in_process = std::make_shared<proto_channel::InProcessChannel>(guarded.server(), guarded.poller());
   if (keeper != nullptr) {
-    keeper->start({.revoked =
-                       [&guarded, &driver](const proto_access::Revoked& names) {
-                         guarded.set_revoked(names);
-                         driver.set_revoked(names);
-                       },
+    keeper->start({.revoked = [&driver](const proto_access::Revoked& names) { driver.set_revoked(names); },
                    .connected = [&guarded] { return guarded.holders(); }});
   }
   warn_of_plain_text(options);

@@ -162,11 +162,7 @@ std::shared_ptr<Link::Session> Link::session() {
   return session_;
 }
 
-// Takes the revoked names, and removes requests to free values of other clients.
-void Link::apply_access_rules(v1::WorkerInbox& inbox) {
-  if (inbox.has_revoked() && value_server_) {
-    value_server_->set_revoked({inbox.revoked().names().begin(), inbox.revoked().names().end()});
-  }
+void Link::drop_foreign_frees(v1::WorkerInbox& inbox) {
   if (inbox.free().empty()) return;
   auto& names = *inbox.mutable_free();
   const auto foreign = std::remove_if(names.begin(), names.end(), [this](const v1::ValueName& name) {
@@ -179,7 +175,7 @@ void Link::apply_access_rules(v1::WorkerInbox& inbox) {
 }
 
 void Link::received(SchedulerLink::Inbox& inbox) {
-  apply_access_rules(inbox.batch);
+  drop_foreign_frees(inbox.batch);
   wire::decode(inbox, options_.bind, inbound_);
   driver_->arrived(inbound_);
   if (inbox.batch.leave()) link_.hang_up("the scheduler is stopping");

@@ -84,7 +84,8 @@ class Link final : private SchedulerLink::Owner {
 
   std::shared_ptr<Session> session();
   void serve_values();
-  void apply_access_rules(v1::WorkerInbox& inbox);
+  // Removes the requests of clients to free values of other clients.
+  void drop_foreign_frees(v1::WorkerInbox& inbox);
   void stuck();
   bool leave_because(LinkEnd::Reason reason);
 

@@ -85,10 +85,10 @@ void obey_signals(Worker& worker, std::chrono::milliseconds grace, bool supervis
 // Logs why the worker has ended, and returns the exit code for that.
 int conclude(const Worker& worker, const WorkerEnd& end, const std::string& scheduler) {
   if (end.reason == WorkerEnd::Reason::kRefused) {
-    const bool is_complete = end.text.starts_with(proto_channel::kCannotJoin);
-    log().error("{}", is_complete ? end.text
+    const bool is_distrust = end.text.starts_with(proto_channel::kCannotJoin);
+    log().error("{}", is_distrust ? end.text
                                   : absl::StrCat("the scheduler at ", scheduler, " refused this worker: ", end.text));
-    return kExitRefused;
+    return is_distrust ? kExitDistrusted : kExitRefused;
   }
   if (end.reason == WorkerEnd::Reason::kAbandoned) {
     log().error("{} gives up: {}", worker.name(), end.text);
@@ -99,9 +99,9 @@ int conclude(const Worker& worker, const WorkerEnd& end, const std::string& sche
   return end.reason == WorkerEnd::Reason::kStuck ? kExitStuck : kExitLeft;
 }
 
-[[noreturn]] void refuse(const std::string& why) {
+[[noreturn]] void refuse(const std::string& why, int code = kExitRefused) {
   log().error("{}", why);
-  _exit(kExitRefused);
+  _exit(code);
 }
 
 }  // namespace
@@ -128,7 +128,7 @@ void run_worker_process() {
   }
   auto credentials = proto_access::Credentials::from_file(settings.access, proto_access::Role::kWorker,
                                                           proto_token::from_environment());
-  if (!credentials.ok()) refuse(std::string(credentials.status().message()));
+  if (!credentials.ok()) refuse(std::string(credentials.status().message()), kExitDistrusted);
   WorkerParts parts = parts_of(*environment);
   parts.credentials = *std::move(credentials);
   guard_process(environment->supervisor, parts.black_box);

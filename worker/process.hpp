@@ -14,7 +14,9 @@ inline constexpr int kExitCut = 1;          // it was told to stop twice, and st
 inline constexpr int kExitRetired = 217;    // it was retired, so it is not restarted
 inline constexpr int kExitStuck = 218;      // a task did not stop, so it must be restarted
 inline constexpr int kExitAbandoned = 219;  // it could not reach its scheduler for too long
-inline constexpr int kExitRefused = 2;      // it cannot run tasks, and restarting it does not help
+inline constexpr int kExitDistrusted =
+    220;                                // its access file is unusable, or it and the scheduler do not trust each other
+inline constexpr int kExitRefused = 2;  // it cannot run tasks, and restarting it does not help
 
 bool started_as_worker();
 

@@ -68,6 +68,7 @@ absl::StatusOr<Holder> holder_of(const std::vector<CertificatePtr>& chain) {
   holder.serial =
       absl::BytesToHexString(std::string(digits, digits + ASN1_STRING_length(serial)).substr(0, kMaxSerialBytes));
   narrow_dates(holder, certificate);
+  holder.lifetime = holder.expires - holder.begins;
   return holder;
 }
 

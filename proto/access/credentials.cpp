@@ -76,7 +76,7 @@ void quieten_handshakes() {
 
 class ServerVerifier final : public tls::ExternalCertificateVerifier {
  public:
-  ServerVerifier(std::string authority, Role role) : authority_(std::move(authority)), role_(role) {}
+  ServerVerifier(Credentials own, Role role) : own_(std::move(own)), role_(role) {}
 
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)> /*later*/,
               grpc::Status* result) override {
@@ -94,16 +94,17 @@ class ServerVerifier final : public tls::ExternalCertificateVerifier {
 
  private:
   absl::Status check(std::string_view chain) const {
-    const auto holder = verify(chain, authority_, Use::kListens);
+    const auto holder = verify(chain, own_.access()->authority, Use::kListens);
     if (!holder.ok()) return holder.status();
     if (holder->role != role_ && (role_ != Role::kWorker || holder->role != Role::kAdmin)) {
       return absl::UnauthenticatedError(
           absl::StrCat(holder->in_words(), " is not that of a ", name_of(role_), ". Check the address"));
     }
+    if (own_.has_revoked(*holder)) return absl::UnauthenticatedError(holder->in_words() + " was revoked");
     return check_dates(*holder, wall_now(), "this machine");
   }
 
-  const std::string authority_;
+  const Credentials own_;
   const Role role_;
 };
 
@@ -123,6 +124,7 @@ struct Credentials::State {
   MemoryFile content;  // of from_text()
   detail::Mutex mutex;
   std::shared_ptr<const Access> access PENSTOCK_GUARDED_BY(mutex);
+  Revoked revoked PENSTOCK_GUARDED_BY(mutex);
   MemoryFile for_server PENSTOCK_GUARDED_BY(mutex);  // gRPC changes the certificate of a server only through files
 };
 
@@ -185,6 +187,18 @@ std::string Credentials::current_address(const std::string& address) const {
   return now.empty() ? address : now;
 }
 
+void Credentials::set_revoked(Revoked names) const {
+  if (!state_) return;
+  const detail::MutexLock lock(state_->mutex);
+  state_->revoked = std::move(names);
+}
+
+bool Credentials::has_revoked(const Holder& holder) const {
+  if (!state_) return false;
+  const detail::MutexLock lock(state_->mutex);
+  return is_revoked(holder, state_->revoked);
+}
+
 std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, Role server) const {
   if (!state_) return proto_channel::connect(address);
   quieten_handshakes();
@@ -196,7 +210,7 @@ std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, 
   options.watch_identity_key_cert_pairs();
   options.set_verify_server_certs(false);  // the verifier does it, and can say what is wrong
   options.set_check_call_host(false);
-  options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(own->authority, server));
+  options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(*this, server));
   return grpc::CreateCustomChannel(server == Role::kScheduler ? current_address(address) : address,
                                    tls::TlsCredentials(options), proto_channel::client_arguments());
 }

@@ -45,6 +45,10 @@ class Credentials {
   // Returns the address in the file now, if `address` is empty or was the one in the file at first.
   std::string current_address(const std::string& address) const;
 
+  // The scheduler tells each peer which names are revoked. Neither callers nor servers are then accepted with them.
+  void set_revoked(Revoked names) const;
+  bool has_revoked(const Holder& holder) const;
+
   // `server` is kScheduler or kWorker. Uses a new channel, because gRPC delays a reconnect on an old one.
   std::shared_ptr<grpc::Channel> connect(const std::string& address, Role server = Role::kScheduler) const;
   // Call it for each call.

@@ -41,7 +41,7 @@ absl::StatusOr<Holder> Gate::identify(const grpc::ServerContextBase& call) {
   }
   absl::StatusOr<Holder> holder = verified(chain);
   if (!holder.ok()) return absl::UnauthenticatedError(holder.status().message());
-  if (is_revoked(*holder)) {
+  if (own_.has_revoked(*holder)) {
     return absl::PermissionDeniedError(
         absl::StrCat(holder->in_words(), " was revoked. Ask the administrator of the cluster for a new access file"));
   }
@@ -59,19 +59,7 @@ absl::StatusOr<Holder> Gate::verified(const std::string& chain) {
     authority_ = own->authority;
   }
   if (const auto found = known_.find(chain); found != known_.end()) return found->second;
-  absl::StatusOr<Holder> holder = verify(chain, authority_, Use::kConnects);
-  if (holder.ok()) known_.emplace(chain, *holder);
-  return holder;
-}
-
-void Gate::set_revoked(Revoked names) {
-  const detail::MutexLock lock(mutex_);
-  revoked_ = std::move(names);
-}
-
-bool Gate::is_revoked(const Holder& holder) const {
-  const detail::MutexLock lock(mutex_);
-  return proto_access::is_revoked(holder, revoked_);
+  return known_.emplace(chain, verify(chain, authority_, Use::kConnects)).first->second;
 }
 
 }  // namespace penstock::proto_access

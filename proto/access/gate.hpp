@@ -4,7 +4,6 @@
 #include <grpcpp/grpcpp.h>
 
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -15,13 +14,6 @@
 
 namespace penstock::proto_access {
 
-// Has a name once for each time that it was revoked.
-using Revoked = std::multiset<std::string>;
-
-inline bool is_revoked(const Holder& holder, const Revoked& revoked) {
-  return holder.has_certificate() && holder.generation < revoked.count(holder.name);
-}
-
 // Thread-safe.
 class Gate {
  public:
@@ -31,17 +23,13 @@ class Gate {
   // PERMISSION_DENIED for a revoked certificate, and otherwise UNAUTHENTICATED.
   absl::StatusOr<Holder> identify(const grpc::ServerContextBase& call);
 
-  void set_revoked(Revoked names);
-  bool is_revoked(const Holder& holder) const;
-
  private:
   absl::StatusOr<Holder> verified(const std::string& chain);
 
   const Credentials own_;
-  mutable detail::Mutex mutex_;
-  Revoked revoked_ PENSTOCK_GUARDED_BY(mutex_);
-  // Verifying takes longer than reading a stored value, so its results are kept, by chain.
-  std::map<std::string, Holder> known_ PENSTOCK_GUARDED_BY(mutex_);
+  detail::Mutex mutex_;
+  // Verifying takes long, and a peer can make many calls on one connection. So the results are kept, by chain.
+  std::map<std::string, absl::StatusOr<Holder>> known_ PENSTOCK_GUARDED_BY(mutex_);
   std::string authority_ PENSTOCK_GUARDED_BY(mutex_);  // of `known_`
 };
 

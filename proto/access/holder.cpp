@@ -17,7 +17,7 @@ std::string Holder::in_words() const {
 
 bool Holder::expires_soon(WallTime now) const {
   constexpr std::chrono::seconds kNotice = std::chrono::days(30);
-  return has_certificate() && expires - now <= std::min(kNotice, (expires - begins) / 3);
+  return has_certificate() && expires - now <= std::min(kNotice, lifetime / 3);
 }
 
 std::string in_words(WallTime time) {

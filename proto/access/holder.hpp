@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -28,9 +29,10 @@ struct Holder {
   Role role = Role::kAdmin;
   // How often the name had been revoked when the certificate was issued. Each revocation ends one generation.
   std::uint32_t generation = 0;
-  std::string serial = {};  // in hexadecimal
-  WallTime begins = WallTime::min();
+  std::string serial = {};             // in hexadecimal
+  WallTime begins = WallTime::min();   // the last beginning in its chain
   WallTime expires = WallTime::max();  // the first end in its chain
+  std::chrono::seconds lifetime{0};    // of its own certificate
 
   bool has_certificate() const { return !name.empty(); }
   // Returns `certificate "alice" (client, serial 1A2B3C4D)`.
@@ -38,6 +40,13 @@ struct Holder {
   // Returns whether it is time to renew: 30 days before the end, or in the last third of a shorter life.
   bool expires_soon(WallTime now) const;
 };
+
+// Has a name once for each time that it was revoked.
+using Revoked = std::multiset<std::string>;
+
+inline bool is_revoked(const Holder& holder, const Revoked& revoked) {
+  return holder.has_certificate() && holder.generation < revoked.count(holder.name);
+}
 
 // Returns "2026-03-01 12:00:00 UTC".
 std::string in_words(WallTime time);

@@ -8,7 +8,6 @@
 namespace penstock::proto_service {
 namespace {
 
-constexpr int kTimeoutsToRead = 6;
 // Each certificate has its own line in the log, unless there are more than this in a second.
 constexpr std::size_t kMaxRefusalLines = 16;
 
@@ -29,9 +28,7 @@ GuardedServer::GuardedServer(std::unique_ptr<Listener> listener, GuardedOptions 
     : options_(std::move(options)),
       gate_(options_.credentials),
       listener_(std::move(listener)),
-      warnings_(listener_->log(), listener_->name()) {
-  gate_.set_revoked(options_.revoked);
-}
+      warnings_(listener_->log(), listener_->name()) {}
 
 absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_ptr<Listener> listener,
                                                                     GuardedOptions options) {
@@ -150,8 +147,8 @@ void GuardedServer::cancel_unwanted() {
     refusals_.clear();
     std::erase_if(admitted_, [&](Accepted* call) {
       const bool is_silent = call->silent_since.load() < now - options_.idle_timeout;
-      const bool is_slow = is_silent || call->unread_since.load() < now - kTimeoutsToRead * options_.idle_timeout;
-      if (!is_slow && !gate_.is_revoked(call->holder)) return false;
+      const bool is_slow = is_silent || call->unread_since.load() < now - options_.read_timeout;
+      if (!is_slow && !options_.credentials.has_revoked(call->holder)) return false;
       const char* const slowness = is_silent ? "it did not send its first message in time" : "it reads too slowly";
       (is_slow ? slow : revoked)
           .push_back(absl::StrCat("dropped a call from ", peer_in_words(call->context.peer()),
@@ -172,12 +169,7 @@ std::vector<proto_access::Holder> GuardedServer::holders() {
   std::vector<proto_access::Holder> all;
   const detail::MutexLock lock(mutex_);
   for (const Accepted* call : admitted_) {
-    if (!call->holder.has_certificate()) continue;
-    proto_access::Holder& holder = all.emplace_back(call->holder);
-    if (const proto_access::WallTime renewed = call->expires; renewed != holder.expires) {
-      holder.begins = renewed - (holder.expires - holder.begins);  // the new certificate probably lives as long
-      holder.expires = renewed;
-    }
+    if (call->holder.has_certificate()) all.emplace_back(call->holder).expires = call->expires;
   }
   return all;
 }

@@ -2,6 +2,7 @@
 //
 // The services that gRPC generates read the request before they call any code of ours. So an unknown client could make
 // the server store a message of the maximum size. This server checks the caller first, and reads nothing before that.
+// Once a second, it cancels the calls whose certificate was revoked, and those that are too slow.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -26,6 +27,9 @@
 
 namespace penstock::proto_service {
 
+// A call is cancelled if a part of its answer has waited for the peer for this long.
+inline constexpr std::chrono::seconds kReadTimeout{60};
+
 struct Method {
   std::set<proto_access::Role> roles;      // that may call it, besides admins
   std::string purpose;                     // follows "may not" in a refusal
@@ -39,11 +43,10 @@ struct GuardedOptions {
   proto_access::Credentials credentials;  // neither a token nor TLS: all calls are allowed
   Methods methods;
   std::function<void()> dropped = [] {};  // for each connection or call that is refused or dropped
-  // For the first call of a connection, and for the first message of a call. A peer has six times as long to read a part
-  // of an answer.
+  // For the first call of a connection, and for the first message of a call.
   std::chrono::milliseconds idle_timeout = proto_limits::kIdleTimeout;
+  std::chrono::milliseconds read_timeout = kReadTimeout;
   unsigned threads = 1;
-  proto_access::Revoked revoked = {};  // at the start
 };
 
 class GuardedServer {
@@ -58,8 +61,6 @@ class GuardedServer {
   // poller().
   void stop(std::chrono::milliseconds patience);
 
-  // Refuses these certificates, and cancels their calls within a second. Thread-safe.
-  void set_revoked(proto_access::Revoked names) { gate_.set_revoked(std::move(names)); }
   // Returns the certificate of each open call. Thread-safe.
   std::vector<proto_access::Holder> holders();
 

@@ -234,6 +234,10 @@ class Link final : private Connection<Up, Down>::Owner {
                   std::chrono::milliseconds(std::max(welcome.silence_ms(), 1U))});
   }
   void received(Inbox& inbox) override {
+    if (inbox.batch.has_revoked()) {
+      const auto& names = inbox.batch.revoked().names();
+      options_.credentials.set_revoked({names.begin(), names.end()});
+    }
     if (is_up_) owner_.received(inbox);
   }
   void written() override { owner_.written(); }

@@ -26,7 +26,7 @@ class Listener {
     Acceptor plain;
     Acceptor tls = nullptr;                                           // null: connections with TLS are dropped
     std::function<void()> dropped = [] {};                            // for each dropped connection
-    std::function<void()> tick = [] {};                               // once in a second
+    std::function<void()> tick = [] {};                               // once a second
     std::chrono::milliseconds patience = proto_limits::kIdleTimeout;  // how long a connection may stay a stranger
   };
 

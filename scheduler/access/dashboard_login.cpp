@@ -16,7 +16,7 @@ std::string ticket_secret(const AccessKeeper& keeper) { return keeper.credential
 
 std::optional<proto_access::Holder> owner_of(const AccessKeeper& keeper, TicketKind kind, std::string_view ticket) {
   auto holder = read_ticket(kind, ticket, ticket_secret(keeper), proto_access::wall_now());
-  if (holder && is_revoked(*holder, keeper.revoked())) return std::nullopt;
+  if (holder && keeper.credentials().has_revoked(*holder)) return std::nullopt;
   return holder;
 }
 

@@ -174,6 +174,7 @@ absl::Status AccessFolder::update(const std::string& address, std::set<std::stri
     if (std::exchange(own->address, address) == address) return absl::OkStatus();
     return write_private(file_of(kSchedulerName), text_of(*own));
   }
+  hosts.merge(known);
   const auto issuer = authority();
   if (!issuer.ok()) return issuer.status();
   const CertificateOrder order{

@@ -18,7 +18,6 @@
 
 #include "absl/status/statusor.h"
 #include "proto/access/access_file.hpp"
-#include "proto/access/gate.hpp"
 #include "scheduler/access/authority.hpp"
 
 namespace penstock::scheduler {

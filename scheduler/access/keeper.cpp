@@ -30,7 +30,8 @@ absl::StatusOr<std::unique_ptr<AccessKeeper>> AccessKeeper::open(AccessFolder fo
   if (!revoked.ok()) return revoked.status();
   std::unique_ptr<AccessKeeper> keeper(new AccessKeeper(std::move(folder), *std::move(credentials)));
   const detail::MutexLock lock(keeper->mutex_);
-  keeper->revoked_ = *std::move(revoked);
+  keeper->revoked_ = *revoked;
+  keeper->credentials_.set_revoked(*std::move(revoked));
   return keeper;
 }
 
@@ -84,6 +85,7 @@ void AccessKeeper::read_revoked() {
     revoked_.insert(added.begin(), added.end());
   }
   if (added.empty()) return;
+  credentials_.set_revoked(revoked());
   options_.revoked(revoked());
   for (const std::string& name : added) log().info("the certificates of \"{}\" are revoked", name);
 }

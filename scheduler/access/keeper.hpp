@@ -24,7 +24,7 @@ namespace penstock::scheduler {
 class AccessKeeper {
  public:
   struct Options {
-    std::function<void(const proto_access::Revoked&)> revoked;     // called at the start and after each change
+    std::function<void(const proto_access::Revoked&)> revoked;     // called after each change
     std::function<std::vector<proto_access::Holder>()> connected;  // returns the certificates of open calls
   };
 
@@ -34,7 +34,7 @@ class AccessKeeper {
   AccessKeeper(const AccessKeeper&) = delete;
   AccessKeeper& operator=(const AccessKeeper&) = delete;
 
-  // Looks at the folder once in a second, on a thread that calls the functions until stop() returns.
+  // Looks at the folder once a second, on a thread that calls the functions until stop() returns.
   void start(Options options);
   void stop();
 

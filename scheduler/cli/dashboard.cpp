@@ -2,6 +2,8 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
+#include <asio.hpp>
 #include <filesystem>
 #include <stdexcept>
 #include <utility>
@@ -9,6 +11,8 @@
 #include "absl/strings/match.h"
 #include "cluster.grpc.pb.h"
 #include "proto/address.hpp"
+#include "proto/own_addresses.hpp"
+#include "scheduler/access/folder.hpp"
 #include "scheduler/access/tickets.hpp"
 #include "scheduler/cli/http.hpp"
 
@@ -21,6 +25,21 @@ void check(const absl::Status& status) {
   if (!status.ok()) throw std::runtime_error(std::string(status.message()));
 }
 
+bool is_on_loopback(const std::string& url) {
+  return proto_address::is_loopback(scheduler::host_of(url.substr(url.find("//") + 2)));
+}
+
+// If so, a connection has the same address at both ends.
+bool is_this_machine(const std::string& address) {
+  const std::string own = scheduler::host_of(proto_address::local_address_towards(address).value_or("") + ":");
+  asio::io_context context;
+  std::error_code unknown;
+  const auto found = asio::ip::tcp::resolver(context).resolve(scheduler::host_of(address), "", unknown);
+  return proto_address::is_loopback(own) || std::any_of(found.begin(), found.end(), [&](const auto& each) {
+           return each.endpoint().address().to_string() == own;
+         });
+}
+
 }  // namespace
 
 Dashboard::Dashboard(Options options)
@@ -31,7 +50,8 @@ Dashboard::Dashboard(Options options)
   auto credentials = proto_access::Credentials::from_file(options_.access, is_admin ? Role::kAdmin : Role::kClient);
   check(credentials.status());
   credentials_ = *std::move(credentials);
-  log_in();
+  // An address can also be that of a dashboard outside of this cluster.
+  if (options_.address.empty()) log_in();
 }
 
 void Dashboard::log_in() {
@@ -51,6 +71,10 @@ void Dashboard::log_in() {
   ticket_ = login.ticket();
   logged_in_ = std::chrono::steady_clock::now();
   address_ = options_.address.empty() ? login.dashboard() : options_.address;
+  if (ticket_.empty() && options_.address.empty() && is_on_loopback(address_) && !is_this_machine(*scheduler)) {
+    throw std::runtime_error("the dashboard of the scheduler at " + *scheduler +
+                             " listens only on its own machine. Start the scheduler with --dashboard-address 0.0.0.0");
+  }
   if (ticket_.empty()) return;
   if (options_.address.empty() && !options_.scheduler.empty()) {  // the scheduler has another name here
     address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
@@ -67,13 +91,14 @@ nlohmann::json Dashboard::ask(const std::string& path) {
   if (!ticket_.empty() && std::chrono::steady_clock::now() - logged_in_ > scheduler::kLinkLifetime / 2) log_in();
   try {
     return with_ticket();
-  } catch (const LoginNeeded&) {  // the scheduler's certificate was renewed
+  } catch (const LoginNeeded&) {  // it has not logged in yet, or the scheduler's certificate was renewed
     log_in();
     return with_ticket();
   }
 }
 
 std::string Dashboard::link() {
+  if (credentials_.uses_tls() && !options_.address.empty()) log_in();
   if (!ticket_.empty()) return page_of(address_) + "login?ticket=" + ticket_;
   if (!credentials_.uses_tls()) ask("/api/v2/overview");  // says if the link would not work
   return page_of(address_);

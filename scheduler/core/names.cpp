@@ -21,7 +21,6 @@ void Core::State::on(NamePublished& event) {
   Client* const client = hear(event.client);
   if (client == nullptr) return;
   std::string refusal = refusal_of_name(event.name, event.signature);
-  if (refusal.empty()) refusal = refusal_outside_task(*client);
   const auto found = published.find(event.name);
   if (refusal.empty() && found != published.end() && found->second.owner != client->id) {
     const Client* const owner = clients.find(found->second.owner);
@@ -59,9 +58,7 @@ void Core::State::on(NamesAsked& event) {
 void Core::State::on(NameAsked& event) {
   Client* const client = hear(event.client);
   if (client == nullptr) return;
-  std::string refusal = refusal_of_name(event.name, event.signature);
-  if (refusal.empty()) refusal = refusal_outside_task(*client);
-  if (!refusal.empty()) {
+  if (std::string refusal = refusal_of_name(event.name, event.signature); !refusal.empty()) {
     emit(SendAnswer{event.client, event.request, std::move(refusal)});
     return;
   }

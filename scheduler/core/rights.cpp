@@ -10,7 +10,6 @@ namespace penstock::scheduler {
 
 std::string Core::State::refusal_outside_task(Client& client) {
   const Rights& rights = client.rights;
-  if (!rights.is_worker) return "";
   if (const auto found = workers_by_name.find(rights.worker); found != workers_by_name.end()) {
     const Worker& worker = *found->second;
     // The outcome of a task travels on another connection, so it can overtake what the task has submitted.
@@ -18,7 +17,7 @@ std::string Core::State::refusal_outside_task(Client& client) {
         !worker.assigned.empty() || (worker.task_ended && now - *worker.task_ended <= options.silence);
     if (has_task && worker.task_key == rights.task_key) return "";
   }
-  return logged_refusal(client, rights.certificate + " may use the cluster only from inside a task");
+  return logged_refusal(client, rights.certificate + " may submit tasks only from inside a task");
 }
 
 std::string Core::State::refusal_unless_admin(Client& client, std::string_view action) {

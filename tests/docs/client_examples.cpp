@@ -32,6 +32,7 @@ double simulate(Model model) {
 
 void client() {
   auto client = penstock::Client::connect("10.0.0.5:8786");  // a running scheduler
+  auto secure = penstock::Client::connect("client.json");    // the same with TLS
   auto local = penstock::Client::local();                    // starts a scheduler and workers
   auto future = client.submit(increment, 41);
   std::vector<int> all = client.gather(client.map(increment, std::vector{1, 2, 3}));

@@ -97,8 +97,10 @@ def three_commands_make_a_cluster_that_loses_nothing_while_it_is_renewed(cluster
         text = run(f"nsenter --net=/run/netns/{first.name} curl --silent --noproxy '*' 127.0.0.1:8787/metrics")
         return float(re.search(rf"^penstock_{re.escape(name)} (\S+)$", text, re.M)[1])
 
-    renew("--valid-for", "21s")
-    old_ones_end = time.monotonic() + 22
+    elsewhere = third.start(f"penstock workers --access {access}")
+    assert elsewhere.wait() == 2 and "--dashboard-address" in elsewhere.log()
+    renew("--valid-for", "30s")
+    old_ones_end = time.monotonic() + 31
     worker = second.start(start_worker)
     stream = third.start(start_client + " 20 1000000")
     wait_for_machines(stream, 1)
@@ -126,11 +128,19 @@ def waits_for_a_new_file_after_its_certificate_has_expired(cluster):
     secure_scheduler(cluster)
     worker = cluster.launcher(1, "")
     cluster.wait_for_workers(1)
-    penstock(cluster, "access", "renew", "client", "--valid-for", "8s", "--access", cluster.access)
+    # A program reads its file more often if the certificate ends soon.
+    penstock(cluster, "access", "renew", "client", "--valid-for", "100s", "--access", cluster.access)
     stream = cluster.stream()
+    wait_for_machines(stream, 1)
+    penstock(cluster, "access", "renew", "client", "--valid-for", "2s", "--access", cluster.access)
     stream.wait_for_log(r"cannot join the scheduler at .*client.json: .* expired at .*Trying again")
     penstock(cluster, "access", "renew", "client", "--access", cluster.access)
     stream.wait_for_log("reconnected")
+
+    (cluster.access / "worker.json").rename(cluster.path / "worker.json")
+    os.kill(worker.children()[0], 9)
+    worker.wait_for_log(r"(?s)(cannot read the access file.*){2}")
+    (cluster.path / "worker.json").rename(cluster.access / "worker.json")
     stop(stream, worker)
 
 
@@ -236,6 +246,7 @@ def the_dashboard_needs_a_login_beyond_loopback(cluster):
 
     penstock(cluster, "access", "add", "alice", "--access", access)
     assert json.loads(penstock(cluster, "workers", "--json", "--access", access / "alice.json")) == []
+    assert penstock(cluster, "workers", "--json", "--access", access, "--dashboard", page.removeprefix("https://")) == "[]"
     assert "may not open the dashboard" in penstock(cluster, "dashboard", "--access", access / "worker.json", code=2)
     link = penstock(cluster, "dashboard", "--access", access / "alice.json")
     status, fields, _ = get(link, authority)

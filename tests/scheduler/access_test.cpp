@@ -60,6 +60,19 @@ TEST_F(Access, FilesArePrivateAndSurviveARestart) {
   EXPECT_EQ(refusal_of(text_of(before)), "none") << "the explicit address replaces the old one in the file";
 }
 
+TEST_F(Access, FilesKeepAnAdvertisedHost) {
+  start({.advertise = "scheduler.example.org"});
+  start();
+  EXPECT_EQ(content_of("worker").address, "scheduler.example.org:" + std::to_string(server_->port()));
+  EXPECT_TRUE(hosts_in(content_of("scheduler").certificate).contains("scheduler.example.org"));
+}
+
+TEST_F(Access, OldCertificateIsDueInTimeAlthoughTheAuthorityIsNewer) {
+  const auto now = proto_access::wall_now();
+  EXPECT_TRUE(own_authority().issue({.name = "bob", .now = now - 340 * 24h}).value().holder.expires_soon(now));
+  EXPECT_FALSE(own_authority().issue({.name = "bob", .now = now - 330 * 24h}).value().holder.expires_soon(now));
+}
+
 TEST_F(Access, FolderIsCompletedAfterAnInterruptedStart) {
   const proto_access::Access before = content_of("client");
   for (const char* name : {"scheduler.json", "admin.json", "authority.pem"})
@@ -177,7 +190,7 @@ TEST_F(SlowPeers, AreDroppedIfTheyMakeNoCall) {
 }
 
 TEST_F(SlowPeers, AreDroppedIfTheyBeginACallAndSendNothing) {
-  start({.idle_timeout = 3s});
+  start();
   const auto context = new_call();
   const auto stub = v1::Cluster::NewStub(credentials_of("client").connect(address_));
   EXPECT_EQ(stub->ClientSession(context.get())->Finish().error_code(), grpc::StatusCode::CANCELLED);

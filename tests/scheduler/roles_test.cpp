@@ -32,7 +32,7 @@ std::string large_result() {
 }
 int twice(int number) { return 2 * number; }
 int twice_in_a_task(int number) { return Client::current().submit(twice, number).get(); }
-int twice_with_own_client(int number) { return Client::connect().submit(twice, number).get(); }
+int twice_with_own_client(const std::string& address) { return Client::connect(address).submit(twice, 4).get(); }
 
 // Returns the rows of the table, with the heading.
 std::vector<std::vector<std::string>> table_of_roles() {
@@ -327,7 +327,9 @@ TEST_F(Roles, MayDoExactlyWhatTheTableSays) {
 
 TEST_F(Roles, LetTasksSubmitTasks) {
   EXPECT_EQ(owner_.submit(twice_in_a_task, 21).get(), 42);
-  EXPECT_EQ(owner_.submit(twice_with_own_client, 4).get(), 8);
+  for (const std::string& address : {std::string(), address_, "localhost:" + std::to_string(server_->port())}) {
+    EXPECT_EQ(owner_.submit(twice_with_own_client, address).get(), 8) << address;
+  }
 }
 
 TEST_F(Roles, AreNamedInErrorsAndInTheLog) {
@@ -349,6 +351,20 @@ TEST_F(Roles, KeepAWorkerFromPretendingToBeTheScheduler) {
   const std::string address = stored_value(future).address();
   EXPECT_THAT([&] { Client::connect(address, {.access = folder_.path()}); },
               ::testing::ThrowsMessage<Error>(HasSubstr("is not that of a scheduler")));
+}
+
+TEST_F(Roles, KeepARevokedWorkerFromServingValues) {
+  Future<std::string> future;
+  const std::string address = stored_value(future).address();
+  const Credentials reader = credentials_of("client");
+  reader.set_revoked({"worker"});
+  const auto context = new_call();
+  const grpc::Status status =
+      v1::Values::NewStub(reader.connect(address, Role::kWorker))->Read(context.get(), {})->Finish();
+  EXPECT_THAT(reader.distrust_in(status), HasSubstr("was revoked"));
+  EXPECT_TRUE(raw_client(credentials_of("client"))->await([](const v1::ClientInbox& inbox) {
+    return inbox.revoked().names_size() == 1 && inbox.revoked().names(0) == "former";
+  }));
 }
 
 }  // namespace

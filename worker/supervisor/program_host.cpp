@@ -295,7 +295,8 @@ void ProgramHost::start(Program& program) {
   for (unsigned number = 1; number <= options_.workers; ++number) {
     SupervisorOptions worker = options_.worker;
     worker.program = program.file->path();
-    if (program.offer.has_certificate()) worker.credentials = worker.credentials.without_token();
+    if (program.offer.has_certificate() && worker.credentials.uses_tls())
+      worker.credentials = worker.credentials.without_token();
     worker.title = program.offer.name();
     // The first worker of each program shares its resources with the first worker of --app, and so on.
     worker.settings.resource_group = worker.settings.name;

@@ -49,6 +49,8 @@ constexpr std::chrono::seconds kKillOrderTimeout{3};
 // The time for reporting a child that had to be killed while it was leaving.
 constexpr std::chrono::milliseconds kLastReport{300};
 
+constexpr std::chrono::milliseconds kPauseAfterDistrust{3000};
+
 constexpr double kMemoryTolerance = 1.2;
 
 }  // namespace
@@ -307,11 +309,15 @@ void Supervisor::check_init(Life& life) {
   if (is_no_worker(life) && Clock::now() > life.born + options_.init_timeout) kill_child(life);
 }
 
+bool Supervisor::is_distrusted(const Life& life) const {
+  return options_.credentials.uses_tls() && life.own_exit_code() == kExitDistrusted && life.black_box.running().empty();
+}
+
 // Returns whether to report the end of the child. If it was asked to stop, the scheduler knows, unless it was killed.
 bool Supervisor::is_news(const Life& life) const {
   const std::optional<int> code = life.own_exit_code();
   if (stopping()) return life.death->signal != 0;
-  return code != kExitRetired && code != kExitAbandoned;
+  return code != kExitRetired && code != kExitAbandoned && !is_distrusted(life);
 }
 
 void Supervisor::bury(const Life& life) {
@@ -361,7 +367,7 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
   using Reason = SupervisorEnd::Reason;
   if (stopping()) return SupervisorEnd{Reason::kStopped, ""};
   const Death& death = *life.death;
-  if (is_no_worker(life)) return SupervisorEnd{Reason::kGaveUp, no_worker_text(life)};
+  if (is_no_worker(life) && !is_distrusted(life)) return SupervisorEnd{Reason::kGaveUp, no_worker_text(life)};
   const std::optional<int> code = life.own_exit_code();
   if (code == kExitRetired) return SupervisorEnd{Reason::kStopped, ""};
   if (code == kExitAbandoned) {
@@ -370,7 +376,10 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
                                      options_.settings.name, options_.settings.scheduler,
                                      std::chrono::duration<double>(options_.settings.reconnect_timeout).count())};
   }
-  if (code == kExitRefused) {
+  was_connected_ = was_connected_ || life.black_box.was_connected();
+  // Like a worker that loses its connection, it waits until somebody renews the file or corrects a clock.
+  if (is_distrusted(life) && was_connected_ && options_.credentials.is_renewable()) return std::nullopt;
+  if (code == kExitRefused || is_distrusted(life)) {
     const std::string last_lines = options_.init_timeout.count() > 0 ? "\n" + life.log_tail.last_lines() : "";
     return SupervisorEnd{Reason::kRefused,
                          fmt::format("{} cannot run tasks, for the reason logged above, and is not restarted{}",
@@ -392,7 +401,7 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
 void Supervisor::pause(const Life& life) {
   if (life.black_box.was_connected() || life.lived >= options_.long_life) next_pause_ = options_.first_pause;
   pollfd wanted{stop_fd_, POLLIN, 0};
-  poll(&wanted, 1, static_cast<int>(next_pause_.count()));
+  poll(&wanted, 1, static_cast<int>((is_distrusted(life) ? kPauseAfterDistrust : next_pause_).count()));
   next_pause_ = std::min(next_pause_ * 2, options_.longest_pause);
 }
 

@@ -95,6 +95,7 @@ class Supervisor {
   std::string no_worker_text(const Life& life) const;
   void obey(Life& life);
   void kill_child(Life& life);
+  bool is_distrusted(const Life& life) const;
   bool is_news(const Life& life) const;
   void bury(const Life& life);
   std::optional<SupervisorEnd> judge(const Life& life);
@@ -117,7 +118,8 @@ class Supervisor {
   std::unique_ptr<Reporter> reporter_;
   std::chrono::milliseconds next_pause_;
   int quick_exits_ = 0;
-  std::string last_stack_;  // the log does not repeat it
+  bool was_connected_ = false;  // any child
+  std::string last_stack_;      // the log does not repeat it
 
   detail::Mutex mutex_;
   std::condition_variable ended_;

@@ -88,12 +88,11 @@ ValueServer::ValueServer(std::unique_ptr<proto_service::GuardedServer> server, s
 ValueServer::~ValueServer() = default;
 
 std::shared_ptr<proto_link::Poller> ValueServer::poller() const { return server_->poller(); }
-void ValueServer::set_revoked(proto_access::Revoked names) { server_->set_revoked(std::move(names)); }
 
 absl::StatusOr<std::unique_ptr<ValueServer>> ValueServer::start(std::shared_ptr<ValueStore> values,
                                                                 const std::string& host,
                                                                 const proto_access::Credentials& credentials,
-                                                                std::chrono::milliseconds idle_timeout) {
+                                                                std::chrono::milliseconds read_timeout) {
   // The system's functions want "::1" where gRPC wants "[::1]".
   const std::string address(absl::StripSuffix(absl::StripPrefix(host, "["), "]"));
   auto listener = proto_service::Listener::open(address, 0, log(), "value port");
@@ -103,7 +102,7 @@ absl::StatusOr<std::unique_ptr<ValueServer>> ValueServer::start(std::shared_ptr<
   const proto_service::Method method{{proto_access::Role::kClient, proto_access::Role::kWorker}, "read values", read};
   auto server = proto_service::GuardedServer::start(
       *std::move(listener),
-      {.credentials = credentials, .methods = {{"/penstock.v1.Values/Read", method}}, .idle_timeout = idle_timeout});
+      {.credentials = credentials, .methods = {{"/penstock.v1.Values/Read", method}}, .read_timeout = read_timeout});
   if (!server.ok()) return server.status();
   values->open();
   return std::unique_ptr<ValueServer>(new ValueServer(*std::move(server), absl::StrCat(host, ":", port)));

@@ -7,16 +7,9 @@
 
 #include "absl/status/statusor.h"
 
-#include "proto/access/gate.hpp"
-#include "proto/limits.hpp"
+#include "proto/access/credentials.hpp"
+#include "proto/link/guarded_server.hpp"
 #include "worker/values/value_store.hpp"
-
-namespace penstock::proto_link {
-class Poller;
-}
-namespace penstock::proto_service {
-class GuardedServer;
-}
 
 namespace penstock::worker {
 
@@ -28,7 +21,7 @@ class ValueServer {
   // token or a certificate, if `credentials` has one of them.
   static absl::StatusOr<std::unique_ptr<ValueServer>> start(
       std::shared_ptr<ValueStore> values, const std::string& host, const proto_access::Credentials& credentials,
-      std::chrono::milliseconds idle_timeout = proto_limits::kIdleTimeout);
+      std::chrono::milliseconds read_timeout = proto_service::kReadTimeout);
   // Ends all reads. Must not run on a gRPC thread.
   ~ValueServer();
   ValueServer(const ValueServer&) = delete;
@@ -37,7 +30,6 @@ class ValueServer {
   // Returns host:port.
   const std::string& address() const { return address_; }
   std::shared_ptr<proto_link::Poller> poller() const;
-  void set_revoked(proto_access::Revoked names);
 
  private:
   ValueServer(std::unique_ptr<proto_service::GuardedServer> server, std::string address);
