@@ -64,6 +64,10 @@ absl::StatusOr<std::unique_ptr<AccessKeeper>> open_access(const ServerOptions& o
   const auto address =
       address_for_files(keeps_host ? known.substr(0, known.rfind(':')) : options.advertise, options.address, port);
   if (!address.ok()) return address.status();
+  if (keeps_host && is_loopback(options.address)) {
+    log().warn("the access files lead to {}, but this scheduler listens only on loopback. Add --address 0.0.0.0",
+               *address);
+  }
   std::set<std::string> hosts;
   for (const std::string& host : options.dashboard_allowed_hosts) hosts.insert(host_of(host));
   const auto is_new = folder.prepare(*address, std::move(hosts));

@@ -2,7 +2,7 @@
 #
 #   penstock access create --access cluster --advertise penstock-scheduler.default.svc
 #   kubectl -n default create secret generic penstock-scheduler \
-#     --from-file=cluster/scheduler.json,cluster/metrics.token,cluster/authority.pem
+#     --from-file=cluster/scheduler.json,cluster/revoked.txt,cluster/metrics.token,cluster/authority.pem
 #   kubectl -n default create secret generic penstock-worker --from-file=cluster/worker.json
 #   kubectl apply -k deploy/kubernetes-tls
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdlib>
@@ -74,10 +75,18 @@ absl::StatusOr<std::string> read_small_file(const std::string& path) {
 }
 
 absl::StatusOr<Access> parse_access(std::string_view text, const std::string& folder) {
-  const nlohmann::json file = nlohmann::json::parse(text, nullptr, false);
-  if (!file.is_object()) {
+  if (text.find('\0') != std::string_view::npos)
+    return absl::InvalidArgumentError("it is not in UTF-8. Save it in that encoding");
+  nlohmann::json file;
+  try {
+    file = nlohmann::json::parse(text);
+  } catch (const nlohmann::json::parse_error& error) {  // its message could repeat the key
+    if (error.byte > text.size())
+      return absl::InvalidArgumentError("its JSON ends too early. Copy it again from the access folder");
     return absl::InvalidArgumentError(
-        "it is not a complete JSON object in UTF-8. Copy it again from the access folder");
+        absl::StrCat("line ", 1 + std::ranges::count(text.substr(0, error.byte), '\n'), " is not valid JSON"));
+  } catch (const nlohmann::json::exception&) {
+    return absl::InvalidArgumentError("its JSON has a number that is too large");
   }
   Access access;
   if (const auto address = file.find("address"); address != file.end() && *address != "") {

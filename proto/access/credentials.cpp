@@ -236,6 +236,9 @@ std::string Credentials::distrust_in(const grpc::Status& status) const {
 
 std::string Credentials::explain(const grpc::Status& status) const {
   if (std::string cause = distrust_in(status); !cause.empty()) return cause;
+  if (state_ && absl::StrContains(status.error_message(), "ALPN")) {
+    return "it is not a port for clients and workers. They connect to 8786 by default, and not to the dashboard";
+  }
   if (state_ && absl::StrContains(status.error_message(), "Handshake read failed")) {
     return "it closed the connection during the TLS handshake, as a scheduler without --access does";
   }

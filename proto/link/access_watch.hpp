@@ -42,7 +42,7 @@ class AccessWatch {
     if (now < next_warning_ || (file.ok() && !holder.expires_soon(wall))) return absl::OkStatus();
     next_warning_ = now + 1h;
     if (!file.ok()) {
-      log_.warn("{}. The next reconnect needs this file", std::string(file.message()));
+      log_.warn("{}. The certificate that it had before is still used", std::string(file.message()));
     } else {
       log_.warn("{} expires at {}. Run `penstock access renew`, and {}", holder.in_words(),
                 proto_access::in_words(holder.expires),

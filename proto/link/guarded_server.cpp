@@ -97,7 +97,7 @@ void GuardedServer::accepted(bool ok) {
       !method->second.roles.contains(holder->role)) {
     return refuse(std::move(call),
                   absl::PermissionDeniedError(absl::StrCat(holder->in_words(), " may not ", method->second.purpose,
-                                                           ". Use an access file with another role")));
+                                                           ". Use the access file of a ", name_of(*method->second.roles.begin())));
   }
   listener_->trust(call->context.peer(), holder->has_certificate() ? holder->in_words() : "");
   if (method == options_.methods.end())

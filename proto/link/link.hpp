@@ -153,6 +153,10 @@ class Link final : private Connection<Up, Down>::Owner {
     connection_->note_renewal(options_.credentials.access()->holder.expires);
   }
 
+  bool is_in_date() const {
+    return proto_access::check_dates(options_.credentials.access()->holder, proto_access::wall_now(), "").ok();
+  }
+
   // Trying again does not help at the start. Later it does, because somebody can replace the file or correct a clock.
   Ended distrusted(const std::string& why, double random) {
     if (!was_up_ || !options_.credentials.is_renewable()) {
@@ -179,7 +183,8 @@ class Link final : private Connection<Up, Down>::Owner {
   }
 
   void carry_out(const Dial&) {
-    if (const absl::Status file = options_.credentials.refresh(); !file.ok()) {
+    // If the file is only missing or damaged, the last certificate still works.
+    if (const absl::Status file = options_.credentials.refresh(); !file.ok() && !is_in_date()) {
       return post(distrusted(std::string(file.message()), 1));
     }
     Outgoing hello;

@@ -168,6 +168,10 @@ absl::StatusOr<proto_access::Access> Authority::issue(const CertificateOrder& or
   return access;
 }
 
+std::chrono::seconds ordered_lifetime(const proto_access::Holder& holder) {
+  return holder.lifetime - std::min(kClockTolerance, holder.lifetime / 11);
+}
+
 std::set<std::string> hosts_in(const std::string& certificate) {
   std::set<std::string> hosts;
   const std::vector<CertificatePtr> chain = proto_access::read_certificates(certificate);

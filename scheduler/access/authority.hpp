@@ -34,6 +34,9 @@ struct Authority {
   absl::StatusOr<proto_access::Access> issue(const CertificateOrder& order) const;
 };
 
+// Returns the lifetime in the order for this certificate, which began a little before it was issued.
+std::chrono::seconds ordered_lifetime(const proto_access::Holder& holder);
+
 // Returns the names and addresses in a certificate.
 std::set<std::string> hosts_in(const std::string& certificate);
 

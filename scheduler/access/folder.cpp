@@ -15,6 +15,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -36,6 +37,7 @@ constexpr const char* kRevokedFile = "/revoked.txt";
 constexpr const char* kMetricsTokenFile = "/metrics.token";
 constexpr std::size_t kMaxNameBytes = 64;  // of a common name, by RFC 5280
 constexpr std::size_t kMaxRevokedNameBytes = 200;
+constexpr std::size_t kMaxRevocations = 5000;  // with the longest names, the file has 1 MiB
 
 absl::Status cannot(const std::string& action, const std::string& path) {
   return absl::UnavailableError(
@@ -105,6 +107,14 @@ bool consists_of(const std::string& text, std::string_view signs) {
   });
 }
 
+std::string text_of(const proto_access::Revoked& names) {
+  std::string text = "# `penstock access revoke` writes this file. Each line says how often a name was revoked.\n";
+  for (auto name = names.begin(); name != names.end(); name = names.upper_bound(*name)) {
+    absl::StrAppend(&text, names.count(*name), " ", *name, "\n");
+  }
+  return text;
+}
+
 // A container has other ones after each start, so they are never a reason for a new certificate.
 std::set<std::string> with_own_hosts(std::set<std::string> hosts) {
   std::array<char, 256> name{};
@@ -149,6 +159,7 @@ absl::Status AccessFolder::create(const std::string& address, std::set<std::stri
   const auto ended = revoked();
   absl::Status status = issuer.ok() ? ended.status() : issuer.status();
   if (status.ok() && metrics_token().empty()) status = write_private(path_ + kMetricsTokenFile, proto_random::token());
+  if (status.ok()) status = write_private(path_ + kRevokedFile, text_of(*ended));
   for (const Role role : {Role::kClient, Role::kWorker, Role::kAdmin, Role::kScheduler}) {
     CertificateOrder order{.name = name_of(role), .role = role};
     if (!status.ok() || is_there(file_of(order.name)) || ended->contains(order.name)) continue;
@@ -159,7 +170,7 @@ absl::Status AccessFolder::create(const std::string& address, std::set<std::stri
 }
 
 absl::Status AccessFolder::update(const std::string& address, std::set<std::string> hosts) const {
-  if (!is_there(path_ + kAuthorityKeyFile) || access(path_.c_str(), W_OK) != 0) return absl::OkStatus();
+  if (!can_issue() || access(path_.c_str(), W_OK) != 0) return absl::OkStatus();
   auto own = proto_access::read_access(file_of(kSchedulerName));
   if (!own.ok()) return own.status();
   for (auto& [path, file] : files()) {
@@ -204,11 +215,11 @@ absl::StatusOr<Holder> AccessFolder::issue(const Authority& authority, const Cer
 
 absl::StatusOr<Holder> AccessFolder::add(CertificateOrder order) const {
   if (!consists_of(order.name, ".-_@") || !consists_of(order.name.substr(0, 1), "") ||
-      order.name.size() > kMaxNameBytes || order.name == kSchedulerName) {
+      order.name.size() > kMaxNameBytes || order.name == kSchedulerName || order.name.ends_with(".json")) {
     return absl::InvalidArgumentError(
         absl::StrCat("\"", order.name,
-                     "\" cannot be a name. Use up to 64 letters, digits and the signs .-_@, begin with "
-                     "a letter or digit, and do not use \"scheduler\""));
+                     "\" cannot be a name. Use up to 64 ASCII letters, digits and the signs .-_@, and begin with a "
+                     "letter or digit. Leave out .json, and do not use \"scheduler\""));
   }
   const FolderLock lock(path_);
   const auto issuer = lock.status.ok() ? authority() : lock.status;
@@ -223,7 +234,7 @@ absl::StatusOr<Holder> AccessFolder::add(CertificateOrder order) const {
   return issue(*issuer, order, own->address, file_of(order.name));
 }
 
-absl::StatusOr<bool> AccessFolder::revoke(const std::string& name) const {
+absl::Status AccessFolder::revoke(const std::string& name, bool even_if_unknown) const {
   if (name.empty() || name.size() > kMaxRevokedNameBytes || absl::StripAsciiWhitespace(name) != name ||
       std::ranges::any_of(name, absl::ascii_iscntrl) || name.ends_with(".json")) {
     return absl::InvalidArgumentError(
@@ -237,23 +248,31 @@ absl::StatusOr<bool> AccessFolder::revoke(const std::string& name) const {
     return absl::InvalidArgumentError(
         "the scheduler's own certificate cannot be revoked. If its key was stolen, start with a new access folder");
   }
-  ended->insert(name);
-  std::string text;
-  for (const std::string& each : *ended) text += each + "\n";
-  if (text.size() > proto_access::kMaxFileBytes) {
-    return absl::ResourceExhaustedError("revoked.txt would be larger than 1 MiB. Start with a new access folder");
-  }
-  if (absl::Status status = write_private(path_ + kRevokedFile, text); !status.ok()) return status;
-  bool had_file = false;
+  std::vector<std::string> paths;
   for (const auto& [path, file] : files()) {
-    if (!file.ok() || file->holder.name != name) continue;
-    had_file = true;
-    if (is_there(path_ + kAuthorityKeyFile)) unlink(behind_link(path).c_str());
+    if (file.ok() && file->holder.name == name) paths.push_back(path);
   }
-  return had_file;
+  if (paths.empty() && can_issue() && !ended->contains(name) && !even_if_unknown) {
+    return absl::NotFoundError(absl::StrCat("nothing was revoked, because ", path_, " has no access file for \"", name,
+                                            "\". Check the spelling. If you have moved the file away, add --force"));
+  }
+  if (ended->size() >= kMaxRevocations) {
+    return absl::ResourceExhaustedError("5000 revocations are the limit. Start with a new access folder");
+  }
+  ended->insert(name);
+  absl::Status status = write_private(path_ + kRevokedFile, text_of(*ended));
+  for (const std::string& path : paths) {
+    if (status.ok() && can_issue()) unlink(behind_link(path).c_str());
+  }
+  return status;
 }
 
-absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name, std::chrono::seconds lifetime) const {
+bool AccessFolder::can_issue() const { return is_there(path_ + kAuthorityKeyFile); }
+
+bool AccessFolder::has_lost_revocations() const { return can_issue() && !is_there(path_ + kRevokedFile); }
+
+absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name,
+                                                        std::optional<std::chrono::seconds> lifetime) const {
   const FolderLock lock(path_);
   auto issuer = lock.status.ok() ? authority() : lock.status;
   const auto ended = issuer.ok() ? revoked() : issuer.status();
@@ -281,8 +300,10 @@ absl::StatusOr<std::vector<Holder>> AccessFolder::renew(const std::string& name,
   std::vector<Holder> renewed;
   for (const auto& [path, file] : chosen) {
     const Holder& old = file->holder;
-    auto holder = issue(*issuer, {old.name, old.role, old.generation, hosts_in(file->certificate), lifetime},
-                        file->address, path);
+    auto holder = issue(
+        *issuer,
+        {old.name, old.role, old.generation, hosts_in(file->certificate), lifetime.value_or(ordered_lifetime(old))},
+        file->address, path);
     if (!holder.ok()) return holder.status();
     renewed.push_back(*std::move(holder));
   }
@@ -303,8 +324,19 @@ absl::StatusOr<proto_access::Revoked> AccessFolder::revoked() const {
   const auto text = read_if_there(path_ + kRevokedFile);
   if (!text.ok()) return text.status();
   proto_access::Revoked names;
-  for (const absl::string_view line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
-    names.emplace(absl::StripAsciiWhitespace(line));
+  for (absl::string_view line : absl::StrSplit(*text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
+    line = absl::StripAsciiWhitespace(line);
+    if (line.front() == '#') continue;
+    const std::size_t gap = std::min(line.find_first_of(" \t"), line.size());
+    const std::string name(absl::StripAsciiWhitespace(line.substr(gap)));
+    std::size_t count = 0;
+    if (name.empty() || !absl::SimpleAtoi(line.substr(0, gap), &count) || count == 0 ||
+        count > kMaxRevocations - names.size()) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          path_, kRevokedFile,
+          " has a line that is not a count and a name, such as \"1 alice\": ", line.substr(0, kMaxRevokedNameBytes)));
+    }
+    for (std::size_t have = names.count(name); have < count; ++have) names.insert(name);
   }
   return names;
 }

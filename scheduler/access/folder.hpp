@@ -3,7 +3,7 @@
 //   scheduler.json       the only file that the scheduler needs
 //   NAME.json            access files for clients, workers and admins
 //   authority.pem, .key  for issuing them
-//   revoked.txt          a line for each time that a name was revoked
+//   revoked.txt          how often each name was revoked
 //   metrics.token        for Prometheus
 //
 // Each file is replaced in one step, so that running processes can read it at any time. Changes lock the folder.
@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -34,18 +35,23 @@ class AccessFolder {
   absl::StatusOr<bool> prepare(const std::string& address, std::set<std::string> hosts) const;
 
   absl::StatusOr<proto_access::Holder> add(CertificateOrder order) const;
-  // Returns whether the folder had a file with this name. It is deleted, if add() can make a new one.
-  absl::StatusOr<bool> revoke(const std::string& name) const;
+  // Deletes the file with this name, if add() can make a new one. A name without a file is probably misspelt.
+  absl::Status revoke(const std::string& name, bool even_if_unknown = false) const;
   // Gives new keys and certificates to one name, or to all if it is empty. The old ones stay valid until they expire.
-  absl::StatusOr<std::vector<proto_access::Holder>> renew(const std::string& name, std::chrono::seconds lifetime) const;
+  // Without a lifetime, each keeps its own.
+  absl::StatusOr<std::vector<proto_access::Holder>> renew(const std::string& name,
+                                                          std::optional<std::chrono::seconds> lifetime) const;
 
   // Returns the content of each access file, by its path.
   std::map<std::string, absl::StatusOr<proto_access::Access>> files() const;
   absl::StatusOr<proto_access::Revoked> revoked() const;
+  // Returns whether revoked.txt is missing, although this folder was created with it.
+  bool has_lost_revocations() const;
   // Returns an empty string if there is none.
   std::string metrics_token() const;
 
  private:
+  bool can_issue() const;
   absl::Status create(const std::string& address, std::set<std::string> hosts) const;
   absl::Status update(const std::string& address, std::set<std::string> hosts) const;
   absl::StatusOr<Authority> authority() const;

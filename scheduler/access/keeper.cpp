@@ -28,6 +28,11 @@ absl::StatusOr<std::unique_ptr<AccessKeeper>> AccessKeeper::open(AccessFolder fo
   }
   auto revoked = folder.revoked();
   if (!revoked.ok()) return revoked.status();
+  if (folder.has_lost_revocations()) {
+    log().warn("{} has no revoked.txt, so certificates that were revoked are accepted again. Restore the file",
+               folder.path());
+  }
+  if (!revoked->empty()) log().info("revocations in revoked.txt: {}", revoked->size());
   std::unique_ptr<AccessKeeper> keeper(new AccessKeeper(std::move(folder), *std::move(credentials)));
   const detail::MutexLock lock(keeper->mutex_);
   keeper->revoked_ = *revoked;
@@ -83,6 +88,10 @@ void AccessKeeper::read_revoked() {
     // Nothing is taken back, because the file may be missing for a moment while somebody replaces it.
     std::ranges::set_difference(*names, revoked_, std::back_inserter(added));
     revoked_.insert(added.begin(), added.end());
+  }
+  if (revoked().size() > names->size()) {
+    warn_hourly(
+        "revoked.txt has lost lines. After a restart, their certificates would be accepted again. Restore the file");
   }
   if (added.empty()) return;
   credentials_.set_revoked(revoked());

@@ -24,21 +24,25 @@ using scheduler::AccessFolder;
 
 constexpr std::chrono::seconds kLongestLifetime = std::chrono::days(3650);
 
+void expect_ok(const absl::Status& status) {
+  if (!status.ok()) throw std::runtime_error(std::string(status.message()));
+}
+
 template <class T>
 T value_of(absl::StatusOr<T> result) {
-  if (!result.ok()) throw std::runtime_error(std::string(result.status().message()));
+  expect_ok(result.status());
   return *std::move(result);
 }
 
 // Returns why the text is invalid, or an empty string.
-std::string read_lifetime(const std::string& text, std::chrono::seconds& lifetime) {
+std::string read_lifetime(const std::string& text, std::optional<std::chrono::seconds>& lifetime) {
   const std::map<std::string, unsigned> units{{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86'400}, {"days", 86'400}};
   const std::size_t end = std::min(text.find_first_not_of("0123456789"), text.size());
   const auto unit = units.find(std::string(absl::StripAsciiWhitespace(text.substr(end))));
   unsigned count = 0;
   if (unit != units.end() && absl::SimpleAtoi(text.substr(0, end), &count)) {
     lifetime = std::chrono::seconds(count) * unit->second;
-    if (count > 0 && lifetime.count() > 0 && lifetime <= kLongestLifetime) return "";
+    if (count > 0 && lifetime <= kLongestLifetime) return "";
   }
   return "must be a time from 1s to 3650d, such as 90d or 12h, but is " + text;
 }
@@ -83,10 +87,9 @@ std::string list_of(const AccessFolder& folder) {
 AccessCommands::AccessCommands(proto_command_line::CommandLine& line)
     : all_(line.add_subcommand("access", "Manage the access folder that --access names. The scheduler may be running")),
       create_(all_.add_subcommand("create", "Create the folder without starting a scheduler")),
-      add_(all_.add_subcommand("add", "Write the access file NAME.json")),
+      add_(all_.add_subcommand("add", "Write the access file NAME.json into the folder of --access")),
       revoke_(all_.add_subcommand("revoke", "Refuse all certificates that NAME has, and end their connections")),
-      renew_(all_.add_subcommand("renew", "Write new certificates. The old ones stay valid until they expire")),
-      lifetime_(scheduler::CertificateOrder().lifetime) {
+      renew_(all_.add_subcommand("renew", "Write new certificates. The old ones stay valid until they expire")) {
   all_.add_subcommand("list", "List the certificates");
   create_.add_text({.name = "--advertise",
                     .value = "ADDRESS",
@@ -95,10 +98,12 @@ AccessCommands::AccessCommands(proto_command_line::CommandLine& line)
   add_.add_text({.name = "name", .value = "NAME", .help = "Name of a person, program or machine, for the log"}, name_);
   add_.add_text({.name = "--role", .value = "ROLE", .help = "client, worker or admin\nDefault: client"}, role_);
   revoke_.add_text({.name = "name", .value = "NAME", .help = "Name in the certificates"}, name_);
+  revoke_.add_flag({.name = "--force", .help = "Revoke a name whose file is not in the folder"}, force_);
   renew_.add_text({.name = "name", .value = "NAME", .help = "Renew only this name\nDefault: all"}, name_);
   for (proto_command_line::CommandLine* command : {&add_, &renew_}) {
     command->add_custom({.name = "--valid-for", .value = "TIME", .help = "Life of the certificate, such as 90d or 12h"},
-                        "365d", [this](const std::string& text) { return read_lifetime(text, lifetime_); });
+                        command == &add_ ? "365d" : "as before",
+                        [this](const std::string& text) { return read_lifetime(text, lifetime_); });
   }
 }
 
@@ -110,6 +115,11 @@ std::string AccessCommands::run(const std::string& access) const {
   if ((add_.is_chosen() || revoke_.is_chosen()) && name_.empty()) {
     throw std::runtime_error("no name was given. Write it after the command, as in `penstock access add alice`");
   }
+  if (!create_.is_chosen() && absl::IsNotFound(proto_access::read_small_file(folder.file_of("scheduler")).status())) {
+    throw std::runtime_error(
+        folder.path() +
+        " is not an access folder. Run this command on the scheduler's machine, and name its folder with --access");
+  }
   if (create_.is_chosen()) {
     if (std::filesystem::exists(folder.file_of("scheduler")))
       throw std::runtime_error(access + " is an access folder already");
@@ -117,14 +127,16 @@ std::string AccessCommands::run(const std::string& access) const {
         value_of(scheduler::address_for_files(advertise_, "0.0.0.0", proto_limits::kDefaultClusterPort)), {}));
   }
   if (add_.is_chosen()) {
-    const Holder holder = value_of(folder.add({.name = name_, .role = role_for(name_, role_), .lifetime = lifetime_}));
+    const Holder holder =
+        value_of(folder.add({.name = name_,
+                             .role = role_for(name_, role_),
+                             .lifetime = lifetime_.value_or(scheduler::CertificateOrder().lifetime)}));
     return fmt::format("wrote {} with the role {}. It expires at {}\n", folder.file_of(name_), name_of(holder.role),
                        proto_access::in_words(holder.expires));
   }
   if (revoke_.is_chosen()) {
-    return fmt::format(
-        "revoked {}{}\n", name_,
-        value_of(folder.revoke(name_)) ? "" : ". The folder has no access file with this name, so check the spelling");
+    expect_ok(folder.revoke(name_, force_));
+    return "revoked " + name_ + "\n";
   }
   if (!renew_.is_chosen()) return list_of(folder);
   std::string text = heading();

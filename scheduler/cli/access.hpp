@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include "proto/command_line.hpp"
@@ -27,7 +28,8 @@ class AccessCommands {
   std::string name_;
   std::string role_;
   std::string advertise_;
-  std::chrono::seconds lifetime_;
+  bool force_ = false;
+  std::optional<std::chrono::seconds> lifetime_;
 };
 
 }  // namespace penstock::cli

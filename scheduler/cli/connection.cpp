@@ -78,7 +78,8 @@ bool Connection::start_tls(const std::string& authority) {
     return true;
   state.error = asio::error::access_denied;
   state.distrust = std::string("its certificate is not trusted: ") + X509_verify_cert_error_string(verdict) +
-                   ". Name an access file of this cluster with --access";
+                   (authority.empty() ? ". Name an access file of this cluster with --access"
+                                      : ". For a proxy, name its authority in SSL_CERT_FILE");
   return false;
 }
 

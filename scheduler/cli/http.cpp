@@ -121,7 +121,9 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
   if (answer.is_complete && answer.status == 200 && value.is_object()) return value;
   if (answer.status >= 400 && answer.status <= 403 && value.contains("error") && value["error"].is_string()) {
     const std::string text = "the server at " + where + " refused the request: " + value["error"].get<std::string>();
-    if (answer.status <= 401) throw LoginNeeded(text);
+    if (answer.status <= 401) {
+      throw LoginNeeded("the dashboard at " + where + " uses https and needs a login. Add --access client.json");
+    }
     throw std::runtime_error(text);
   }
   if (answer.status > 200 && answer.status != 404) {

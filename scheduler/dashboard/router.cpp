@@ -106,7 +106,7 @@ HttpResponse login_needed(std::string_view path, const std::string& why) {
 HttpResponse log_in(const Login& login, std::string_view query) {
   constexpr std::string_view kName = "ticket=";
   const auto cookie = query.starts_with(kName) ? login.cookie_for(query.substr(kName.size())) : std::nullopt;
-  if (!cookie) return login_needed("/login", "This link is not valid, or it is older than five minutes.");
+  if (!cookie) return login_needed("/login", "This link is not valid any more.");
   HttpResponse out = moved("./");
   out.fields.emplace_back("Set-Cookie", login.cookie_name + "=" + *cookie + "; Secure; HttpOnly; SameSite=Lax");
   out.fields.emplace_back("Cache-Control", "no-store");

@@ -82,7 +82,7 @@ def kubernetes_settings_make_a_cluster_with_tls(cluster):
     run(f"mount --bind {cluster.path}/hosts /etc/hosts")
     access = cluster.path / "cluster"
     penstock(cluster, "access", "create", "--access", access, "--advertise", "penstock-scheduler.default.svc")
-    secrets = {"penstock-scheduler": ["scheduler.json", "metrics.token", "authority.pem"], "penstock-worker": ["worker.json"]}
+    secrets = {"penstock-scheduler": ["scheduler.json", "revoked.txt", "metrics.token", "authority.pem"], "penstock-worker": ["worker.json"]}
 
     def start_pod(spec, *command):
         (mount,), (volume,) = container_of(spec)["volumeMounts"], spec["template"]["spec"]["volumes"]

@@ -107,7 +107,7 @@ def three_commands_make_a_cluster_that_loses_nothing_while_it_is_renewed(cluster
     for process in (scheduler, worker, stream):
         process.wait_for_log(r"expires at .*\. Run `penstock access renew`")
     assert metric("certificates_expiring") == 4
-    renew()
+    renew("--valid-for", "365d")
     for process in (worker, stream):
         process.wait_for_log("now using certificate")
     wait_until(lambda: metric("certificates_expiring") == 0, "the warning to end")
@@ -134,7 +134,7 @@ def waits_for_a_new_file_after_its_certificate_has_expired(cluster):
     wait_for_machines(stream, 1)
     penstock(cluster, "access", "renew", "client", "--valid-for", "2s", "--access", cluster.access)
     stream.wait_for_log(r"cannot join the scheduler at .*client.json: .* expired at .*Trying again")
-    penstock(cluster, "access", "renew", "client", "--access", cluster.access)
+    penstock(cluster, "access", "renew", "client", "--valid-for", "1h", "--access", cluster.access)
     stream.wait_for_log("reconnected")
 
     (cluster.access / "worker.json").rename(cluster.path / "worker.json")
@@ -147,8 +147,8 @@ def waits_for_a_new_file_after_its_certificate_has_expired(cluster):
 def revokes_a_worker_while_a_stream_runs(cluster):
     scheduler = secure_scheduler(cluster)
     assert "stolen.json" in penstock(cluster, "access", "add", "stolen", "--role", "worker", "--access", cluster.access)
-    copy = shutil.copy(cluster.access / "stolen.json", cluster.path)
-    thief, worker = cluster.launcher(1, "", "--access", copy), cluster.launcher(1, "")
+    assert "nothing was revoked" in penstock(cluster, "access", "revoke", "stolne", "--access", cluster.access, code=2)
+    thief, worker = cluster.launcher(1, "", "--access", cluster.access / "stolen.json"), cluster.launcher(1, "")
     stream = cluster.stream()
     cluster.wait_for_workers(2)
     cluster.wait_for_done(10)

@@ -97,7 +97,7 @@ TEST_F(Access, RevocationEndsAllCertificatesOfANameButNotLaterOnes) {
   const auto second = credentials_of("alice");
   EXPECT_TRUE(log_in(first).ok());
   EXPECT_TRUE(log_in(second).ok());
-  EXPECT_TRUE(folder_.revoke("alice").value());
+  EXPECT_TRUE(folder_.revoke("alice").ok());
   ASSERT_TRUE(folder_.add({.name = "alice"}).ok());
   ASSERT_TRUE(folder_.renew("alice", 24h).ok());
   start();
@@ -106,8 +106,30 @@ TEST_F(Access, RevocationEndsAllCertificatesOfANameButNotLaterOnes) {
   EXPECT_TRUE(log_in(credentials_of("alice")).ok());
 }
 
+TEST_F(Access, RevocationsSurviveAnEditorAndTheirLossIsLogged) {
+  temp_.write("access/revoked.txt", "\xEF\xBB\xBF# note\r\n2 carol\r\n\r\n 1\tDr. Who \r\n1 carol");
+  EXPECT_EQ(folder_.revoked().value(), (proto_access::Revoked{"carol", "carol", "Dr. Who"}));
+  EXPECT_TRUE(log_.shows("the certificates of \"carol\" are revoked"));
+  for (const char* line : {"carol", "0 carol", "7", "99999999 carol"}) {
+    temp_.write("access/revoked.txt", line);
+    EXPECT_FALSE(folder_.revoked().ok()) << line;
+  }
+  temp_.remove("access/revoked.txt");
+  EXPECT_TRUE(log_.shows("revoked.txt has lost lines"));
+  start();
+  EXPECT_TRUE(log_.shows("has no revoked.txt"));
+}
+
+TEST_F(Access, RenewalKeepsTheLifetime) {
+  for (const std::chrono::seconds lifetime : {1s, 19s, 600s, 36'000s, 7'776'000s}) {
+    const std::string name = std::to_string(lifetime.count());
+    const auto first = folder_.add({.name = name, .lifetime = lifetime}).value();
+    EXPECT_EQ(folder_.renew(name, {}).value().front().lifetime, first.lifetime) << name;
+  }
+}
+
 TEST_F(Access, NamesCannotLeaveTheFolderOrReplaceAFile) {
-  for (const std::string name : {"", "../x", ".hidden", "a b", "a\nb", "scheduler", "client"}) {
+  for (const std::string name : {"", "../x", ".hidden", "a b", "a\nb", "scheduler", "client", "bob.json"}) {
     EXPECT_FALSE(folder_.add({.name = name}).ok()) << name;
   }
   for (const std::string name : {"", "a\nclient", "scheduler", "client.json"})
@@ -149,6 +171,9 @@ TEST_F(Access, ErrorsAboutADamagedFileDoNotRepeatItsKey) {
   EXPECT_THAT(with_key(good.key.substr(20)), AllOf(HasSubstr("neither PEM nor"), Not(HasSubstr(secret))));
   const std::string text = text_of(good);
   EXPECT_THAT(refusal_of(text.substr(0, text.size() - 9)), AllOf(HasSubstr("JSON"), Not(HasSubstr(secret))));
+  EXPECT_THAT(refusal_of("{\n\"key\": \"" + secret + "\",\n}"),
+              AllOf(HasSubstr("line 3 is not valid JSON"), Not(HasSubstr(secret))));
+  EXPECT_THAT(refusal_of("[]"), HasSubstr("it has no text"));
   EXPECT_THAT(refusal_of("{}"), HasSubstr("it has no text \"authority\""));
   EXPECT_EQ(refusal_of("\xEF\xBB\xBF" + text), "none");
 }
