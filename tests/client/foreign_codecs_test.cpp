@@ -51,6 +51,22 @@ TEST(ForeignCodecs, CopyJson) {
   EXPECT_TRUE(sent(value) == value);
 }
 
+TEST(ForeignCodecs, RefuseJsonThatWouldUseUpTheStack) {
+  // In CBOR, these bytes begin an array, a map, a tag, and an array, a text and a binary value without a length.
+  for (const std::string level : {"\x81", "\xA1\x60", "\xC6", "\x9F", "\x7F", "\x5F"}) {
+    std::string cbor;
+    for (int i = 0; i < 1'000'000; ++i) cbor += level;
+    std::string bytes;
+    encode(cbor, bytes);
+    nlohmann::json value;
+    EXPECT_FALSE(decode(bytes, value).ok());
+  }
+  const auto deepest = nlohmann::json::parse(std::string(1024, '[') + std::string(1024, ']'));
+  EXPECT_TRUE(sent(deepest) == deepest);
+  std::string bytes;
+  EXPECT_THROW(encode(nlohmann::json::array({deepest}), bytes), std::invalid_argument);
+}
+
 TEST(ForeignCodecs, WriteLargeMatricesIntoSharedMemory) {
   proto_values::share_large_values();
   cv::Mat image(1000, 1000, CV_8UC3);

@@ -1,17 +1,49 @@
 // Lets nlohmann::json and nlohmann::ordered_json travel to and from workers.
 //
-// Include this header before the first use of such a value in scatter() or submit().
+// Include this header before the first use of such a value in scatter() or submit(). A value may be nested 1024 levels
+// deep. encode() throws std::invalid_argument for a deeper one, and decode() returns an error.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <nlohmann/json.hpp>
+#include <stdexcept>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "penstock/codec.hpp"
 
 namespace penstock {
 namespace detail {
+
+// nlohmann::json reads CBOR recursively and without a limit. So this returns why the bytes must not be given to it, or an
+// empty text. It accepts only the forms that to_cbor() writes.
+inline std::string refusal_of_cbor(std::string_view bytes) {
+  constexpr std::size_t kMostLevels = 1024;
+  enum Type : unsigned { kBinary = 2, kText, kArray, kMap, kTag };
+  const char* const truncated = "it is truncated";
+  std::vector<std::uint64_t> missing{1};  // parts of the whole value, and of each open array and map
+  for (bool follows_tag = false; !missing.empty();) {
+    if (bytes.empty()) return truncated;
+    const unsigned type = static_cast<unsigned char>(bytes.front()) >> 5U;
+    std::uint64_t number = bytes.front() & 0x1F;
+    if (number > 27 || (follows_tag && type != kBinary)) return "it has an unknown form";
+    const std::size_t width = number < 24 ? 0 : std::size_t{1} << (number - 24);
+    if (width >= bytes.size()) return truncated;
+    if (width > 0) number = 0;
+    for (const unsigned char byte : bytes.substr(1, width)) number = number << 8U | byte;
+    bytes.remove_prefix(1 + width);
+    follows_tag = type == kTag;
+    if (!follows_tag) --missing.back();
+    if (type >= kBinary && type <= kMap && number > bytes.size()) return truncated;
+    if (type == kBinary || type == kText) bytes.remove_prefix(number);
+    if (type == kArray || type == kMap) missing.push_back(type == kMap ? 2 * number : number);
+    if (missing.size() > 1 + kMostLevels) return "it is nested deeper than " + std::to_string(kMostLevels) + " levels";
+    while (!missing.empty() && missing.back() == 0) missing.pop_back();
+  }
+  return "";
+}
 
 // Uses CBOR, which keeps binary values, NaN and invalid UTF-8.
 template <class Json>
@@ -19,6 +51,8 @@ struct NlohmannCodec {
   static void encode(const Json& value, std::string& out) {
     std::string bytes;
     Json::to_cbor(value, bytes);
+    if (const std::string refusal = refusal_of_cbor(bytes); !refusal.empty())
+      throw std::invalid_argument("a JSON value cannot be encoded, because " + refusal + ": send it as a text instead");
     penstock::encode(bytes, out);
   }
 
@@ -26,6 +60,8 @@ struct NlohmannCodec {
     std::size_t size = 0;
     std::string_view bytes;
     if (!in.length(size, 1) || !in.take(size, bytes)) return false;
+    if (const std::string refusal = refusal_of_cbor(bytes); !refusal.empty())
+      return in.fail("invalid JSON value: " + refusal);
     try {
       value = Json::from_cbor(bytes.begin(), bytes.end(), true, true, Json::cbor_tag_handler_t::store);
     } catch (const typename Json::exception& error) {
