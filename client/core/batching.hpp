@@ -38,7 +38,8 @@ class Batching {
     const Duration each = run / static_cast<Duration::rep>(std::max<std::size_t>(tasks, 1));
     mean_run_ = measured_ ? mean_run_ + (each - mean_run_) / 4 : each;
     measured_ = true;
-    sampled_run_ += run;
+    if (told_) return;
+    sampled_run_ += std::min(run, kLongestSampled);
     sampled_ += tasks;
     if (each > cost) return;
     short_run_ += run;
@@ -82,6 +83,8 @@ class Batching {
   }
 
  private:
+  static constexpr Duration kLongestSampled = std::chrono::hours(1);  // so that the sum of a sample cannot overflow
+
   void forget_sample() {
     sampled_ = short_ = 0;
     sampled_run_ = short_run_ = Duration{};

@@ -25,6 +25,9 @@ Duration pause_after(Duration first, unsigned failed) {
   return first < kLongest / factor ? first * factor : std::max(first, kLongest);
 }
 
+// Run times come from other processes, so they may be negative or too large for a sum.
+Duration plausible(Duration run) { return std::clamp(run, Duration{0}, Duration{std::chrono::hours{24 * 365}}); }
+
 std::size_t size_of(const Result& result) {
   if (const auto* const where = std::get_if<LocationPtr>(&result)) return (*where)->size;
   const auto* const value = std::get_if<std::string>(&result);
@@ -34,6 +37,7 @@ std::size_t size_of(const Result& result) {
 }  // namespace
 
 void Core::on(OutcomeArrived&& event, Actions& out) {
+  event.run = plausible(event.run);
   if (outgoing_.submissions.find(event.send) == nullptr) {  // cancelled
     if (auto* const where = std::get_if<LocationPtr>(&event.result)) free(std::move(*where), connection_.session);
     return;
@@ -55,6 +59,7 @@ void Core::on(OutcomeArrived&& event, Actions& out) {
 }
 
 void Core::on(BatchArrived&& event, Actions& out) {
+  event.run = plausible(event.run);
   const Submission* const found = outgoing_.submissions.find(event.send);
   if (found == nullptr) return;
   if (found->batch.empty() || found->batch.size() != event.results.size()) {

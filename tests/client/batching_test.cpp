@@ -20,6 +20,13 @@ TEST(Batching, SendsLongTasksAlone) {
   EXPECT_EQ(batching.size(1000, 2), 1u);
 }
 
+TEST(Batching, VeryLongTasksDoNotAddUpToShortOnes) {
+  Batching batching(0);
+  for (int i = 0; i < 300; ++i) batching.observe(24h * 365, 1);
+  batching.observe(1ms, Batching::kSample);
+  EXPECT_FALSE(batching.are_too_short());
+}
+
 TEST(Batching, EachThreadGetsItsShare) {
   Batching batching(0);
   batching.observe(1us, 1);

@@ -222,6 +222,17 @@ TEST_F(ClientCoreRules, OutcomesThatDoNotFitAreFailures) {
   EXPECT_THAT(handle(OutcomeArrived{SendId{1000}, "unknown"}), IsEmpty());
 }
 
+TEST_F(ClientCoreRules, AnImpossibleRunTimeIsLimited) {
+  std::uint64_t send = 0;
+  for (const Duration run : {Duration::max(), Duration::min(), Duration::max()}) {
+    submit("a");
+    handle(Written{});
+    std::vector<Action> actions;
+    core_.handle(OutcomeArrived{SendId{++send}, "b", run}, now_, actions);
+    EXPECT_EQ(std::get<Settle>(actions.at(0)).run, run < 0s ? 0h : 24h * 365);
+  }
+}
+
 TEST_F(ClientCoreRules, ALargeResultIsReadAndThenFreed) {
   submit("a");
   handle(Written{});
