@@ -80,7 +80,8 @@ class JsonlParser final : public FileParser {
       searched_ = line.size();
       if (text.empty() || (!is_whole && line.size() <= settings_->max_bytes)) return std::nullopt;
       searched_ = 0;
-      text_.consume(end == std::string_view::npos ? text.size() : end + 1);
+      // A last \r stays while the line is unfinished, because it may turn out to be the end of the line.
+      text_.consume(end != std::string_view::npos ? end + 1 : is_whole ? text.size() : line.size());
       if (std::exchange(is_overlong_, !is_whole)) continue;
       ++line_;
       if (line.size() <= settings_->max_bytes) return line;

@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "runtime/sources/file_parser.hpp"
 #include "tests/runtime/formats/formats_case.hpp"
 
 namespace penstock::testing {
@@ -78,6 +79,18 @@ TEST_F(Json, LinesFailAlone) {
     EXPECT_EQ(texts[0], "{\"id\":");
   }
   EXPECT_THAT(jsonl("{\"id\":1,\"item\":\"\xE9\"}", {.encoding = "latin-1"}).at(0), HasSubstr("é"));
+}
+
+TEST_F(Json, TheRecordAfterALongFirstLineIsReadIfAReturnEndsThatLineAndAChunk) {
+  const auto& shape = detail::shape_of<int, detail::ShapeUse::kRead>();
+  const auto parser = detail::jsonl_setup("file", shape, {.max_record_bytes = 4}).make_parser();
+  int number = 0;
+  parser->append("1234567\r");
+  EXPECT_THROW(parser->next(&number), RecordError);
+  EXPECT_FALSE(parser->next(&number));
+  parser->append("8\r");
+  EXPECT_TRUE(parser->next(&number));
+  EXPECT_EQ(number, 8);
 }
 
 }  // namespace
