@@ -17,6 +17,11 @@ struct SavedRows::Changes {
     void* entry;
     const void* owner;
   };
+  // Free ids between two loaded rows. There can be billions of them.
+  struct Gap {
+    std::uint32_t first;
+    std::uint32_t last;
+  };
   using Write = absl::FunctionRef<void(void*, const void*)>;
 
   void compact() {
@@ -27,7 +32,12 @@ struct SavedRows::Changes {
 
   std::uint32_t new_id() {
     ++ids_in_use;
-    if (free_ids.empty()) return ++last_id;
+    if (free_ids.empty() && gaps.empty()) return ++last_id;
+    if (free_ids.empty()) {
+      const std::uint32_t id = gaps.back().last--;
+      if (id == gaps.back().first) gaps.pop_back();
+      return id;
+    }
     const std::uint32_t id = free_ids.back();
     free_ids.pop_back();
     return id;
@@ -60,7 +70,8 @@ struct SavedRows::Changes {
     for (const LoadedRow& row : rows) {
       const auto id = static_cast<std::uint32_t>(row.key);
       if (id <= last_id) throw Error("the saved state has an invalid key");
-      while (++last_id < id) free_ids.push_back(last_id);
+      if (id > last_id + 1) gaps.push_back({last_id + 1, id - 1});
+      last_id = id;
       in_turn.emplace_back(row.turn, &row);
     }
     std::ranges::sort(in_turn);
@@ -88,6 +99,7 @@ struct SavedRows::Changes {
   std::size_t holes = 0;
   std::vector<std::uint32_t> erased;
   std::vector<std::uint32_t> free_ids;
+  std::vector<Gap> gaps;
   std::uint32_t last_id = 0;
   std::uint64_t ids_in_use = 0;
   std::uint64_t last_turn = 0;

@@ -120,6 +120,10 @@ void SavedState::due_time(TimePoint& time, bool has_timeout) {
   if (flag(has_timeout)) has_timeout ? this->time(time) : static_cast<void>(number(0));
 }
 
+void SavedState::require(bool is_consistent) const {
+  if (is_loading() && !is_consistent) throw Error("the saved state contradicts itself");
+}
+
 void SavedState::value(std::size_t slot, void* value) {
   if (work_.is_describing()) return;
   const detail::StateSlot& of = work_.form.slots[slot];

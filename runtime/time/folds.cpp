@@ -7,7 +7,7 @@ namespace {
 
 template <class R>
 R select_quantile(std::vector<R>& values, double q) {
-  if (std::ranges::any_of(values, is_nan<R>)) return kNan<R>;
+  if (values.empty() || std::ranges::any_of(values, is_nan<R>)) return kNan<R>;
   const double position = q * static_cast<double>(values.size() - 1);
   const auto below = values.begin() + static_cast<std::ptrdiff_t>(position);
   std::nth_element(values.begin(), below, values.end());

@@ -88,6 +88,8 @@ class SavedState {
   void time(TimePoint& time);
   // The same for a timeout that a program may add or remove. If it was added, it is due at once.
   void due_time(TimePoint& time, bool has_timeout);
+  // Refuses a loaded state whose parts contradict each other, with an Error.
+  void require(bool is_consistent) const;
   void value(std::size_t slot, void* value);
   // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
   std::string upgraded(std::size_t slot, std::string value) const;

@@ -69,6 +69,7 @@ class SlidingWindowNode : public Operator<SlidingWindowNode<T>, T, std::vector<T
     saved.setting("n", static_cast<std::int64_t>(n_));
     saved.elements<T>(*this).all(window_.get());
     saved.numbers(next_);
+    saved.require(window_.get().size() <= n_);
   }
 
  private:

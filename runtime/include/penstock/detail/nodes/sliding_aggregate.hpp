@@ -94,10 +94,11 @@ class SlidingAggregate {
     return tokens_.drop_all();
   }
 
-  void saves(SavedState& saved, const SavedValues<Partial>& parts) {
+  void saves(SavedState& saved, const SavedValues<Partial>& parts, const WindowBounds& bounds) {
     summary_.saves(saved, parts);
     save_times(saved, times_);
     saved.numbers(next_);
+    saved.require(summary_.size() <= bounds.elements && times_.size() == (bounds.interval ? summary_.size() : 0));
   }
 
  private:

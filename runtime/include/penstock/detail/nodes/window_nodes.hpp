@@ -42,7 +42,9 @@ class OneWindow {
   void drop_until(TimePoint then, TokensOfStep& tokens) { window_.drop_until(then, aggregate_, tokens); }
 
   void clear() { window_.clear(); }
-  void saves(SavedState& saved) { window_.saves(saved, saved.type<typename SlidingAggregate<A, V>::Partial>()); }
+  void saves(SavedState& saved) {
+    window_.saves(saved, saved.type<typename SlidingAggregate<A, V>::Partial>(), bounds_);
+  }
 
  private:
   const WindowBounds bounds_;
@@ -109,7 +111,7 @@ class WindowOfEachKey {
   void saves(SavedState& saved) {
     const auto keys = saved.type<Key>();
     const auto parts = saved.type<typename SlidingAggregate<A, V>::Partial>();
-    const auto transfer = [&](Window& window) { window.elements.saves(saved, parts); };
+    const auto transfer = [&](Window& window) { window.elements.saves(saved, parts, bounds_); };
     windows_.saves(saved, keys, transfer, [&](const Key& key) {
       if (windows_.find(key) != nullptr) throw Error("the upgrade gives two windows the same key");
       transfer(windows_.use(key, [] { return Window(); }));

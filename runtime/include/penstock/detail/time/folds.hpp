@@ -27,7 +27,7 @@ struct Measure {
 // Stands for collect().
 struct CollectAll {};
 
-// Reorders the values. They must not be empty.
+// Reorders the values. Returns NaN if there are none, which only a state file can cause.
 double quantile_of(std::vector<double>& values, double q);
 long double quantile_of(std::vector<long double>& values, double q);
 
@@ -107,7 +107,7 @@ struct Fold<T, CollectAll, kMerges> {
     std::ranges::sort(order);
     Result sorted;
     sorted.reserve(order.size());
-    for (const auto& [time, index] : order) sorted.push_back(state.elements[index]);
+    for (const auto& [time, index] : order) sorted.push_back(state.elements.at(index));  // may be from a file
     return sorted;
   }
 

@@ -57,6 +57,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     };
     saved.rows(this->rows_, this->figures_.open(), write, [&] {
       Pane& pane = pane_of(static_cast<std::int64_t>(saved.number(0)));
+      saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
       K key = windows.keys.read();
       const auto [entry, is_new] = pane.windows.emplace(std::move(key), windows.read());
       if (!is_new) throw Error("the upgrade gives two windows the same key");

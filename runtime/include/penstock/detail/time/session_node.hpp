@@ -64,6 +64,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
       auto& [key, sessions] = *keys_.try_emplace(windows.keys.read()).first;
       Session loaded{&key, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
+      saved.require(loaded.start < loaded.end);
       const auto [entry, is_new] = sessions.emplace(loaded.start, std::move(loaded));
       if (!is_new) throw Error("the upgrade gives two sessions the same key");
       this->figures_.set_open(this->figures_.open() + 1);
