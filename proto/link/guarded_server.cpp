@@ -95,9 +95,9 @@ void GuardedServer::accepted(bool ok) {
   const auto method = options_.methods.find(call->context.method());
   if (method != options_.methods.end() && holder->role != proto_access::Role::kAdmin &&
       !method->second.roles.contains(holder->role)) {
-    return refuse(std::move(call),
-                  absl::PermissionDeniedError(absl::StrCat(holder->in_words(), " may not ", method->second.purpose,
-                                                           ". Use the access file of a ", name_of(*method->second.roles.begin())));
+    return refuse(std::move(call), absl::PermissionDeniedError(absl::StrCat(
+                                       holder->in_words(), " may not ", method->second.purpose,
+                                       ". Use the access file of a ", name_of(*method->second.roles.begin()))));
   }
   listener_->trust(call->context.peer(), holder->has_certificate() ? holder->in_words() : "");
   if (method == options_.methods.end())
