@@ -283,6 +283,18 @@ def through_carries_the_access_file_on_no_command_line(cluster):
     assert b"machine-" not in wire.take()
 
 
+def through_replaces_a_worker_whose_certificate_has_expired(cluster):
+    secure_scheduler(cluster)
+    stream = cluster.stream()
+    penstock(cluster, "access", "renew", "worker", "--valid-for", "20s", "--access", cluster.access)
+    launcher = cluster.launcher(1, PREFIX)
+    wait_for_machines(stream, 1)
+    penstock(cluster, "access", "renew", "worker", "--valid-for", "1h", "--access", cluster.access)
+    wait_for_machines(stream, 2)
+    assert "expired at" in launcher.log()
+    stop(stream, launcher)
+
+
 def uploaded_programs_get_the_token_only_from_clients_without_tls(cluster):
     cluster.env["PENSTOCK_TOKEN"] = "the-token"
     access = cluster.path / "access"
