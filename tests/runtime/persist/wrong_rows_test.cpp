@@ -10,8 +10,8 @@ namespace {
 struct WrongRows : PersistCase {
   using Change = std::function<void(detail::NodeChanges&)>;
 
-  // Runs the step for a while, from the state in state.db.
-  static void run_step(const std::string& name) {
+  // Runs the step from the state in state.db, until this time of its source.
+  static void run_step(const std::string& name, Duration until = 333ms) {
     VirtualLoop loop;
     std::multiset<std::string> sent;
     Workbench bench{loop, "out", sent};
@@ -20,7 +20,7 @@ struct WrongRows : PersistCase {
     const NodeHandle end = step->add(in, in, bench).sink([](const Event& /*event*/) {});
     const Persistence state = end.persist("state.db", {.every = 1h});
     end.start();
-    loop.advance(333ms);
+    loop.advance(until);
     state.save();
   }
 
@@ -65,8 +65,8 @@ TEST_F(WrongRows, AHugeIdOfARowNeedsNoMemoryAndLeavesRoomForNewRows) {
     node.rows[0].key = UINT32_MAX;
     node.keys = 1;
   });
-  run_step("keyed_accumulate");
-  run_step("keyed_accumulate");
+  run_step("keyed_accumulate", 450ms);
+  run_step("keyed_accumulate", 550ms);
   change_node("keyed_accumulate", [](detail::NodeChanges& node) { EXPECT_EQ(node.rows.size(), 4U); });
 }
 
