@@ -161,7 +161,7 @@ class Program {
   void cancel(std::uint64_t number) {
     if (tasks_.empty()) return;
     const Submitted& task = tasks_[number % tasks_.size()];
-    handle(TaskCancelled{task.id, task.receiver.get()});
+    handle(client::TaskCancelled{task.id, task.receiver.get()});
   }
 
   void finish_read(std::uint64_t number) {

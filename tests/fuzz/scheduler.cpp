@@ -96,7 +96,13 @@ class Cluster {
     if (!admit(peer, bytes, frame)) return;
     std::optional<Event> uploaded;
     if (frame.batch.has_program()) uploaded = programs_.add(ClientId{peer.id}, wire::piece_of(frame));
-    for (Event& event : wire::events_of(ClientId{peer.id}, std::move(frame))) handle(std::move(event));
+    std::vector<Event> events = wire::events_of(ClientId{peer.id}, std::move(frame));
+    // The three clients have the certificates of an admin, a client and a worker.
+    if (auto* const joined = std::get_if<ClientJoined>(&events.front())) {
+      joined->rights.is_admin = &peer == &peers_[0];
+      joined->rights.is_worker = &peer == &peers_[2];
+    }
+    for (Event& event : events) handle(std::move(event));
     if (uploaded) handle(*std::move(uploaded));
     if (peer.is_closed) disconnect(peer);
   }
@@ -219,7 +225,8 @@ const std::string kTasks = "submits {id: 2 plan: 1 input: 'a'} submits {id: 4 pl
 
 Fields tasks() {
   return {client(0, kHello + kPlan + kTasks),
-          joining(0),
+          joining(0, "task_key: 'k'"),
+          client(2, "hello {protocol: 7 name: 'task' worker: 'w0' task_key: 'k'} " + kPlan + "submits {id: 2 plan: 1}"),
           worker(0, "done {task: 0 value: 'v' run_ns: 1000 thread: 1} waits {task: 1 waits: true}"),
           client(0,
                  "submits {id: 8 plan: 1 near: 'w0' kept: 'k' queue_position: 1 attempts: 1 lost_workers: 1} "

@@ -98,7 +98,8 @@ Seeds seeds() {
   Tree chain;
   for (int depth = 1; depth < kMaxDecodeDepth; ++depth) chain = {{}, std::make_unique<Tree>(std::move(chain)), {}};
   const std::string json = bytes_from(nlohmann::json{{"list", {1, -2, 0.5, nullptr, true}}, {"text", "tea"}});
-  return {'\0' + bytes_from(Plain{true, Colour::kGreen, {1, 2}, {1, 2}, {}, 2026y / 1 / 30, "in/a.txt", {{}, 0.5}}),
+  return {'\0' + bytes_from(Plain{
+                     true, Colour::kGreen, {1, 2}, {1, 2}, {}, 2026y / 1 / 30, "in/a.txt", {std::monostate(), 0.5}}),
           '\1' + bytes_from(tree),
           '\1' + bytes_from(chain),
           '\2' + bytes_from(Lists{{true, false}, {u"text"}, {{1, 2}, {}}, std::vector<std::uint32_t>{3, 4}}),
