@@ -1,6 +1,7 @@
 """Tests --through and the scaling of workers without an engine. Each machine is a network namespace."""
 import os
 import pathlib
+import re
 import shutil
 import signal
 
@@ -105,10 +106,10 @@ def gives_up_with_the_last_lines_of_the_command(cluster):
     failing = r"sh -c 'cat; printf no\ such\ %b partition\\0344; exit 7'"
     launcher, local = cluster.launcher(8, failing), cluster.stream(1, 1, 2, failing)
     detaching = cluster.launcher(1, "true")
-    for process in (launcher, local):
+    for process, access_lines in ((launcher, ""), (local, r"(    \| access=\S{0,15}\n)+")):
         assert process.wait() == 2
-        assert "5 times in a row, last with exit code 7. Its last lines:\n    | token=***\n    | no such partition" \
-            in process.log()
+        assert re.search(rf"5 times in a row, last with exit code 7\. Its last lines:\n    \| token=\*\*\*\n{access_lines}"
+                         r"    \| no such partition", process.log())
         assert "secret" not in process.log()
     assert detaching.wait() == 2 and "must run as long as its worker" in detaching.log()
 

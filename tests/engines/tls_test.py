@@ -281,6 +281,8 @@ def through_carries_the_access_file_on_no_command_line(cluster):
     wire = Wire()
     assert cluster.stream(1, 50, 1, PREFIX).wait() == 0  # Client::local() makes its own certificates
     assert b"machine-" not in wire.take()
+    only_token = cluster.stream(1, 50, 1, "</dev/null env -u PENSTOCK_ACCESS_CONTENT")
+    assert only_token.wait() == 0 and "uses the token without TLS" in only_token.log()
 
 
 def through_replaces_a_worker_whose_certificate_has_expired(cluster):

@@ -96,12 +96,22 @@ TEST_F(ClusterPort, WaitsForAGreetingThatComesInPieces) {
 }
 
 TEST_F(ClusterPort, DropsAndCountsOtherProtocols) {
-  for (const std::string text : {"GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01", "PRI * HTTP/9.9"}) {
+  for (const std::string text : {"GET / HTTP/1.1\r\n\r\n", "\x16\x07", "PRI * HTTP/9.9"}) {
     auto socket = connect();
     asio::write(socket, asio::buffer(text));
     expect_closed(socket);
   }
   EXPECT_EQ(dropped_, 3);
+}
+
+TEST_F(ClusterPort, AnswersTlsInPlainTextSoThatItsClientKnowsTheCause) {
+  auto socket = connect();
+  asio::write(socket, asio::buffer(std::string("\x16\x03\x01")));
+  std::string answer;
+  std::error_code closed;
+  asio::read(socket, asio::dynamic_buffer(answer), closed);
+  EXPECT_EQ(answer, "This port does not use TLS.\n");
+  EXPECT_EQ(dropped_, 1);
 }
 
 TEST_F(ClusterPort, DropsTheOldestSilentConnectionWhenThereAreTooMany) {

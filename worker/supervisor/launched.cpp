@@ -84,6 +84,12 @@ absl::StatusOr<proto_access::Credentials> launched_credentials(const std::string
   if (const char* const variable = std::getenv(kAccessVariable); variable != nullptr && encoded.empty())
     encoded = variable;
   unsetenv(kAccessVariable);
+  if (encoded.empty() &&
+      !token.empty()) {  // the command forwards only PENSTOCK_TOKEN, which is enough for this cluster
+    log().warn("this worker uses the token without TLS, because its command forwards neither standard input nor {}",
+               kAccessVariable);
+    return proto_access::Credentials(token);
+  }
   std::string text;
   if (encoded.empty() || !absl::WebSafeBase64Unescape(encoded, &text)) {
     return absl::InvalidArgumentError(
