@@ -1,6 +1,7 @@
 // A scheduler with an access folder, and the log of this process.
 #pragma once
 
+#include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
