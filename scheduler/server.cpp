@@ -36,9 +36,8 @@ absl::Status check(const ServerOptions& options) {
   return absl::InvalidArgumentError(
       "refusing to listen on " + options.address +
       " without a token or an access folder, because anyone who can connect could run code on the workers. Pass "
-      "--access "
-      "FOLDER for TLS. Or set PENSTOCK_TOKEN to a secret, for workers and clients too, or pass --allow-insecure if you "
-      "trust everyone on this network");
+      "--access FOLDER for TLS. Or set PENSTOCK_TOKEN to a secret, for workers and clients too, or pass "
+      "--allow-insecure if you trust everyone on this network");
 }
 
 void warn_of_plain_text(const ServerOptions& options) {

@@ -30,13 +30,19 @@ constexpr std::string_view kCauseBegins = "<cause>";
 constexpr std::string_view kCauseEnds = "</cause>";
 
 // A file in memory, for code that needs a path.
+//
+// gRPC may still read the path after its server has stopped, and aborts if that has become a folder. So a descriptor is
+// never closed, but emptied and kept for the next MemoryFile.
 class MemoryFile {
  public:
   MemoryFile() = default;
   MemoryFile(const MemoryFile&) = delete;
   MemoryFile& operator=(const MemoryFile&) = delete;
   ~MemoryFile() {
-    if (is_open()) close(number_);
+    if (!is_open()) return;
+    [[maybe_unused]] const int emptied = ftruncate(number_, 0);
+    const detail::MutexLock lock(spare().mutex);
+    spare().numbers.push_back(number_);
   }
 
   bool is_open() const { return number_ >= 0; }
@@ -44,6 +50,7 @@ class MemoryFile {
 
   // The path stays the same, and a reader sees either the old or the new content.
   absl::Status replace(const std::string& content) {
+    if (!is_open()) number_ = take_spare();
     const int next = memfd_create("penstock-access", MFD_CLOEXEC);
     const bool is_ready = next >= 0 &&
                           write(next, content.data(), content.size()) == static_cast<ssize_t>(content.size()) &&
@@ -58,6 +65,23 @@ class MemoryFile {
   }
 
  private:
+  struct Spare {
+    detail::Mutex mutex;
+    std::vector<int> numbers;
+  };
+  // Never destroyed, because servers may stop while the process exits.
+  static Spare& spare() {
+    static auto* const all = new Spare;
+    return *all;
+  }
+  static int take_spare() {
+    const detail::MutexLock lock(spare().mutex);
+    if (spare().numbers.empty()) return -1;
+    const int number = spare().numbers.back();
+    spare().numbers.pop_back();
+    return number;
+  }
+
   int number_ = -1;
 };
 

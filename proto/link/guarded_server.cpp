@@ -83,7 +83,8 @@ void GuardedServer::accept() {
                       const detail::MutexLock lock(mutex_);
                       if (--calls_ == 0) changed_.notify_all();
                     }};
-  service_.RequestCall(&next_->context, &next_->stream, queue_, queue_, accepting_.start());
+  Accepted& next = *next_;  // start() hands next_ over to the poller
+  service_.RequestCall(&next.context, &next.stream, queue_, queue_, accepting_.start());
 }
 
 void GuardedServer::accepted(bool ok) {

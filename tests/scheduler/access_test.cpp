@@ -186,6 +186,15 @@ TEST_F(Access, TokenWorksBesideCertificatesWithAWarning) {
   EXPECT_TRUE(log_in(credentials_of("client")).ok());
 }
 
+TEST_F(Access, DescriptorThatGrpcReadsIsEmptiedButNeverBecomesAnotherFile) {
+  const std::string text = text_of(content_of("worker"));
+  const std::string path = proto_access::Credentials::from_text(text).value().path();
+  EXPECT_EQ(proto_access::read_small_file(path).value(), "");
+  const auto next = proto_access::Credentials::from_text(text).value();
+  EXPECT_EQ(next.path(), path);
+  EXPECT_EQ(proto_access::read_small_file(path).value(), text);
+}
+
 TEST(Tickets, AreValidOnlyUnchangedAndInTime) {
   const auto now = proto_access::wall_now();
   const proto_access::Holder holder{.name = "a.b; c", .generation = 2, .expires = now + 1h};
