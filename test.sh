@@ -1,19 +1,46 @@
 #!/usr/bin/env bash
 # Usage: ./test.sh [CTEST OPTIONS...]
-# Installs missing packages, builds Penstock, and runs the tests and linters. The tests with the label deploy build images,
-# packages and other projects. They take long, so they have their own command: ./test.sh -L deploy
+#        ./test.sh NAME [GOOGLETEST OPTIONS...]
+# Installs missing packages, builds Penstock, and runs the tests and the quick linters. Two labels have their own commands:
+#   ./test.sh -L thorough    clang-tidy, compiler errors, the code in documents, examples, soak tests and planted faults
+#   ./test.sh -L deploy      images, packages and other projects' builds
+# With a NAME, such as filter or worker/core, it builds and runs only NAME_test.cpp, and installs nothing.
 set -euo pipefail
 cd "$(dirname "$0")"
 say() { echo "==> $*"; }
 
+if [[ ${1:--} != -* ]]; then
+  name=${1%.cpp}
+  name=${name%_test}
+  mapfile -t programs < <(find tests -path "*/${name#tests/}_test.cpp" | sed 's|^tests/||; s|\.cpp$||; s|/|.|g')
+  [ ${#programs[@]} != 0 ] || { echo "no file in tests/ has the name ${name}_test.cpp" >&2; exit 2; }
+  [ -e build/edit/build.ninja ] || cmake --preset edit -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache || true)"
+  cmake --build --preset edit --target "${programs[@]}"
+  for program in "${programs[@]}"; do "build/edit/single/$program" "${@:2}"; done
+  exit
+fi
+
+[ $# != 0 ] || set -- -LE 'thorough|deploy'
+options=("$@")
+configure() {
+  cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
+    -DPENSTOCK_BUILD_PERSIST=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
+}
+selects() { [[ $(ctest --preset dev -N -FA '.*' -L "$1" "${options[@]}" 2>/dev/null) != *'Total Tests: 0'* ]]; }
+
 say "installing missing packages"
 deploy/install-packages.sh build test lint
 tests/lint/install.sh
-tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"
+configure
+targets=(all)
+if selects deploy; then deploy/install-packages.sh deploy; fi
+if selects thorough; then
+  deploy/install-packages.sh thorough
+  tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"
+  configure
+  targets+=(thorough)
+fi
 say "building (dev)"
-cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
-  -DPENSTOCK_BUILD_PERSIST=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
-cmake --build --preset dev
+cmake --build --preset dev --target "${targets[@]}"
 say "testing"
-[ $# != 0 ] || set -- -LE deploy
 PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev "$@" | python3 tests/report.py

@@ -18,16 +18,30 @@ penstock_public_library(penstock_client
   task_options.cpp
   wait_log.cpp
   wire.cpp
+  blocks/block_results.cpp
+  blocks/block_run.cpp
+  blocks/epochs.cpp
+  blocks/fold_target.cpp
+  blocks/route.cpp
+  streams/accumulate_tasks.cpp
   streams/batch_call.cpp
   streams/in_order.cpp
   streams/inner_watermarks.cpp
+  streams/key_order.cpp
+  streams/keyed_run.cpp
+  streams/loose_end.cpp
   streams/ordered_queue.cpp
+  streams/outages.cpp
+  streams/pacer.cpp
   streams/remote_accumulate.cpp
   streams/remote_batches.cpp
   streams/remote_join.cpp
+  streams/remote_keyed_accumulate.cpp
   streams/remote_nodes.cpp
   streams/remote_stream.cpp
+  streams/room.cpp
   streams/saved_elements.cpp
+  streams/scatter.cpp
   streams/scatter_gate.cpp
   streams/stream_reports.cpp
   streams/ticket.cpp)

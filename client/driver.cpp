@@ -35,7 +35,7 @@ proto_link::LinkOptions link_options(const DriverOptions& options) {
   return link;
 }
 
-// How long the end of a client waits for the scheduler to receive the last errors of its streams.
+// How long the end of a client waits for the scheduler to receive the last reports of its streams.
 constexpr std::chrono::seconds kLastReportTimeout{2};
 
 // The end of a connection drops the messages that are under way. An answer shows that they have arrived.
@@ -286,6 +286,7 @@ void Driver::beat() {
 
 void Driver::down() {
   cluster_.workers = cluster_.threads = 0;
+  streams_.disconnected();
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     core.handle(Disconnected{}, now, out);
     state_.connection = nullptr;

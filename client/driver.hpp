@@ -69,6 +69,7 @@ class Driver final : public detail::TaskPort,
   detail::CellPtr submit_again(const detail::FailedTask& task) override;
   void cancel(const detail::CellPtr& cell) override;
   unsigned threads() const override { return cluster_.threads; }
+  std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override;
   const std::shared_ptr<Loop>& loop() const override { return options_.loop; }
 
   // Blocks while DriverOptions::max_tasks or max_bytes are in flight, or tasks of too many plans.

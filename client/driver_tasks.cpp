@@ -43,6 +43,7 @@ PlanId id_of(const detail::PlanPtr& plan) { return static_cast<const RegisteredP
 detail::PlanPtr Driver::make_plan(std::vector<detail::Stage> stages, TaskOptions options) {
   PlanTerms terms{wire::label_of(stages), options.retries, options.pause,
                   options.timeout > Duration::zero() ? 1 : std::size_t{options.batch}};
+  if (!stages.empty()) terms.node = stages.front().node;
   if (!options.worker.empty()) terms.worker = std::make_shared<const std::string>(options.worker);
   const auto plan =
       std::make_shared<const RegisteredPlan>(PlanId{++last_plan_}, std::move(stages), std::move(options), dropped_);
@@ -212,6 +213,11 @@ std::shared_ptr<void> Driver::expect_task(std::size_t bytes) {
             driver->expected_.bytes -= bytes;
             driver->changes_.notify();
           }};
+}
+
+std::size_t Driver::tasks_of(const std::vector<std::uint64_t>& nodes) const {
+  const detail::MutexLock lock(mutex_);
+  return state_.core.tasks_of(nodes);
 }
 
 void Driver::wait_for_room() {

@@ -26,8 +26,8 @@ bool TaskError::is_outage() const {
     case TaskErrorKind::kCancelled:
       return true;
     case TaskErrorKind::kRaised:
-      // The last two come from tasks that the function has submitted.
-      return info_.type == "penstock::Unavailable" || info_.type == "penstock::CodeNotAvailable" ||
+      // Older workers and schedulers report only the type. The last two come from tasks that the function has submitted.
+      return info_.outage || info_.type == "penstock::Unavailable" || info_.type == "penstock::CodeNotAvailable" ||
              info_.type == "penstock::NoWorker";
     default:
       return info_.outage;

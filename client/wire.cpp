@@ -159,7 +159,7 @@ void add(ClientBatch& to, SendPlan&& action) {
   plan.set_runs(action.form == PlanForm::kRun || action.form == PlanForm::kStoredRun);
   plan.set_batched(action.form == PlanForm::kBatched || plan.runs());
   plan.set_keeps_nothing(action.form == PlanForm::kKeepsNothing || action.form == PlanForm::kRun);
-  if (plan.runs() && options.batch == 0) plan.set_longest_run_ns(Duration(proto_limits::kLongestRun).count());
+  if (plan.batched() && options.batch == 0) plan.set_longest_run_ns(Duration(proto_limits::kLongestRun).count());
   plan.set_priority(options.priority);
   if (options.timeout > Duration::zero()) {
     plan.set_timeout_ns(static_cast<std::uint64_t>(options.timeout.count()));
@@ -228,7 +228,8 @@ FailurePtr failure_of(std::string_view serialised) {
 
 std::exception_ptr error_of(Failure&& failure) {
   const bool raised = failure.kind == FailureKind::kRaised;
-  const bool outage = failure.kind == FailureKind::kInputLost || (!raised && failure.type == proto_limits::kOutage) ||
+  const bool outage = failure.outage || failure.kind == FailureKind::kInputLost ||
+                      (!raised && failure.type == proto_limits::kOutage) ||
                       (failure.kind == FailureKind::kRefused && failure.type != proto_limits::kTooLarge);
   if (!raised && (failure.type == proto_limits::kOutage || failure.type == proto_limits::kTooLarge))
     failure.type.clear();

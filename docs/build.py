@@ -34,7 +34,7 @@ GROUPS = {
     "Filter": "filter remove unique slice",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
     "Time and flow": "buffer rate_limit delay latest debounce throttle",
-    "Joins": "zip zip_latest combine_latest union_with",
+    "Joins": "zip zip_latest combine_latest look_up union_with",
     "Sources": "from_iterable from_coroutine from_periodic from_queue filenames",
     "Sinks": "sink sink_to_vector sink_to_textfile",
     "Event time": [], "Records": [], "Distributed": [], "Project": [], "Files": [],
@@ -50,8 +50,8 @@ EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, sess
               "event_time/window_result": "WindowResult", "event_time/options": "Options for event time"}
 RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": None, "formats/from_jsonl": None,
            "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
-           "formats/times": "Dates and times", "formats/column": "Column", "formats/record_error": "RecordError"}
-DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
+           "formats/times": "Dates and times", "formats/column": "Column and Key", "formats/record_error": "RecordError"}
+DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "distributed_event_time": "Event time on distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
                "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
 PROJECT = {"README.md": "README", "docs/installing.md": "Installing", "docs/upgrading.md": "Upgrading",

@@ -29,6 +29,8 @@ struct Failure {
   std::uint32_t attempt = 0;                    // 1 for the first dispatch; 0 if the task never ran
   std::vector<std::uint32_t> lost_inputs = {};  // for kInputLost: indexes into the task's stored inputs
   std::uint32_t lost_workers = 0;               // for kInputLost: how many workers died while running it
+  bool outage = false;                          // the task is not at fault
+  bool in_setup = false;                        // with `outage`: something that all tasks of the plan need has failed
 
   friend bool operator==(const Failure&, const Failure&) = default;
 };

@@ -24,6 +24,8 @@ inline Failure failure_of(v1::Failure&& message) {
   failure.attempt = message.attempt();
   failure.lost_inputs.assign(message.lost_inputs().begin(), message.lost_inputs().end());
   failure.lost_workers = message.lost_workers();
+  failure.outage = message.outage();
+  failure.in_setup = message.in_setup();
   return failure;
 }
 
@@ -40,6 +42,8 @@ inline void encode(Failure&& from, v1::Failure& to) {
   to.set_attempt(from.attempt);
   to.mutable_lost_inputs()->Add(from.lost_inputs.begin(), from.lost_inputs.end());
   to.set_lost_workers(from.lost_workers);
+  to.set_outage(from.outage);
+  to.set_in_setup(from.in_setup);
 }
 
 }  // namespace penstock::proto_failure

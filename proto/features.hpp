@@ -15,8 +15,9 @@ struct Feature {
 };
 
 inline constexpr Feature kManyStreams{"many streams", "show more than 200 streams of a program"};
+inline constexpr Feature kStreamEnds{"stream ends", "show streams that have ended"};
 
-inline constexpr std::array kAll{kManyStreams};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds};
 
 // `greeting` is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

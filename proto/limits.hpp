@@ -53,7 +53,7 @@ inline constexpr std::chrono::milliseconds kLongestHold{2};
 // How long outcomes may wait on a worker that has at least twice as much work in its queue.
 inline constexpr std::chrono::milliseconds kLongestHoldWithBacklog{8};
 
-// A run of elements that takes longer than this is interrupted, so that other workers can share the rest.
+// A run or batch that takes longer than this is interrupted, so that other workers can share the rest.
 inline constexpr std::chrono::milliseconds kLongestRun{20};
 
 // The exception type in a failure that means: the worker does not have the broadcast value that `text` names.

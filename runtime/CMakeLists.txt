@@ -20,6 +20,7 @@ penstock_public_library(penstock_runtime
   graph/async_call.cpp
   graph/attempts.cpp
   graph/backlog.cpp
+  graph/cycle_end.cpp
   graph/cycles.cpp
   graph/decoupled.cpp
   graph/delivery.cpp
@@ -32,12 +33,16 @@ penstock_public_library(penstock_runtime
   graph/node_life.cpp
   graph/node_meter.cpp
   graph/picture.cpp
+  graph/probe.cpp
   graph/progress.cpp
   graph/shape.cpp
+  graph/shortage.cpp
   graph/stream.cpp
   graph/timing.cpp
   graph/token.cpp
+  graph/unflushed.cpp
   graph/waiter.cpp
+  graph/walk.cpp
   graph/watermarks.cpp
   loop/coroutine.cpp
   loop/interval.cpp
@@ -49,16 +54,22 @@ penstock_public_library(penstock_runtime
   nodes/batcher.cpp
   nodes/cut_confirmations.cpp
   nodes/join.cpp
+  nodes/join_pause.cpp
   nodes/join_wait.cpp
   nodes/sliding_aggregate.cpp
   nodes/sorted_window.cpp
+  nodes/table_load.cpp
   nodes/text_file.cpp
   nodes/window_tokens.cpp
+  nodes/write_burst.cpp
+  sources/block.cpp
   sources/byte_stream.cpp
   sources/change_watch.cpp
   sources/coroutine_source.cpp
   sources/emit_lines.cpp
+  sources/emitted_files.cpp
   sources/file_content.cpp
+  sources/file_parser.cpp
   sources/file_source.cpp
   sources/filenames.cpp
   sources/followed_file.cpp
@@ -70,15 +81,22 @@ penstock_public_library(penstock_runtime
   sources/line_reader.cpp
   sources/line_splitter.cpp
   sources/name_finder.cpp
+  sources/name_pattern.cpp
+  sources/read_ahead.cpp
   sources/readable.cpp
   sources/rotated_files.cpp
   sources/rotations.cpp
   sources/run.cpp
   sources/saved_files.cpp
+  sources/source_pace.cpp
   sources/tail.cpp
   sources/text_decoder.cpp
+  sources/unread_bytes.cpp
+  sources/unsaved_files.cpp
+  state/file_identity.cpp
   state/node_changes.cpp
   state/output_ledger.cpp
+  state/output_place.cpp
   state/saved_rows.cpp
   state/saved_state.cpp
   tasks/elf_symbols.cpp
@@ -89,18 +107,23 @@ penstock_public_library(penstock_runtime
   tasks/task_registry.cpp
   tasks/this_task.cpp
   tasks/worker_object.cpp
+  time/calendar.cpp
   time/folds.cpp
   time/grid.cpp
   time/join_node.cpp
+  time/join_watch.cpp
   time/key_timers.cpp
   time/nanos.cpp
   time/partition_times.cpp
   time/partitions.cpp
+  time/silence.cpp
   time/timed_node.cpp
-  time/watermark_maker.cpp)
+  time/watermark_maker.cpp
+  time/watermark_pause.cpp)
 target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
-  absl::function_ref ${CMAKE_DL_LIBS})
+  absl::function_ref ${CMAKE_DL_LIBS}
+  PRIVATE absl::time)
 # A task is identified by the build-id of its module.
 target_link_options(penstock_runtime PUBLIC LINKER:--build-id)
 

@@ -72,6 +72,7 @@ class Driver {
   void shut_down();
 
   Snapshot snapshot();
+  void dismiss(const std::optional<StreamKey>& stream) { handle_all({StreamDismissed{stream}}); }
 
  private:
   // Calls to peers that have to wait until the lock is free; see peer.hpp.

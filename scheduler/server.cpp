@@ -102,8 +102,9 @@ struct Server::Parts {
       with.port = 0;
       std::erase(with.allowed_hosts, "");
       if (with.allowed_hosts.empty()) with.allowed_hosts = {"*"};
-      with.login = dashboard_login(*keeper, "penstock-" + std::to_string(port));
+      with.login = logins.emplace(*keeper).for_dashboard();
     }
+    with.dismiss = [this](const std::optional<StreamKey>& stream) { driver.dismiss(stream); };
     auto started = Dashboard::start(std::move(with), [this] {
       Snapshot snapshot = driver.snapshot();
       if (keeper) snapshot.certificates = keeper->certificates();
@@ -131,14 +132,15 @@ struct Server::Parts {
   v1::Login log_in(const proto_access::Holder& holder) const {
     v1::Login login;
     login.set_dashboard(dashboard_url);
-    if (https) login.set_ticket(link_ticket(*keeper, holder));
+    if (https) login.set_ticket(logins->link_ticket(holder));
     return login;
   }
 
   Driver driver;
   std::uint16_t port = 0;
   std::unique_ptr<AccessKeeper> keeper;  // null without TLS
-  std::unique_ptr<HttpsFront> https;     // null without a login
+  std::optional<DashboardLogin> logins;
+  std::unique_ptr<HttpsFront> https;  // null without a login
   std::unique_ptr<proto_service::GuardedServer> server;
   std::shared_ptr<proto_channel::InProcessChannel> in_process;
   std::unique_ptr<Dashboard> dashboard;

@@ -64,6 +64,8 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   shown.failed = from.failed();
   shown.held = from.held();
   shown.ready = from.ready();
+  shown.has_failed = from.has_failed();
+  if (from.has_lag()) node.lag = {from.lag().amount(), from.lag().is_in_bytes()};
   if (from.has_event_time()) {
     const auto& time = from.event_time();
     shown.event_time = {time.watermark_ns(), time.clock_ns(),  time.open(),
@@ -91,6 +93,7 @@ StreamReport report_of(v1::StreamReport& from, TimePoint now) {
   StreamReport report{from.id(), std::move(*from.mutable_name()), {}, {}, from.left_out()};
   report.reporter = std::move(*from.mutable_reporter());
   report.has_ended = from.has_ended();
+  report.failure = std::move(*from.mutable_failure());
   if (from.has_snapshot()) {
     v1::SnapshotReport& last = *from.mutable_snapshot();
     report.saving = {.saved = last.saved(),
@@ -100,6 +103,10 @@ StreamReport report_of(v1::StreamReport& from, TimePoint now) {
                      .bytes = last.bytes(),
                      .file_bytes = last.file_bytes(),
                      .problem = std::move(*last.mutable_problem())};
+    for (const auto& each : last.recent()) {
+      report.saving->recent.push_back(
+          {now - duration_of(each.age_ns()), duration_of(each.duration_ns()), each.bytes(), each.problem()});
+    }
   }
   for (auto& node : *from.mutable_nodes()) report.nodes.push_back(node_of(node, now));
   for (const auto& edge : from.edges()) {
@@ -184,7 +191,7 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     events.emplace_back(std::move(event));
   }
   if (batch.has_streams()) {
-    StreamsReported event{client, {}, batch.streams().left_out()};
+    StreamsReported event{client, {}, batch.streams().left_out(), batch.streams().reporter()};
     const TimePoint now = std::chrono::steady_clock::now();
     for (auto& stream : *batch.mutable_streams()->mutable_streams()) event.streams.push_back(report_of(stream, now));
     events.emplace_back(std::move(event));
@@ -241,6 +248,7 @@ Event event_of(v1::WorkerExit&& exit) {
   event.reason = std::move(*exit.mutable_reason());
   event.stack = std::move(*exit.mutable_stack());
   event.stack_follows = exit.stack_follows();
+  event.setup = std::move(*exit.mutable_setup());
   return event;
 }
 

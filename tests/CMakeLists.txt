@@ -1,16 +1,29 @@
-# The folders of the tests correspond to those of the sources. Labels: unit, sim, integration, browser, deploy, lint.
+# The folders of the tests correspond to those of the sources. CONTRIBUTING.md lists the labels.
 find_package(GTest REQUIRED)
 # Prefers the system's Python, because only that one finds packages such as python3-markdown.
 find_program(Python3_EXECUTABLE python3 HINTS /usr/bin REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(programs.cmake)
+include(single_files.cmake)
 
 # Suppresses reports of sanitizers about code outside of Penstock. That needs a long history of stacks.
+# ThreadSanitizer reads only one file, so the tests of the cluster get one that has both lists.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tsan.supp tsan_grpc_tls.supp)
+file(READ tsan.supp for_all)
+file(READ tsan_grpc_tls.supp for_grpc)
+file(WRITE ${PROJECT_BINARY_DIR}/tests/tsan_cluster.supp "${for_all}${for_grpc}")
 function(penstock_sanitized_test name)
-  if(PENSTOCK_SANITIZE)
-    set_tests_properties(${name} PROPERTIES TIMEOUT 1800 ENVIRONMENT
-      "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp:die_after_fork=0:history_size=7")
+  if(NOT PENSTOCK_SANITIZE)
+    return()
   endif()
+  cmake_path(GET CMAKE_CURRENT_SOURCE_DIR FILENAME folder)
+  set(tsan ${PROJECT_SOURCE_DIR}/tests/tsan.supp)
+  if(folder MATCHES "^(proto|client|scheduler|worker|integration|engines)$")
+    set(tsan ${PROJECT_BINARY_DIR}/tests/tsan_cluster.supp)
+  endif()
+  set(variables TSAN_OPTIONS=suppressions=${tsan}:die_after_fork=0:history_size=7
+                LSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/lsan.supp:print_suppressions=0)
+  set_tests_properties(${name} PROPERTIES TIMEOUT 1800 ENVIRONMENT "${variables}")
 endfunction()
 
 # The compiler needs up to 4 GB for a test program. This limits how many of them Ninja compiles at the same time.
@@ -22,6 +35,18 @@ endif()
 set_property(GLOBAL APPEND PROPERTY JOB_POOLS penstock_tests=${jobs})
 
 add_custom_target(unit_tests)  # builds what the tests with the label unit need
+add_custom_target(thorough)  # builds what the tests with that label need besides the default target
+
+# penstock_thorough([TESTS ...] [TARGETS ...]) gives tests the label thorough, and takes their programs out of the default
+# target. Call it after set_tests_properties().
+function(penstock_thorough)
+  cmake_parse_arguments(arg "" "" "TESTS;TARGETS" ${ARGN})
+  set_property(TEST ${arg_TESTS} APPEND PROPERTY LABELS thorough)
+  foreach(target IN LISTS arg_TARGETS)
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+    add_dependencies(thorough ${target})
+  endforeach()
+endfunction()
 
 # penstock_test(NAME LABEL label [BUSY] [COST n] [EACH_ALONE] [OPTIMISED] [SHARDS n] SOURCES ... LIBRARIES ...) defines
 # a GoogleTest program and a ctest test, or one ctest test for each shard. Prefer adding a source to an existing program:
@@ -61,6 +86,8 @@ function(penstock_test name)
   set_tests_properties(${tests} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
   if(arg_LABEL STREQUAL "unit")
     add_dependencies(unit_tests ${name})
+  elseif(arg_LABEL STREQUAL "thorough")
+    penstock_thorough(TARGETS ${name})
   endif()
   if(arg_BUSY)
     set_tests_properties(${tests} PROPERTIES PROCESSORS 2)
@@ -69,6 +96,9 @@ function(penstock_test name)
     set_tests_properties(${tests} PROPERTIES COST ${arg_COST})
   endif()
   penstock_sanitized_test("${tests}")
+  if(NOT arg_EACH_ALONE)
+    penstock_offer_single_files(${name})
+  endif()
 endfunction()
 
 add_subdirectory(compile_fail)
@@ -96,3 +126,6 @@ add_test(NAME tidy COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy
 set_tests_properties(tidy PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 add_test(NAME release COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/deploy/release_test.sh)
 set_tests_properties(release PROPERTIES LABELS unit TIMEOUT 120)
+add_test(NAME ci_runs_every_test
+         COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ci_test.py ${CMAKE_CTEST_COMMAND} ${PROJECT_BINARY_DIR})
+set_tests_properties(ci_runs_every_test PROPERTIES LABELS unit)

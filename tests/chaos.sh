@@ -21,7 +21,8 @@
 #   program      kills the program at random moments, together with workers and the scheduler, and starts it again
 #   power        the same, and drops all or a part of the data that the program has not synced to the disk
 #
-# Its output files must be identical to those of an undisturbed run. Without other faults, it gets the whole time.
+# In a second job, the workers parse blocks of a file and fold them into windows. The output files must be identical to
+# those of an undisturbed run. Without other faults, these jobs get the whole time.
 # PENSTOCK_CHAOS_SEED repeats the random choices of these two faults, but not the timing.
 #
 # PENSTOCK_CHAOS_WORKERS sets the number of workers (default: 3). With fewer, each of them is killed more often.

@@ -28,7 +28,7 @@ while [ $# -gt 0 ]; do
 done
 
 say "installing missing packages"
-deploy/install-packages.sh build test coverage
+deploy/install-packages.sh build test thorough coverage
 
 say "building (coverage)"
 # ccache does not help, because Debian's version does not cache files that are compiled with -fprofile-update=atomic.
@@ -38,7 +38,7 @@ folders='runtime'
 targets='tests/runtime/all docs_snippets'
 if [ -n "$all" ]; then
   folders='runtime runtime/connectors client worker scheduler proto'
-  targets='all'
+  targets='all thorough'
 fi
 # shellcheck disable=SC2086 # a list of names
 cmake --build --preset coverage --parallel "$jobs" --target $targets
@@ -50,7 +50,7 @@ if [ -n "$all" ]; then
 else
   for tests in runtime docs; do
     ctest --test-dir "$build/tests/$tests" --parallel "$jobs" --output-on-failure --no-tests=error \
-          --exclude-regex '^docs$'
+          --exclude-regex '^docs$' --label-exclude rebuilds
   done
 fi
 

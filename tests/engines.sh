@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-deploy/install-packages.sh build test engines
+deploy/install-packages.sh build test deploy engines
 command -v kubectl >/dev/null || deploy/install-packages.sh kubectl
 [ -x build/engines/bin/pip ] || python3 -m venv build/engines
 build/engines/bin/pip install --quiet --requirement tests/engines/requirements.txt

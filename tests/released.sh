@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 say() { echo "==> $*"; }
 [ $# -ge 1 ] || { sed -n '2,6s/^# //p' "$0" >&2; exit 2; }
-commit=$(git rev-parse --short --verify "$1^{commit}")
+commit=$(git rev-parse --short --verify "$1^{commit}") || { echo "skipped: git does not have the commit $1"; exit 77; }
 work=$PWD/build/released/$commit
 deploy/install-packages.sh build test
 

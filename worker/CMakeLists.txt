@@ -4,6 +4,7 @@ penstock_library(penstock_worker
   batches.cpp
   driver.cpp
   driver_status.cpp
+  driver_timeouts.cpp
   executor.cpp
   link.cpp
   log.cpp

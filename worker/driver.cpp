@@ -261,7 +261,7 @@ const Job* Driver::next(std::uint32_t thread, Result&& result, Duration run) {
     measured(slot.job);
   }
   if (std::exchange(slot.lost, false)) --lost_threads_;
-  if (slot.timed_out) result = timed_out(*slot.job.plan);
+  if (slot.timed_out) result = timed_out(*slot.job.plan, std::exchange(slot.setup, {}));
   round.handle(ThreadFinished{thread, std::move(result), run});
   if (slot.assigned && !stopped_) {
     if (may_hold(run)) {
@@ -352,22 +352,8 @@ void Driver::apply(Round& round, Execute& action) {
   // The previous task was asked to stop, or will be. This must not reach the next task.
   if (std::exchange(slot.stopping, false)) slot.job.stop = std::stop_source();
   slot.due = TimePoint::max();
-  if (slot.job.kept.empty()) watch_time(slot);
+  if (slot.job.kept.empty()) watch_time(slot, slot.job.plan->timeout);
   if (slot.asleep) round.wake(slot);
-}
-
-void Driver::watch_time(Slot& slot) {
-  const Duration timeout = slot.job.plan->timeout;
-  if (timeout == Duration{0}) return;
-  slot.due = std::chrono::steady_clock::now() + timeout;
-  if (slot.due >= next_check_) return;
-  next_check_ = slot.due;
-  if (outbox_) outbox_->look_at_the_time();
-}
-
-void Driver::begins(std::uint32_t thread) {
-  const detail::MutexLock lock(mutex_);
-  watch_time(slots_[thread]);
 }
 
 bool Driver::has_lost_a_thread() const {
@@ -399,7 +385,7 @@ Driver::TimePoint Driver::check_time(TimePoint now) {
           slot.due = TimePoint::max();
           slot.lost = true;
           ++lost_threads_;
-          round.handle(TaskOverdue{thread, timed_out(*slot.job.plan)});
+          round.handle(TaskOverdue{thread, timed_out(*slot.job.plan, slot.setup)});
         }
       }
       next = std::min(next, slot.due);

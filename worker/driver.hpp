@@ -164,6 +164,9 @@ class Driver {
 
   // Starts the timeout of a task with stored inputs, after they have been read. Other timeouts start with the task.
   void begins(std::uint32_t thread);
+  // Pause and resume the timeout for a TaskSetup, which has a limit of its own.
+  void begins_setup(std::uint32_t thread, const std::string& what);
+  void ends_setup(std::uint32_t thread);
   // Blocks until the thread has its first task. Returns null if the thread should end.
   const Job* first(std::uint32_t thread);
   // Takes the outcome of the thread's task and returns the next task. Blocks while there is none. Returns null if the
@@ -200,6 +203,8 @@ class Driver {
     bool lost = false;                 // the task was reported as failed but still runs
     bool waits = false;                // the task has no run slot
     TimePoint due = TimePoint::max();  // the next deadline for check_time()
+    std::string setup;                 // the name of the TaskSetup that is running, or that has timed out
+    Duration time_left{};              // of the task's timeout, during a TaskSetup
     std::condition_variable wake;
   };
 
@@ -217,7 +222,7 @@ class Driver {
   void apply(Round& round, Left& action) PENSTOCK_REQUIRES(mutex_);
   void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
   static void disown(Slot& slot, std::vector<std::stop_source>& to_stop);
-  void watch_time(Slot& slot) PENSTOCK_REQUIRES(mutex_);
+  void watch_time(Slot& slot, Duration timeout) PENSTOCK_REQUIRES(mutex_);
   Duration longest_hold(Duration run) const PENSTOCK_REQUIRES(mutex_);
   bool may_hold(Duration run) const PENSTOCK_REQUIRES(mutex_);
   void measured(const Job& job) PENSTOCK_REQUIRES(mutex_);

@@ -5,8 +5,10 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <exception>
+#include <new>
 #include <utility>
 
+#include <penstock/detail/tasks/registration.hpp>
 #include <penstock/detail/tasks/task_host.hpp>
 
 #include "penstock/detail/mutex.hpp"
@@ -51,6 +53,8 @@ Result run(const Job& job, InputAssembler& inputs, Driver& driver, std::uint32_t
   try {
     if (job.kept.empty()) return run_with_own_input(job);
     return run_with_kept_input(job, inputs, driver, thread, begin);
+  } catch (const std::bad_alloc& error) {
+    return Failure{FailureKind::kRaised, std::string(detail::kOutOfMemory), error.what(), ""};
   } catch (const std::exception& error) {
     return Failure{FailureKind::kRaised, "std::exception", error.what(), ""};
   } catch (...) {
@@ -115,6 +119,8 @@ class Executor::Thread final : public detail::TaskHost {
   void run();
   void begin_wait() override;
   void end_wait() override;
+  void begin_setup(const std::string& what) override;
+  void end_setup() override;
   detail::TaskCluster& cluster() override { return threads_.cluster; }
 
  private:
@@ -128,6 +134,8 @@ class Executor::Thread final : public detail::TaskHost {
   Threads& threads_;
   const std::uint32_t number_;
   const Job* job_ = nullptr;
+  Clock::time_point setup_begin_;
+  Duration setup_time_{};  // of the current task
 };
 
 void Executor::Thread::run() {
@@ -152,7 +160,9 @@ void Executor::Thread::run() {
     // A forked child has left the task, probably with an exception. It must not write to the worker's connection.
     if (detail::cluster_stayed_in_parent()) _exit(EXIT_FAILURE);
     note_in_task(false);
-    const Duration time = Clock::now() - begin;
+    Duration time = Clock::now() - begin;
+    // Run times predict the next tasks, which need no setup unless this one has failed.
+    if (const Duration setup = std::exchange(setup_time_, {}); !context.has_setup_failed) time -= setup;
     keep(result, *job_->plan, driver);
     note_end();
     job_ = driver.next(number_, std::move(result), time);
@@ -168,6 +178,18 @@ void Executor::Thread::begin_wait() {
 void Executor::Thread::end_wait() {
   threads_.driver->wants_on(number_);
   note_begin();
+}
+
+void Executor::Thread::begin_setup(const std::string& what) {
+  threads_.driver->begins_setup(number_, what);
+  if (threads_.black_box) threads_.black_box->note_setup(number_, what);
+  setup_begin_ = Clock::now();
+}
+
+void Executor::Thread::end_setup() {
+  setup_time_ += Clock::now() - setup_begin_;
+  if (threads_.black_box) threads_.black_box->note_setup(number_, "");
+  threads_.driver->ends_setup(number_);
 }
 
 void Executor::Threads::start(std::uint32_t thread) {

@@ -1,7 +1,5 @@
 #include "worker/link.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -9,11 +7,14 @@
 
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
+#include "proto/link/poller_pool.hpp"
 #include "proto/own_addresses.hpp"
 #include "worker/log.hpp"
 
 namespace penstock::worker {
 namespace {
+
+constexpr std::size_t kMostPollers = 16;
 
 using Clock = std::chrono::steady_clock;
 
@@ -144,6 +145,12 @@ void Link::hello(SchedulerLink::Outgoing& message) {
   wire::encode_hello(options_.identity, message);
 }
 
+std::shared_ptr<proto_link::Poller> Link::poller() {
+  if (value_server_) return value_server_->poller();
+  static auto* const pool = new proto_link::PollerPool(kMostPollers);  // workers may outlive main()
+  return pool->take();
+}
+
 void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&) {
   log().info("connected to the scheduler at {} as {} with {} thread{}", options_.scheduler, options_.identity.name,
              options_.identity.threads, options_.identity.threads == 1 ? "" : "s");
@@ -199,8 +206,8 @@ void Link::beat() {
     options_.black_box->note_shared(shared_bytes);
     output = options_.black_box->output();
   }
-  driver_->report(Usage{resident_bytes(getpid()) + shared_bytes, cpu_.sample(), driver_->values()->count()},
-                  std::move(output));
+  const UsageMeter::Sample used = meter_.sample(Clock::now());
+  driver_->report(Usage{used.resident + shared_bytes, used.cpu, driver_->values()->count()}, std::move(output));
 }
 
 void Link::down() {

@@ -75,7 +75,7 @@ class Link final : private SchedulerLink::Owner {
   void received(SchedulerLink::Inbox& inbox) override;
   void written() override;
   void hello(SchedulerLink::Outgoing& message) override;
-  std::shared_ptr<proto_link::Poller> poller() override { return value_server_ ? value_server_->poller() : nullptr; }
+  std::shared_ptr<proto_link::Poller> poller() override;
   void beat() override;
   void down() override;
   void lost(const proto_link::Lost& lost) override;
@@ -100,7 +100,7 @@ class Link final : private SchedulerLink::Owner {
 
   // Of the link's thread:
   std::unique_ptr<ValueServer> value_server_;  // null until it could be started
-  CpuMeter cpu_;
+  UsageMeter& meter_ = UsageMeter::of_process();
   bool said_no_values_ = false;
   bool said_stuck_ = false;
   bool stuck_ = false;  // and therefore leaves

@@ -1,6 +1,7 @@
 // A plan that this worker can run.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -49,7 +50,21 @@ struct RunnablePlan {
   mutable std::vector<detail::StageFigures> figures{};
 };
 
-inline Failure timed_out(const RunnablePlan& plan) {
+// The time limit of a TaskSetup, if the plan has a timeout.
+inline Duration setup_timeout(const RunnablePlan& plan) {
+  return std::max<Duration>(plan.timeout, std::chrono::minutes(10));
+}
+
+// `setup` is empty unless a TaskSetup has taken too long.
+inline Failure timed_out(const RunnablePlan& plan, const std::string& setup) {
+  if (!setup.empty()) {
+    const double seconds = std::chrono::duration<double>(setup_timeout(plan)).count();
+    return {.kind = FailureKind::kTimedOut,
+            .type = proto_limits::kOutage,
+            .text = absl::StrCat(setup, " ran for longer than ", seconds, " s"),
+            .outage = true,
+            .in_setup = true};
+  }
   const double milliseconds = std::chrono::duration<double, std::milli>(plan.timeout).count();
   return Failure{FailureKind::kTimedOut, "", absl::StrCat("it ran for longer than ", milliseconds, " ms"), ""};
 }

@@ -127,7 +127,7 @@ void run_worker_process() {
     refuse(std::string(loaded.message()));
   }
   auto credentials = proto_access::Credentials::from_file(settings.access, proto_access::Role::kWorker,
-                                                          proto_token::from_environment());
+                                                          proto_token::from_environment(), settings.last_access);
   if (!credentials.ok()) refuse(std::string(credentials.status().message()), kExitDistrusted);
   WorkerParts parts = parts_of(*environment);
   parts.credentials = *std::move(credentials);

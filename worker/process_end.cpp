@@ -20,6 +20,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "worker/crash/crash_handler.hpp"
 #include "worker/log.hpp"
 #include "worker/process.hpp"
 #include "worker/task_threads.hpp"
@@ -128,8 +129,11 @@ void handle_broken_pipe(int) {
 // Until now, the kernel would kill only this process. SIGCONT lets the guard act even if the process is frozen.
 void leave_killing_to_guard() {
   struct sigaction action {};
-  if (sigaction(SIGPIPE, nullptr, &action) == 0 && action.sa_handler == SIG_DFL)
-    std::signal(SIGPIPE, handle_broken_pipe);
+  if (sigaction(SIGPIPE, nullptr, &action) == 0 && action.sa_handler == SIG_DFL) {
+    action.sa_handler = handle_broken_pipe;
+    action.sa_flags = SA_RESETHAND;  // tells the MQTT connector that this is no handler of the program
+    sigaction(SIGPIPE, &action, nullptr);
+  }
   prctl(PR_SET_PDEATHSIG, SIGCONT);
 }
 
@@ -147,7 +151,7 @@ void stand_guard() {
 
 // Other tasks would compute their results with objects that exit() has destroyed.
 void prepare_exit_of_task() {
-  guard->is_exiting = true;
+  if (!guard->is_exiting.exchange(true)) record_exit();
   if (halt_task_threads(Clock::now()) == Halted::kFailed) flush_and_exit();
 }
 

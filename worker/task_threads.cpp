@@ -1,6 +1,7 @@
 #include "worker/task_threads.hpp"
 
 #include <pthread.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -49,6 +50,19 @@ std::size_t stack_bytes() {
   return is_address_space_limited() ? kUnlimitedStackInLimitedSpace : kUnlimitedStack;
 }
 
+// Since Linux 6.17, each process has a hash table for its sleeping threads, whose size follows the number of CPUs. With
+// far more threads than CPUs, waking one of them searches a long list. Older kernels refuse these calls.
+constexpr std::size_t kManyThreads = 128;
+
+void enlarge_futex_table() {
+  constexpr int kFutexHash = 78;  // PR_FUTEX_HASH and its operations, which older headers lack
+  constexpr unsigned long kSetSlots = 1;
+  constexpr unsigned long kGetSlots = 2;
+  constexpr unsigned long kSlots = 4096;
+  const int slots = prctl(kFutexHash, kGetSlots, 0UL, 0UL, 0UL);  // 0: the program has chosen the system's table
+  if (slots > 0 && std::cmp_less(slots, kSlots)) prctl(kFutexHash, kSetSlots, kSlots, 0UL, 0UL);
+}
+
 struct TaskThread {
   std::function<void()> run;
   std::function<void()> ended;
@@ -77,8 +91,13 @@ class ThreadLife {
   explicit ThreadLife(TaskThread* thread) {
     own_thread = thread;
     thread->id = pthread_self();
-    const detail::MutexLock lock(task_threads().mutex);
-    task_threads().all.insert(thread);
+    bool are_many = false;
+    {
+      const detail::MutexLock lock(task_threads().mutex);
+      task_threads().all.insert(thread);
+      are_many = task_threads().all.size() == kManyThreads;
+    }
+    if (are_many) enlarge_futex_table();
   }
   ThreadLife(const ThreadLife&) = delete;
   ThreadLife& operator=(const ThreadLife&) = delete;

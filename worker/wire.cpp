@@ -38,7 +38,9 @@ Failure unrunnable(const absl::Status& status, std::span<const detail::Stage> st
 
 Result run(const detail::BoundPlan& plan, const TaskInput& input) {
   detail::Payload output;
-  detail::StageMeter* const meter = detail::task_context().meter;
+  detail::TaskContext& context = detail::task_context();
+  detail::StageMeter* const meter = context.meter;
+  context.has_setup_failed = false;
   if (input.spare != nullptr) input.spare->clear();
   std::optional<detail::TaskFailure> failure =
       input.spare != nullptr ? plan.run(input.bytes.view, *input.spare, meter)
@@ -50,8 +52,12 @@ Result run(const detail::BoundPlan& plan, const TaskInput& input) {
   }
   if (failure->missing)
     return Failure{FailureKind::kInputLost, proto_limits::kSharedValue, std::move(failure->text), ""};
-  return Failure{failure->raised ? FailureKind::kRaised : FailureKind::kBadArguments, std::move(failure->type),
-                 std::move(failure->text), std::move(failure->function)};
+  return Failure{.kind = failure->raised ? FailureKind::kRaised : FailureKind::kBadArguments,
+                 .type = std::move(failure->type),
+                 .text = std::move(failure->text),
+                 .task = std::move(failure->function),
+                 .outage = failure->is_outage || context.has_setup_failed,
+                 .in_setup = context.has_setup_failed};
 }
 
 // Returns the function of a stage that every worker has.

@@ -2,6 +2,7 @@
 penstock_library(penstock_client_core
   broadcasts.cpp
   core.cpp
+  gate.cpp
   invariants.cpp
   outcomes.cpp
   questions.cpp

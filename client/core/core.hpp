@@ -27,6 +27,7 @@
 #include "client/core/batching.hpp"
 #include "client/core/event.hpp"
 #include "client/core/ledger.hpp"
+#include "client/core/setup_failures.hpp"
 #include "client/core/stored_state.hpp"
 #include "client/core/submissions.hpp"
 #include "client/core/types.hpp"
@@ -56,6 +57,7 @@ class Core {
   std::optional<TimePoint> next_deadline() const;         // when it needs a Tick
   bool is_closed() const { return closed_.has_value(); }
   Load load() const { return {ledger_.size(), bytes_, busy_plans_}; }
+  std::size_t tasks_of(const std::vector<std::uint64_t>& sorted_nodes) const;  // without an outcome
   // The most elements that one task of the plan should get. Large results travel in runs only through shared memory,
   // and only if they would come here anyway.
   std::size_t longest_run(PlanId plan, bool may_share) const;
@@ -77,6 +79,7 @@ class Core {
     std::size_t users = 0;     // tasks, stored values and broadcasts
     std::size_t tasks = 0;     // of them
     std::uint8_t sent = 0;     // the forms that the current session knows, as bits
+    SetupFailures setup_failures = {};
   };
 
   // The states of a task.
@@ -107,7 +110,7 @@ class Core {
     bool wanted_here = true;
     bool pinned = false;  // to the worker `near`
     bool is_run = false;  // also after it has become a task that reads the result
-    bool alone = false;   // never in a batch, because one that it was in killed workers
+    bool alone = false;   // never in a batch, because one that it was in killed workers or took too long
 
     template <class State>
     bool is() const {
@@ -172,6 +175,8 @@ class Core {
   void on(TaskSubmitted&& event, Actions& out);
   void on(TaskCancelled&& event, Actions& out);
   void on(TasksWait&& event, Actions& out);
+  void withdraw(const Task& task);
+  void fail_broken_plan(Actions& out);
   void use(Plan& plan);
   PlanPtr release(Plan& plan);
   PlanPtr leave_plan(Task& task);
@@ -289,6 +294,7 @@ class Core {
   Outgoing outgoing_;
   std::unordered_map<PlanId, Plan> plans_;
   std::size_t busy_plans_ = 0;
+  const Plan* broken_plan_ = nullptr;  // its tasks fail at the end of the current event
   Ledger<Task> ledger_;
   std::size_t bytes_ = 0;
   std::size_t bursts_ = 0;

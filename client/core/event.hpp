@@ -83,8 +83,8 @@ struct OutcomeArrived {
 // The outcomes of a batch, in the order of its tasks.
 struct BatchArrived {
   SendId send;
-  std::vector<Result> results;
-  Duration run{};  // of all of them
+  std::vector<Result> results;  // of the first tasks, if the worker has ended the batch early
+  Duration run{};               // of all of them
 };
 // No worker can run some tasks, such as this one. An empty reason means that workers can run all tasks again.
 struct TasksWait {

@@ -28,6 +28,9 @@ class InFlight {
   static constexpr Duration kCovered = std::chrono::milliseconds(80);  // of work per thread
   static constexpr double kCoveredBytes = 4 << 20;  // for each thread; more would only push elements out of the caches
   static constexpr Duration kVeryShort = std::chrono::microseconds(5);
+  static constexpr Duration kLongestInBlock = std::chrono::microseconds(20);
+  static constexpr double kLargestInBlock = 4 << 10;
+  static constexpr std::size_t kLeastBytesForBlocks = std::size_t{64} << 20;
 
   explicit InFlight(InFlightLimits limits) : limits_(limits) { adapt(); }
 
@@ -49,6 +52,7 @@ class InFlight {
   }
 
   void keep_runs_short() { run_time_ = kShortRunTime; }
+  bool keeps_runs_short() const { return run_time_ == kShortRunTime; }
 
   // An element that is larger than the byte limit passes alone.
   bool has_room(std::size_t bytes) const {
@@ -85,6 +89,13 @@ class InFlight {
   // A short run of very short tasks ends on one thread before a message could reach a second one.
   std::size_t useful_threads() const { return mean_run_ < kVeryShort ? 1 : threads_; }
 
+  // A block ignores a fixed limit, and its elements wait for each other.
+  bool suits_blocks() const {
+    return measured_ && mean_run_ < kLongestInBlock && mean_bytes_ < kLargestInBlock && run_time_ == kRunTime &&
+           limits_.elements == 0 && most_ >= kMost && limits_.bytes >= kLeastBytesForBlocks;
+  }
+
+  std::size_t batch() const { return batch_; }
   std::size_t elements() const { return elements_; }
   std::size_t bytes() const { return bytes_; }
 

@@ -55,6 +55,7 @@ void Core::on(OutcomeArrived&& event, Actions& out) {
     }
     finish(submission.task, task, std::move(event.result), event.run, out);
   }
+  fail_broken_plan(out);
   write_if_due(out);
 }
 
@@ -62,15 +63,22 @@ void Core::on(BatchArrived&& event, Actions& out) {
   event.run = plausible(event.run);
   const Submission* const found = outgoing_.submissions.find(event.send);
   if (found == nullptr) return;
-  if (found->batch.empty() || found->batch.size() != event.results.size()) {
+  if (event.results.empty() || event.results.size() > found->batch.size()) {
     auto failure = std::make_unique<Failure>(
         Failure{FailureKind::kBadArguments, "", "the message with its outcome cannot be read"});
     return on(OutcomeArrived{event.send, std::move(failure)}, out);
   }
   const Submission submission = outgoing_.submissions.take(event.send);
   const Duration each = event.run / static_cast<Duration::rep>(event.results.size());
+  // The worker has ended the batch early. The other tasks may be slow too, so all workers should share them.
+  for (std::size_t i = submission.batch.size(); i > event.results.size(); --i) {
+    if (Task* const task = ledger_.find(submission.batch[i - 1])) {  // unless it was cancelled
+      task->alone = true;
+      send_again(submission.batch[i - 1], *task);
+    }
+  }
   bool observed = false;
-  for (std::size_t i = 0; i < submission.batch.size(); ++i) {
+  for (std::size_t i = 0; i < event.results.size(); ++i) {
     Task* const task = ledger_.find(submission.batch[i]);
     if (task == nullptr) continue;  // cancelled
     if (!std::exchange(observed, true)) {
@@ -79,6 +87,7 @@ void Core::on(BatchArrived&& event, Actions& out) {
     }
     finish(submission.batch[i], *task, std::move(event.results[i]), each, out);
   }
+  fail_broken_plan(out);
   write_if_due(out);
 }
 
@@ -96,7 +105,7 @@ void Core::batch_failed(const Submission& submission, const Failure& failure, Ac
 
 // One task of the batch or run may have killed the workers. So each is sent alone, and the others do not suffer from it.
 void Core::failed_with_others(TaskId id, Task& task, const Failure& failure, Actions& out) {
-  if (failure.kind == FailureKind::kCodeNotAvailable || failure.kind == FailureKind::kNoWorker) {
+  if (failure.kind == FailureKind::kCodeNotAvailable || failure.kind == FailureKind::kNoWorker || failure.in_setup) {
     return finish(id, task, std::make_unique<Failure>(failure), {}, out);
   }
   task.alone = true;
@@ -106,9 +115,11 @@ void Core::failed_with_others(TaskId id, Task& task, const Failure& failure, Act
 
 void Core::finish(TaskId id, Task& task, Result&& result, Duration run, Actions& out) {
   if (auto* const failure = std::get_if<FailurePtr>(&result)) {
-    if (!runs_again(id, task, **failure, out)) settle(id, task, std::move(*failure), run, out);
-    return;
+    if (runs_again(id, task, **failure, out)) return;
+    if ((*failure)->in_setup && task.plan->setup_failures.add(**failure, run, now_)) broken_plan_ = task.plan;
+    return settle(id, task, std::move(*failure), run, out);
   }
+  if (task.plan != broken_plan_) task.plan->setup_failures.succeeded();
   for (const Input::Part& part : task.input.parts) values_.stored.at(part.value).failed_reads = 0;
   if (task.makes != ValueId{}) {
     const ValueId value = task.makes;

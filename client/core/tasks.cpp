@@ -22,6 +22,14 @@ void Core::on(PlanDropped&& event, Actions&) {
   plans_.erase(found);
 }
 
+std::size_t Core::tasks_of(const std::vector<std::uint64_t>& sorted_nodes) const {
+  std::size_t tasks = 0;
+  for (const auto& [id, plan] : plans_) {
+    if (plan.terms.node != 0 && std::ranges::binary_search(sorted_nodes, plan.terms.node)) tasks += plan.tasks;
+  }
+  return tasks;
+}
+
 void Core::use(Plan& plan) {
   if (plan.users++ == 0) plan.in_use = plan.handle.lock();
 }
@@ -51,11 +59,14 @@ void Core::on(TaskSubmitted&& event, Actions& out) {
   const TaskId id = add(std::move(task));
   if (closed_) return fail(id, *ledger_.find(id), FailureKind::kRefused, *closed_, out);
   if (refuse_too_large(id, *ledger_.find(id), out)) return;
-  if (event.before.of_all) {
+  if (plan.setup_failures.refuses(now_) && (failure == nullptr || event.before.of_all)) {
+    settle(id, *ledger_.find(id), plan.setup_failures.last(), {}, out);
+  } else if (event.before.of_all) {
     failed_with_others(id, *ledger_.find(id), *failure, out);
   } else if (failure != nullptr) {
     finish(id, *ledger_.find(id), std::move(failure), {}, out);
   }
+  fail_broken_plan(out);
   write_if_due(out, bytes);
 }
 
@@ -78,7 +89,14 @@ TaskId Core::add(Task task) {
 void Core::on(TaskCancelled&& event, Actions& out) {
   Task* const task = ledger_.find(event.task);
   if (task == nullptr || task->receiver.get() != event.receiver) return;
-  if (const Sent* const sent = std::get_if<Sent>(&task->state)) {
+  withdraw(*task);
+  fail(event.task, *task, FailureKind::kCancelled, "the task was cancelled", out);
+  write(out);
+}
+
+// Tells the scheduler that nothing needs the outcome.
+void Core::withdraw(const Task& task) {
+  if (const Sent* const sent = std::get_if<Sent>(&task.state)) {
     // The other tasks of a batch go on.
     const SendId send = sent->send;
     if (--outgoing_.submissions.find(send)->wanted == 0) {
@@ -86,8 +104,22 @@ void Core::on(TaskCancelled&& event, Actions& out) {
       outgoing_.others.emplace_back(SendCancel{send, is_batch});
     }
   }
-  fail(event.task, *task, FailureKind::kCancelled, "the task was cancelled", out);
-  write(out);
+}
+
+// This is a step of its own, because the tasks of a batch are inconsistent while its outcome is being handled.
+void Core::fail_broken_plan(Actions& out) {
+  const Plan* const plan = std::exchange(broken_plan_, nullptr);
+  if (plan == nullptr) return;
+  std::vector<TaskId> tasks;
+  ledger_.for_each([&](TaskId id, const Task& task) {
+    if (task.plan == plan) tasks.push_back(id);
+  });
+  for (const TaskId id : tasks) {
+    Task* const task = ledger_.find(id);
+    if (task == nullptr) continue;  // it has failed with its input
+    withdraw(*task);
+    settle(id, *task, plan->setup_failures.last(), {}, out);
+  }
 }
 
 void Core::on(TasksWait&& event, Actions& out) {

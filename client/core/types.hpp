@@ -104,6 +104,7 @@ struct PlanTerms {
   Duration pause{};            // before the first retry; doubles with each further one
   std::size_t batch = 0;       // tasks that are sent together; 0: as many as seems best
   WorkerPtr worker = nullptr;  // the only one that may run them
+  std::uint64_t node = 0;      // of the stream that runs them; 0: none
 };
 
 }  // namespace penstock::client

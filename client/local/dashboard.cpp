@@ -33,6 +33,10 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
                  .bytes = last->bytes,
                  .file_bytes = last->file_bytes,
                  .problem = last->problem};
+    for (const auto& each : last->recent) {
+      to.saving->recent.push_back(
+          {each.began, scheduler::Duration{static_cast<std::int64_t>(each.duration_ns)}, each.bytes, each.problem});
+    }
   }
   for (const detail::NodeReport& node : from.nodes) {
     scheduler::StreamReport::Node& made = to.nodes.emplace_back();
@@ -41,6 +45,9 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.shown.kind = node.node.kind;
     made.shown.role = detail::word_of(node.node.role);
     made.shown.failed = node.figures.failed;
+    made.shown.has_failed = node.has_failed;
+    made.shown.used = node.in_flight.used;
+    if (node.lag) made.lag = {node.lag->amount, node.lag->is_in_bytes};
     made.shown.run_times.assign(node.figures.run_times.begin(), node.figures.run_times.end());
     for (const auto& error : node.figures.errors) made.shown.errors.push_back({error.at, error.type, error.text});
     if (const auto& time = node.time) {

@@ -4,8 +4,10 @@
 #include <unordered_set>
 #include <utility>
 
+#include "client/blocks/block_results.hpp"
 #include "client/log.hpp"
 #include "client/streams/ordered_queue.hpp"
+#include "client/streams/outages.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/scatter_gate.hpp"
@@ -106,6 +108,8 @@ bool InOrder::deliver_of_run() {
   }
   if (!run.is_run()) {
     OrderedQueue::Item one = std::exchange(run, {});
+    if (BlockResults* const results = one.ticket.block_results(); results != nullptr && results->are_folded())
+      return deliver_one(one.ticket, [results](Delivery& d) { results->deliver(d); });
     return is_dropped(one.cell->outcome()) ||
            deliver_one(one.ticket, [&](Delivery& d) { emit_settled(one.ticket, one.cell, d); });
   }
@@ -151,12 +155,27 @@ Gather::Gather(NodeContext context, PortPtr port, Order order)
 
 Gather::~Gather() {
   const std::size_t left = in_flight();
-  if (left == 0) return;
+  if (left == 0 || saving() != nullptr) return;  // the next run of a persisted graph has them
   client::log().warn("stream destroyed with elements in flight: {}. Call drain() first to wait for them", left);
 }
 
-const char* Gather::why_no_retry() const {
-  return "has only the results and cannot run tasks again: use with({.retries = n}) directly after the map that fails";
+// The stream of late elements has its own gather(), whose policy must not replace that of the results.
+std::vector<NodePtr> local_nodes_before(NodeBase& node) {
+  std::vector<NodePtr> nodes;
+  for (std::vector<NodePtr> next = upstreams_of(node); next.size() == 1; next = upstreams_of(*nodes.back())) {
+    if (std::string_view(next.front()->kind()) == "late") break;
+    if (dynamic_cast<Gather*>(nodes.emplace_back(next.front()).get()) != nullptr) break;
+  }
+  return nodes;
+}
+
+std::vector<NodePtr> Gather::hidden_nodes() {
+  std::vector<NodePtr> nodes;
+  each_scatter_before(*this, [&nodes](Scatter& scatter) {
+    if (!scatter.is_inner()) return;
+    for (NodePtr& node : local_nodes_before(scatter)) nodes.push_back(std::move(node));
+  });
+  return nodes;
 }
 
 void Gather::fail(const Ticket& ticket, Delivery& delivery) {
@@ -168,7 +187,9 @@ void Gather::fail(const Ticket& ticket, Delivery& delivery) {
     node = error.node();
   } catch (...) {  // it names no node
   }
-  give_up(std::current_exception(), element ? *element : std::any(), delivery, std::move(node));
+  const std::exception_ptr error = std::current_exception();
+  give_up(saving() != nullptr ? in_persisted_graph(error) : error, element ? *element : std::any(), delivery,
+          std::move(node));
 }
 
 void Gather::wants_elements() {

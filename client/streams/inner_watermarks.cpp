@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "client/streams/remote_batches.hpp"
+#include "client/streams/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/remote_stream.hpp"
 
@@ -13,7 +14,8 @@ namespace {
 // But such a node has passed all watermarks as marks.
 bool keeps_runs(NodeBase* node) {
   return dynamic_cast<RemoteMapNode*>(node) != nullptr || dynamic_cast<RemoteBatchNode*>(node) != nullptr ||
-         dynamic_cast<RemoteAccumulateNode*>(node) != nullptr || dynamic_cast<RemoteFlattenNode*>(node) != nullptr;
+         dynamic_cast<RemoteAccumulateNode*>(node) != nullptr || dynamic_cast<RemoteFlattenNode*>(node) != nullptr ||
+         dynamic_cast<RemoteKeyedAccumulateNode*>(node) != nullptr;
 }
 
 bool has_runs_of_scatter(NodeBase& node) {

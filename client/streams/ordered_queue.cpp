@@ -5,9 +5,30 @@
 #include <utility>
 
 namespace penstock::detail {
+namespace {
+
+// Watermarks and probes enter items_ only when it is their turn.
+bool waits_for_all(Mark mark) { return !mark.is_watermark() && !mark.is_probe(); }
+
+// Divides a run into parts whose elements have all left the order of keys, and parts whose elements all wait.
+std::vector<Run::Part> stretches_of(const CellPtr& cell, std::span<const KeyOrder::Link> links) {
+  const std::vector<std::string_view>& values = cell->outcome().many->values;
+  std::vector<Run::Part> parts;
+  for (std::size_t first = 0, end = 0; first < links.size(); first = end) {
+    while (end < links.size() && links[end].has_left == links[first].has_left) ++end;
+    const RunValues some = RunValues(values).subspan(first, end - first);
+    // Not `cell` as the owner, which would make a chain of all earlier divisions.
+    Outcome outcome = outcome_of({some.begin(), some.end()}, cell->outcome().many->owner, cell->outcome().run);
+    parts.push_back({some.size(), std::make_shared<Cell>(std::move(outcome))});
+  }
+  return parts;
+}
+
+}  // namespace
 
 void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
-  if (order_ == Order::kKey && ticket.size() > 1) {
+  // A late element waits for all earlier ones. The other keys of its run must not wait with it.
+  if (order_ == Order::kKey && ticket.size() > 1 && has_late_element(ticket)) {
     for (CellPtr& each : cells_of_each(cell, ticket.size())) {
       const std::uint64_t its_key = ticket.origin().key;
       push(ticket.take(1), std::move(each), its_key);
@@ -31,15 +52,22 @@ void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
 }
 
 std::uint64_t OrderedQueue::add_pending(Item item, std::uint64_t key) {
-  ++last_number_;
-  if (order_ == Order::kCompletion) key = last_number_;
+  const std::uint64_t number = last_number_ + 1;
+  last_number_ += item.ticket.size();
   item.overtakes = true;
   if (item.ticket.stamp().time != kUntimed) {
     item.overtakes = !is_behind_watermark(item.ticket);
-    turns_.emplace(item.turn = last_number_, Turn{.key = key});
+    turns_.emplace(item.turn = number, Turn{});
   }
-  pending_.emplace(std::pair{key, last_number_}, std::move(item));
-  return key;
+  KeyOrder::Links links = order_ == Order::kKey ? key_order_.add(item.ticket, key, number) : KeyOrder::Links();
+  pending_.emplace_hint(pending_.end(), number, Pending{std::move(item), std::move(links)});
+  return number;
+}
+
+bool OrderedQueue::has_late_element(const Ticket& ticket) const {
+  if (ticket.stamp().time == kUntimed) return false;
+  const MutexLock lock(mutex_);
+  return is_behind_watermark(ticket);
 }
 
 bool OrderedQueue::is_behind_watermark(const Ticket& ticket) const {
@@ -49,52 +77,82 @@ bool OrderedQueue::is_behind_watermark(const Ticket& ticket) const {
   return false;
 }
 
-void OrderedQueue::watch(const CellPtr& cell, std::uint64_t key) {
+void OrderedQueue::watch(const CellPtr& cell, std::uint64_t number) {
   if (order_ == Order::kArrival) {
     cell->watch([self = shared_from_this()] { self->look(); });
   } else {
-    cell->watch([self = shared_from_this(), key] { self->completed(key); });
+    cell->watch([self = shared_from_this(), number] { self->completed(number); });
   }
 }
 
-// The cell of an element or a run with this key has settled.
-void OrderedQueue::completed(std::uint64_t key) {
+// The cell of an element or a run has settled.
+void OrderedQueue::completed(std::uint64_t number) {
   Added added;                 // parts of a run, which complete separately
   std::vector<Item> replaced;  // watermarks; destroyed without the lock
   {
     const MutexLock lock(mutex_);
-    release_finished(key, added, replaced);
-    // The oldest element may have waited only for its turn.
-    for (std::uint64_t tried = 0; !turns_.empty() && turns_.begin()->first != tried;) {
-      tried = turns_.begin()->first;
-      release_finished(turns_.begin()->second.key, added, replaced);
+    release_finished(number, added, replaced);
+    // The oldest first, so that runs stay whole. The oldest element may have waited only for its turn.
+    for (std::uint64_t tried = 0; !due_.empty() || (!turns_.empty() && turns_.begin()->first != tried);) {
+      release_finished(due_.empty() ? tried = turns_.begin()->first : due_.extract(due_.begin()).value(), added,
+                       replaced);
     }
   }
-  for (const auto& [cell, number] : added) watch(cell, number);
+  for (const auto& [cell, its_number] : added) watch(cell, its_number);
   look();
 }
 
-void OrderedQueue::release_finished(std::uint64_t key, Added& added, std::vector<Item>& replaced) {
-  auto first = pending_.lower_bound({key, 0});
-  while (first != pending_.end() && first->first.first == key && first->second.cell->settled()) {
-    if (!first->second.overtakes && turns_.begin()->first != first->second.turn) return;
-    Item item = std::move(first->second);
-    first = pending_.erase(first);
-    const std::uint64_t turn = item.turn;
-    const auto parts = item.overtakes ? parts_of(item.cell, item.ticket.size()) : std::vector<Run::Part>();
-    for (const Run::Part& part : parts) {
-      added.emplace_back(part.cell, ++last_number_);
-      pending_.emplace(
-          std::pair{last_number_, last_number_},
-          Item{.ticket = item.ticket.take(part.elements), .cell = part.cell, .turn = turn, .overtakes = true});
-    }
-    if (!parts.empty()) {
-      if (turn != 0) turns_.at(turn).parts += parts.size() - 1;
-      return;
-    }
-    release(std::move(item));
-    if (turn != 0) end_turn(turn, replaced);
+void OrderedQueue::release_finished(std::uint64_t number, Added& added, std::vector<Item>& replaced) {
+  const auto found = pending_.find(number);
+  if (found == pending_.end() || !found->second.item.cell->settled()) return;
+  const Item& item = found->second.item;
+  const std::uint64_t turn = item.turn;
+  if (!item.overtakes && turns_.begin()->first != turn) return;
+  // A run that has become late behind a cut leaves as a whole, so none of its keys may have to wait.
+  if (!item.overtakes && found->second.links.all.size() > 1 && found != pending_.begin()) return;
+  auto parts = item.overtakes ? parts_of(item.cell, item.ticket.size()) : std::vector<Run::Part>();
+  if (parts.empty() && order_ == Order::kKey) {
+    const std::size_t left = leave_key_order(found->second);
+    if (left == 0) return;
+    if (left < item.ticket.size()) parts = stretches_of(item.cell, found->second.links.all);
   }
+  Pending whole = std::move(pending_.extract(found).mapped());
+  if (!parts.empty()) return divide(number, std::move(whole), parts, added);
+  release(std::move(whole.item));
+  if (turn != 0) end_turn(turn, replaced);
+  replace_for_probes(number, 0);
+}
+
+// Returns how many of its elements have left.
+std::size_t OrderedQueue::leave_key_order(const Pending& pending) {
+  std::vector<std::uint64_t> freed;
+  const std::size_t left = key_order_.leave(pending.links.all, freed);
+  std::span<const KeyOrder::Link> last;  // usually, most of them are in one run
+  for (const std::uint64_t number : freed) {
+    if (!last.empty() && last.front().number <= number && number <= last.back().number) continue;
+    last = std::prev(pending_.upper_bound(number))->second.links.all;
+    due_.insert(last.front().number);
+  }
+  return left;
+}
+
+void OrderedQueue::divide(std::uint64_t number, Pending whole, const std::vector<Run::Part>& parts, Added& added) {
+  const std::uint64_t turn = whole.item.turn;
+  std::size_t first = 0;
+  for (const Run::Part& part : parts) {
+    KeyOrder::Links links = whole.links;
+    if (links.owner) links.all = links.all.subspan(first, part.elements);
+    Item item{.ticket = whole.item.ticket.take(part.elements), .cell = part.cell, .turn = turn, .overtakes = true};
+    pending_.emplace(number + first, Pending{std::move(item), std::move(links)});
+    if (part.cell->settled()) {
+      due_.insert(number + first);
+    } else {
+      added.emplace_back(part.cell, number + first);
+    }
+    first += part.elements;
+  }
+  if (turn != 0) turns_.at(turn).parts += parts.size() - 1;
+  replace_for_probes(number, parts.size());
 }
 
 void OrderedQueue::end_turn(std::uint64_t number, std::vector<Item>& replaced) {
@@ -109,10 +167,18 @@ void OrderedQueue::end_turn(std::uint64_t number, std::vector<Item>& replaced) {
   turns_.erase(turn);
 }
 
+// So many parts take the place of the pending item with this number.
+void OrderedQueue::replace_for_probes(std::uint64_t number, std::size_t parts) {
+  for (WaitingProbe& probe : probes_) {
+    if (number <= probe.last_number) probe.unfinished = probe.unfinished + parts - 1;
+  }
+  for (; !probes_.empty() && probes_.front().unfinished == 0; probes_.pop_front())
+    release(std::move(probes_.front().item));
+}
+
 void OrderedQueue::release(Item item) {
   auto marks = items_.end();  // those that follow all elements
-  while (marks != items_.begin() && std::prev(marks)->cell == nullptr && !std::prev(marks)->mark.is_watermark())
-    --marks;
+  while (marks != items_.begin() && std::prev(marks)->cell == nullptr && waits_for_all(std::prev(marks)->mark)) --marks;
   items_.insert(marks, std::move(item));
 }
 
@@ -136,6 +202,8 @@ void OrderedQueue::add_mark(Item item, std::vector<Item>& replaced) {
     if (item.mark.is_watermark() && !behind_cut_->empty() && is_watermark(behind_cut_->back().first))
       return replaced.push_back(std::exchange(behind_cut_->back().first, std::move(item)));
     behind_cut_->emplace_back(std::move(item), 0);
+  } else if (item.mark.is_probe() && !pending_.empty()) {
+    probes_.push_back({std::move(item), last_number_, pending_.size()});
   } else if (!item.mark.is_watermark()) {
     if (item.mark.is_cut() && order_ != Order::kArrival) behind_cut_.emplace();
     items_.push_back(std::move(item));
@@ -178,7 +246,7 @@ void OrderedQueue::append(Item item) {
 bool OrderedQueue::first_is_settled() const {
   if (items_.empty()) return false;
   const auto& first = items_.front();
-  return first.cell == nullptr ? first.mark.is_watermark() || pending_.empty() : first.cell->settled();
+  return first.cell == nullptr ? !waits_for_all(first.mark) || pending_.empty() : first.cell->settled();
 }
 
 void OrderedQueue::look() {
@@ -240,7 +308,7 @@ std::size_t OrderedQueue::count(bool only_settled) const {
   };
   std::size_t elements = 0;
   for (const Item& item : items_) elements += elements_of(item);
-  for (const auto& [key, item] : pending_) elements += elements_of(item);
+  for (const auto& [number, pending] : pending_) elements += elements_of(pending.item);
   if (!behind_cut_) return elements;
   for (const auto& [item, key] : *behind_cut_) elements += elements_of(item);
   return elements;
@@ -263,8 +331,10 @@ std::vector<CellPtr> OrderedQueue::abandon() {
     const MutexLock lock(mutex_);
     abandoned_ = true;
     items.swap(items_);
-    for (auto& [key, item] : pending_) items.push_back(std::move(item));
+    for (auto& [number, pending] : pending_) items.push_back(std::move(pending.item));
     pending_.clear();
+    key_order_.clear();
+    for (WaitingProbe& probe : std::exchange(probes_, {})) items.push_back(std::move(probe.item));
     if (auto behind = std::exchange(behind_cut_, std::nullopt)) {
       for (auto& [item, key] : *behind) items.push_back(std::move(item));
     }

@@ -8,11 +8,13 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/run_cells.hpp"
+#include "client/streams/key_order.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -76,23 +78,37 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   // An unfinished element or run with a time, in the orders kKey and kCompletion.
   struct Turn {
     std::size_t parts = 1;
-    std::uint64_t key = 0;               // in pending_
     std::optional<Item> watermark = {};  // that follows it
+  };
+  // A probe in those orders. It waits for the earlier elements, and later ones overtake it.
+  struct WaitingProbe {
+    Item item;
+    std::uint64_t last_number;
+    std::size_t unfinished;
+  };
+  struct Pending {
+    Item item;
+    KeyOrder::Links links = {};  // only with Order::kKey
   };
   using Added = std::vector<std::pair<CellPtr, std::uint64_t>>;
 
-  // Returns the key to watch its cell with.
+  // Returns the number to watch its cell with.
   std::uint64_t add_pending(Item item, std::uint64_t key) PENSTOCK_REQUIRES(mutex_);
   void add_mark(Item item, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
   void open_behind_cut(Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
-  void release_finished(std::uint64_t key, Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void release_finished(std::uint64_t number, Added& added, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void divide(std::uint64_t number, Pending whole, const std::vector<Run::Part>& parts, Added& added)
+      PENSTOCK_REQUIRES(mutex_);
+  std::size_t leave_key_order(const Pending& pending) PENSTOCK_REQUIRES(mutex_);
   void end_turn(std::uint64_t number, std::vector<Item>& replaced) PENSTOCK_REQUIRES(mutex_);
+  void replace_for_probes(std::uint64_t number, std::size_t parts) PENSTOCK_REQUIRES(mutex_);
   void release(Item item) PENSTOCK_REQUIRES(mutex_);
   bool is_behind_watermark(const Ticket& ticket) const PENSTOCK_REQUIRES(mutex_);
+  bool has_late_element(const Ticket& ticket) const;
   void append(Item item);
-  void watch(const CellPtr& cell, std::uint64_t key);
+  void watch(const CellPtr& cell, std::uint64_t number);
   std::vector<CellPtr> divide_first() PENSTOCK_REQUIRES(mutex_);
-  void completed(std::uint64_t key);
+  void completed(std::uint64_t number);
   void look();
   std::size_t count(bool only_settled) const PENSTOCK_REQUIRES(mutex_);
   bool first_is_settled() const PENSTOCK_REQUIRES(mutex_);
@@ -101,10 +117,13 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   const Order order_;
   mutable Mutex mutex_;
   std::deque<Item> items_ PENSTOCK_GUARDED_BY(mutex_);
-  // Elements that wait for their cell or for an earlier element, by key and number. With Order::kCompletion, each has a
-  // different key.
-  std::map<std::pair<std::uint64_t, std::uint64_t>, Item> pending_ PENSTOCK_GUARDED_BY(mutex_);
+  // In the orders kKey and kCompletion: elements and runs that wait for their cell or for an earlier element. Each element has
+  // a number, and a run has that of its first one.
+  std::map<std::uint64_t, Pending> pending_ PENSTOCK_GUARDED_BY(mutex_);
+  std::set<std::uint64_t> due_ PENSTOCK_GUARDED_BY(mutex_);  // those that completed() still has to look at
+  KeyOrder key_order_ PENSTOCK_GUARDED_BY(mutex_);
   std::map<std::uint64_t, Turn> turns_ PENSTOCK_GUARDED_BY(mutex_);  // by number
+  std::deque<WaitingProbe> probes_ PENSTOCK_GUARDED_BY(mutex_);
   // Set while a cut waits in those orders: everything that has come after it, with its key. Their tasks run meanwhile.
   std::optional<std::deque<std::pair<Item, std::uint64_t>>> behind_cut_ PENSTOCK_GUARDED_BY(mutex_);
   EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;

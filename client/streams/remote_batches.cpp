@@ -77,7 +77,11 @@ void RemoteBatchNode::pump() {
     }
     if (!item->cell) {
       close_batch();
-      pass_down(item->mark, item->delivery);
+      if (loose_end_.is_needed(downstreams().count())) {
+        loose_end_.add(item->mark, std::move(item->delivery));
+      } else {
+        pass_down(item->mark, item->delivery);
+      }
       continue;
     }
     add(*std::move(item));
@@ -109,6 +113,10 @@ void RemoteBatchNode::close_batch() {
   const auto watermarks = std::exchange(watermarks_, {});
   std::size_t passed = 0;
   for (RemoteElement& element : std::exchange(waiting_, {})) {
+    if (loose_end_.is_needed(downstreams().count())) {
+      loose_end_.add(std::move(element));
+      continue;
+    }
     Delivery delivery(element.ticket.stamp());
     guarded(*this, delivery, [&] { push_down(std::move(element), delivery); });
     if (const auto next = watermarks.find(++passed); next != watermarks.end())

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/streams/batch_call.hpp"
+#include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
@@ -55,6 +56,7 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
   std::map<std::size_t, EventNanos> watermarks_;  // by the number of those that come before them
   Loop::Timer timer_;
   Flight flight_;
+  LooseEnd loose_end_{*this, port_};
 };
 
 }  // namespace penstock::detail

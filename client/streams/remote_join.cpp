@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/streams/scatter_gate.hpp"
+#include "client/streams/room.hpp"
 
 namespace penstock::detail {
 

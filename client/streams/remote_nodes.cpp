@@ -145,8 +145,14 @@ void RemoteMapNode::receive(RemoteElement element, Delivery& delivery) {
   const std::size_t branches = downstreams().count();
   // Branches share one task up to here. Without any, the element still counts as in flight.
   if (branches != 1) element.cell = settle_later(port_, element, Want::kAnywhere);
+  if (loose_end_.is_needed(branches)) return loose_end_.add(std::move(element));
   if (branches == 0) return report_errors(std::move(element.ticket), element.cell, graph(), port_->loop());
   push_down(std::move(element), delivery);
+}
+
+void RemoteMapNode::mark_now(Mark mark, Delivery& delivery) {
+  if (loose_end_.is_needed(downstreams().count())) return loose_end_.add(mark, hold_of(mark, *this, delivery));
+  Operator::mark_now(mark, delivery);
 }
 
 // ---- hop ----------------------------------------------------------------------------------------
@@ -172,6 +178,7 @@ void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
 
 // The cut of another input of a join may have passed already, and nothing records this way.
 void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery) {
+  outages_.see(*this, failed->outcome().error);
   if (saving() != nullptr)
     saving()->spoil_until(around_->node().saving()->last_cut(),
                           "a failed element was in flight to '" + around_->node().name() + "'");

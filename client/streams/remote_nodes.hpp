@@ -3,15 +3,16 @@
 #pragma once
 
 #include <deque>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
+#include "client/streams/outages.hpp"
+#include "client/streams/room.hpp"
 #include "client/streams/saved_elements.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
@@ -19,7 +20,6 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_join.hpp"
 #include "penstock/task.hpp"
-#include "runtime/state/node_changes.hpp"
 
 namespace penstock::detail {
 
@@ -37,7 +37,13 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
   }
 
   void receive(RemoteElement element, Delivery& delivery);
+  void mark_now(Mark mark, Delivery& delivery) override;
   void report(NodeReport& report) const override;
+
+  std::pair<Stage, TaskOptions> stage_and_options() {
+    const MutexLock lock(mutex_);
+    return {stage_, options_};
+  }
 
   // These affect the elements that come from now on.
   void set_options(TaskOptions options);
@@ -54,6 +60,7 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
   TaskOptions options_ PENSTOCK_GUARDED_BY(mutex_);
   PlanPtr last_in_ PENSTOCK_GUARDED_BY(mutex_);  // a cache: the plan of the last element before and after this node
   PlanPtr last_out_ PENSTOCK_GUARDED_BY(mutex_);
+  LooseEnd loose_end_{*this, port_};
 };
 
 // Submits the element's task and passes the element on, in order, on the client's loop. Stands before timing nodes.
@@ -115,6 +122,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   std::deque<OrderedQueue::Item> suspects_;  // of a batch that has killed its workers; each element runs alone
   CellPtr task_;                             // while it is busy
   bool busy_ = false;
+  OutageWatch outages_;
 };
 
 // The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes. Elements in
@@ -134,6 +142,7 @@ class BeforeLocal : public InOrder, public SavedElements {
 
  private:
   RemoteOutlet* around_ = nullptr;
+  OutageWatch outages_;
 };
 
 // Passes on elements when their tasks have finished.
@@ -202,72 +211,6 @@ class RemoteUnkeyNode : public Operator<RemoteUnkeyNode, KeyedElement, RemoteEle
     life()->set_names_upstream();
   }
   void receive(const KeyedElement& keyed, Delivery& delivery) { push_down(keyed.element, delivery); }
-};
-
-// keyed_accumulate(): runs one task at a time for each key; different keys run at the same time. The order of the
-// elements is kept. A key stays on its worker, so that the function finds its caches there, until that worker is busy
-// while another is idle. The state travels with each task.
-class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, KeyedElement, RemoteElement> {
- public:
-  struct Signatures {
-    std::string (*key)();
-    std::string (*state)();
-  };
-
-  // See RemoteAccumulateNode.
-  RemoteKeyedAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
-                            std::string start, std::size_t max_keys, Signatures signatures);
-  ~RemoteKeyedAccumulateNode() override;
-
-  void receive(const KeyedElement& keyed, Delivery& delivery);
-  void report(NodeReport& report) const override;
-  void set_name(std::string name) override;
-  void saves(SavedState& saved) override;
-  void on_restored(Delivery& delivery) override;
-
- private:
-  struct Waiting {
-    std::string value;
-    CellPtr result;
-  };
-  // A snapshot that gets the state when so many elements have been done.
-  struct Owed {
-    std::uint64_t done;
-    LaterText state;
-  };
-  struct Chain {
-    std::string state;
-    std::vector<Waiting> waiting;
-    std::vector<Waiting> running;
-    std::size_t suspects = 0;  // so many of the first waiting elements run alone
-    CellPtr task;
-    WorkerNamePtr worker;    // that ran the last task; null before the first
-    std::uint64_t done = 0;  // elements
-    std::uint64_t last_use = 0;
-    std::list<Owed> owed;
-    SavedRow row;
-    bool busy = false;
-    std::list<std::string>::iterator idle;  // its position in idle_, unless it is busy
-  };
-
-  using Chains = std::unordered_map<std::string, Chain>;
-
-  Chain& chain_of(const std::string& key);
-  void run(const std::string& key, Chain& chain);
-  void finished(const std::string& key);
-  WorkerNamePtr shared(std::string name);
-
-  const PortPtr port_;
-  const std::string start_;
-  const std::size_t max_keys_;
-  const Signatures signatures_;
-  // On the client's loop only.
-  PlanPtr plan_;
-  Chains chains_;
-  SavedRows rows_;
-  std::uint64_t uses_ = 0;
-  std::list<std::string> idle_;                             // keys, the least recently used first
-  std::unordered_map<std::string, WorkerNamePtr> workers_;  // lets keys share the strings
 };
 
 }  // namespace penstock::detail

@@ -3,15 +3,12 @@
 #include <functional>
 #include <utility>
 
-#include "client/core/run_length.hpp"
 #include "client/streams/remote_batches.hpp"
+#include "client/streams/remote_keyed_accumulate.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/client.hpp"
-#include "penstock/detail/fork.hpp"
-#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
-#include "runtime/state/checksum.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -24,100 +21,23 @@ Stage stage_of(const StageSpec& spec) {
   return *std::move(stage);
 }
 
-GateLimits limits_of(const ScatterOptions& options) {
-  return {
-      options.window.value_or(options.max_in_flight).at_least(0, "ScatterOptions::max_in_flight"),
-      options.window_bytes.value_or(options.max_in_flight_bytes).at_least(1, "ScatterOptions::max_in_flight_bytes")};
-}
-
 }  // namespace
 
-// ---- scatter ------------------------------------------------------------------------------------
+// The gate of a scatter(), and those of the inner ones after it. They have the same limits.
+struct RemoteStream::Gates {
+  explicit Gates(const Scatter& first) : options(first.first_options()), all{first.gate()} {}
 
-// The distributed nodes do not run on the loop of the local stream.
-NodeContext Scatter::context_for(const Client& client, const Shared<Graph>& graph) {
-  auto remote = Shared(new LoopDomain);
-  remote->set(client.port()->loop());
-  return {graph, std::move(remote)};
-}
-
-Scatter::Scatter(NodeContext context, const Client& client, const ScatterOptions& options)
-    : NodeBase(std::move(context), Stateless{"scatter"}),
-      gate_(ScatterGate::create(
-          limits_of(options), client.port(), graph(),
-          [this](RemoteElement&& element, Delivery& delivery) {
-            const EventNanos before = element.ticket.origin().watermark;
-            if (before != kUntimed) pass_down(Mark::watermark(before), delivery);
-            if (element.ticket.size() > 1) count_more(element.ticket.size() - 1);
-            push_down(std::move(element), delivery);
-          },
-          [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
-          [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); })) {
-  cannot_be_destroyed();
-  if (!client.options().worker.empty()) gate_->fit_one_worker();
-  client.port()->watch(graph());
-}
-
-void Scatter::pass_open_run() {
-  if (!cluster_stayed_in_parent()) gate_->flush();
-}
-
-void Scatter::report(NodeReport& report) const {
-  report.is_scatter = true;
-  report.rest = [gate = gate_](NodeReport& to) { to.in_flight = gate->report(); };
-}
-
-NodeBase::Holdup Scatter::holdup() const {
-  if (gate_->in_flight() == 0) return {};
-  return {.why = "waits for results from the cluster", .from_outside = true};
-}
-
-// Keys that collide keep their order too, which is harmless. Snapshots store the result.
-std::uint64_t Scatter::hash_of(const std::string& key) { return Checksum().add(key).value(); }
-
-std::shared_ptr<const std::any> Scatter::kept(std::any element) {
-  return std::make_shared<const std::any>(std::move(element));
-}
-
-void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
-  origin.watermark = watermark_.load(std::memory_order_relaxed);
-  // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
-  const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
-  struct Return {
-    std::atomic<bool>* taken;
-    ~Return() {
-      if (taken != nullptr) taken->store(false, std::memory_order_release);
-    }
-  } const give_back{has_spare ? &spare_is_taken_ : nullptr};
-  std::string own;
-  std::string& bytes = has_spare ? spare_ : own;
-  bytes.clear();
-  LargeRuns arrays;
-  {
-    const LargeRuns::Noting noting(arrays, bytes);
-    encode(bytes);
-  }
-  if (arrays.empty() && gate_->join_run(bytes, origin, delivery)) return;
-  Payload value = arrays.empty() ? Payload(std::move(bytes)) : arrays.join(std::move(bytes), client::kLargestInRun);
-  gate_->enter(std::move(value), std::move(origin), delivery);
-}
-
-void Scatter::enter(Mark mark, Delivery& delivery) {
-  // The gate may hold the last watermark back, and a snapshot does not have it.
-  if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_cut() && last != kUntimed)
-    gate_->enter(Mark::watermark(last), delivery);
-  if (!mark.is_watermark()) return gate_->enter(mark, delivery);
-  watermark_.store(mark.time, std::memory_order_relaxed);
-  gate_->enter_watermark(mark.time);
-}
-
-// ---- the stream ---------------------------------------------------------------------------------
+  Mutex mutex;
+  ScatterOptions options PENSTOCK_GUARDED_BY(mutex);
+  std::vector<std::weak_ptr<ScatterGate>> all PENSTOCK_GUARDED_BY(mutex);
+};
 
 RemoteStream::RemoteStream(GraphHold hold, Scatter& scatter, const Client& client, Shared<LoopDomain> local)
     : NodeHandle(std::move(hold), &scatter),
+      gates_(std::make_shared<Gates>(scatter)),
       outlet_(&scatter),
-      port_(client.port()),
       gate_(scatter.gate()),
+      port_(client.port()),
       local_(std::move(local)),
       client_(std::make_shared<const Client>(client)) {}
 RemoteStream::RemoteStream(const RemoteStream& other) = default;
@@ -126,14 +46,58 @@ RemoteStream& RemoteStream::operator=(const RemoteStream& other) = default;
 RemoteStream& RemoteStream::operator=(RemoteStream&& other) noexcept = default;
 RemoteStream::~RemoteStream() = default;
 
+struct RemoteStream::InClient {
+  InClient(OutletBase& its_local, MakeScatter its_make) : local(its_local), make(its_make) {}
+
+  OutletBase& local;
+  const MakeScatter make;
+  Mutex mutex;
+  Scatter* scatter PENSTOCK_GUARDED_BY(mutex) = nullptr;
+};
+
+RemoteOutlet& RemoteStream::outlet() const {
+  if (!in_client_) return *outlet_;
+  const NodePtr local = pin();
+  const MutexLock lock(in_client_->mutex);
+  if (in_client_->scatter == nullptr) {
+    const MutexLock gates_lock(gates_->mutex);
+    in_client_->scatter =
+        static_cast<Scatter*>(in_client_->make(hold_, in_client_->local, *client_, gates_->options).get());
+    gates_->all.push_back(in_client_->scatter->gate());
+    in_client_->scatter->set_inner();
+  }
+  return *in_client_->scatter;
+}
+
+const std::shared_ptr<ScatterGate>& RemoteStream::gate() const {
+  return in_client_ ? static_cast<Scatter&>(outlet()).gate() : gate_;
+}
+
+OutletBase* RemoteStream::local_outlet() const {
+  check_not_destroyed(*life());
+  return in_client_ ? &in_client_->local : nullptr;
+}
+
+RemoteStream RemoteStream::after_local(OutletBase& local, MakeScatter scatter) const {
+  RemoteStream next = *this;
+  static_cast<NodeHandle&>(next) = NodeHandle(hold_, &local.node());
+  next.in_client_ = std::make_shared<InClient>(local, scatter);
+  next.local_ = local.node().context().domain;
+  next.drops_ = false;
+  next.direct_ = true;
+  return next;
+}
+
 RemoteStream::Futures RemoteStream::futures() const {
-  gate_->flush();
-  return {hold_, outlet_};
+  gate()->flush();
+  return {hold_, &outlet()};
 }
 
 RemoteStream RemoteStream::after(RemoteOutlet& outlet) const {
   RemoteStream next = *this;
   static_cast<NodeHandle&>(next) = NodeHandle(hold_, &outlet.node());
+  next.gate_ = gate();
+  next.in_client_ = nullptr;
   next.outlet_ = &outlet;
   next.drops_ = next.direct_ = false;
   return next;
@@ -155,8 +119,8 @@ RemoteStream RemoteStream::add_map(Stage named) const {
 
 RemoteStream RemoteStream::add_map_batches(const StageSpec& function, const BatchOptions& options) const {
   check_batch_options(options);
-  gate_->fit_batches(options.size);
-  return after(futures().attach<RemoteBatchNode>(port_, gate_, stage_of(function), client_->options(), options));
+  gate()->fit_batches(options.size);
+  return after(futures().attach<RemoteBatchNode>(port_, gate(), stage_of(function), client_->options(), options));
 }
 
 RemoteStream RemoteStream::add_filter(const char* kind, const StageSpec& predicate) const {
@@ -167,7 +131,7 @@ RemoteStream RemoteStream::add_filter(const char* kind, const StageSpec& predica
 
 RemoteStream RemoteStream::add_flatten(const StageSpec& items) const {
   const RemoteStream apart = add_map("flatten", items);
-  return after(apart.futures().attach<RemoteFlattenNode>(port_, gate_));
+  return after(apart.futures().attach<RemoteFlattenNode>(port_, gate()));
 }
 
 RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<std::string> start) const {
@@ -177,7 +141,7 @@ RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<s
 
 void RemoteStream::reset_state(std::string state) const {
   const auto pinned = pin();
-  gate_->flush();
+  gate()->flush();
   static_cast<RemoteAccumulateNode&>(*pinned).reset(std::move(state));
 }
 
@@ -189,12 +153,25 @@ void RemoteStream::set_options(TaskOptions options) const {
     throw Error("with(): the node '" + name() +
                 "' runs no function, so it has no tasks: call with() directly after a map, starmap, filter or remove");
   }
-  if (!options.worker.empty()) gate_->fit_one_worker();
-  gate_->flush();
+  if (!options.worker.empty()) gate()->fit_one_worker();
+  gate()->flush();
   map != nullptr ? map->set_options(std::move(options)) : batches->set_options(std::move(options));
+  const MutexLock lock(shape_mutex());
+  note_new_shape();  // a route of blocks has the old options
 }
 
-void RemoteStream::set_max_in_flight(Size n) const { gate_->set_max_in_flight(n.at_least(1, "buffer(): n")); }
+void RemoteStream::set_max_in_flight(Size n) const {
+  const std::size_t elements = n.at_least(1, "buffer(): n");
+  std::vector<std::weak_ptr<ScatterGate>> gates;
+  {
+    const MutexLock lock(gates_->mutex);
+    gates_->options.window = gates_->options.max_in_flight = elements;
+    gates = gates_->all;
+  }
+  for (const auto& each : gates) {
+    if (const auto alive = each.lock()) alive->set_max_in_flight(elements);
+  }
+}
 
 NodeContext RemoteStream::local_context() const {
   auto domain = local_;
@@ -212,19 +189,19 @@ NodeContext RemoteStream::local_context() const {
 // dropped.
 RemoteStream::Futures RemoteStream::singles() const {
   if (drops_) return {hold_, &futures().attach<RemoteSettledNode>(form(true))};
-  if (direct_) gate_->make_no_runs();
+  if (direct_) gate()->make_no_runs();
   return {hold_, &futures().attach<RemoteHopNode>(form(true))};
 }
 
 ElementForm RemoteStream::form(bool holds_slots) const {
-  return {port_, holds_slots ? gate_ : nullptr, element_signature_};
+  return {port_, holds_slots ? gate() : nullptr, element_signature_};
 }
 
 // `local` turns a stream of futures into a stream of vectors of futures. The result has one value for each vector.
 template <class Local>
 RemoteStream RemoteStream::assembled(const Local& local, bool hold_slots) const {
-  auto& settled = make_node<RemoteSettledNode>(pin()->context(), form(hold_slots));
-  auto& made = local(Futures(hold_, &settled)).template attach<RemoteAssembleVector<RemoteElement>>(gate_);
+  auto& settled = make_node<RemoteSettledNode>(outlet().node().context(), form(hold_slots));
+  auto& made = local(Futures(hold_, &settled)).template attach<RemoteAssembleVector<RemoteElement>>(gate());
   settled.pass_errors_to(made);
   connect_to(settled);
   return after(made);
@@ -237,7 +214,7 @@ struct RemoteStream::Keys {
 };
 
 RemoteStream::Keys RemoteStream::keys(const StageSpec& key, bool hold_slots) const {
-  const auto before = pin();
+  const NodeBase* const before = &outlet().node();
   auto& stage = make_node<RemoteMapNode>(before->context(), "key", port_, stage_of(key), client_->options());
   ElementForm keyed = form(hold_slots);
   keyed.key_signature = key.saved_signature;
@@ -249,7 +226,7 @@ RemoteStream::Keys RemoteStream::keys(const StageSpec& key, bool hold_slots) con
 template <class Local>
 RemoteStream RemoteStream::assembled_by_key(const StageSpec& key, const Local& local, bool hold_slots) const {
   const Keys keys = this->keys(key, hold_slots);
-  auto& made = local(keys.stream).template attach<RemoteAssembleVector<KeyedElement>>(gate_);
+  auto& made = local(keys.stream).template attach<RemoteAssembleVector<KeyedElement>>(gate());
   keys.node.pass_errors_to(made);
   futures().outlet().connect(&keys.stage);
   return after(made);
@@ -259,13 +236,10 @@ RemoteStream RemoteStream::add_keyed_accumulate(const StageSpec& key, const Stag
                                                 const KeyOptions& options) const {
   const std::size_t max_keys = options.max_keys.at_least(1, "keyed_accumulate(): max_keys");
   Stage stage = stage_of(step);
-  const Keys keys = this->keys(key, true);
-  auto& made = keys.stream.attach<RemoteKeyedAccumulateNode>(
-      port_, std::move(stage), client_->options(), std::move(start), max_keys,
-      RemoteKeyedAccumulateNode::Signatures{key.saved_signature, step.saved_signature});
-  keys.node.pass_errors_to(made);
-  futures().outlet().connect(&keys.stage);
-  return after(made);
+  const RemoteStream keyed = add_map("key", key);
+  return after(keyed.futures().attach<RemoteKeyedAccumulateNode>(
+      port_, gate(), std::move(stage), client_->options(), std::move(start), max_keys,
+      RemoteKeyedAccumulateNode::Signatures{key.saved_signature, step.saved_signature}));
 }
 
 RemoteStream RemoteStream::add_unique(const StageSpec& key, const UniqueOptions& options) const {
@@ -329,9 +303,9 @@ RemoteStream RemoteStream::add_union(std::initializer_list<const RemoteStream*> 
 }
 
 RemoteStream::Input RemoteStream::join_input() const {
-  gate_->flush();
-  auto& settled = make_node<RemoteSettledNode>(pin()->context(), form(false));
-  return {outlet_, &settled, {hold_, &settled}};
+  gate()->flush();
+  auto& settled = make_node<RemoteSettledNode>(outlet().node().context(), form(false));
+  return {&outlet(), &settled, {hold_, &settled}};
 }
 
 void RemoteStream::connect_inputs(const std::vector<Input>& inputs, RemoteAssemble& made, JoinErrors errors) {

@@ -1,6 +1,8 @@
 #include "client/streams/saved_elements.hpp"
 
+#include "client/streams/outages.hpp"
 #include "client/streams/remote_outcome.hpp"
+#include "client/streams/room.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -32,12 +34,12 @@ void SavedElements::save(const RemoteElement& element, SavedState& saved) const 
   saved.number(static_cast<std::uint64_t>(element.ticket.stamp().time));
   saved.number(element.ticket.origin().key);
   const Cell& cell = *element.cell;
-  if (cell.settled() && cell.outcome().kept.empty() && !is_outage(cell.outcome().error)) {
+  if (cell.settled() && cell.outcome().kept.empty() && !is_outage(in_persisted_graph(cell.outcome().error))) {
     std::string text = saved_text_of(cell.outcome());
     return saved.text(text);
   }
   when_here(form_.port, element.cell, [later = saved.work().later()](const CellPtr& here) mutable {
-    const std::exception_ptr& error = here->outcome().error;
+    const std::exception_ptr error = in_persisted_graph(here->outcome().error);
     is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
                      : later.set(saved_text_of(here->outcome()));
   });

@@ -2,13 +2,14 @@
 
 #include <algorithm>
 #include <atomic>
+#include <condition_variable>
 #include <optional>
 #include <thread>
 #include <utility>
 
-#include "client/core/in_flight.hpp"
+#include "client/core/gate.hpp"
+#include "client/core/gate_times.hpp"
 #include "client/streams/open_run.hpp"
-#include "proto/limits.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -16,172 +17,284 @@ namespace {
 // Half of the tasks that may wait for one worker with one thread. Further ones are refused.
 constexpr std::size_t kMostOfOneWorker = 2048;
 
-class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate> {
+// Stores the elements, locks, reads the clock, and executes the steps of the core.
+class GateDriver final : public ScatterGate, public std::enable_shared_from_this<GateDriver> {
  public:
-  Gate(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass, InCycle in_cycle)
+  GateDriver(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass, InCycle in_cycle)
       : port_(std::move(port)),
         loop_(port_->loop()),
         graph_(std::move(graph)),
         push_(std::move(push)),
         pass_(std::move(pass)),
         in_cycle_(std::move(in_cycle)),
-        in_flight_({limits.elements, limits.bytes}) {}
+        core_({limits.elements, limits.bytes}) {}
 
   bool join_run(std::string_view bytes, Origin& origin, const Delivery& delivery) override {
     const std::size_t size = bytes.size();
     if (size > OpenRun::kMostCopied) return false;
     const MutexLock lock(mutex_);
-    if (open_.empty() || open_.size() + 1 >= run_length_ || open_.bytes() + size >= run_bytes_ || !waiting_.empty() ||
-        !makes_runs_ || !has_room(size))
-      return false;
-    take(size, 1);
+    if (pacer_ && !pacer_->had_room()) return false;
+    if (!core_.join_run(size) && !(collect_freed() && core_.join_run(size))) return false;
+    if (pacer_) pacer_->enter(1);
     open_.add_copy(bytes, delivery.stamp(), std::move(origin));
     return true;
   }
 
   void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) override {
-    std::optional<RemoteElement> at_once;
-    {
-      const MutexLock lock(mutex_);
-      if (!waiting_.empty() || (passing() && !makes_runs_) || !has_room(bytes.size())) {
-        if (waiting_.empty() && !has_room(bytes.size())) full_ = true;
-        const bool waits = may_wait(delivery);
-        wait({std::move(bytes), std::move(origin), waits ? delivery.hold() : Delivery(delivery.stamp()), {}});
-      } else {
-        at_once = let_in(std::move(bytes), std::move(origin), delivery);
-        if (at_once && (passing() || !ready_.empty())) make_ready(*std::exchange(at_once, std::nullopt));
-        if (!at_once && ready_.empty()) return;
-      }
-      if (!begin_passing()) return;
-    }
-    if (at_once) push_(*std::exchange(at_once, std::nullopt), delivery);
-    pass(Which::kAll);
+    const client::Gate::Entry form{bytes.memory() ? Kind::kLoneElement : Kind::kElement, size_of(bytes)};
+    enter(form, {.bytes = std::move(bytes), .origin = std::move(origin)}, delivery);
   }
 
   void enter(Mark mark, Delivery& delivery) override {
     pass_open_run();
-    {
-      const MutexLock lock(mutex_);
-      if (passing() || !waiting_.empty()) return wait({{}, {}, delivery.hold(), mark});
-    }
-    pass_(mark, delivery);
+    enter({Kind::kMark}, {.mark = mark}, delivery);
+  }
+
+  void enter(Results results, Delivery& delivery) override {
+    const client::Gate::Entry form{Kind::kResults, results.bytes, results.slots};
+    enter(form, {.results = std::move(results)}, delivery);
   }
 
   void enter_watermark(EventNanos watermark) override {
     {
       const MutexLock lock(mutex_);
       watermark_ = watermark;
-      if (!flight_) flight_.emplace(graph_);
-      if (!open_.empty() || !waiting_.empty() || !begin_passing()) return;
+      take_off();
+      if (!note_passer(core_.enter_watermark())) return;
     }
-    pass(Which::kReady);
+    pass();
   }
 
   // Another thread may be passing the elements. That takes only a moment, because the nodes just submit tasks.
   void flush() override {
     const std::uint64_t readied = pass_open_run();
-    while (true) {
-      {
-        const MutexLock lock(mutex_);
-        if (pushed_ >= readied || passer_ == std::this_thread::get_id()) return;
-      }
-      std::this_thread::sleep_for(std::chrono::microseconds(20));
-    }
+    UniqueLock lock(mutex_);
+    ++flushing_;
+    while (core_.passed() < readied && passer_ != std::this_thread::get_id()) has_passed_.wait(lock.native());
+    --flushing_;
   }
 
   void make_no_runs() override {
     {
       const MutexLock lock(mutex_);
-      makes_runs_ = false;
+      core_.make_no_runs();
     }
     flush();
   }
 
-  void keep_runs_short() override {
-    const MutexLock lock(mutex_);
-    in_flight_.keep_runs_short();
-    adapt();
-  }
-
   void admit(std::size_t elements) override {
     const MutexLock lock(mutex_);
-    take(0, elements);
-    ++tickets_;
+    take_off();
+    core_.admit(elements);
   }
 
+  // ---- the limit
+
+  void keep_runs_short() override {
+    change_limit([](client::InFlight& limit) { limit.keep_runs_short(); });
+  }
   void set_max_in_flight(std::size_t elements) override {
-    const MutexLock lock(mutex_);
-    in_flight_.set_elements(elements);
-    adapt();
+    change_limit([=](client::InFlight& limit) { limit.set_elements(elements); });
   }
-
   void fit_one_worker() override {
-    const MutexLock lock(mutex_);
-    in_flight_.set_most(kMostOfOneWorker);
-    adapt();
+    change_limit([](client::InFlight& limit) { limit.set_most(kMostOfOneWorker); });
   }
-
   void fit_batches(std::size_t size) override {
-    const unsigned threads = port_->threads();
-    const MutexLock lock(mutex_);
-    in_flight_.fit_batches(size, threads);
-    adapt();
+    change_limit([=, threads = port_->threads()](client::InFlight& limit) { limit.fit_batches(size, threads); });
+  }
+  void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
+    change_limit([=, threads = port_->threads()](client::InFlight& limit) {
+      limit.observe(run, result_bytes, threads, elements);
+    });
   }
 
-  std::size_t in_flight() const override {
+  void keep_pace(std::shared_ptr<const PacedGraph> graph) override {
     const MutexLock lock(mutex_);
-    return in_flight_.elements() - freed_;
+    if (pacer_) return;
+    pacer_.emplace(Pacer::Terms{port_, std::move(graph), core_.in_flight().batch()},
+                   [weak = weak_from_this()](const Pacer::Work& work) {
+                     if (const auto self = weak.lock()) self->look(work);
+                   });
+    core_.keep_pace([this] {
+      mutex_.assume_held();
+      return pacer_->has_room();
+    });
   }
-
-  std::size_t capacity() const override {
-    const MutexLock lock(mutex_);
-    return in_flight_.capacity();
-  }
-
-  InFlightReport report() override {
-    const Clock::time_point now = Clock::now();
-    const MutexLock lock(mutex_);
-    collect_freed();
-    const std::uint64_t finished = entered_ - in_flight_.elements();
-    while (!counts_.empty() && counts_.front().entered <= finished) counts_.pop_front();
-    const auto ns = [now](Clock::time_point since) {
-      return static_cast<std::uint64_t>(std::chrono::nanoseconds(now - since).count());
-    };
-    InFlightReport report{in_flight_.elements(), in_flight_.capacity(), finished, blocked_.ns};
-    if (!waiting_.empty()) report.blocked_ns += ns(blocked_.since);
-    if (!counts_.empty()) report.oldest_ns = ns(counts_.front().at);
-    if (counts_.empty() || counts_.back().entered < entered_) counts_.push_back({now, entered_});
-    return report;
-  }
-
-  const std::shared_ptr<Loop>& loop() const override { return loop_; }
 
   // Takes no lock while no emit() waits, so that the threads of emit() and gather() do not meet for each element.
   void free_slots(std::size_t elements, std::size_t bytes) override {
     freed_bytes_.fetch_add(bytes, std::memory_order_relaxed);  // published by the next line
     freed_ += elements;
-    if (any_waits_) go_on(0);
+    if (any_waits_) go_on(false);
   }
 
-  void leave() override { go_on(1); }
+  void free_admitted(std::size_t elements) override {
+    freed_admitted_ += elements;
+    if (any_waits_) go_on(false);
+  }
 
-  void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
-    const unsigned threads = port_->threads();
+  void leave() override { go_on(true); }
+
+  // ---- questions
+
+  bool suits_blocks() const override {
     const MutexLock lock(mutex_);
-    in_flight_.observe(run, result_bytes, threads, elements);
-    adapt();
+    return core_.suits_blocks() && (!pacer_ || pacer_->suits_blocks());
   }
+
+  bool keeps_runs_short() const override {
+    const MutexLock lock(mutex_);
+    return core_.in_flight().keeps_runs_short();
+  }
+
+  std::optional<Pacer::Terms> pace() const override {
+    const MutexLock lock(mutex_);
+    return pacer_ ? std::optional(pacer_->terms()) : std::nullopt;
+  }
+
+  std::size_t in_flight() const override {
+    const MutexLock lock(mutex_);
+    return core_.in_flight().elements() - freed_ - freed_admitted_;
+  }
+
+  std::size_t capacity() const override {
+    const MutexLock lock(mutex_);
+    return core_.in_flight().capacity();
+  }
+
+  InFlightReport report() override {
+    const MutexLock lock(mutex_);
+    const TimePoint now = Clock::now();
+    collect_freed();
+    const client::InFlight& limit = core_.in_flight();
+    const std::uint64_t finished = core_.entered() - limit.elements();
+    return {limit.elements(), limit.capacity(), finished, static_cast<std::uint64_t>(times_.blocked(now).count()),
+            static_cast<std::uint64_t>(times_.oldest(core_.entered(), finished, now).count())};
+  }
+
+  const std::shared_ptr<Loop>& loop() const override { return loop_; }
 
  private:
-  // Waiting elements complete their emit() when they pass, which can run users' functions.
-  enum class Which { kAll, kReady };
+  using Clock = std::chrono::steady_clock;
+  using Kind = client::Gate::Entry::Kind;
+  using Step = client::Gate::Step;
 
-  struct Waiting {
-    Payload bytes;
-    Origin origin;
-    Delivery delivery;
-    std::optional<Mark> mark;  // instead of an element
+  struct Entry {
+    Payload bytes = {};
+    Origin origin = {};
+    std::optional<Mark> mark = {};        // instead of an element
+    std::optional<Results> results = {};  // the same
+    Delivery held = {};                   // while it waits
   };
+
+  // The result of the steps, which is passed on without the lock.
+  struct Passing {
+    std::optional<RemoteElement> element;
+    std::optional<Mark> mark;
+    bool was_waiting = false;
+  };
+
+  // An element above 4 GiB is too large to be sent anyway.
+  static std::uint32_t size_of(const Payload& bytes) {
+    return static_cast<std::uint32_t>(std::min<std::size_t>(bytes.size(), UINT32_MAX));
+  }
+
+  template <class Change>
+  void change_limit(const Change& change) {
+    const MutexLock lock(mutex_);
+    core_.change_limit(change);
+  }
+
+  // Returns false if no slot was freed.
+  bool collect_freed() PENSTOCK_REQUIRES(mutex_) {
+    if (freed_ == 0 && freed_admitted_ == 0) return false;
+    const std::size_t elements = freed_.exchange(0);
+    core_.free_slots(elements + freed_admitted_.exchange(0), freed_bytes_.exchange(0));
+    if (pacer_ && elements > 0) pacer_->leave(elements);
+    return true;
+  }
+
+  void look(const Pacer::Work& work) {
+    {
+      const MutexLock lock(mutex_);
+      collect_freed();
+      pacer_->look(work);
+    }
+    go_on(false);
+  }
+
+  // Waiting elements count as in flight for drain().
+  void take_off() PENSTOCK_REQUIRES(mutex_) {
+    if (!flight_) flight_.emplace(graph_);
+  }
+
+  // ---- steps
+
+  void enter(const client::Gate::Entry& form, Entry entry, Delivery& delivery) {
+    Passing passing;
+    bool passes = false;
+    {
+      const MutexLock lock(mutex_);
+      collect_freed();
+      if (!entry.mark) take_off();
+      passes = note_passer(core_.enter(form, Clock::now(), steps_));
+      execute(entry, delivery, passing);
+    }
+    pass_on(passing, delivery);
+    if (passes) pass();
+  }
+
+  // For steps that need no entry.
+  void execute() PENSTOCK_REQUIRES(mutex_) {
+    Entry none;
+    Passing nothing;
+    execute(none, none.held, nothing);
+  }
+
+  // `delivery` is that of the entry.
+  void execute(Entry& entry, Delivery& delivery, Passing& passing) PENSTOCK_REQUIRES(mutex_) {
+    for (const Step step : steps_) {
+      switch (step) {
+        case Step::kWait:
+          wait(entry, delivery);
+          break;
+        case Step::kTakeWaiting:
+          entry = take_waiting();
+          passing.was_waiting = true;
+          break;
+        case Step::kOpenRun:
+          open_.reserve(core_.expected_length(entry.bytes.size()), entry.bytes.size());
+          expect_task();
+          break;
+        case Step::kJoinRun:
+          if (pacer_) pacer_->enter(1);
+          open_.add(std::move(entry.bytes), delivery.stamp(), std::move(entry.origin));
+          break;
+        case Step::kCloseRun:
+          ready_.push_back(std::exchange(open_, {}).close(shared_from_this()));
+          break;
+        case Step::kMakeReady:
+          ready_.push_back(alone(entry, delivery));
+          expect_task();
+          break;
+        case Step::kRemind:
+          remind();
+          break;
+        case Step::kPassEntry:
+          passing.mark = entry.mark;
+          if (!entry.mark) passing.element = alone(entry, delivery);
+          break;
+        case Step::kPassReady:
+          passing.element = std::move(ready_.front());
+          ready_.pop_front();
+          break;
+        case Step::kPassWatermark:
+          passing.mark = Mark::watermark(watermark_);
+          break;
+      }
+    }
+    steps_.clear();
+  }
 
   // Whether this emit may wait for a slot. If an outcome brings its own scatter more elements, it
   // cannot wait, because it holds a slot itself. The same is true if a function that handles the outcome emits them.
@@ -191,208 +304,124 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
     return outcome->id() == delivery.id() && !in_cycle_();
   }
 
-  // After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many
-  // elements and not once for each.
-  bool may_pass() PENSTOCK_REQUIRES(mutex_) {
-    if (waiting_.empty()) return false;
-    collect_freed();
-    if (full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4) return false;
-    return waiting_.front().mark || has_room(waiting_.front().bytes.size());
-  }
-
-  void collect_freed() PENSTOCK_REQUIRES(mutex_) {
-    const std::size_t elements = freed_.exchange(0);
-    in_flight_.release(freed_bytes_.exchange(0), elements);
-  }
-
-  bool has_room(std::size_t bytes) PENSTOCK_REQUIRES(mutex_) {
-    if (in_flight_.has_room(bytes)) return true;
-    collect_freed();
-    return in_flight_.has_room(bytes);
-  }
-
   // The thread that passes, or the next one that frees a slot, checks afterwards whether it may pass.
-  void wait(Waiting next) PENSTOCK_REQUIRES(mutex_) {
-    close_run();
-    if (waiting_.empty()) blocked_.since = Clock::now();
-    waiting_.push_back(std::move(next));
+  void wait(Entry& entry, Delivery& delivery) PENSTOCK_REQUIRES(mutex_) {
+    entry.held = entry.mark || may_wait(delivery) ? delivery.hold() : Delivery(delivery.stamp());
+    if (waiting_.empty()) times_.set_blocked(true, Clock::now());
+    waiting_.push_back(std::move(entry));
     any_waits_ = true;
   }
 
-  void take(std::size_t bytes, std::size_t elements) PENSTOCK_REQUIRES(mutex_) {
-    if (!flight_) flight_.emplace(graph_);
-    in_flight_.take(bytes, elements);
-    entered_ += elements;
+  Entry take_waiting() PENSTOCK_REQUIRES(mutex_) {
+    Entry next = std::move(waiting_.front());
+    waiting_.pop_front();
+    any_waits_ = !waiting_.empty();
+    if (waiting_.empty()) times_.set_blocked(false, Clock::now());
+    return next;
   }
 
-  // Takes a slot. Returns the element unless it has joined the open run.
-  std::optional<RemoteElement> let_in(Payload&& bytes, Origin&& origin, const Delivery& delivery)
-      PENSTOCK_REQUIRES(mutex_) {
-    // An element above 4 GiB is too large to be sent anyway.
-    const auto size = static_cast<std::uint32_t>(std::min<std::size_t>(bytes.size(), UINT32_MAX));
-    take(size, 1);
-    if (!fits_run(bytes) || (open_.empty() && needs_work())) {
-      close_run();
-      ++tickets_;
-      Ticket ticket(shared_from_this(), {{delivery.stamp(), std::move(origin), size}});
-      return RemoteElement{std::move(ticket), std::move(bytes), nullptr, nullptr};
-    }
-    if (open_.empty()) open_run(size);
-    open_.add(std::move(bytes), delivery.stamp(), std::move(origin));
-    if (open_.size() >= run_length_ || open_.bytes() >= run_bytes_) close_run();
-    return std::nullopt;
+  RemoteElement alone(Entry& entry, const Delivery& delivery) PENSTOCK_REQUIRES(mutex_) {
+    if (pacer_) pacer_->enter(entry.results ? entry.results->slots : 1);
+    if (entry.results) return entry.results->element();
+    Ticket ticket(shared_from_this(), {{delivery.stamp(), std::move(entry.origin), size_of(entry.bytes)}});
+    return {std::move(ticket), std::move(entry.bytes), nullptr, nullptr};
   }
 
-  // ---- runs
-
-  void adapt() PENSTOCK_REQUIRES(mutex_) {
-    run_length_ = in_flight_.run_length();
-    run_bytes_ = in_flight_.run_bytes();
-  }
-
-  bool fits_run(const Payload& bytes) const PENSTOCK_REQUIRES(mutex_) {
-    return makes_runs_ && run_length_ > 1 && !bytes.memory() && bytes.size() <= client::kLargestInRun;
-  }
-
-  bool needs_work() const PENSTOCK_REQUIRES(mutex_) { return tickets_ < in_flight_.useful_threads(); }
-
-  void open_run(std::size_t first_bytes) PENSTOCK_REQUIRES(mutex_) {
-    open_.reserve(std::min({2 * last_length_, run_length_, run_bytes_ / (first_bytes + 1) + 1}), first_bytes);
-    leaves_at_ = Clock::now() + proto_limits::kLongestHold;
+  void expect_task() PENSTOCK_REQUIRES(mutex_) {
     if (!expected_) expected_ = port_->expect_task(0);
-    if (!std::exchange(is_reminded_, true)) remind_at(leaves_at_);
-  }
-
-  void close_run() PENSTOCK_REQUIRES(mutex_) {
-    if (open_.empty()) return;
-    last_length_ = open_.size();
-    ++tickets_;
-    make_ready(std::exchange(open_, {}).close(shared_from_this()));
-  }
-
-  void make_ready(RemoteElement element) PENSTOCK_REQUIRES(mutex_) {
-    if (!expected_) expected_ = port_->expect_task(0);
-    ready_.push_back(std::move(element));
-    ++readied_;
-  }
-
-  // Returns readied_. If another thread is passing elements, it also passes this run.
-  std::uint64_t pass_open_run() {
-    std::uint64_t readied = 0;
-    {
-      const MutexLock lock(mutex_);
-      close_run();
-      readied = readied_;
-      if (ready_.empty() || !begin_passing()) return readied;
-    }
-    pass(Which::kReady);
-    return readied;
   }
 
   // Not with a timer of the loop, which a slow sink may block.
-  void remind_at(TimePoint at) {
-    port_->remind(at, [weak = weak_from_this()](TimePoint now) {
-      if (const auto self = weak.lock()) self->close_run_if_due(now);
+  void remind() PENSTOCK_REQUIRES(mutex_) {
+    port_->remind(core_.leaves_at(), [weak = weak_from_this()](TimePoint now) {
+      if (const auto self = weak.lock()) self->pass_run_if_due(now);
     });
   }
 
-  void close_run_if_due(TimePoint now) {
+  // ---- passing
+
+  bool note_passer(bool passes) PENSTOCK_REQUIRES(mutex_) {
+    if (passes) passer_ = std::this_thread::get_id();
+    return passes;
+  }
+
+  void pass_run_if_due(TimePoint now) {
     {
       const MutexLock lock(mutex_);
-      if (!open_.empty() && leaves_at_ > now) return remind_at(leaves_at_);
-      is_reminded_ = false;
-      if (open_.empty()) return;
+      const bool is_due = core_.is_run_due(now, steps_);
+      execute();
+      if (!is_due) return;
     }
     if (const auto hold = GraphHold::if_alive(graph_)) pass_open_run();
   }
 
-  // ---- passing elements on
+  // Returns Gate::readied().
+  std::uint64_t pass_open_run() {
+    UniqueLock lock(mutex_);
+    const bool passes = note_passer(core_.close_run(steps_));
+    execute();
+    const std::uint64_t readied = core_.readied();
+    lock.unlock();
+    if (passes) pass();
+    return readied;
+  }
 
-  void go_on(std::size_t tickets) {
+  void go_on(bool has_ticket_left) {
     std::optional<Flight> landed;  // after the lock
     {
       const MutexLock lock(mutex_);
-      tickets_ -= tickets;
-      landed = flight_if_over();
-      if (passing() || !((!open_.empty() && needs_work()) || may_pass()) || std::exchange(posted_, true)) return;
+      if (has_ticket_left) core_.free_ticket();
+      if (any_waits_) collect_freed();
+      if (core_.is_idle()) landed = std::exchange(flight_, std::nullopt);
+      if (!core_.wakes()) return;
     }
-    // Not on this thread, which may not be allowed to run the graph.
+    wake_on_loop();
+  }
+
+  // Not on this thread, which may not be allowed to run the graph.
+  void wake_on_loop() {
     loop_->post([self = shared_from_this()] {
-      if (const auto hold = GraphHold::if_alive(self->graph_)) self->pass_posted();
+      const auto hold = GraphHold::if_alive(self->graph_);
+      if (!hold) return;
+      UniqueLock lock(self->mutex_);
+      const bool passes = self->note_passer(self->core_.wake());
+      lock.unlock();
+      if (passes) self->pass();
     });
   }
 
-  void pass_posted() {
-    {
-      const MutexLock lock(mutex_);
-      posted_ = false;
-      if (!begin_passing()) return;
-    }
-    pass(Which::kAll);
-  }
-
-  bool passing() const PENSTOCK_REQUIRES(mutex_) { return passer_ != std::thread::id(); }
-  // Only one thread passes elements at a time, so that they stay in order. If this returns true, call pass().
-  bool begin_passing() PENSTOCK_REQUIRES(mutex_) {
-    if (passing()) return false;
-    passer_ = std::this_thread::get_id();
-    return true;
-  }
-
-  // Waiting elements count as in flight for drain().
-  std::optional<Flight> flight_if_over() PENSTOCK_REQUIRES(mutex_) {
-    if (tickets_ > 0 || !open_.empty() || !waiting_.empty() || passing()) return std::nullopt;
-    return std::exchange(flight_, std::nullopt);
-  }
-
-  void pass(Which which) {
+  void pass() {
     std::optional<Flight> landed;  // these end after the lock
     std::shared_ptr<void> expected;
     while (true) {
-      std::optional<RemoteElement> element;
-      Waiting next;
-      bool has_emit = false;
+      Entry entry;
+      Passing passing;
       {
         const MutexLock lock(mutex_);
-        pushed_ = readied_ - ready_.size();
-        if (needs_work() || (!waiting_.empty() && (waiting_.front().mark || !may_pass()))) close_run();
-        if (!ready_.empty()) {
-          element = std::move(ready_.front());
-          ready_.pop_front();
-        } else if (watermark_ && open_.empty() &&
-                   (waiting_.empty() || (waiting_.size() == 1 && waiting_.front().mark))) {
-          next.mark = Mark::watermark(*std::exchange(watermark_, std::nullopt));
-        } else if (which == Which::kAll && may_pass()) {
-          next = take_waiting();
-          has_emit = true;
-          if (!next.mark) element = let_in(std::move(next.bytes), std::move(next.origin), next.delivery);
-          if (element && !ready_.empty()) make_ready(*std::exchange(element, std::nullopt));
-        } else {
+        if (any_waits_) collect_freed();
+        const bool goes_on = core_.pass(Clock::now(), steps_);
+        execute(entry, entry.held, passing);
+        if (flushing_ > 0) has_passed_.notify_all();
+        if (!goes_on) {
           passer_ = {};
-          landed = flight_if_over();
+          if (core_.is_idle()) landed = std::exchange(flight_, std::nullopt);
           if (open_.empty()) expected = std::move(expected_);
-          if (which == Which::kAll || waiting_.empty()) return;
-          break;
+          if (core_.wakes()) break;
+          return;
         }
       }
-      if (next.mark) pass_(*next.mark, next.delivery);
-      if (element) push_(*std::move(element), next.delivery);
-      if (has_emit) continue;
-      std::move(next.delivery).finish([graph = graph_](std::exception_ptr error) {
+      pass_on(passing, entry.held);
+      if (passing.was_waiting) continue;
+      std::move(entry.held).finish([graph = graph_](std::exception_ptr error) {
         if (error) graph->report(std::move(error));
       });
     }
-    go_on(0);
+    wake_on_loop();
   }
 
-  Waiting take_waiting() PENSTOCK_REQUIRES(mutex_) {
-    full_ = false;
-    Waiting next = std::move(waiting_.front());
-    waiting_.pop_front();
-    if (!waiting_.empty()) return next;
-    any_waits_ = false;
-    blocked_.ns += static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - blocked_.since).count());
-    return next;
+  void pass_on(Passing& passing, Delivery& delivery) {
+    if (passing.mark) pass_(*passing.mark, delivery);
+    if (passing.element) push_(*std::exchange(passing.element, std::nullopt), delivery);
   }
 
   const PortPtr port_;
@@ -403,46 +432,26 @@ class Gate final : public ScatterGate, public std::enable_shared_from_this<Gate>
   const InCycle in_cycle_;
 
   mutable Mutex mutex_;
-  client::InFlight in_flight_ PENSTOCK_GUARDED_BY(mutex_);
-  // At most one for each emit() in progress, except in cycles.
-  std::deque<Waiting> waiting_ PENSTOCK_GUARDED_BY(mutex_);
-  std::thread::id passer_ PENSTOCK_GUARDED_BY(mutex_);  // the thread that is letting elements in
-  bool posted_ PENSTOCK_GUARDED_BY(mutex_) = false;     // the loop is going to call pass_posted()
-  bool full_ PENSTOCK_GUARDED_BY(mutex_) = false;       // the limit was reached; cleared when a quarter of it is free
-  std::optional<Flight> flight_ PENSTOCK_GUARDED_BY(mutex_);  // while elements are in flight or wait
-  std::size_t tickets_ PENSTOCK_GUARDED_BY(mutex_) = 0;       // of single elements and runs that are in flight
+  client::Gate core_ PENSTOCK_GUARDED_BY(mutex_);
+  client::Gate::Steps steps_ PENSTOCK_GUARDED_BY(mutex_);   // empty between two locks
+  std::optional<Pacer> pacer_ PENSTOCK_GUARDED_BY(mutex_);  // counts no elements of admit()
+  client::GateTimes times_ PENSTOCK_GUARDED_BY(mutex_);
 
-  std::optional<EventNanos> watermark_ PENSTOCK_GUARDED_BY(mutex_);  // that has not passed yet
+  std::deque<Entry> waiting_ PENSTOCK_GUARDED_BY(mutex_);
   OpenRun open_ PENSTOCK_GUARDED_BY(mutex_);
-  std::deque<RemoteElement> ready_ PENSTOCK_GUARDED_BY(mutex_);  // have their slots, and come before the open run
-  std::uint64_t readied_ PENSTOCK_GUARDED_BY(mutex_) = 0;        // the entries that ready_ has had
-  std::uint64_t pushed_ PENSTOCK_GUARDED_BY(mutex_) = 0;         // of them
-  std::shared_ptr<void> expected_ PENSTOCK_GUARDED_BY(mutex_);   // makes Client::close() wait for open_ and ready_
-  std::size_t run_length_ PENSTOCK_GUARDED_BY(mutex_) = 1;
-  std::size_t run_bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;
-  std::size_t last_length_ PENSTOCK_GUARDED_BY(mutex_) = 1;
-  TimePoint leaves_at_ PENSTOCK_GUARDED_BY(mutex_);
-  bool is_reminded_ PENSTOCK_GUARDED_BY(mutex_) = false;
-  bool makes_runs_ PENSTOCK_GUARDED_BY(mutex_) = true;
+  std::deque<RemoteElement> ready_ PENSTOCK_GUARDED_BY(mutex_);
+  EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;
 
-  alignas(64) std::atomic<std::size_t> freed_{0};  // slots that in_flight_ still counts
+  std::thread::id passer_ PENSTOCK_GUARDED_BY(mutex_);
+  std::size_t flushing_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // threads in flush()
+  std::condition_variable has_passed_;
+  std::optional<Flight> flight_ PENSTOCK_GUARDED_BY(mutex_);    // while elements are in flight or wait
+  std::shared_ptr<void> expected_ PENSTOCK_GUARDED_BY(mutex_);  // makes Client::close() wait for open_ and ready_
+
+  alignas(64) std::atomic<std::size_t> freed_{0};  // slots that the core still counts
+  std::atomic<std::size_t> freed_admitted_{0};
   std::atomic<std::size_t> freed_bytes_{0};
   std::atomic<bool> any_waits_{false};
-
-  // For report():
-  using Clock = std::chrono::steady_clock;
-  struct Count {
-    Clock::time_point at;
-    std::uint64_t entered;  // by then
-  };
-  alignas(64) std::uint64_t entered_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // elements
-  // Of earlier calls, if elements that had entered by then are still in flight.
-  std::deque<Count> counts_ PENSTOCK_GUARDED_BY(mutex_);
-  struct Blocked {
-    Clock::time_point since;  // while an emit() waits
-    std::uint64_t ns = 0;     // of earlier waits
-  };
-  Blocked blocked_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace
@@ -451,35 +460,8 @@ constinit thread_local const Delivery* OutcomeDelivery::current = nullptr;
 
 std::shared_ptr<ScatterGate> ScatterGate::create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push,
                                                  Pass pass, InCycle in_cycle) {
-  return std::make_shared<Gate>(limits, std::move(port), std::move(graph), std::move(push), std::move(pass),
-                                std::move(in_cycle));
-}
-
-Ticket Room::admit(std::vector<Ticket::Element> elements) {
-  {
-    const MutexLock lock(mutex_);
-    made_ += elements.size();
-  }
-  gate_->admit(elements.size());
-  return {shared_from_this(), std::move(elements)};
-}
-
-void Room::wait(Delivery& delivery) {
-  const MutexLock lock(mutex_);
-  if (made_ > gate_->capacity()) waiting_.push_back(delivery.hold());
-}
-
-void Room::free_slots(std::size_t elements, std::size_t bytes) {
-  gate_->free_slots(elements, bytes);
-  std::vector<Delivery> over;
-  {
-    const MutexLock lock(mutex_);
-    made_ -= elements;
-    if (waiting_.empty() || made_ > gate_->capacity()) return;
-    over = std::exchange(waiting_, {});
-  }
-  // Not on this thread, which may not be allowed to run the graph.
-  gate_->loop()->post([over = std::move(over)]() mutable { over.clear(); });
+  return std::make_shared<GateDriver>(limits, std::move(port), std::move(graph), std::move(push), std::move(pass),
+                                      std::move(in_cycle));
 }
 
 }  // namespace penstock::detail

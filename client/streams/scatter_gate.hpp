@@ -2,17 +2,19 @@
 //
 // It also combines elements into runs. An element leaves at once if fewer runs are in flight than the cluster has
 // threads for. Otherwise it joins the open run. That leaves when it is full, when fewer runs are in flight again, when a
-// mark follows, or after proto_limits::kLongestHold.
+// mark follows, or after proto_limits::kLongestHold. client/core/gate.hpp makes these decisions.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "client/streams/pacer.hpp"
 #include "penstock/detail/export.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/graph.hpp"
@@ -61,10 +63,21 @@ class ScatterGate : public SlotOwner {
   virtual bool join_run(std::string_view bytes, Origin& origin, const Delivery& delivery) = 0;
   virtual void enter(Payload&& bytes, Origin&& origin, Delivery& delivery) = 0;
   virtual void enter(Mark mark, Delivery& delivery) = 0;
+  // Results that workers have computed from a block of a file. They pass in order with the elements, but join no run.
+  struct Results {
+    std::size_t slots;
+    std::size_t bytes;
+    // Called under the gate's lock when they have their slots. Its ticket must call free_slots() for these, and leave().
+    absl::AnyInvocable<RemoteElement()> element;
+  };
+  virtual void enter(Results results, Delivery& delivery) = 0;
+  // Whether the elements are so quick and small that thousands of them may be one task.
+  virtual bool suits_blocks() const = 0;
   // It passes when no element is left in the gate. Until then, each later element has it in its Origin.
   virtual void enter_watermark(EventNanos watermark) = 0;
   // Takes slots for results of elements that have entered before, even if the limit is reached. They share a ticket.
   virtual void admit(std::size_t elements) = 0;
+  virtual void free_admitted(std::size_t elements) = 0;
   // Returns when all elements that have a slot have passed. Call it before the nodes after the gate change or end,
   // because that must affect only later elements.
   virtual void flush() = 0;
@@ -72,47 +85,21 @@ class ScatterGate : public SlotOwner {
   virtual void make_no_runs() = 0;
   // For a gather() whose results may overtake each other.
   virtual void keep_runs_short() = 0;
+  virtual bool keeps_runs_short() const = 0;
   // Sets a fixed limit instead of the adaptive one.
   virtual void set_max_in_flight(std::size_t elements) = 0;
   // Lowers the limit to what one worker can queue, for tasks that only one worker may run.
   virtual void fit_one_worker() = 0;
   // Raises the adaptive limit, so that every thread can get batches of this size.
   virtual void fit_batches(std::size_t size) = 0;
+  // From now on, also limits the elements so that snapshots finish in time.
+  virtual void keep_pace(std::shared_ptr<const PacedGraph> graph) = 0;
+  // Empty before keep_pace().
+  virtual std::optional<Pacer::Terms> pace() const = 0;
   virtual std::size_t in_flight() const = 0;
   virtual InFlightReport report() = 0;
   virtual std::size_t capacity() const = 0;
   virtual const std::shared_ptr<Loop>& loop() const = 0;
-};
-
-// Back-pressure for a node that makes several elements of one, or one element of those of several scatters. While more
-// of its results are in flight than the limit allows, deliveries to the node wait. They cannot wait in the gate itself:
-// the elements that hold its slots may be the ones that wait. Thread-safe.
-class Room final : public SlotOwner, public std::enable_shared_from_this<Room> {
- public:
-  static std::shared_ptr<Room> create(std::shared_ptr<ScatterGate> gate) {
-    return std::shared_ptr<Room>(new Room(std::move(gate)));
-  }
-
-  // See ScatterGate::admit().
-  Ticket admit(std::vector<Ticket::Element> elements);
-  Ticket admit(Stamp stamp, Origin origin = {}) {
-    return admit({Ticket::Element{std::move(stamp), std::move(origin)}});
-  }
-  // Makes the delivery of the current element wait if too many results are in flight.
-  void wait(Delivery& delivery);
-
- private:
-  explicit Room(std::shared_ptr<ScatterGate> gate) : gate_(std::move(gate)) {}
-  void free_slots(std::size_t elements, std::size_t bytes) override;
-  void leave() override { gate_->leave(); }
-  void observe(Duration run, std::size_t result_bytes, std::size_t elements) override {
-    gate_->observe(run, result_bytes, elements);
-  }
-
-  const std::shared_ptr<ScatterGate> gate_;
-  Mutex mutex_;
-  std::size_t made_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // results in flight
-  std::vector<Delivery> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::detail

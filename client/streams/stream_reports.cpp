@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -48,6 +49,11 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   }
   to.set_held(from.held);
   to.set_ready(from.ready);
+  to.set_has_failed(from.has_failed);
+  if (from.lag) {
+    to.mutable_lag()->set_amount(from.lag->amount);
+    to.mutable_lag()->set_is_in_bytes(from.lag->is_in_bytes);
+  }
   if (from.time) {
     v1::EventTimeReport& time = *to.mutable_event_time();
     time.set_watermark_ns(from.time->watermark);
@@ -66,7 +72,7 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   in_flight.set_oldest_ns(from.in_flight.oldest_ns);
 }
 
-void encode(const detail::SnapshotReport& from, v1::SnapshotReport& to) {
+void encode(const detail::SnapshotReport& from, detail::NodeMeter::Clock::time_point now, v1::SnapshotReport& to) {
   to.set_saved(from.saved);
   to.set_failed(from.failed);
   to.set_age_ns(from.age_ns);
@@ -74,6 +80,13 @@ void encode(const detail::SnapshotReport& from, v1::SnapshotReport& to) {
   to.set_bytes(from.bytes);
   to.set_file_bytes(from.file_bytes);
   to.set_problem(shortened(from.problem));
+  for (const detail::SnapshotReport::Recent& snapshot : from.recent) {
+    v1::SnapshotReport::Recent& message = *to.add_recent();
+    message.set_age_ns(static_cast<std::uint64_t>(std::chrono::nanoseconds(now - snapshot.began).count()));
+    message.set_duration_ns(snapshot.duration_ns);
+    message.set_bytes(snapshot.bytes);
+    message.set_problem(shortened(snapshot.problem));
+  }
 }
 
 v1::StreamReport encode(const detail::GraphReport& from) {
@@ -82,7 +95,7 @@ v1::StreamReport encode(const detail::GraphReport& from) {
   to.set_id(from.nodes.front().node.id);
   to.set_name(shortened(from.name));
   to.set_left_out(from.left_out);
-  if (from.snapshot) encode(*from.snapshot, *to.mutable_snapshot());
+  if (from.snapshot) encode(*from.snapshot, now, *to.mutable_snapshot());
   for (const detail::NodeReport& node : from.nodes) encode(node, now, *to.add_nodes());
   for (const detail::Description::Edge& edge : from.edges) {
     v1::StreamReport::Edge& message = *to.add_edges();
@@ -93,6 +106,16 @@ v1::StreamReport encode(const detail::GraphReport& from) {
     message.set_errors(edge.errors);
   }
   return to;
+}
+
+bool has_errors(const v1::StreamReport& report) {
+  return std::ranges::any_of(report.nodes(), [](const v1::NodeReport& node) { return node.failed() > 0; });
+}
+
+// Removes graphs that were destroyed, and duplicates, because several scatters can belong to one graph.
+void keep_distinct(std::vector<detail::Shared<detail::Graph>>& graphs) {
+  std::set<std::uint64_t> seen{0};
+  std::erase_if(graphs, [&](const auto& graph) { return !seen.insert(detail::id_of(*graph)).second; });
 }
 
 // For the exit of the process. A client may exist then: after exit(), or if another thread holds its last reference.
@@ -113,7 +136,7 @@ bool can_deliver() { return !proto_link::CallbackThread::here() && !detail::clus
 
 void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
   if (!detail::cluster_stayed_in_parent() && !is_open_.exchange(true)) {
-    [[maybe_unused]] static const int registered = std::atexit(deliver_all_last_errors);
+    [[maybe_unused]] static const int registered = std::atexit(deliver_all_ends);
     const detail::MutexLock lock(open_reports().mutex);
     open_reports().all.insert(this);
   }
@@ -126,6 +149,14 @@ void StreamReports::connected(const std::string& address, const v1::Welcome& wel
   const detail::MutexLock lock(mutex_);
   shows_many_ = proto_features::has(welcome, proto_features::kManyStreams);
   upgrade_ = shows_many_ ? "" : proto_features::needs_upgrade(address, proto_features::kManyStreams);
+  shows_ends_ = proto_features::has(welcome, proto_features::kStreamEnds);
+  is_connected_ = true;
+  had_streams_ = is_open_;  // the scheduler regards them as lost until the next reports, even if they have ended
+}
+
+void StreamReports::disconnected() {
+  const detail::MutexLock lock(mutex_);
+  is_connected_ = false;
 }
 
 void StreamReports::renew() {
@@ -136,8 +167,7 @@ void StreamReports::renew() {
   {
     const detail::MutexLock lock(mutex_);
     if (graphs_.empty() && !had_streams_) return;
-    std::set<std::uint64_t> seen{0};  // 0: it was destroyed. Several scatters can belong to one graph.
-    std::erase_if(graphs_, [&](const auto& graph) { return !seen.insert(detail::id_of(*graph)).second; });
+    keep_distinct(graphs_);
     graphs = graphs_;
     had_streams_ = !graphs.empty();
     shown = std::min(graphs.size(), shows_many_ ? kMostStreams : kFewStreams);
@@ -153,26 +183,39 @@ void StreamReports::renew() {
   }
   reports.set_left_out(graphs.size() - shown);
   const detail::MutexLock lock(mutex_);
+  replace(std::move(reports), {});
+}
+
+// It takes the ends after the other reports were made. So no stream is missing from both, and none comes after its end.
+bool StreamReports::replace(v1::StreamReports reports, std::vector<detail::GraphReport> ended) {
+  if (is_over_) return false;
+  {
+    const detail::MutexLock shape_lock(detail::shape_mutex());
+    std::ranges::move(std::exchange(ended_->reports, {}), std::back_inserter(ended));
+  }
+  std::size_t unsent = 0;
+  for (v1::StreamReport& stream : *reports_.mutable_streams()) {
+    if (stream.has_ended() && ++unsent <= kMostStreams) *reports.add_streams() = std::move(stream);
+  }
+  for (const detail::GraphReport& report : ended) {
+    v1::StreamReport stream = encode(report);
+    stream.set_reporter(reporter_);
+    stream.set_has_ended(true);
+    stream.set_failure(shortened(report.failure));
+    if (!shows_ends_ && !has_errors(stream)) continue;
+    *reports.add_streams() = std::move(stream);
+    had_streams_ = true;  // an older scheduler shows the stream until the next reports
+  }
+  reports.set_reporter(reporter_);
   reports_ = std::move(reports);
   ready_ = true;
+  return std::ranges::any_of(reports_.streams(), has_errors);
 }
 
 void StreamReports::add_to(v1::ClientBatch& batch) {
   if (!ready_.load(std::memory_order_relaxed)) return;
   const detail::MutexLock lock(mutex_);
-  if (!ready_.exchange(false)) return;
-  *batch.mutable_streams() = std::exchange(reports_, {});
-  std::vector<detail::GraphReport> ended;
-  {
-    const detail::MutexLock shape_lock(detail::shape_mutex());
-    ended.swap(ended_->reports);
-  }
-  for (const detail::GraphReport& report : ended) {
-    v1::StreamReport& stream = *batch.mutable_streams()->add_streams() = encode(report);
-    stream.set_reporter(reporter_);
-    stream.set_has_ended(true);
-    had_streams_ = true;  // an older scheduler shows the stream until the next reports
-  }
+  if (ready_.exchange(false)) *batch.mutable_streams() = std::exchange(reports_, {});
 }
 
 void StreamReports::close() {
@@ -180,23 +223,33 @@ void StreamReports::close() {
   const detail::MutexLock lock(open_reports().mutex);
   if (open_reports().all.erase(this) == 0) return;
   is_open_ = false;
-  deliver_last_errors();
+  deliver_ends();
 }
 
-void StreamReports::deliver_all_last_errors() {
+void StreamReports::deliver_all_ends() {
   if (!can_deliver()) return;
   const detail::MutexLock lock(open_reports().mutex);
-  for (StreamReports* each : std::exchange(open_reports().all, {})) each->deliver_last_errors();
+  for (StreamReports* each : std::exchange(open_reports().all, {})) each->deliver_ends();
 }
 
-// All other figures disappear from the dashboard with their client.
-void StreamReports::deliver_last_errors() {
+void StreamReports::deliver_ends() {
+  std::vector<detail::Shared<detail::Graph>> graphs;
   {
     const detail::MutexLock lock(mutex_);
-    const detail::MutexLock shape_lock(detail::shape_mutex());
-    for (const auto& graph : graphs_) detail::report_end(*graph);
-    if (ended_->reports.empty()) return;
-    ready_ = true;
+    keep_distinct(graphs_);
+    graphs = graphs_;
+  }
+  std::vector<detail::GraphReport> ended;
+  for (std::size_t i = 0; i < std::min(graphs.size(), kMostStreams); ++i) {
+    if (detail::GraphReport report = detail::report(*graphs[i]); !report.nodes.empty())
+      ended.push_back(std::move(report));
+  }
+  {
+    const detail::MutexLock lock(mutex_);
+    // Only errors are worth waiting for a scheduler that is away.
+    const bool is_wanted = replace({}, std::move(ended)) || (is_connected_ && shows_ends_);
+    is_over_ = true;
+    if (!is_wanted) return;
   }
   deliver_();
 }

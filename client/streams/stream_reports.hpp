@@ -26,16 +26,20 @@ class StreamReports {
   void watch(const detail::Shared<detail::Graph>& graph);
   // Learns what the scheduler of a new connection can show.
   void connected(const std::string& address, const v1::Welcome& welcome);
+  void disconnected();
   // Makes the next reports.
   void renew();
   // Adds the reports to a message, unless they were sent.
   void add_to(v1::ClientBatch& batch);
-  // Delivers the last errors. Call it before the destructor. If the process exits first, it delivers them then.
+  // Reports the end of all streams, so that they do not count as lost. Call it before the destructor. If the process
+  // exits first, it reports the end then.
   void close();
 
  private:
-  static void deliver_all_last_errors();
-  void deliver_last_errors();
+  static void deliver_all_ends();
+  void deliver_ends();
+  // Makes `reports` the next ones, and adds the last reports of streams. Returns whether one of those has errors.
+  bool replace(v1::StreamReports reports, std::vector<detail::GraphReport> ended) PENSTOCK_REQUIRES(mutex_);
 
   const std::function<void()> deliver_;
   const std::shared_ptr<detail::LastReports> ended_ = std::make_shared<detail::LastReports>();
@@ -44,7 +48,10 @@ class StreamReports {
   detail::Mutex mutex_;
   std::vector<detail::Shared<detail::Graph>> graphs_ PENSTOCK_GUARDED_BY(mutex_);
   v1::StreamReports reports_ PENSTOCK_GUARDED_BY(mutex_);
-  bool had_streams_ PENSTOCK_GUARDED_BY(mutex_) = false;  // in the last reports
+  bool had_streams_ PENSTOCK_GUARDED_BY(mutex_) = false;  // in the last reports, or on an earlier connection
+  bool is_connected_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;  // it has reported the end of all streams
+  bool shows_ends_ PENSTOCK_GUARDED_BY(mutex_) = true;
   bool shows_many_ PENSTOCK_GUARDED_BY(mutex_) = true;
   std::string upgrade_ PENSTOCK_GUARDED_BY(mutex_);  // logged once, when the scheduler cannot show all streams
   std::atomic<bool> ready_{false};                   // there are reports to send

@@ -63,6 +63,8 @@ const Ticket::Element& Ticket::element(std::size_t index) const {
   return slots_ ? slots_->elements[first_ + index] : none;
 }
 
+BlockResults* Ticket::block_results() const { return slots_ ? slots_->owner->block_results() : nullptr; }
+
 bool Ticket::has_token() const {
   for (std::size_t i = 0; i < size_; ++i) {
     if (stamp(i).token) return true;

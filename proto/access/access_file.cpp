@@ -16,6 +16,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "penstock/detail/key_file.hpp"
 #include "proto/access/certificate.hpp"
 #include "proto/address.hpp"
 
@@ -33,14 +35,61 @@ absl::Status read_part(const nlohmann::json& file, const char* name, const std::
     return absl::InvalidArgumentError(absl::StrCat("it has no text \"", name, "\""));
   }
   pem = found->get<std::string>();
-  if (absl::StrContains(pem, "-----BEGIN")) return absl::OkStatus();
-  auto content = read_small_file(std::filesystem::path(folder) / pem);
+  const auto content =
+      absl::StrContains(pem, "-----BEGIN") ? pem : read_small_file(std::filesystem::path(folder) / pem);
   if (!content.ok()) {  // the text may be a damaged key, so the message does not repeat it
     return absl::InvalidArgumentError(
         absl::StrCat("\"", name, "\" is neither PEM nor the name of a readable file: ", content.status().message()));
   }
-  pem = *std::move(content);
+  if (absl::StrContains(*content, '\0')) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", name, "\" is not a text in UTF-8. Save it as PEM in that encoding"));
+  }
+  // OpenSSL skips a certificate that follows a byte order mark, except at the beginning of the text.
+  pem = absl::StrReplaceAll(*content, {{"\xEF\xBB\xBF", ""}});
   return absl::OkStatus();
+}
+
+// `path` is that of the text, or empty.
+absl::StatusOr<Access> parse_file(std::string_view text, const std::string& folder, const std::string& path) {
+  if (text.find('\0') != std::string_view::npos)
+    return absl::InvalidArgumentError("it is not in UTF-8. Save it in that encoding");
+  nlohmann::json file;
+  try {
+    file = nlohmann::json::parse(text);
+  } catch (const nlohmann::json::parse_error& error) {  // its message could repeat the key
+    if (error.byte > text.size())
+      return absl::InvalidArgumentError("its JSON ends too early. Copy it again from the access folder");
+    return absl::InvalidArgumentError(
+        absl::StrCat("line ", 1 + std::ranges::count(text.substr(0, error.byte), '\n'), " is not valid JSON"));
+  } catch (const nlohmann::json::exception&) {
+    return absl::InvalidArgumentError("its JSON has a number that is too large");
+  }
+  Access access;
+  if (const auto address = file.find("address"); address != file.end() && *address != "") {
+    if (!address->is_string()) return absl::InvalidArgumentError("\"address\" is not a text such as \"host:8786\"");
+    auto complete = proto_address::complete(address->get<std::string>());
+    if (!complete.ok()) return complete.status();
+    access.address = *std::move(complete);
+  }
+  absl::Status status = read_part(file, "authority", folder, access.authority);
+  status.Update(read_part(file, "certificate", folder, access.certificate));
+  status.Update(read_part(file, "key", folder, access.key));
+  if (!status.ok()) return status;
+  auto holder = holder_of(access.certificate);
+  if (!holder.ok()) return holder.status();
+  holder =
+      verify(access.certificate, access.authority, holder->role == Role::kScheduler ? Use::kListens : Use::kConnects);
+  if (holder.ok() && holder->role == Role::kWorker)
+    holder = verify(access.certificate, access.authority, Use::kListens);
+  status = holder.ok() ? check_key(access.certificate, access.key) : holder.status();
+  if (status.ok()) status = check_kind_of_key(access.key);
+  if (!status.ok()) return status;
+  access.holder = *std::move(holder);
+  const auto key = file["key"].get<std::string>();
+  access.warning =
+      exposure_of(absl::StrContains(key, "-----BEGIN") ? path : (std::filesystem::path(folder) / key).string());
+  return access;
 }
 
 }  // namespace
@@ -74,41 +123,10 @@ absl::StatusOr<std::string> read_small_file(const std::string& path) {
   return absl::InvalidArgumentError("it is larger than 1 MiB");
 }
 
+std::string exposure_of(const std::string& path) { return detail::key_file_warning(path); }
+
 absl::StatusOr<Access> parse_access(std::string_view text, const std::string& folder) {
-  if (text.find('\0') != std::string_view::npos)
-    return absl::InvalidArgumentError("it is not in UTF-8. Save it in that encoding");
-  nlohmann::json file;
-  try {
-    file = nlohmann::json::parse(text);
-  } catch (const nlohmann::json::parse_error& error) {  // its message could repeat the key
-    if (error.byte > text.size())
-      return absl::InvalidArgumentError("its JSON ends too early. Copy it again from the access folder");
-    return absl::InvalidArgumentError(
-        absl::StrCat("line ", 1 + std::ranges::count(text.substr(0, error.byte), '\n'), " is not valid JSON"));
-  } catch (const nlohmann::json::exception&) {
-    return absl::InvalidArgumentError("its JSON has a number that is too large");
-  }
-  Access access;
-  if (const auto address = file.find("address"); address != file.end() && *address != "") {
-    if (!address->is_string()) return absl::InvalidArgumentError("\"address\" is not a text such as \"host:8786\"");
-    auto complete = proto_address::complete(address->get<std::string>());
-    if (!complete.ok()) return complete.status();
-    access.address = *std::move(complete);
-  }
-  absl::Status status = read_part(file, "authority", folder, access.authority);
-  status.Update(read_part(file, "certificate", folder, access.certificate));
-  status.Update(read_part(file, "key", folder, access.key));
-  if (!status.ok()) return status;
-  auto holder = holder_of(access.certificate);
-  if (!holder.ok()) return holder.status();
-  holder =
-      verify(access.certificate, access.authority, holder->role == Role::kScheduler ? Use::kListens : Use::kConnects);
-  if (holder.ok() && holder->role == Role::kWorker)
-    holder = verify(access.certificate, access.authority, Use::kListens);
-  status = holder.ok() ? check_key(access.certificate, access.key) : holder.status();
-  if (!status.ok()) return status;
-  access.holder = *std::move(holder);
-  return access;
+  return parse_file(text, folder, "");
 }
 
 absl::StatusOr<Access> read_access(const std::string& path) {
@@ -117,7 +135,7 @@ absl::StatusOr<Access> read_access(const std::string& path) {
         "the name of the access file contains a key. Pass the name instead of the content");
   }
   const auto text = read_small_file(path);
-  auto access = text.ok() ? parse_access(*text, std::filesystem::path(path).parent_path()) : text.status();
+  auto access = text.ok() ? parse_file(*text, std::filesystem::path(path).parent_path(), path) : text.status();
   if (access.ok()) return access;
   return absl::Status(access.status().code(), absl::StrCat("cannot ", text.ok() ? "use" : "read", " the access file ",
                                                            path, ": ", access.status().message()));

@@ -22,7 +22,8 @@ struct Access {
   std::string authority;
   std::string certificate;  // with its chain
   std::string key;
-  Holder holder = {};  // of the certificate
+  Holder holder = {};        // of the certificate
+  std::string warning = {};  // if other users can read the file with the key
 };
 
 // Returns the value of PENSTOCK_ACCESS, or an empty string.
@@ -33,6 +34,9 @@ std::string file_at(const std::string& path, Role role);
 
 // Reads a regular file of at most kMaxFileBytes. NOT_FOUND: there is none. Errors do not repeat the path.
 absl::StatusOr<std::string> read_small_file(const std::string& path);
+
+// Returns a warning if other users can read this file with a secret, and otherwise an empty string.
+std::string exposure_of(const std::string& path);
 
 // Checks that the parts belong together, but not the dates. No error repeats the key.
 absl::StatusOr<Access> read_access(const std::string& path);

@@ -1,7 +1,10 @@
 #include "proto/access/certificate.hpp"
 
 #include <algorithm>
+#include <array>
 #include <ctime>
+#include <functional>
+#include <span>
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
@@ -17,6 +20,10 @@ namespace {
 constexpr std::size_t kMaxAttributeBytes = 200;
 constexpr std::size_t kMaxSerialBytes = 20;
 
+// Other threads may still free a connection while the process exits, so OpenSSL must not free its tables then. This works
+// only before the first use of OpenSSL.
+[[maybe_unused]] const int kOutlivesExit = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
 std::vector<std::string> attributes(const X509_NAME* name, int kind) {
   std::vector<std::string> values;
   for (int at = X509_NAME_get_index_by_NID(name, kind, -1); at >= 0; at = X509_NAME_get_index_by_NID(name, kind, at)) {
@@ -30,7 +37,7 @@ std::vector<std::string> attributes(const X509_NAME* name, int kind) {
 
 std::string common_name(const X509_NAME* name) {
   const std::vector<std::string> names = attributes(name, NID_commonName);
-  return names.empty() ? "" : names.front();
+  return names.empty() ? "" : names.back();
 }
 
 WallTime time_of(const ASN1_TIME* time) {
@@ -49,6 +56,8 @@ absl::StatusOr<Holder> holder_of(const std::vector<CertificatePtr>& chain) {
   const X509_NAME* const subject = X509_get_subject_name(certificate);
   Holder holder{.name = common_name(subject)};
   if (holder.name.empty()) return absl::InvalidArgumentError("the certificate has no name: its subject needs a CN");
+  holder.other_names = attributes(subject, NID_commonName);
+  holder.other_names.pop_back();
   std::vector<Role> roles;
   for (const std::string& unit : attributes(subject, NID_organizationalUnitName)) {
     if (!unit.starts_with(kRolePrefix)) continue;
@@ -79,10 +88,11 @@ absl::Status rejection(const Holder& holder, int error, const X509* last, const 
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-      return absl::UnauthenticatedError(absl::StrCat(holder.in_words(), " is from another authority: \"",
-                                                     common_name(X509_get_issuer_name(last)), "\" instead of \"",
-                                                     common_name(X509_get_subject_name(authority)),
-                                                     "\". Use an access file from the scheduler's access folder"));
+      return absl::UnauthenticatedError(
+          absl::StrCat(holder.in_words(), " is from another authority: \"", common_name(X509_get_issuer_name(last)),
+                       "\" instead of \"", common_name(X509_get_subject_name(authority)),
+                       "\". Use an access file from the scheduler's access folder, or add a "
+                       "missing intermediate certificate"));
     case X509_V_ERR_INVALID_PURPOSE:
       return absl::UnauthenticatedError(
           absl::StrCat(holder.in_words(), " is for another purpose. Issue it with the extended key usage ",
@@ -91,6 +101,47 @@ absl::Status rejection(const Holder& holder, int error, const X509* last, const 
       return absl::UnauthenticatedError(
           absl::StrCat(holder.in_words(), " is not valid: ", X509_verify_cert_error_string(error)));
   }
+}
+
+void free_list(STACK_OF(X509) * list) { sk_X509_free(list); }
+using CertificateList = Owner<STACK_OF(X509), free_list>;
+
+// OpenSSL takes the first issuer that fits, so the one with the last end comes first.
+CertificateList issuers_in(std::span<const CertificatePtr> all, bool only_current) {
+  const WallTime now = wall_now();
+  const auto end_of = [](const X509* each) { return time_of(X509_get0_notAfter(each)); };
+  std::vector<X509*> chosen;
+  for (const CertificatePtr& each : all) {
+    const bool is_current = time_of(X509_get0_notBefore(each.get())) <= now && now <= end_of(each.get());
+    if (is_current || !only_current) chosen.push_back(each.get());
+  }
+  std::ranges::sort(chosen, std::greater(), end_of);
+  CertificateList list(sk_X509_new_null());
+  for (X509* const each : chosen) sk_X509_push(list.get(), each);
+  return list;
+}
+
+absl::StatusOr<Holder> verify_chain(Holder holder, const std::vector<CertificatePtr>& shown,
+                                    const std::vector<CertificatePtr>& trusted, Use use, bool only_current) {
+  const absl::Cleanup clean = [] { ERR_clear_error(); };
+  const CertificateList others = issuers_in(std::span(shown).subspan(1), only_current);
+  const CertificateList anchors = issuers_in(trusted, only_current);
+  const Owner<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
+  if (!others || !anchors || !check ||
+      X509_STORE_CTX_init(check.get(), nullptr, shown.front().get(), others.get()) != 1 ||
+      X509_STORE_CTX_set_default(check.get(), use == Use::kListens ? "ssl_server" : "ssl_client") != 1) {
+    return absl::ResourceExhaustedError("no memory for a certificate");
+  }
+  X509_STORE_CTX_set0_trusted_stack(check.get(), anchors.get());
+  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(check.get());
+  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+  X509_VERIFY_PARAM_set_auth_level(rules, 2);  // RSA with 2048 bits, and no SHA-1
+  if (X509_verify_cert(check.get()) != 1) {
+    return rejection(holder, X509_STORE_CTX_get_error(check.get()), shown.back().get(), trusted.front().get());
+  }
+  const STACK_OF(X509)* const verified = X509_STORE_CTX_get0_chain(check.get());
+  for (int i = 0; i < sk_X509_num(verified); ++i) narrow_dates(holder, sk_X509_value(verified, i));
+  return holder;
 }
 
 }  // namespace
@@ -102,30 +153,9 @@ absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority
   const std::vector<CertificatePtr> trusted = read_certificates(authority);
   if (trusted.empty()) return absl::InvalidArgumentError("the authority is not a certificate in the format PEM");
   absl::StatusOr<Holder> holder = holder_of(shown);
-  STACK_OF(X509)* const others = sk_X509_new_null();
-  const absl::Cleanup clean = [others] {
-    sk_X509_free(others);
-    ERR_clear_error();
-  };
   if (!holder.ok()) return holder;
-  const Owner<X509_STORE, X509_STORE_free> store(X509_STORE_new());
-  const Owner<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
-  if (others == nullptr || !store || !check) return absl::ResourceExhaustedError("no memory for a certificate");
-  for (const CertificatePtr& each : trusted) X509_STORE_add_cert(store.get(), each.get());
-  for (std::size_t i = 1; i < shown.size(); ++i) sk_X509_push(others, shown[i].get());
-  if (X509_STORE_CTX_init(check.get(), store.get(), shown.front().get(), others) != 1 ||
-      X509_STORE_CTX_set_default(check.get(), use == Use::kListens ? "ssl_server" : "ssl_client") != 1) {
-    return absl::ResourceExhaustedError("no memory for a certificate");
-  }
-  X509_VERIFY_PARAM* const rules = X509_STORE_CTX_get0_param(check.get());
-  X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
-  X509_VERIFY_PARAM_set_auth_level(rules, 2);  // RSA with 2048 bits, and no SHA-1
-  if (X509_verify_cert(check.get()) != 1) {
-    return rejection(*holder, X509_STORE_CTX_get_error(check.get()), shown.back().get(), trusted.front().get());
-  }
-  const STACK_OF(X509)* const verified = X509_STORE_CTX_get0_chain(check.get());
-  for (int i = 0; i < sk_X509_num(verified); ++i) narrow_dates(*holder, sk_X509_value(verified, i));
-  return holder;
+  if (auto current = verify_chain(*holder, shown, trusted, use, true); current.ok()) return current;
+  return verify_chain(*holder, shown, trusted, use, false);  // then the holder's dates show the cause
 }
 
 absl::Status check_dates(const Holder& holder, WallTime now, std::string_view clock) {
@@ -146,7 +176,25 @@ absl::Status check_key(std::string_view chain, std::string_view key) {
   const std::vector<CertificatePtr> certificates = read_certificates(chain);
   const bool matches = !certificates.empty() && X509_check_private_key(certificates.front().get(), secret.get()) == 1;
   ERR_clear_error();
-  return matches ? absl::OkStatus() : absl::InvalidArgumentError("the key does not belong to the certificate");
+  if (!matches) return absl::InvalidArgumentError("the key does not belong to the certificate");
+  return absl::OkStatus();
+}
+
+absl::Status check_kind_of_key(std::string_view key) {
+  const KeyPtr secret = read_key(key);
+  const int kind = secret ? EVP_PKEY_base_id(secret.get()) : NID_undef;
+  std::array<char, 64> curve{};
+  if (kind == EVP_PKEY_EC) EVP_PKEY_get_group_name(secret.get(), curve.data(), curve.size(), nullptr);
+  ERR_clear_error();
+  // Those of TLS 1.3 (RFC 8446, 4.2.3), except Ed448, with which the handshakes of gRPC fail.
+  constexpr std::array kUsable{EVP_PKEY_RSA,         EVP_PKEY_RSA_PSS, EVP_PKEY_ED25519,
+                               NID_X9_62_prime256v1, NID_secp384r1,    NID_secp521r1};
+  const int exact = kind == EVP_PKEY_EC ? OBJ_sn2nid(curve.data()) : kind;
+  if (std::ranges::find(kUsable, exact) != kUsable.end()) return absl::OkStatus();
+  const char* const name = OBJ_nid2sn(exact);
+  return absl::InvalidArgumentError(absl::StrCat("a cluster cannot use a key of the kind ",
+                                                 name != nullptr ? name : "?",
+                                                 ". Use RSA, or ECDSA with the curve P-256 or P-384"));
 }
 
 }  // namespace penstock::proto_access

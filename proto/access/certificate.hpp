@@ -19,12 +19,14 @@ enum class Use : std::uint8_t { kConnects, kListens };
 absl::StatusOr<Holder> holder_of(std::string_view chain);
 
 // Checks the signatures and the purpose of the chain, but not its dates. `authority` may have several certificates, and
-// they need not be roots.
+// they need not be roots. If several chains are possible, it prefers one that is valid now.
 absl::StatusOr<Holder> verify(std::string_view chain, std::string_view authority, Use use);
 
 // `clock` names the machine that has told the time: "this machine".
 absl::Status check_dates(const Holder& holder, WallTime now, std::string_view clock);
 
 absl::Status check_key(std::string_view chain, std::string_view key);
+// Checks that a handshake can use the key.
+absl::Status check_kind_of_key(std::string_view key);
 
 }  // namespace penstock::proto_access

@@ -1,6 +1,7 @@
 #include "proto/access/credentials.hpp"
 
 #include <fcntl.h>
+#include <grpc/grpc_security_constants.h>
 #include <grpc/support/log.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/security/tls_credentials_options.h>
@@ -105,7 +106,7 @@ class ServerVerifier final : public tls::ExternalCertificateVerifier {
   bool Verify(tls::TlsCustomVerificationCheckRequest* request, std::function<void(grpc::Status)> /*later*/,
               grpc::Status* result) override {
     const grpc::string_ref chain = request->peer_cert_full_chain();
-    const absl::Status status = check({chain.data(), chain.size()});
+    const absl::Status status = own_.check_server({chain.data(), chain.size()}, role_).status();
     if (status.ok()) {
       *result = grpc::Status::OK;
     } else {
@@ -117,20 +118,28 @@ class ServerVerifier final : public tls::ExternalCertificateVerifier {
   void Cancel(tls::TlsCustomVerificationCheckRequest* /*request*/) override {}
 
  private:
-  absl::Status check(std::string_view chain) const {
-    const auto holder = verify(chain, own_.access()->authority, Use::kListens);
-    if (!holder.ok()) return holder.status();
-    if (holder->role != role_ && (role_ != Role::kWorker || holder->role != Role::kAdmin)) {
-      return absl::UnauthenticatedError(
-          absl::StrCat(holder->in_words(), " is not that of a ", name_of(role_), ". Check the address"));
-    }
-    if (own_.has_revoked(*holder)) return absl::UnauthenticatedError(holder->in_words() + " was revoked");
-    return check_dates(*holder, wall_now(), "this machine");
-  }
-
   const Credentials own_;
   const Role role_;
 };
+
+bool is_in_date(const Holder& holder) { return check_dates(holder, wall_now(), "").ok(); }
+
+// Returns why `next` must not replace `current`, or an empty string. `wanted` is the role that the process needs. The
+// text has no clock time, so that a log can tell whether it is new.
+std::string objection_to(const Access& next, const Access& current, Role wanted, const Credentials& own) {
+  const Holder& holder = next.holder;
+  if (holder.role != current.holder.role && holder.role != wanted) {
+    return "has another role. Use the access file of a " + name_of(wanted);
+  }
+  if (!is_in_date(current.holder) || own.has_revoked(current.holder)) return "";  // nothing is lost
+  if (wall_now() < holder.begins) return "is not valid before " + in_words(holder.begins);
+  if (wall_now() > holder.expires) return "expired at " + in_words(holder.expires);
+  return own.has_revoked(holder) && !replaces_authority(current, next) ? "was revoked" : "";
+}
+
+void log_exposure(const Access& access) {
+  if (!access.warning.empty()) detail::log(LogLevel::kWarning, "access", access.warning);
+}
 
 }  // namespace
 
@@ -139,26 +148,35 @@ struct Credentials::State {
     if (for_server.is_open() && next.certificate != access->certificate) {
       if (absl::Status status = for_server.replace(next.key + "\n" + next.certificate); !status.ok()) return status;
     }
+    if (last_usable.is_open()) {
+      if (absl::Status status = last_usable.replace(text_of(next)); !status.ok()) return status;
+    }
     access = std::make_shared<const Access>(std::move(next));
     return absl::OkStatus();
   }
 
   std::string path;
+  Role role = Role::kClient;  // that the process needs
   std::string first_address;
   MemoryFile content;  // of from_text()
   detail::Mutex mutex;
   std::shared_ptr<const Access> access PENSTOCK_GUARDED_BY(mutex);
   Revoked revoked PENSTOCK_GUARDED_BY(mutex);
   MemoryFile for_server PENSTOCK_GUARDED_BY(mutex);  // gRPC changes the certificate of a server only through files
+  MemoryFile last_usable PENSTOCK_GUARDED_BY(mutex);
 };
 
-absl::StatusOr<Credentials> Credentials::from_file(const std::string& path, Role role, std::string token) {
+absl::StatusOr<Credentials> Credentials::from_file(const std::string& path, Role role, std::string token,
+                                                   const std::string& last_usable) {
   Credentials made(std::move(token));
   if (path.empty()) return made;
   made.state_ = std::make_shared<State>();
   made.state_->path = file_at(path, role);
-  auto access = read_access(made.state_->path);
+  made.state_->role = role;
+  auto access = read_access(last_usable.empty() ? made.state_->path : last_usable);
+  if (!access.ok() && !last_usable.empty()) access = read_access(made.state_->path);  // /proc may hide the parent
   if (!access.ok()) return access.status();
+  log_exposure(*access);
   made.state_->first_address = access->address;
   const detail::MutexLock lock(made.state_->mutex);
   made.state_->access = std::make_shared<const Access>(*std::move(access));
@@ -192,14 +210,33 @@ std::shared_ptr<const Access> Credentials::access() const {
   return state_->access;
 }
 
+std::string Credentials::last_usable_path() const {
+  if (!is_renewable()) return "";
+  const detail::MutexLock lock(state_->mutex);
+  MemoryFile& file = state_->last_usable;
+  if (!file.is_open() && !file.replace(text_of(*state_->access)).ok()) return "";
+  return file.path_in(std::to_string(getpid()));
+}
+
+absl::Status Credentials::read_again() const {
+  auto next = read_access(state_->path);
+  if (absl::IsUnauthenticated(next.status())) return absl::InvalidArgumentError(next.status().message());
+  if (!next.ok()) return next.status();
+  const std::shared_ptr<const Access> current = access();
+  // The same text has another end when a later authority in it has begun.
+  if (text_of(*next) == text_of(*current) && next->holder.expires == current->holder.expires) return absl::OkStatus();
+  if (const std::string why = objection_to(*next, *current, state_->role, *this); !why.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot use the access file ", state_->path, ": ", next->holder.in_words(), " ", why));
+  }
+  log_exposure(*next);
+  const detail::MutexLock lock(state_->mutex);
+  return state_->take(*std::move(next));
+}
+
 absl::Status Credentials::refresh() const {
   if (!state_) return absl::OkStatus();
-  if (is_renewable()) {
-    auto next = read_access(state_->path);
-    if (!next.ok()) return next.status();
-    const detail::MutexLock lock(state_->mutex);
-    if (absl::Status status = state_->take(*std::move(next)); !status.ok()) return status;
-  }
+  if (absl::Status file = is_renewable() ? read_again() : absl::OkStatus(); !file.ok()) return file;
   absl::Status status = check_dates(access()->holder, wall_now(), "this machine");
   if (status.ok() || !is_renewable()) return status;
   return {status.code(), absl::StrCat("cannot use the access file ", state_->path, ": ", status.message())};
@@ -237,6 +274,18 @@ std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, 
   options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(*this, server));
   return grpc::CreateCustomChannel(server == Role::kScheduler ? current_address(address) : address,
                                    tls::TlsCredentials(options), proto_channel::client_arguments());
+}
+
+absl::StatusOr<Holder> Credentials::check_server(std::string_view chain, Role server) const {
+  auto holder = verify(chain, access()->authority, Use::kListens);
+  if (!holder.ok()) return holder;
+  if (holder->role != server && (server != Role::kWorker || holder->role != Role::kAdmin)) {
+    return absl::UnauthenticatedError(
+        absl::StrCat(holder->in_words(), " is not that of a ", name_of(server), ". Check the address"));
+  }
+  if (has_revoked(*holder)) return absl::UnauthenticatedError(holder->in_words() + " was revoked");
+  if (absl::Status dates = check_dates(*holder, wall_now(), "this machine"); !dates.ok()) return dates;
+  return holder;
 }
 
 void Credentials::show(grpc::ClientContext& context) const {
@@ -280,6 +329,22 @@ absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> Credentials::for_server
   // The Gate verifies it before a call can send anything, and tells the peer what is wrong.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
   return tls::TlsServerCredentials(options);
+}
+
+// The first certificate is the one whose key the peer has used in the handshake.
+std::string chain_of(const grpc::AuthContext* peer) {
+  if (peer == nullptr) return "";
+  std::string chain;
+  for (const char* part : {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME}) {
+    for (const grpc::string_ref& pem : peer->FindPropertyValues(part)) chain.append(pem.data(), pem.size());
+    if (chain.empty()) break;
+  }
+  return chain;
+}
+
+bool replaces_authority(const Access& before, const Access& after) {
+  const Use use = before.holder.role == Role::kScheduler ? Use::kListens : Use::kConnects;
+  return before.authority != after.authority && !verify(before.certificate, after.authority, use).ok();
 }
 
 }  // namespace penstock::proto_access

@@ -3,12 +3,14 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "proto/access/access_file.hpp"
 
 namespace grpc {
+class AuthContext;
 class Channel;
 class ClientContext;
 class ServerCredentials;
@@ -25,8 +27,10 @@ class Credentials {
  public:
   Credentials() = default;
   explicit Credentials(std::string token) : token_(std::move(token)) {}
-  // `path` is as for file_at(). If it is empty, the result has only the token.
-  static absl::StatusOr<Credentials> from_file(const std::string& path, Role role, std::string token = "");
+  // `path` is as for file_at(). If it is empty, the result has only the token. `last_usable` is empty, or the
+  // last_usable_path() of a parent process. The result then has that content until refresh() accepts the file.
+  static absl::StatusOr<Credentials> from_file(const std::string& path, Role role, std::string token = "",
+                                               const std::string& last_usable = "");
   // From the content of an access file. Child processes can read it at path(), but it is never written to a disk.
   static absl::StatusOr<Credentials> from_text(const std::string& text, std::string token = "");
 
@@ -38,9 +42,13 @@ class Credentials {
   // Returns whether somebody can renew the file.
   bool is_renewable() const;
 
-  // Returns the last usable content of the file. Only with TLS.
+  // Returns the last usable content of the file. The pointer changes only with the content. Only with TLS.
   std::shared_ptr<const Access> access() const;
-  // Reads the file again. Returns why it cannot be used, which includes its dates.
+  // Returns a path at which child processes can read that content, or an empty string.
+  std::string last_usable_path() const;
+  // Reads the file again. Errors:
+  // - UNAUTHENTICATED: the certificate in use is not valid at this time.
+  // - Others: the file is damaged, or has another role, wrong dates or a revoked name. The previous content stays.
   absl::Status refresh() const;
   // Returns the address in the file now, if `address` is empty or was the one in the file at first.
   std::string current_address(const std::string& address) const;
@@ -51,6 +59,8 @@ class Credentials {
 
   // `server` is kScheduler or kWorker. Uses a new channel, because gRPC delays a reconnect on an old one.
   std::shared_ptr<grpc::Channel> connect(const std::string& address, Role server = Role::kScheduler) const;
+  // Checks the certificates of a server in the same way as connect().
+  absl::StatusOr<Holder> check_server(std::string_view chain, Role server) const;
   // Call it for each call.
   void show(grpc::ClientContext& context) const;
   // Returns why the two sides do not trust each other, or an empty string if the call failed for another reason.
@@ -64,8 +74,16 @@ class Credentials {
  private:
   struct State;
 
+  absl::Status read_again() const;
+
   std::string token_;
   std::shared_ptr<State> state_;  // null without TLS
 };
+
+// Returns the certificates of the other side of a call, or an empty string. `peer` may be null.
+std::string chain_of(const grpc::AuthContext* peer);
+
+// Returns whether `after` no longer trusts the certificate of `before`.
+bool replaces_authority(const Access& before, const Access& after);
 
 }  // namespace penstock::proto_access

@@ -1,7 +1,5 @@
 #include "proto/access/gate.hpp"
 
-#include <grpc/grpc_security_constants.h>
-
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -14,52 +12,54 @@ namespace {
 constexpr std::size_t kMaxKnownChains = 1024;
 constexpr std::size_t kMaxChainBytes = 32 << 10;
 
-// The first certificate is the one whose key the peer has used in the handshake.
-std::string chain_of(const grpc::ServerContextBase& call) {
-  const std::shared_ptr<const grpc::AuthContext> peer = call.auth_context();
-  if (!peer) return "";
-  std::string chain;
-  for (const char* part : {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME}) {
-    for (const grpc::string_ref& pem : peer->FindPropertyValues(part)) chain.append(pem.data(), pem.size());
-    if (chain.empty()) break;
-  }
-  return chain;
-}
-
 }  // namespace
 
-absl::StatusOr<Holder> Gate::identify(const grpc::ServerContextBase& call) {
-  const std::string chain = own_.uses_tls() ? chain_of(call) : "";
+absl::StatusOr<Caller> Gate::identify(const grpc::ServerContextBase& call) {
+  const std::string chain = own_.uses_tls() ? chain_of(call.auth_context().get()) : "";
   if (chain.empty()) {
     if (own_.uses_tls() && own_.token().empty()) {
       return absl::UnauthenticatedError(
           "the cluster accepts only TLS with a certificate, but this connection has none. Pass an access file with "
           "--access or PENSTOCK_ACCESS");
     }
-    if (proto_token::is_shown(call, own_.token())) return Holder();
+    if (proto_token::is_shown(call, own_.token())) return Caller();
     return absl::UnauthenticatedError("the token is missing or wrong: set PENSTOCK_TOKEN to the scheduler's token");
   }
-  absl::StatusOr<Holder> holder = verified(chain);
+  return identify(chain);
+}
+
+absl::StatusOr<Caller> Gate::identify(const std::string& chain) {
+  std::shared_ptr<const Access> own = own_.access();
+  absl::StatusOr<Holder> holder = verified(chain, *own);
   if (!holder.ok()) return absl::UnauthenticatedError(holder.status().message());
   if (own_.has_revoked(*holder)) {
     return absl::PermissionDeniedError(
         absl::StrCat(holder->in_words(), " was revoked. Ask the administrator of the cluster for a new access file"));
   }
-  const std::string clock = own_.access()->holder.role == Role::kScheduler ? "the scheduler" : "the worker";
+  const std::string clock = own->holder.role == Role::kScheduler ? "the scheduler" : "the worker";
   if (absl::Status dates = check_dates(*holder, wall_now(), clock); !dates.ok()) return dates;
-  return holder;
+  return Caller{*std::move(holder), chain, std::move(own)};
 }
 
-absl::StatusOr<Holder> Gate::verified(const std::string& chain) {
+bool Gate::doubts(const Caller& caller) const {
+  return !caller.chain.empty() &&
+         (caller.verifier != own_.access() || own_.has_revoked(caller.holder) || wall_now() > caller.holder.expires);
+}
+
+absl::StatusOr<Holder> Gate::verified(const std::string& chain, const Access& own) {
   if (chain.size() > kMaxChainBytes) return absl::InvalidArgumentError("the certificates are larger than 32 KiB");
-  const std::shared_ptr<const Access> own = own_.access();
   const detail::MutexLock lock(mutex_);
-  if (known_.size() >= kMaxKnownChains || authority_ != own->authority) {
+  if (known_.size() >= kMaxKnownChains || authority_ != own.authority) {
     known_.clear();
-    authority_ = own->authority;
+    authority_ = own.authority;
   }
-  if (const auto found = known_.find(chain); found != known_.end()) return found->second;
-  return known_.emplace(chain, verify(chain, authority_, Use::kConnects)).first->second;
+  const WallTime now = wall_now();
+  const auto [found, is_new] = known_.try_emplace(chain);
+  Verdict& verdict = found->second;
+  // After the end of one authority, its renewed certificate may be valid.
+  const bool is_stale = verdict.holder.ok() && verdict.at != now && !check_dates(*verdict.holder, now, "").ok();
+  if (is_new || is_stale) verdict = {verify(chain, authority_, Use::kConnects), now};
+  return verdict.holder;
 }
 
 }  // namespace penstock::proto_access

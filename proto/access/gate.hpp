@@ -4,6 +4,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -14,6 +15,12 @@
 
 namespace penstock::proto_access {
 
+struct Caller {
+  Holder holder;
+  std::string chain = {};                       // empty without a certificate
+  std::shared_ptr<const Access> verifier = {};  // has the authority that has accepted the chain
+};
+
 // Thread-safe.
 class Gate {
  public:
@@ -21,15 +28,24 @@ class Gate {
 
   // A caller with the token is an admin, and so is every caller if there is neither a token nor TLS. Errors:
   // PERMISSION_DENIED for a revoked certificate, and otherwise UNAUTHENTICATED.
-  absl::StatusOr<Holder> identify(const grpc::ServerContextBase& call);
+  absl::StatusOr<Caller> identify(const grpc::ServerContextBase& call);
+  // The same for the certificates of a call.
+  absl::StatusOr<Caller> identify(const std::string& chain);
+  // Returns whether identify() may now give another answer for this caller. It is fast.
+  bool doubts(const Caller& caller) const;
 
  private:
-  absl::StatusOr<Holder> verified(const std::string& chain);
+  struct Verdict {
+    absl::StatusOr<Holder> holder;
+    WallTime at;
+  };
+
+  absl::StatusOr<Holder> verified(const std::string& chain, const Access& own);
 
   const Credentials own_;
   detail::Mutex mutex_;
   // Verifying takes long, and a peer can make many calls on one connection. So the results are kept, by chain.
-  std::map<std::string, absl::StatusOr<Holder>> known_ PENSTOCK_GUARDED_BY(mutex_);
+  std::map<std::string, Verdict> known_ PENSTOCK_GUARDED_BY(mutex_);
   std::string authority_ PENSTOCK_GUARDED_BY(mutex_);  // of `known_`
 };
 

@@ -11,6 +11,15 @@ std::optional<Role> role_named(std::string_view name) {
   return static_cast<Role>(found - kRoleNames.begin());
 }
 
+bool Holder::is_named(const std::string& wanted) const {
+  return name == wanted || std::ranges::find(other_names, wanted) != other_names.end();
+}
+
+bool is_revoked(const Holder& holder, const Revoked& revoked) {
+  const auto has_ended = [&](const std::string& name) { return holder.generation < revoked.count(name); };
+  return holder.has_certificate() && (has_ended(holder.name) || std::ranges::any_of(holder.other_names, has_ended));
+}
+
 std::string Holder::in_words() const {
   return "certificate \"" + name + "\" (" + name_of(role) + ", serial " + serial + ")";
 }

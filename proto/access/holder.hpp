@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace penstock::proto_access {
 
@@ -25,15 +26,17 @@ inline std::string name_of(Role role) { return std::string(kRoleNames.at(static_
 std::optional<Role> role_named(std::string_view name);
 
 struct Holder {
-  std::string name;  // the common name; empty: a peer without a certificate
+  std::string name;  // the last common name; empty: a peer without a certificate
   Role role = Role::kAdmin;
   // How often the name had been revoked when the certificate was issued. Each revocation ends one generation.
   std::uint32_t generation = 0;
-  std::string serial = {};             // in hexadecimal
-  WallTime begins = WallTime::min();   // the last beginning in its chain
-  WallTime expires = WallTime::max();  // the first end in its chain
-  std::chrono::seconds lifetime{0};    // of its own certificate
+  std::string serial = {};                    // in hexadecimal
+  WallTime begins = WallTime::min();          // the last beginning in its chain
+  WallTime expires = WallTime::max();         // the first end in its chain
+  std::chrono::seconds lifetime{0};           // of its own certificate
+  std::vector<std::string> other_names = {};  // earlier common names, such as "Users" from a directory
 
+  bool is_named(const std::string& wanted) const;
   bool has_certificate() const { return !name.empty(); }
   // Returns `certificate "alice" (client, serial 1A2B3C4D)`.
   std::string in_words() const;
@@ -44,9 +47,8 @@ struct Holder {
 // Has a name once for each time that it was revoked.
 using Revoked = std::multiset<std::string>;
 
-inline bool is_revoked(const Holder& holder, const Revoked& revoked) {
-  return holder.has_certificate() && holder.generation < revoked.count(holder.name);
-}
+// Each of the holder's names counts.
+bool is_revoked(const Holder& holder, const Revoked& revoked);
 
 // Returns "2026-03-01 12:00:00 UTC".
 std::string in_words(WallTime time);

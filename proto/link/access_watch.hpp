@@ -1,15 +1,15 @@
-// Reads the access file of a connected client or worker from time to time, and warns before its certificate expires.
+// Reads the access file of a connected client or worker from time to time. Moves the session to renewed certificates, warns
+// before one expires, and notices when the scheduler is no longer trusted.
 #pragma once
 
 #include <spdlog/logger.h>
 
-#include <algorithm>
 #include <chrono>
+#include <memory>
 #include <string>
-#include <utility>
 
-#include "proto/access/certificate.hpp"
 #include "proto/access/credentials.hpp"
+#include "proto/link/renewal.hpp"
 
 namespace penstock::proto_link {
 
@@ -19,44 +19,36 @@ class AccessWatch {
   using TimePoint = std::chrono::steady_clock::time_point;
 
   // `log` must outlive the watch.
-  AccessWatch(proto_access::Credentials credentials, spdlog::logger& log)
-      : credentials_(std::move(credentials)), log_(log) {
-    if (!credentials_.uses_tls()) next_look_ = TimePoint::max();
-  }
+  AccessWatch(proto_access::Credentials credentials, std::string address, spdlog::logger& log);
+
+  // Call it before each connection. Returns the key of its session, which is empty without TLS.
+  const std::string& begin_session();
+  void end_session() { renewal_.reset(); }
 
   TimePoint next_look() const { return next_look_; }
-
-  // Returns an error if the certificate has expired.
-  absl::Status look(TimePoint now) {
-    using namespace std::chrono_literals;
-    const absl::Status file = credentials_.refresh();
-    const proto_access::Holder holder = credentials_.access()->holder;
-    const proto_access::WallTime wall = proto_access::wall_now();
-    next_look_ = now + std::clamp<std::chrono::seconds>((holder.expires - wall) / 100, 1s, 60s);
-    if (wall > holder.expires) return proto_access::check_dates(holder, wall, "this machine");
-    if (!serial_.empty() && serial_ != holder.serial) {
-      log_.info("now using {}, which expires at {}", holder.in_words(), proto_access::in_words(holder.expires));
-      next_warning_ = {};
-    }
-    serial_ = holder.serial;
-    if (now < next_warning_ || (file.ok() && !holder.expires_soon(wall))) return absl::OkStatus();
-    next_warning_ = now + 1h;
-    if (!file.ok()) {
-      log_.warn("{}. The certificate that it had before is still used", std::string(file.message()));
-    } else {
-      log_.warn("{} expires at {}. Run `penstock access renew`, and {}", holder.in_words(),
-                proto_access::in_words(holder.expires),
-                credentials_.is_renewable() ? "replace " + credentials_.path() : "restart this worker");
-    }
-    return absl::OkStatus();
-  }
+  // Returns an error if the session must end. `first_chain` has the scheduler's certificates from the session's
+  // handshake. It is empty within one process.
+  absl::Status look(TimePoint now, const std::string& first_chain);
 
  private:
+  void report(TimePoint now, const absl::Status& file, const proto_access::Holder& holder);
+  // Returns false if the renewal has failed.
+  bool finish_renewal(TimePoint now);
+
   const proto_access::Credentials credentials_;
+  const std::string address_;
   spdlog::logger& log_;
-  TimePoint next_look_{};
+  TimePoint next_look_ = TimePoint::max();
   TimePoint next_warning_{};
+  TimePoint next_renewal_warning_{};
+  std::string warning_;  // the last one
   std::string serial_;
+
+  // Of the session:
+  std::string key_;
+  std::shared_ptr<const proto_access::Access> shown_;  // to the scheduler
+  std::string scheduler_chain_;
+  std::shared_ptr<Renewal> renewal_;
 };
 
 }  // namespace penstock::proto_link

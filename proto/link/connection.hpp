@@ -16,6 +16,7 @@
 #include "proto/frame.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/link/poller.hpp"
+#include "proto/link/renewal.hpp"
 
 namespace penstock::proto_link {
 
@@ -45,10 +46,12 @@ class Connection final {
     return connection;
   }
 
-  // Sends the first message.
-  void start(const char* method, const proto_access::Credentials& credentials, proto_frame::Frame<Up>& hello) {
+  // Sends the first message. `session_key` may be empty: see renewal.hpp.
+  void start(const char* method, const proto_access::Credentials& credentials, proto_frame::Frame<Up>& hello,
+             const std::string& session_key = "") {
     heard_ = Clock::now().time_since_epoch().count();
     credentials.show(context_);
+    if (!session_key.empty()) context_.AddMetadata(kSessionKey, session_key);
     written_ = proto_frame::encode(hello);
     stream_ = stub_.PrepareCall(&context_, method, poller_->queue());
     stream_->StartCall(starting_.start());
@@ -75,6 +78,9 @@ class Connection final {
   void note_renewal(proto_access::WallTime expires) { renewed_ = expires.time_since_epoch().count(); }
   // The connection ends soon.
   void cancel() { context_.TryCancel(); }
+
+  // Returns the scheduler's certificates, or an empty string. Call it after up().
+  std::string server_chain() const { return proto_access::chain_of(context_.auth_context().get()); }
 
   // When the last message arrived.
   Clock::time_point heard() const { return Clock::time_point(Clock::duration(heard_.load(std::memory_order_relaxed))); }

@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/link/channel.hpp"
+#include "proto/link/renewal.hpp"
+#include "proto/link/token.hpp"
 
 namespace penstock::proto_service {
 namespace {
@@ -21,6 +23,20 @@ class Refusal final : public Call {
  private:
   explicit Refusal(AcceptedPtr accepted) : Call(std::move(accepted)) {}
 };
+
+// Returns an empty string if the call has none.
+std::string session_key_of(const Accepted& call) {
+  constexpr std::size_t kMaxKeyBytes = 64;
+  const auto& metadata = call.context.client_metadata();
+  const auto found = metadata.find(proto_link::kSessionKey);
+  if (found == metadata.end() || found->second.size() > kMaxKeyBytes) return "";
+  return {found->second.data(), found->second.size()};
+}
+
+std::string drop_line(const Accepted& call, const proto_access::Holder& holder, const std::string& why) {
+  return absl::StrCat("dropped a call from ", peer_in_words(call.context.peer()),
+                      holder.has_certificate() ? " with " + holder.in_words() : "", ": ", why);
+}
 
 }  // namespace
 
@@ -47,7 +63,11 @@ absl::StatusOr<std::unique_ptr<GuardedServer>> GuardedServer::start(std::unique_
   // is a little less patient than gRPC, which would close a connection without a message.
   Listener::Options listening{.plain = acceptor_with(grpc::InsecureServerCredentials()),
                               .dropped = made->options_.dropped,
-                              .tick = [server = made.get()] { server->cancel_unwanted(); },
+                              .tick =
+                                  [server = made.get()] {
+                                    server->cancel_distrusted();
+                                    server->cancel_slow();
+                                  },
                               .patience = made->options_.idle_timeout * 8 / 10};
   if (made->options_.credentials.uses_tls()) {
     auto tls = made->options_.credentials.for_server();
@@ -91,21 +111,27 @@ void GuardedServer::accepted(bool ok) {
   AcceptedPtr call = std::move(next_);
   if (!ok) return;  // the server stops
   accept();
-  absl::StatusOr<proto_access::Holder> holder = gate_.identify(call->context);
-  if (!holder.ok()) return refuse(std::move(call), holder.status());
+  absl::StatusOr<proto_access::Caller> identified = gate_.identify(call->context);
+  if (!identified.ok()) return refuse(std::move(call), identified.status());
+  const auto caller = std::make_shared<const proto_access::Caller>(*std::move(identified));
+  const proto_access::Holder& holder = caller->holder;
   const auto method = options_.methods.find(call->context.method());
-  if (method != options_.methods.end() && holder->role != proto_access::Role::kAdmin &&
-      !method->second.roles.contains(holder->role)) {
+  if (method != options_.methods.end() && holder.role != proto_access::Role::kAdmin &&
+      !method->second.roles.contains(holder.role)) {
     return refuse(std::move(call), absl::PermissionDeniedError(absl::StrCat(
-                                       holder->in_words(), " may not ", method->second.purpose,
+                                       holder.in_words(), " may not ", method->second.purpose,
                                        ". Use the access file of a ", name_of(*method->second.roles.begin()))));
   }
-  listener_->trust(call->context.peer(), holder->has_certificate() ? holder->in_words() : "");
+  listener_->trust(call->context.peer(), holder.has_certificate() ? holder.in_words() : "");
+  if (call->context.method() == proto_link::kRenew) {
+    const grpc::Status status = renew(session_key_of(*call), caller);
+    return Refusal::start(std::move(call), status);
+  }
   if (method == options_.methods.end())
     return Refusal::start(std::move(call), {grpc::StatusCode::UNIMPLEMENTED, "there is no such method"});
-  call->expires = holder->expires;
-  call->holder = *std::move(holder);
-  list(*call);
+  call->expires = holder.expires;
+  call->holder = holder;
+  list(*call, caller);
   method->second.start(std::move(call));
 }
 
@@ -129,38 +155,81 @@ void GuardedServer::refuse(AcceptedPtr call, const absl::Status& why) {
   Refusal::start(std::move(call), {static_cast<grpc::StatusCode>(why.code()), reason});
 }
 
-void GuardedServer::list(Accepted& call) {
+void GuardedServer::list(Accepted& call, CallerPtr caller) {
   call.silent_since = Accepted::Clock::now();
   call.listed = {&call, [this](Accepted* ended) {
                    const detail::MutexLock lock(mutex_);
                    admitted_.erase(ended);
                  }};
   const detail::MutexLock lock(mutex_);
-  admitted_.insert(&call);
+  admitted_.emplace(&call, Admitted{std::move(caller), session_key_of(call)});
 }
 
-void GuardedServer::cancel_unwanted() {
+grpc::Status GuardedServer::renew(const std::string& session_key, const CallerPtr& caller) {
+  const detail::MutexLock lock(mutex_);
+  for (auto& [call, admitted] : admitted_) {
+    if (session_key.empty() || !proto_token::equal(session_key, admitted.session_key)) continue;
+    // The session keeps the rights of its role.
+    if (!caller->holder.has_certificate() || caller->holder.role != call->holder.role) {
+      return {grpc::StatusCode::FAILED_PRECONDITION,
+              "the session needs a certificate with the role " + name_of(call->holder.role)};
+    }
+    admitted.caller = caller;
+    call->expires = caller->holder.expires;
+    return grpc::Status::OK;
+  }
+  return {grpc::StatusCode::NOT_FOUND, "the scheduler does not know this session"};
+}
+
+void GuardedServer::cancel_distrusted() {
+  std::map<CallerPtr, absl::StatusOr<proto_access::Caller>> verdicts;
+  {
+    const detail::MutexLock lock(mutex_);
+    for (const auto& [call, admitted] : admitted_) {
+      if (gate_.doubts(*admitted.caller)) verdicts.try_emplace(admitted.caller);
+    }
+  }
+  if (verdicts.empty()) return;
+  for (auto& [caller, verdict] : verdicts) verdict = gate_.identify(caller->chain);  // slow, so without the lock
+  std::vector<std::string> lines;
+  {
+    const detail::MutexLock lock(mutex_);
+    for (auto next = admitted_.begin(); next != admitted_.end();) {
+      const auto each = next++;
+      auto& [call, admitted] = *each;
+      const auto found = verdicts.find(admitted.caller);
+      if (found == verdicts.end()) continue;
+      if (found->second.ok()) {
+        admitted.caller = std::make_shared<const proto_access::Caller>(*found->second);
+        continue;
+      }
+      const absl::Status& why = found->second.status();
+      lines.push_back(absl::IsPermissionDenied(why) ? drop_line(*call, admitted.caller->holder, "it was revoked")
+                                                    : drop_line(*call, {}, std::string(why.message())));
+      call->context.TryCancel();
+      admitted_.erase(each);
+    }
+  }
+  for (const std::string& line : lines) listener_->log().warn("{}: {}", listener_->name(), line);
+}
+
+void GuardedServer::cancel_slow() {
   const auto now = Accepted::Clock::now();
-  std::vector<std::string> revoked;
-  std::vector<std::string> slow;
+  std::vector<std::string> lines;
   {
     const detail::MutexLock lock(mutex_);
     refusals_.clear();
-    std::erase_if(admitted_, [&](Accepted* call) {
-      const bool is_silent = call->silent_since.load() < now - options_.idle_timeout;
-      const bool is_slow = is_silent || call->unread_since.load() < now - options_.read_timeout;
-      if (!is_slow && !options_.credentials.has_revoked(call->holder)) return false;
-      const char* const slowness = is_silent ? "it did not send its first message in time" : "it reads too slowly";
-      (is_slow ? slow : revoked)
-          .push_back(absl::StrCat("dropped a call from ", peer_in_words(call->context.peer()),
-                                  call->holder.has_certificate() ? " with " + call->holder.in_words() : "", ": ",
-                                  is_slow ? slowness : "it was revoked"));
-      call->context.TryCancel();
+    std::erase_if(admitted_, [&](const auto& each) {
+      Accepted& call = *each.first;
+      const bool is_silent = call.silent_since.load() < now - options_.idle_timeout;
+      if (!is_silent && call.unread_since.load() >= now - options_.read_timeout) return false;
+      lines.push_back(drop_line(call, each.second.caller->holder,
+                                is_silent ? "it did not send its first message in time" : "it reads too slowly"));
+      call.context.TryCancel();
       return true;
     });
   }
-  for (const std::string& line : revoked) listener_->log().warn("{}: {}", listener_->name(), line);
-  for (const std::string& line : slow) {
+  for (const std::string& line : lines) {
     warnings_.warn(line, now);
     options_.dropped();
   }
@@ -169,8 +238,8 @@ void GuardedServer::cancel_unwanted() {
 std::vector<proto_access::Holder> GuardedServer::holders() {
   std::vector<proto_access::Holder> all;
   const detail::MutexLock lock(mutex_);
-  for (const Accepted* call : admitted_) {
-    if (call->holder.has_certificate()) all.emplace_back(call->holder).expires = call->expires;
+  for (const auto& [call, admitted] : admitted_) {
+    if (call->holder.has_certificate()) all.emplace_back(admitted.caller->holder).expires = call->expires;
   }
   return all;
 }

@@ -2,7 +2,8 @@
 //
 // The services that gRPC generates read the request before they call any code of ours. So an unknown client could make
 // the server store a message of the maximum size. This server checks the caller first, and reads nothing before that.
-// Once a second, it cancels the calls whose certificate was revoked, and those that are too slow.
+// Once a second, it cancels the calls that are too slow, and those that it would no longer accept: their certificate has
+// expired, or was revoked, or its authority was replaced. A peer avoids that with a renewal (renewal.hpp).
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -70,12 +71,20 @@ class GuardedServer {
   const std::shared_ptr<proto_link::Poller>& poller() const { return poller_; }
 
  private:
+  using CallerPtr = std::shared_ptr<const proto_access::Caller>;
+  struct Admitted {
+    CallerPtr caller;  // changes with a renewal
+    std::string session_key;
+  };
+
   GuardedServer(std::unique_ptr<Listener> listener, GuardedOptions options);
   void accept();
   void accepted(bool ok);
   void refuse(AcceptedPtr call, const absl::Status& why);
-  void list(Accepted& call);
-  void cancel_unwanted();
+  void list(Accepted& call, CallerPtr caller);
+  grpc::Status renew(const std::string& session_key, const CallerPtr& caller);
+  void cancel_distrusted();
+  void cancel_slow();
 
   const GuardedOptions options_;
   proto_access::Gate gate_;
@@ -90,9 +99,9 @@ class GuardedServer {
 
   detail::Mutex mutex_;
   std::condition_variable changed_;
-  std::size_t calls_ PENSTOCK_GUARDED_BY(mutex_) = 0;           // including next_
-  std::set<Accepted*> admitted_ PENSTOCK_GUARDED_BY(mutex_);    // and not cancelled
-  std::set<std::string> refusals_ PENSTOCK_GUARDED_BY(mutex_);  // that were logged in this second
+  std::size_t calls_ PENSTOCK_GUARDED_BY(mutex_) = 0;                   // including next_
+  std::map<Accepted*, Admitted> admitted_ PENSTOCK_GUARDED_BY(mutex_);  // and not cancelled
+  std::set<std::string> refusals_ PENSTOCK_GUARDED_BY(mutex_);          // that were logged in this second
 };
 
 }  // namespace penstock::proto_service

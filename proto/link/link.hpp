@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
+#include "proto/access/certificate.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/access_watch.hpp"
 #include "proto/link/callback_thread.hpp"
@@ -89,7 +90,7 @@ class Link final : private Connection<Up, Down>::Owner {
       : options_(std::move(options)),
         owner_(owner),
         dialler_(options_.policy),
-        watch_(options_.credentials, *options_.log) {}
+        watch_(options_.credentials, options_.address, *options_.log) {}
   ~Link() { stop(); }
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;
@@ -148,7 +149,7 @@ class Link final : private Connection<Up, Down>::Owner {
 
   // A renewed certificate needs no new connection, so running tasks and stored values are not lost.
   void look_at_access() {
-    const absl::Status status = watch_.look(Connection::Clock::now());
+    const absl::Status status = watch_.look(Connection::Clock::now(), connection_->server_chain());
     if (!status.ok()) return handle(HangUp{std::string(status.message())});
     connection_->note_renewal(options_.credentials.access()->holder.expires);
   }
@@ -174,6 +175,7 @@ class Link final : private Connection<Up, Down>::Owner {
     if (std::holds_alternative<Ended>(event)) {
       if (is_up_.exchange(false)) owner_.down();
       connection_.reset();
+      watch_.end_session();
     }
     std::vector<Action> actions;
     dialler_.handle(event, Connection::Clock::now(), actions);
@@ -187,6 +189,7 @@ class Link final : private Connection<Up, Down>::Owner {
     if (const absl::Status file = options_.credentials.refresh(); !file.ok() && !is_in_date()) {
       return post(distrusted(std::string(file.message()), 1));
     }
+    const std::string key = watch_.begin_session();
     Outgoing hello;
     owner_.hello(hello);
     std::shared_ptr<Poller> poller = owner_.poller();
@@ -198,7 +201,8 @@ class Link final : private Connection<Up, Down>::Owner {
       connection_ = Connection::create(std::move(channel), poller, *this);
       connection_->start(
           options_.method,
-          options_.channel ? proto_access::Credentials(options_.credentials.token()) : options_.credentials, hello);
+          options_.channel ? proto_access::Credentials(options_.credentials.token()) : options_.credentials, hello,
+          key);
     };
     if (!options_.channel) return start(options_.credentials.connect(options_.address));
     if (!options_.channel->start_call(start)) {

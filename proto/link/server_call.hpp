@@ -23,8 +23,8 @@ struct Accepted {
   std::shared_ptr<void> counted;  // the server waits for it when it stops
   grpc::GenericServerContext context;
   grpc::GenericServerAsyncReaderWriter stream{&context};
-  proto_access::Holder holder;
-  // The peer can tell of a renewed certificate without a new connection.
+  proto_access::Holder holder;  // when the call began
+  // The end of the certificate in the peer's file, as the peer tells it. It is only for warnings.
   std::atomic<proto_access::WallTime> expires{};
   // The server cancels calls whose peer is too slow. Sessions have heartbeats instead, after their first message.
   std::atomic<Clock::time_point> silent_since{Clock::now()};  // until the first message

@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -244,8 +245,10 @@ class ForeignSegments {
   }
 
  private:
+  using FileId = std::pair<dev_t, ino_t>;
   struct Mapped {
     Mapping memory;
+    FileId file;
     Descriptor lock;            // exists while there are readers; a child that fork() makes keeps the lock too
     std::size_t readers = 0;    // in this process
     Clock::time_point since{};  // the last reader left
@@ -263,12 +266,14 @@ class ForeignSegments {
     if (found != mapped_.end() && found->second.readers > 0) return found;
     Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
     // Looks at the opened file instead of the path, which may refer to another file by now.
+    struct stat status {};
+    if (!file || fstat(file.number(), &status) != 0) return not_found(path, name);
+    const FileId id{status.st_dev, status.st_ino};
     const std::string self = absl::StrCat("/proc/self/fd/", file.number());
-    if (!file || link_target(self) != absl::StrCat("/memfd:", name, " (deleted)")) return not_found(path, name);
+    const bool is_known = found != mapped_.end() && found->second.file == id;  // reading the name takes much longer
+    if (!is_known && link_target(self) != absl::StrCat("/memfd:", name, " (deleted)")) return not_found(path, name);
     if (flock(file.number(), LOCK_SH | LOCK_NB) != 0) return not_found(path, name);  // it gets another value
     if (found == mapped_.end()) {
-      struct stat status {};
-      if (fstat(file.number(), &status) != 0) return not_found(path, name);
       const auto capacity = static_cast<std::size_t>(status.st_size);
       if (capacity < kHeadBytes) return not_found(path, name);
       // Another descriptor, because a mapping keeps the lock of the one that it was made with.
@@ -277,6 +282,7 @@ class ForeignSegments {
       if (!memory) return absl::ResourceExhaustedError(absl::StrCat("cannot map ", capacity, " bytes"));
       found = mapped_.try_emplace(name).first;
       found->second.memory = std::move(memory);
+      found->second.file = id;
     } else {
       idle_bytes_ -= found->second.memory.size();
     }

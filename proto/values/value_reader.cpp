@@ -206,12 +206,12 @@ absl::StatusOr<Bytes> ValueReader::read_from_worker(const v1::KeptValue& value) 
 std::shared_ptr<grpc::Channel> ValueReader::channel_to(const std::string& address) {
   std::map<std::string, Peer> old;  // destroyed after the lock is released
   std::shared_ptr<grpc::Channel> outdated;
-  const std::string serial = credentials_.uses_tls() ? credentials_.access()->holder.serial : "";
+  const auto access = credentials_.uses_tls() ? credentials_.access() : nullptr;
   const detail::MutexLock lock(mutex_);
   if (channels_.size() >= kMaxChannels) old = std::exchange(channels_, {});
   Peer& peer = channels_[address];
   if (std::chrono::steady_clock::now() < peer.unreachable_until) return nullptr;
-  if (std::exchange(peer.serial, serial) != serial) outdated.swap(peer.channel);
+  if (std::exchange(peer.access, access) != access) outdated.swap(peer.channel);
   if (!peer.channel) peer.channel = credentials_.connect(address, proto_access::Role::kWorker);
   return peer.channel;
 }

@@ -39,7 +39,7 @@ class ValueReader {
   struct Peer {
     std::shared_ptr<grpc::Channel> channel;
     std::chrono::steady_clock::time_point unreachable_until;
-    std::string serial = {};  // of the certificate that the channel shows
+    std::shared_ptr<const proto_access::Access> access = {};  // that the channel shows
   };
 
   absl::StatusOr<Bytes> read_from_worker(const v1::KeptValue& value);

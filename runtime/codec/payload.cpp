@@ -1,6 +1,11 @@
 #include "penstock/detail/codec/payload.hpp"
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 #include <atomic>
+#include <cstdint>
 #include <cstring>
 
 #include "penstock/error.hpp"
@@ -9,6 +14,21 @@ namespace penstock::detail {
 namespace {
 
 std::atomic<SharedAllocator> allocator{nullptr};
+
+// Another core has read this memory before, and will read it next. Writing past the caches saves fetching it from there.
+void copy_to_shared(char* to, std::string_view from) {
+#ifdef __SSE2__
+  constexpr std::size_t kLeastUncached = std::size_t{128} << 10;
+  constexpr std::size_t kStep = sizeof(__m128i);
+  if (from.size() >= kLeastUncached && reinterpret_cast<std::uintptr_t>(to) % kStep == 0) {
+    for (; from.size() >= kStep; from.remove_prefix(kStep), to += kStep) {
+      _mm_stream_si128(reinterpret_cast<__m128i*>(to), _mm_loadu_si128(reinterpret_cast<const __m128i*>(from.data())));
+    }
+    _mm_sfence();
+  }
+#endif
+  std::memcpy(to, from.data(), from.size());
+}
 
 }  // namespace
 
@@ -59,7 +79,7 @@ Payload LargeRuns::join(std::string bytes, std::size_t unshared) {
   char* to = memory ? memory->begin() : nullptr;
   const auto add = [&](std::string_view part) {
     if (!memory) return static_cast<void>(joined.append(part));
-    std::memcpy(to, part.data(), part.size());
+    copy_to_shared(to, part);
     to += part.size();
   };
   const std::string_view between = bytes;

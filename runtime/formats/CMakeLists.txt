@@ -28,14 +28,23 @@ penstock_public_library(penstock_formats
   record_error.cpp
   record_file.cpp
   record_text.cpp
+  spelling.cpp
+  time_format.cpp
   times.cpp
   csv/columns.cpp
+  csv/doubts.cpp
   csv/from_csv.cpp
+  csv/habits.cpp
+  csv/header.cpp
   csv/plain_row.cpp
   csv/rows.cpp
   csv/separator.cpp
+  csv/settings.cpp
   csv/to_csv.cpp
+  json/array_items.cpp
   json/from_jsonl.cpp
+  json/keys.cpp
+  json/mending.cpp
   json/reader.cpp
   json/writer.cpp)
 target_include_directories(penstock_formats PUBLIC

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/times.hpp"
@@ -20,6 +21,22 @@ std::string_view without_spaces(std::string_view text) {
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with(' ')) text.remove_suffix(1);
   return text;
+}
+
+// kPartlyPaid also matches without its k. But "A-" and "C++" are not kA and kC.
+const EnumName* enum_value_named(std::string_view text, const Shape& shape) {
+  if (shape.names == nullptr || text.empty() || text.front() == '-' || text.back() == '-' ||
+      absl::ascii_isdigit(static_cast<unsigned char>(text.front())))
+    return nullptr;
+  for (const Likeness likeness : {Likeness::kExact, Likeness::kLoose}) {
+    for (const EnumName& each : shape.names()) {
+      const std::string_view name = each.name;
+      if (name.empty()) continue;
+      const bool has_k = name.size() > 1 && name[0] == 'k' && absl::ascii_isupper(static_cast<unsigned char>(name[1]));
+      if (is_same_name(text, name, likeness) || (has_k && is_same_name(text, name.substr(1), likeness))) return &each;
+    }
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -44,8 +61,13 @@ Refusal read_cell(std::string_view text, const Shape& shape, void* to, const Spe
     case Shape::Kind::kDate:
       return read_time(text, shape, to, spelling, habits);
     default:
-      return read_number(text, shape, to, spelling.decimal, habits);
+      break;
   }
+  if (const EnumName* const named = enum_value_named(text, shape)) return store_integer(named->value, shape, to);
+  const Refusal why = read_number(text, shape, to, spelling, habits);
+  return why == kNoNumber && shape.names != nullptr
+             ? "is neither a number nor the name of a value up to 126 in the member's enum"
+             : why;
 }
 
 void write_cell(const Shape& shape, const void* from, std::string& out) {
@@ -67,9 +89,13 @@ void write_cell(const Shape& shape, const void* from, std::string& out) {
   }
 }
 
-bool means_nothing(std::string_view text) {
+bool means_nothing(std::string_view text, const Shape& shape) {
   if (!text.empty() && text.front() >= '0' && text.front() <= '9') return false;
-  return is_any_of(without_spaces(text), {"", "na", "n/a", "#n/a", "null", "none"});
+  text = without_spaces(text);
+  const bool is_mark =
+      is_any_of(text, {"", "na", "n/a", "#n/a", "null", "none", "\\N", "<na>", "nat", "(null)", "nil"}) ||
+      (shape.kind != Shape::Kind::kFloat && is_any_of(text, {"nan"}));
+  return is_mark && enum_value_named(text, shape) == nullptr;
 }
 
 bool needs_guard(std::string_view text) {

@@ -18,7 +18,7 @@ inline bool is_text(const Shape& shape) {
 }
 
 // Whether the text of a number, bool or time says that there is none, as "N/A" does.
-bool means_nothing(std::string_view text);
+bool means_nothing(std::string_view text, const Shape& shape);
 
 // Whether a spreadsheet would run the text as a formula, or would do so without its first apostrophes.
 bool needs_guard(std::string_view text);

@@ -52,11 +52,12 @@ class Gzip final : public Decompressor {
   bool is_complete_ = false;
 };
 
-// The library refuses files that need a window of more than 128 MiB.
+// `zstd --long=31` needs a window of 2 GiB, which is the most that the library supports.
 class Zstd final : public Decompressor {
  public:
   Zstd() {
     if (stream_ == nullptr) throw std::bad_alloc();
+    ZSTD_DCtx_setParameter(stream_, ZSTD_d_windowLogMax, ZSTD_dParam_getBounds(ZSTD_d_windowLogMax).upperBound);
   }
   ~Zstd() override { ZSTD_freeDStream(stream_); }
   Zstd(const Zstd&) = delete;

@@ -22,21 +22,61 @@ char32_t lower_letter(char32_t code) {
 
 bool continues_letter(char byte) { return (byte & 0xC0) == 0x80; }
 
+// The letters of a name that count, in lower case.
+class NameLetters {
+ public:
+  static constexpr char32_t kEnd = 0x110000;
+  static constexpr char32_t kOtherByte = 0x800;  // is added to a byte of a longer character
+
+  NameLetters(std::string_view name, Likeness likeness) : rest_(name), is_bare_(likeness == Likeness::kBare) {
+    if (name.size() > 1 && name.front() == '#') rest_.remove_prefix(1);
+  }
+
+  char32_t next() {
+    while (!rest_.empty()) {
+      const auto byte = static_cast<unsigned char>(rest_.front());
+      rest_.remove_prefix(1);
+      if (byte < 0x80) {
+        const bool counts =
+            is_bare_ ? absl::ascii_isalnum(byte) : !absl::ascii_isspace(byte) && byte != '_' && byte != '-';
+        if (counts) return static_cast<unsigned char>(absl::ascii_tolower(byte));
+      } else if ((byte & 0xE0) == 0xC0 && !rest_.empty() && continues_letter(rest_.front())) {
+        const char32_t code = (byte & 0x1FU) << 6 | (static_cast<unsigned char>(rest_.front()) & 0x3FU);
+        rest_.remove_prefix(1);
+        if (code != kNoBreakSpace && !(is_bare_ && code == kDegree)) return lower_letter(code);
+      } else {
+        return kOtherByte + byte;
+      }
+    }
+    return kEnd;
+  }
+
+ private:
+  static constexpr char32_t kNoBreakSpace = 0xA0;
+  static constexpr char32_t kDegree = 0xB0;
+
+  std::string_view rest_;
+  bool is_bare_;
+};
+
 }  // namespace
 
-std::string loose_name(std::string_view name) {
-  constexpr char32_t kNoBreakSpace = 0xA0;
-  if (name.size() > 1 && name.front() == '#') name.remove_prefix(1);
-  std::string loose;
-  for (std::size_t i = 0; i < name.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(name[i]);
-    if ((byte & 0xE0) == 0xC0 && i + 1 < name.size() && continues_letter(name[i + 1])) {
-      const char32_t code = (byte & 0x1FU) << 6 | (static_cast<unsigned char>(name[++i]) & 0x3FU);
-      if (code != kNoBreakSpace) append_utf8(loose, lower_letter(code));
-    } else if (!absl::ascii_isspace(byte) && byte != '_' && byte != '-') {
-      loose += absl::ascii_tolower(byte);
-    }
+// A name of only punctuation, such as "%", matches no other one.
+bool is_same_name(std::string_view a, std::string_view b, Likeness likeness) {
+  if (a == b || likeness == Likeness::kExact) return a == b;
+  NameLetters left(a, likeness);
+  NameLetters right(b, likeness);
+  for (bool has_letters = false;; has_letters = true) {
+    const char32_t letter = left.next();
+    if (letter != right.next()) return false;
+    if (letter == NameLetters::kEnd) return has_letters || likeness == Likeness::kLoose;
   }
+}
+
+std::string loose_name(std::string_view name, Likeness likeness) {
+  std::string loose;
+  NameLetters letters(name, likeness);
+  for (char32_t letter = 0; (letter = letters.next()) != NameLetters::kEnd;) append_utf8(loose, letter);
   return loose;
 }
 

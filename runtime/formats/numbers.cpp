@@ -13,8 +13,9 @@
 namespace penstock::detail {
 namespace {
 
-constexpr char kNoNumber[] = "is not a number";
 constexpr char kOtherDecimal[] = "is not a number with the mark that the option decimal names";
+constexpr char kOtherCurrency[] =
+    "has another currency than earlier cells of its column. To drop both signs, list them in the option units";
 constexpr char kGroupMark = '_';
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -81,10 +82,11 @@ Refusal parse_decimal(std::string_view given, char option, bool is_fraction, Hab
   const bool is_ambiguous = is_ambiguous_number(text);
   if (!take_exponent(text, out.exponent)) return kNoNumber;
   char mark = option != '\0' ? option : shown_mark(text);
-  if (option == '\0' && is_ambiguous) {
-    const bool is_likely = mark == '.' && is_fraction && (habits.assumed & Habits::kLikelyPoint) != 0;
-    if ((habits.assumed & (Habits::kPoint | Habits::kComma)) == 0 && !is_likely) return kAmbiguousNumber;
-    mark = (habits.assumed & Habits::kComma) != 0 ? ',' : '.';
+  if (option == '\0' && is_ambiguous && (habits.assumed & (mark == '.' ? Habits::kPoint : Habits::kComma)) == 0) {
+    const unsigned groups = mark == '.' ? Habits::kPointGroups : Habits::kCommaGroups;
+    if (!is_fraction && !text.ends_with("000")) habits.shown |= groups;
+    if ((habits.assumed & groups) == 0) return kAmbiguousNumber;
+    mark = mark == '.' ? ',' : '.';
   }
   const std::size_t at = mark == '\0' ? text.size() : std::min(text.find(mark), text.size());
   const std::string_view whole = text.substr(0, at);
@@ -126,14 +128,49 @@ bool read_plain_real(std::string_view text, void* to, char decimal, Habits& habi
   Real value = 0;
   const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
   if (end != text.end() || error != std::errc() || (std::isinf(value) && is_digit(text.back()))) return false;
-  const bool knows_point =
-      decimal == '.' || (decimal == '\0' && (habits.assumed & (Habits::kPoint | Habits::kLikelyPoint)) != 0);
+  const bool knows_point = decimal == '.' || (decimal == '\0' && (habits.assumed & Habits::kPoint) != 0);
   if (!knows_point && text.find('.') != std::string_view::npos) return false;
+
   if (decimal == '\0' && (habits.shown & Habits::kPoint) == 0 && text.find('.') != std::string_view::npos &&
       !is_ambiguous_number(text.substr(text.starts_with('+') ? 1 : 0))) {
     habits.shown |= Habits::kPoint;
   }
   std::memcpy(to, &value, sizeof value);
+  return true;
+}
+
+// Removes the unit before or after the digits. A sign or brackets may stand outside of it, as in -$5.
+bool take_unit(std::string& text, std::string_view unit) {
+  const std::size_t first = text.starts_with('-') || text.starts_with('+') || text.starts_with('(') ? 1 : 0;
+  const std::size_t end = text.size() - (text.ends_with('-') || text.ends_with(')') ? 1 : 0);
+  if (end <= first + unit.size()) return false;
+  std::string_view number = std::string_view(text).substr(first, end - first);
+  const auto take = [&number](std::string_view part, bool is_before) {
+    if (!(is_before ? number.starts_with(part) : number.ends_with(part))) return false;
+    is_before ? number.remove_prefix(part.size()) : number.remove_suffix(part.size());
+    return true;
+  };
+  const bool is_before = take(unit, true);
+  if (!is_before && !take(unit, false)) {
+    if (end == text.size() || !text.ends_with(unit)) return false;
+    text.resize(text.size() - unit.size());
+    return true;
+  }
+  while (take(" ", is_before) || take("\u00A0", is_before) || take("\u202F", is_before)) {
+  }
+  text = text.substr(0, first).append(number).append(text, end);
+  return true;
+}
+
+// Returns false for a second currency, because a sum of both would mean nothing.
+bool drop_unit(std::string& text, const Spelling& spelling, Habits& habits) {
+  if (std::ranges::any_of(spelling.units, [&](const std::string& unit) { return take_unit(text, unit); })) return true;
+  if ((habits.assumed & Habits::kFirstCurrency) == 0) return true;
+  unsigned bit = Habits::kFirstCurrency;
+  for (const std::string_view sign : {"$", "€", "£", "¥", "₹"}) {
+    if (take_unit(text, sign)) return (habits.shown |= bit) / Habits::kFirstCurrency == bit / Habits::kFirstCurrency;
+    bit *= 2;
+  }
   return true;
 }
 
@@ -146,7 +183,8 @@ bool is_ambiguous_number(std::string_view text) {
   return (mark == '.' || mark == ',') && text.find(mark) == text.size() - 4 && is_grouped(text, mark);
 }
 
-Refusal read_number(std::string_view text, const Shape& shape, void* to, char decimal, Habits& habits) {
+Refusal read_number(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits) {
+  const char decimal = spelling.decimal;
   const bool is_fraction = shape.kind == Shape::Kind::kFloat;
   if (is_fraction) {
     if ((shape.size == sizeof(double) ? read_plain_real<double> : read_plain_real<float>)(text, to, decimal, habits))
@@ -158,9 +196,14 @@ Refusal read_number(std::string_view text, const Shape& shape, void* to, char de
   }
   Decimal number;
   Habits learned = habits;  // a bad cell must not change how the others are read
-  Refusal refusal = parse_decimal(text, decimal, is_fraction, learned, number);
+  std::string bare(text);
+  if (!drop_unit(bare, spelling, learned)) return kOtherCurrency;
+  Refusal refusal = parse_decimal(bare, decimal, is_fraction, learned, number);
   if (refusal == nullptr) refusal = store_decimal(std::move(number), shape, to);
-  if (refusal == nullptr) habits = learned;
+
+  if (refusal == nullptr || refusal == kAmbiguousNumber) habits = learned;
+  if (refusal == kNotWhole && !is_ambiguous_number(bare) && shown_mark(bare) != '\0')
+    habits.shown |= shown_mark(bare) == '.' ? Habits::kPointFraction : Habits::kCommaFraction;
   return refusal;
 }
 

@@ -1,5 +1,6 @@
 #include "penstock/detail/formats/record_file.hpp"
 
+#include <filesystem>
 #include <optional>
 #include <string_view>
 
@@ -52,7 +53,9 @@ RecordFile::RecordFile(Setup setup) : setup_(std::move(setup)) {
   file_ = setup_.path == "-" ? std::make_unique<TextFile>(setup_.kind)
                              : std::make_unique<TextFile>(setup_.path, setup_.truncate, setup_.kind);
   if (!setup_.truncate) start_of(setup_);  // checks the header
-  file_->start_with([setup = setup_] { return start_of(setup); });
+  Setup fixed = setup_;                    // the working folder may change
+  if (fixed.path != "-") fixed.path = std::filesystem::absolute(fixed.path);
+  file_->start_with([fixed] { return start_of(fixed); });
 }
 
 void RecordFile::saves(SavedState& saved) {
@@ -60,10 +63,10 @@ void RecordFile::saves(SavedState& saved) {
   file_->saves(saved);
 }
 
-void RecordFile::write(const void* record, const Token& token) {
+void RecordFile::write(const void* record, const Token& token, const Loop* loop) {
   line_.clear();
   setup_.format(record, line_);
-  file_->append(line_, setup_.end_of_line, token, setup_.buffer_bytes);
+  file_->append(line_, setup_.end_of_line, token, setup_.buffer_bytes, loop);
 }
 
 }  // namespace penstock::detail

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
-#include "penstock/log.hpp"
 #include "runtime/formats/names.hpp"
 #include "runtime/sources/file_parser.hpp"
 
@@ -153,10 +152,10 @@ void RecordText::add_run() {
   if (std::exchange(guess_, Guess::kWestern) == Guess::kNone) {
     western_ = converter_from("WINDOWS-1252");
     if (!western_) throw UnreadableFile(subject_ + ": the file is not UTF-8, and this system cannot convert it");
-    log(LogLevel::kWarning, "stream",
+    warn_of_input(
         subject_ +
-            ": the file is not UTF-8, so it is read as Windows-1252 (Latin-1). Set the option encoding to confirm or "
-            "change that");
+        ": the file is not UTF-8, so it is read as Windows-1252 (Latin-1). Set the option encoding to confirm or "
+        "change that");
   }
   const std::size_t before = text_.size();
   convert(western_, run_, text_);

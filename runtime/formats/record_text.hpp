@@ -31,6 +31,8 @@ class RecordText {
   // The text that has not been consumed. A zero byte follows it. Valid until append() or end().
   std::string_view unread() const { return std::string_view(text_).substr(consumed_); }
   void consume(std::size_t bytes) { consumed_ += bytes; }
+  // Counts bytes that it has not got as consumed.
+  void pass_over(std::uint64_t bytes) { erased_ += bytes; }
   // The number of bytes that have been consumed.
   std::uint64_t position() const { return erased_ + consumed_; }
   bool is_at_end() const { return is_at_end_; }
@@ -38,7 +40,11 @@ class RecordText {
 
   // The bytes of the file that have not been consumed. Nothing if the text is converted.
   std::optional<std::size_t> unused_bytes() const;
+  // Those of them that unread() lacks.
+  std::size_t pending_bytes() const { return run_.size(); }
   bool is_known_as_utf8() const { return guess_ == Guess::kOther; }
+  // It grows when the encoding becomes clearer.
+  unsigned changes() const { return guess_ == Guess::kNone ? 0 : 1; }
   // Drops all text, to continue in the middle of a file that is not converted.
   void resume(bool is_known_as_utf8);
 

@@ -1,50 +1,85 @@
 // How a file spells numbers and times.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "penstock/error.hpp"
-#include "penstock/formats/times.hpp"
-#include "penstock/interval.hpp"
+#include "penstock/formats/column.hpp"
 #include "runtime/formats/names.hpp"
+#include "runtime/formats/time_format.hpp"
 
 namespace penstock::detail {
 
-// The habits of one column, as bits.
+// The habits of one column, as bits. State files contain `shown`, so these must keep their values.
 struct Habits {
   static constexpr unsigned kPoint = 1;  // as the decimal mark
   static constexpr unsigned kComma = 2;
   static constexpr unsigned kDayFirst = 4;
   static constexpr unsigned kMonthFirst = 8;
-  static constexpr unsigned kLikelyPoint = 16;  // 1.234 is a fraction, but 1,234 is still ambiguous
+  static constexpr unsigned kPointGroups = 1 << 4;  // separates thousands
+  static constexpr unsigned kCommaGroups = 1 << 5;
+  static constexpr unsigned kYearMayLead = 1 << 6;    // if assumed, 17.06.09 waits for a look at its column
+  static constexpr unsigned kPointFraction = 1 << 7;  // in a column of integers
+  static constexpr unsigned kCommaFraction = 1 << 8;
 
-  unsigned shown = 0;    // by cells that have only one meaning
-  unsigned assumed = 0;  // for the other cells
+  static constexpr unsigned kSearched = 1 << 9;  // the cells ahead have had their say, so other columns may decide
+  static constexpr unsigned kEarlier = 1 << 10;  // times the first four bits, as shown before a repeated header
+  static constexpr unsigned kFirstCurrency = 1 << 14;  // each sign has a bit from here on; if assumed, they are allowed
+
+  unsigned shown = 0;                     // by cells that have only one meaning
+  unsigned assumed = 0;                   // for the other cells
+  std::array<std::uint8_t, 3> date = {};  // the parts of a date like 17/06/09; the third is 0 if it must be the year
 };
 
 // The user's options.
 struct Spelling {
   Spelling() = default;
-  // Throws Error for invalid options.
+  // Throws Error for invalid options. A source passes `warns`. The options of `own` take precedence.
   template <class Options>
-  Spelling(const std::string& subject, const Options& options)
-      : date_order(options.date_order),
-        time_format(options.time_format),
-        time_unit(options.time_unit.not_negative(subject + ": time_unit")) {
-    if (!options.time_zone.empty() && !absl::LoadTimeZone(options.time_zone, &time_zone)) {
-      throw Error(subject + ": the time zone " + quoted_start(options.time_zone) +
-                  " is unknown. Use a name such as Europe/Berlin, and install tzdata");
+  Spelling(const std::string& subject, const Options& options, bool warns, const ColumnOptions& own = {}) {
+    ColumnOptions all{'\0', options.date_order, options.time_format, options.time_zone, options.time_unit};
+    if constexpr (requires { options.units; }) {
+      all.decimal = options.decimal;
+      units = options.units;
+    } else {
+      allow_nan = options.allow_nan;
     }
+    set(subject, all, warns, own);
   }
+
+  // Logs only the first warning.
+  void warn(const std::string& text) const;
 
   char decimal = '\0';
   DateOrder date_order = DateOrder::kDetect;
-  std::string time_format;
+  std::optional<TimeFormat> time_format;
   absl::TimeZone time_zone = absl::UTCTimeZone();
   Duration time_unit{0};
+  std::vector<std::string> units;
+  bool allow_nan = false;
+
+ private:
+  struct Warning {
+    std::string subject;
+    std::atomic<bool> is_logged = false;
+  };
+
+  void set(const std::string& subject, const ColumnOptions& all, bool warns, const ColumnOptions& own);
+
+  std::shared_ptr<Warning> warning_;
 };
+
+bool has_own_spelling(const CsvMember& member);
+
+// Throws Error. `subject` begins the message.
+void check_decimal(const std::string& subject, char decimal);
 
 // Why a text cannot be read, as the end of a sentence that begins with the text. Null if it can.
 using Refusal = const char*;
@@ -54,5 +89,12 @@ inline constexpr char kAmbiguousNumber[] =
 inline constexpr char kAmbiguousDate[] =
     "is ambiguous, because the day or the month may come first. Set the option date_order to DateOrder::kDayFirst or "
     "kMonthFirst";
+inline constexpr char kAmbiguousYear[] =
+    "is ambiguous, because the year may come first. Set the option date_order to DateOrder::kYearFirst, kDayFirst or "
+    "kMonthFirst";
+
+inline bool is_ambiguity(Refusal why) {
+  return why == kAmbiguousNumber || why == kAmbiguousDate || why == kAmbiguousYear;
+}
 
 }  // namespace penstock::detail

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
-#include <cstdio>
+#include <cstdlib>
 #include <limits>
 #include <optional>
 #include <span>
@@ -17,6 +18,12 @@ namespace {
 
 constexpr char kNoTime[] = "is not a valid date or time. For another spelling, set the option time_format";
 constexpr char kOtherFormat[] = "does not match the option time_format";
+constexpr char kOtherZone[] =
+    "has the name of a zone, which alone is ambiguous. Set the option time_zone to the zone that uses this name, such "
+    "as "
+    "America/New_York for EST";
+constexpr char kOtherUnit[] =
+    "gives a year after 9999 or before 1. Set the option time_unit to its unit, such as 1ms or 1us";
 constexpr char kNumberAsTime[] =
     "is a number, not a date. If it counts from 1970, set the option time_unit, such as 1s or 1ms. A spreadsheet's day "
     "number must be saved as a date";
@@ -120,7 +127,8 @@ class WrittenTime {
   std::int64_t nanoseconds = 0;
   std::optional<std::int64_t> offset;  // in seconds
   unsigned shown = 0;
-  bool is_ambiguous = false;
+  Refusal ambiguity = nullptr;
+  std::array<std::uint8_t, 3> parts = {};
   bool has_clock = false;
 
  private:
@@ -135,9 +143,9 @@ class WrittenTime {
     const bool is_before_christ = in_.take('-');
     const TimeScanner::Number first = in_.number(11);
     if (first.digits == 0 || first.digits == 3 || (is_before_christ && first.digits < 4)) return false;
-    if (first.digits <= 2) return day_or_month_first(first.value);
+    if (first.digits == 1 || (first.digits == 2 && order_ != DateOrder::kYearFirst)) return day_or_month_first(first);
     const char mark = in_.take_one_of("-/.");
-    year_ = is_before_christ ? -first.value : first.value;
+    year_ = first.digits == 2 ? full_year(first.value) : is_before_christ ? -first.value : first.value;
     if (mark == '\0') return compact_date();
     if ((month_ = in_.name(kMonths)) == 0) month_ = in_.number(2).value;
     if (!in_.take(mark)) return false;
@@ -153,11 +161,13 @@ class WrittenTime {
     return year_ >= 1900 && year_ < 2200;
   }
 
-  bool day_or_month_first(std::int64_t first) {
+  static std::int64_t full_year(std::int64_t year) { return year + (year < 69 ? 2000 : 1900); }
+
+  bool day_or_month_first(TimeScanner::Number first) {
     skip_ordinal();
     const char mark = in_.take_one_of("-/.");
     in_.skip_spaces();
-    day_ = first;
+    day_ = first.value;
     if ((month_ = in_.name(kMonths)) != 0) {
       skip_marks();
       return last_year();
@@ -165,9 +175,27 @@ class WrittenTime {
     month_ = in_.number(2).value;
     if (mark == '\0' || !in_.take(mark)) return false;
     in_.skip_spaces();
-    if (!last_year() || (mark == '-' && has_short_year_)) return false;  // 26-03-04 may begin with the year
-    if (is_month_first(mark)) std::swap(day_, month_);
+    if (!last_year() || order_ == DateOrder::kYearFirst) return false;
+    parts = {static_cast<std::uint8_t>(day_), static_cast<std::uint8_t>(month_), 0};
+    if (has_short_year_ && order_ == DateOrder::kDetect && first.digits == 2 && may_begin_with_year(mark)) {
+      std::swap(year_, day_);
+      day_ %= 100;
+      year_ = full_year(year_);
+      ambiguity = kAmbiguousYear;
+    } else if (is_month_first(mark)) {
+      std::swap(day_, month_);
+    }
     return true;
+  }
+
+  bool may_begin_with_year(char mark) {
+    const std::int64_t last = year_ % 100;
+    const absl::CivilDay other(full_year(day_), month_, last);
+    if (other.month() != month_ || other.day() != last) return false;
+    parts[2] = static_cast<std::uint8_t>(last);
+    if (mark == '-' || day_ == 0 || day_ > 31) return true;
+    return mark == '.' ? (assumed_ & Habits::kYearMayLead) != 0
+                       : (assumed_ & (Habits::kDayFirst | Habits::kMonthFirst)) == 0;
   }
 
   bool is_month_first(char mark) {
@@ -175,14 +203,14 @@ class WrittenTime {
     if (mark == '.' || day_ == month_) return false;
     if (day_ > 12 || month_ > 12) shown = day_ > 12 ? Habits::kDayFirst : Habits::kMonthFirst;
     const unsigned known = shown != 0 ? shown : assumed_ & (Habits::kDayFirst | Habits::kMonthFirst);
-    is_ambiguous = known == 0;
+    if (known == 0) ambiguity = kAmbiguousDate;
     return known == Habits::kMonthFirst;
   }
 
   bool last_year() {
     const TimeScanner::Number year = in_.number(4);
     has_short_year_ = year.digits == 2;
-    year_ = !has_short_year_ ? year.value : year.value + (year.value < 69 ? 2000 : 1900);
+    year_ = !has_short_year_ ? year.value : full_year(year.value);
     return has_short_year_ || year.digits == 4;
   }
 
@@ -266,26 +294,48 @@ std::optional<WideInteger> since_1970(std::string_view text, Duration unit) {
   return is_negative ? -time : time;
 }
 
-Refusal read_formatted(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
-  const auto parse_in = [&](absl::TimeZone zone) -> std::optional<absl::Time> {
-    absl::Time time;
-    if (!absl::ParseTime(spelling.time_format, {text.data(), text.size()}, zone, &time, nullptr)) return std::nullopt;
-    return time;
-  };
-  const absl::TimeZone utc = absl::UTCTimeZone();
-  std::optional<absl::Time> time = parse_in(utc);
-  if (!time) return kOtherFormat;
-  if (!has_only_days(shape) && spelling.time_zone != utc) {
-    const absl::CivilSecond civil = absl::ToCivilSecond(*time, utc);
-    const absl::TimeZone::TimeInfo local = spelling.time_zone.At(civil);
-    // A text with its own offset means the same in any zone, and one without a clock means the start of its day.
-    if (local.kind != local.UNIQUE && civil != absl::CivilDay(civil) && parse_in(absl::FixedTimeZone(3600)) != time)
-      return local.kind == local.SKIPPED ? kSkippedTime : kRepeatedTime;
-    time = parse_in(spelling.time_zone);
+// A time of today in a larger unit, such as seconds that are read as milliseconds, falls into January 1970.
+Refusal store_count(WideInteger time, const Shape& shape, void* to, const Spelling& spelling) {
+  constexpr WideInteger kYear1 = WideInteger{-62'135'596'800} * kSecond;
+  constexpr WideInteger kYear10000 = WideInteger{253'402'300'800} * kSecond;
+  constexpr std::int64_t kYear2001 = 1'000'000'000 * kSecond;
+  constexpr std::int64_t kYear2039 = 2'200'000'000 * kSecond;
+  if (time < kYear1 || time >= kYear10000) return kOtherUnit;
+  for (std::int64_t factor = 1000; time < kYear2039 / 1000 && factor <= kSecond; factor *= 1000) {
+    if (spelling.time_unit.count() <= kSecond / factor && time >= kYear2001 / factor && time < kYear2039 / factor)
+      spelling.warn("a time is in January 1970. If that is wrong, set the option time_unit to a larger unit");
   }
-  if (!time) return kOtherFormat;
-  const timespec parts = absl::ToTimespec(*time);
-  return store_time(WideInteger{parts.tv_sec} * kSecond + parts.tv_nsec, shape, to);
+  return store_time(time, shape, to);
+}
+
+bool is_name_of_utc(std::string_view name) {
+  const std::string upper = absl::AsciiStrToUpper({name.data(), name.size()});
+  return upper == "UTC" || upper == "GMT" || upper == "Z" || upper == "UT" || upper == "+00" || upper == "+0000";
+}
+
+Refusal read_formatted(std::string_view text, const Shape& shape, void* to, const Spelling& spelling) {
+  const std::optional<TimeFormat::Parts> parts = spelling.time_format->parse(text);
+  if (!parts) return kOtherFormat;
+  if (spelling.time_format->lacks_year()) spelling.warn("the option time_format has no year, so the dates are in 1970");
+  const absl::TimeZone& zone = spelling.time_zone;
+  const absl::CivilSecond civil = absl::ToCivilSecond(parts->clock, absl::UTCTimeZone());
+  if (civil.year() > 9999) return kOtherUnit;
+  absl::Time time = parts->clock;
+  if (has_only_days(shape) || parts->offset || is_name_of_utc(parts->zone_name)) {
+    if (!has_only_days(shape)) time -= parts->offset.value_or(absl::ZeroDuration());
+  } else if (const absl::TimeZone::TimeInfo local = zone.At(civil); parts->zone_name.empty()) {
+    // A text without a clock means the start of its day.
+    if (local.kind != local.UNIQUE && civil != absl::CivilDay(civil))
+      return local.kind == local.SKIPPED ? kSkippedTime : kRepeatedTime;
+    time += local.pre - absl::FromCivil(civil, absl::UTCTimeZone());
+  } else {
+    const absl::TimeZone::CivilInfo named =
+        zone.At(zone.At(local.pre).zone_abbr == parts->zone_name ? local.pre : local.post);
+    if (named.zone_abbr != parts->zone_name) return kOtherZone;
+    time -= absl::Seconds(named.offset);
+  }
+  const timespec split = absl::ToTimespec(time);
+  return store_time(WideInteger{split.tv_sec} * kSecond + split.tv_nsec, shape, to);
 }
 
 }  // namespace
@@ -293,12 +343,13 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
 // A member without a time of day gets the date as it is written, in any zone.
 Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spelling& spelling, Habits& habits) {
   if (spelling.time_unit > Duration::zero()) {
-    if (const auto time = since_1970(text, spelling.time_unit)) return store_time(*time, shape, to);
+    if (const auto time = since_1970(text, spelling.time_unit)) return store_count(*time, shape, to, spelling);
   }
-  if (!spelling.time_format.empty()) return read_formatted(text, shape, to, spelling);
+  if (spelling.time_format) return read_formatted(text, shape, to, spelling);
   WrittenTime written(text, spelling.date_order, habits.assumed);
   if (!written.parse()) return since_1970(text, Duration(1)) ? kNumberAsTime : kNoTime;
-  if (written.is_ambiguous) return kAmbiguousDate;
+  habits.date = written.parts;
+  if (written.ambiguity != nullptr) return written.ambiguity;
   habits.shown |= written.shown;
   std::int64_t seconds = written.civil - kEpoch;
   if (has_only_days(shape)) return store_time(WideInteger{seconds} * kSecond, shape, to);
@@ -314,10 +365,17 @@ Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spe
 }
 
 void write_time(const Shape& shape, const void* from, std::string& out) {
-  std::array<char, 64> text{};
-  const auto append = [&](int size) { out.append(text.data(), static_cast<std::size_t>(size)); };
-  const auto append_date = [&](long year, int month, int day) {
-    append(std::snprintf(text.data(), text.size(), "%0*ld-%02d-%02d", year < 0 ? 5 : 4, year, month, day));
+  const auto append = [&out](const char* before, std::int64_t number, std::size_t width) {
+    std::array<char, 20> text{};
+    const auto size = static_cast<std::size_t>(std::to_chars(text.begin(), text.end(), number).ptr - text.data());
+    if (*before != '\0') out += *before;
+    for (; width > size; --width) out += '0';
+    out.append(text.data(), size);
+  };
+  const auto append_date = [&](std::int64_t year, int month, int day) {
+    append(year < 0 ? "-" : "", std::abs(year), 4);
+    append("-", month, 2);
+    append("-", day, 2);
   };
   if (shape.kind == Shape::Kind::kDate) {
     const auto& date = *static_cast<const std::chrono::year_month_day*>(from);
@@ -327,15 +385,21 @@ void write_time(const Shape& shape, const void* from, std::string& out) {
   using Limits = std::numeric_limits<std::int64_t>;
   const WideInteger time = load_integer(shape, from) * shape.count;
   const WideInteger seconds = floor_divide(time, kSecond);
-  const absl::CivilSecond civil =
-      kEpoch + static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
-  append_date(civil.year(), civil.month(), civil.day());
+  const auto limited = static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
+  const std::int64_t of_day = (limited % 86'400 + 86'400) % 86'400;
+  // Consecutive times are mostly on one day.
+  thread_local std::pair<std::int64_t, absl::CivilDay> last{0, absl::CivilDay(kEpoch)};
+  if (const std::int64_t day = limited / 86'400 - (limited % 86'400 < 0 ? 1 : 0); day != last.first)
+    last = {day, absl::CivilDay(kEpoch) + day};
+  append_date(last.second.year(), last.second.month(), last.second.day());
   if (has_only_days(shape)) return;
-  append(std::snprintf(text.data(), text.size(), "T%02d:%02d:%02d", civil.hour(), civil.minute(), civil.second()));
+  append("T", of_day / 3600, 2);
+  append(":", of_day / 60 % 60, 2);
+  append(":", of_day % 60, 2);
   auto fraction = static_cast<int>(time - seconds * kSecond);
-  int digits = 9;
+  std::size_t digits = 9;
   for (; digits > 0 && fraction % 1000 == 0; digits -= 3) fraction /= 1000;
-  if (digits > 0) append(std::snprintf(text.data(), text.size(), ".%0*d", digits, fraction));
+  if (digits > 0) append(".", fraction, digits);
   out += 'Z';
 }
 

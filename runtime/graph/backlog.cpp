@@ -63,7 +63,7 @@ void Backlog::keep(NodeBase& node, Mark mark, Delivery& delivery) {
   if (mark.is_watermark() && !waiting.empty() && waiting.back().mark.is_watermark() && waiting.back().turn == turn)
     waiting.pop_back();
   // The end may wait for later elements, which must not overtake a cut.
-  const bool precedes_end = mark.is_cut() && !waiting.empty() && waiting.back().mark.is_end();
+  const bool precedes_end = (mark.is_cut() || mark.is_probe()) && !waiting.empty() && waiting.back().mark.is_end();
   waiting.insert(waiting.end() - (precedes_end ? 1 : 0),
                  {mark, mark.is_watermark() ? Delivery() : delivery.hold(), turn});
 }
@@ -96,7 +96,7 @@ void Backlog::saves(SavedState& saved, std::size_t stored) {
 }
 
 Delivery* Backlog::waiting_end() {
-  return marks_ && marks_->waiting.back().mark.is_end() ? &marks_->waiting.back().delivery : nullptr;
+  return marks_ && marks_->waiting.back().mark.hurries() ? &marks_->waiting.back().delivery : nullptr;
 }
 
 void Backlog::abandon() {

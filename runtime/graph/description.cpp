@@ -41,6 +41,7 @@ constexpr RoleOfKind kRoles[] = {
     {"keyed_process", Role::kWindow},
     {"as_of", Role::kJoin},
     {"interval_join", Role::kJoin},
+    {"look_up", Role::kJoin},
     {"zip", Role::kJoin},
     {"combine_latest", Role::kJoin},
     {"zip_latest", Role::kJoin},

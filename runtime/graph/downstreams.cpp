@@ -11,8 +11,10 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
+#include "runtime/graph/unflushed.hpp"
 
 namespace penstock::detail {
 
@@ -49,6 +51,9 @@ struct Downstreams::Several {
   Upstreams* only() const PENSTOCK_REQUIRES(shape_mutex());
 
   std::atomic<std::size_t> count{0};
+  // Most graphs do not change after their first element. So the first list is never freed, and needs no count of walkers.
+  std::unique_ptr<List> first_list PENSTOCK_GUARDED_BY(shape_mutex());
+  std::atomic<const List*> first_if_current{nullptr};
   std::atomic<List*> current{nullptr};  // owned; null until the next element needs it
   std::atomic<int> walkers{0};
   std::atomic<bool> any_replaced{false};
@@ -60,19 +65,25 @@ struct Downstreams::Several {
 // Reads the current list, and keeps it alive while it is replaced.
 class Downstreams::Walk {
  public:
-  explicit Walk(Several& of) : of_(of) {
-    of_.walkers.fetch_add(1);
-    const List* list = of_.current.load();
-    list_ = list != nullptr ? list : &of_.make_list();
+  explicit Walk(Several& of) : list_(of.first_if_current.load(std::memory_order_acquire)) {
+    if (list_ != nullptr) [[likely]]
+      return;
+    counted_in_ = &of;
+    of.walkers.fetch_add(1);
+    const List* list = of.current.load();
+    list_ = list != nullptr ? list : &of.make_list();
   }
   ~Walk() {
-    if (of_.walkers.fetch_sub(1) == 1 && of_.any_replaced.load(std::memory_order_relaxed)) of_.drop_replaced();
+    if (counted_in_ == nullptr) [[likely]]
+      return;
+    Several& of = *counted_in_;
+    if (of.walkers.fetch_sub(1) == 1 && of.any_replaced.load(std::memory_order_relaxed)) of.drop_replaced();
   }
   const List& list() const { return *list_; }
 
  private:
-  Several& of_;
   const List* list_;
+  Several* counted_in_ = nullptr;
 };
 
 template <class Visit>
@@ -125,6 +136,7 @@ void Downstreams::add(Upstreams* inlet, bool counted, bool closes_cycle) {
   several = &need_several();
   several->add(inlet, counted);
   if (closes_cycle) several->edges->closing_cycles.insert(inlet);
+  if (closes_cycle) note_cycle();
   several->changed();
   only_.store(several->only());
 }
@@ -216,6 +228,7 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   NodeBase& node = outlet.node();
   if (mark.is_end() && !ended_ && node.saving() != nullptr) node.saving()->input_ends(&delivery);
   if (mark.is_end() ? ended_.exchange(true) : ended_.load() && !mark.is_cut()) return;
+  if (mark.is_end() && node.unflushed_elements() > 0) delivery.fail(unflushed_error(node));
   each([&](Upstreams& inlet, bool, bool closes_cycle) {
     if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, delivery);
     if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
@@ -240,6 +253,7 @@ Downstreams::Several::~Several() {
 // that starts after the exchange builds a new list. This needs sequentially consistent atomics.
 void Downstreams::Several::changed() {
   count = edges->inlets.size();
+  first_if_current = nullptr;
   if (List* const old = current.exchange(nullptr)) {
     old->replaced = std::move(replaced);
     replaced.reset(old);
@@ -249,17 +263,23 @@ void Downstreams::Several::changed() {
 }
 
 Upstreams* Downstreams::Several::only() const {
-  Upstreams* const first = count == 1 && !watched ? edges->inlets.first() : nullptr;
-  return edges->closing_cycles.contains(first) ? nullptr : first;
+  Upstreams* const inlet = count == 1 && !watched ? edges->inlets.first() : nullptr;
+  return edges->closing_cycles.contains(inlet) ? nullptr : inlet;
 }
 
 const Downstreams::List& Downstreams::Several::make_list() {
   const MutexLock lock(shape_mutex());
   if (const List* made = current.load()) return *made;
+  if (const List* made = first_if_current.load()) return *made;
   auto list = std::make_unique<List>();
   list->edges.reserve(count);
   const auto& closing = edges->closing_cycles;
   edges->inlets.each([&](Upstreams* inlet) { list->edges.push_back({inlet, closing.contains(inlet)}); });
+  if (!first_list) {
+    first_list = std::move(list);
+    first_if_current = first_list.get();
+    return *first_list;
+  }
   current.store(list.get());
   return *list.release();
 }

@@ -14,6 +14,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/error_log.hpp"
+#include "runtime/graph/unflushed.hpp"
 
 namespace penstock::detail {
 
@@ -45,6 +46,12 @@ bool any_stayed_in_parent(const std::vector<NodePtr>& nodes) {
          });
 }
 
+void wake_all(const std::vector<std::weak_ptr<GraphWatcher>>& watchers) {
+  for (const auto& each : watchers) {
+    if (const auto watcher = each.lock()) watcher->wake();
+  }
+}
+
 }  // namespace
 
 // Nodes that join a watched graph are measured from their first element on.
@@ -63,6 +70,7 @@ struct Graph::Errors {
   std::vector<Waiter> waiters;
   std::optional<ErrorLog> log;  // from the first unhandled error on
   unsigned winding_down = 0;    // sources; see begin_wind_down()
+  std::vector<std::pair<Change, std::weak_ptr<GraphWatcher>>> watchers;
 };
 
 Shared<Graph> Graph::create() { return Shared(new Graph); }
@@ -135,6 +143,7 @@ void Graph::join(Graph& other) {
   }
   if (!all.log) all.log = errors->log;
   all.winding_down += errors->winding_down;
+  all.watchers.insert(all.watchers.end(), errors->watchers.begin(), errors->watchers.end());
   if (!all.handler) all.handler = std::move(errors->handler);
 }
 
@@ -182,6 +191,7 @@ void Graph::release() {
             ". Call drain() before the stream is destroyed, or set_error_handler()");
   }
   if (any_stayed_in_parent(freed)) return never_free(new auto(std::move(freed)));
+  log_unflushed(freed);
   free_nodes(std::move(freed));
 }
 
@@ -201,16 +211,21 @@ void Graph::begin_flight() {
 void Graph::end_flight() {
   if (in_flight_.take_from_several()) return;
   std::vector<Waiter> waiters;
+  Watchers watchers;
   std::exception_ptr error;
   {
     const MutexLock lock(shape_mutex());
     if (!take_up(&Graph::in_flight_)) return;
     auto& errors = root().errors_;
-    if (!errors || errors->waiters.empty() || errors->winding_down > 0) return;
-    waiters.swap(errors->waiters);
-    error = std::exchange(errors->first, nullptr);
-    if (!errors->handler && !errors->log) errors.reset();
+    if (!errors) return;
+    watchers = watchers_of(Change::kActivity);
+    if (!errors->waiters.empty() && errors->winding_down == 0) {
+      waiters.swap(errors->waiters);
+      error = std::exchange(errors->first, nullptr);
+      if (!errors->handler && !errors->log && errors->watchers.empty()) errors.reset();
+    }
   }
+  wake_all(watchers);
   for (auto& waiter : waiters) waiter(error);
 }
 
@@ -249,6 +264,29 @@ Graph::Activity Graph::activity() {
   return {root().in_flight_.any(), !errors().waiters.empty()};
 }
 
+void Graph::watch_for(Change change, std::weak_ptr<GraphWatcher> watcher) {
+  const MutexLock lock(shape_mutex());
+  errors().watchers.emplace_back(change, std::move(watcher));
+}
+
+Graph::Watchers Graph::watchers_of(Change change) {
+  Watchers found;
+  Errors* const errors = root().errors_.get();
+  if (errors == nullptr) return found;
+  std::erase_if(errors->watchers, [](const auto& each) { return each.second.expired(); });
+  for (const auto& [wanted, watcher] : errors->watchers) {
+    if (wanted == change) found.push_back(watcher);
+  }
+  return found;
+}
+
+void Graph::announce(Change change) {
+  UniqueLock lock(shape_mutex());
+  const Watchers watchers = watchers_of(change);
+  lock.unlock();
+  wake_all(watchers);
+}
+
 bool Graph::keeps_drain_waiting() {
   const Graph& whole = root();
   return whole.in_flight_.any() || (whole.errors_ && whole.errors_->winding_down > 0);
@@ -278,11 +316,13 @@ void Graph::when_drained(Waiter waiter, Loop* loop) {
   if (loop != nullptr && is_busy()) waiter = loop->while_lasts(std::move(waiter));
   std::exception_ptr error;
   {
-    const MutexLock lock(shape_mutex());
+    UniqueLock lock(shape_mutex());
     Graph& whole = root();
     if (keeps_drain_waiting()) {
       errors().waiters.push_back(std::move(waiter));
-      return;
+      const Watchers watchers = watchers_of(Change::kActivity);
+      lock.unlock();
+      return wake_all(watchers);
     }
     if (whole.errors_) error = std::exchange(whole.errors_->first, nullptr);
   }

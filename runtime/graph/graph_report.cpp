@@ -1,6 +1,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <set>
 #include <utility>
 
@@ -30,6 +31,13 @@ std::string name_of(const std::vector<NodeReport>& nodes) {
   return nodes.empty() ? "" : nodes.front().node.name;
 }
 
+// Returns an empty text unless the node has stopped or has raised an error.
+std::string failure_of(const NodeReport& node, const NodeLife& life) {
+  if (!node.has_failed && (node.figures.failed == 0 || life.error_kind() != ErrorPolicy::Kind::kRaise)) return "";
+  const std::string text = "error in '" + node.node.name + "'";
+  return node.figures.errors.empty() ? text : text + ": " + node.figures.errors.back().text;
+}
+
 GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   GraphReport report;
   std::vector<NodeBase*> nodes = graph.borrowed_nodes();
@@ -44,7 +52,9 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
     NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
     nodes[i]->report(node);
     if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
+    if (report.failure.empty()) report.failure = failure_of(node, *nodes[i]->life());
   }
+  if (report.failure.empty() && std::uncaught_exceptions() > 0) report.failure = "an exception has destroyed it";
   report.name = name_of(report.nodes);
   if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
   return report;
@@ -79,16 +89,20 @@ void watch(Graph& graph, const std::shared_ptr<LastReports>& heir) {
 
 void report_end(Graph& graph) {
   std::set<std::shared_ptr<LastReports>> heirs;
-  bool has_errors = false;
+  bool has_errors = std::uncaught_exceptions() > 0;
   for (NodeBase* node : graph.borrowed_nodes()) {
     if (node->meter() == nullptr) continue;
     has_errors = has_errors || node->meter()->has_failed();
     for (const auto& weak : node->meter()->heirs) {
-      if (auto heir = weak.lock(); heir && heir->reports.size() < LastReports::kMost) heirs.insert(std::move(heir));
+      if (auto heir = weak.lock()) heirs.insert(std::move(heir));
     }
   }
+  const std::size_t most = (has_errors ? 2 : 1) * LastReports::kMost;
+  for (auto heir = heirs.begin(); heir != heirs.end();) {
+    heir = (*heir)->reports.size() < most ? std::next(heir) : heirs.erase(heir);
+  }
   // In a forked child, a thread of the parent may have the lock of a meter forever.
-  if (!has_errors || heirs.empty() || cluster_stayed_in_parent()) return;
+  if (heirs.empty() || cluster_stayed_in_parent()) return;
   GraphReport report = report_with_lock(graph);
   for (NodeReport& node : report.nodes) node.rest = nullptr;
   for (const auto& heir : heirs) heir->reports.push_back(report);

@@ -8,6 +8,9 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
+#include "runtime/graph/cycle_end.hpp"
+#include "runtime/graph/passage.hpp"
+#include "runtime/graph/shortage.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock {
@@ -96,6 +99,7 @@ void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last
                   element =
                       std::unique_ptr<void, void (*)(void*)>(calls.keep(value, last), calls.free)](Delivery& later) {
       if (inlet.destroyed()) return;
+      ++inlet.passage().returns;
       if (Saving* const saving = inlet.node().saving()) saving->element_enters(inlet, from, element.get(), later);
       std::optional<NodeRun> run;
       if (NodeMeter* const meter = inlet.node().meter()) run.emplace(*meter);
@@ -108,8 +112,11 @@ void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last
 }
 
 void pass_in_next_round(Upstreams& inlet, NodeBase& from, Mark cut, Delivery& delivery) {
-  in_next_round(
-      inlet.node(), [&inlet, &from, cut](Delivery& later) { inlet.pass(cut, from, later); }, delivery);
+  const auto enter = [&inlet, &from, cut](Delivery& later) {
+    ++inlet.passage().returns;
+    inlet.pass(cut, from, later);
+  };
+  in_next_round(inlet.node(), enter, delivery);
 }
 
 void OutletBase::check_can_connect() const {
@@ -144,6 +151,7 @@ void NodeBase::replace_dead_letter(Inlet<Failure>* inlet) {
   if (inlet != nullptr) {
     Care& care = need_care();
     care.closes_cycle = leads_to(inlet->node(), *this);
+    if (care.closes_cycle) note_cycle();
     inlet->add_dead_letter_of(*this);
     care.dead_letter = inlet;
   } else if (Care* care = care_.load()) {
@@ -176,6 +184,7 @@ ErrorPolicy::Retry NodeBase::retry() const {
 }
 
 void NodeBase::pass_down(Mark mark, Delivery& delivery) {
+  if (mark.is_probe()) return;
   if (mark.is_cut()) saving()->cut_leaves(mark);
   auto* const outlet = dynamic_cast<OutletBase*>(this);
   outlet != nullptr ? outlet->downstreams().pass(mark, delivery, *outlet) : pass_to_dead_letter(mark, delivery);
@@ -187,7 +196,7 @@ void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
   if (dead_letter_closes_cycle()) {
     if (mark.is_cut()) pass_in_next_round(*errors, *this, mark, delivery);
   } else if (mark.is_end()) {
-    errors->stop_counting(*this, delivery);
+    if (!end_cycle(errors->node(), this, delivery)) errors->stop_counting(*this, delivery);
   } else if (mark.is_watermark() || mark.is_cut()) {
     errors->pass(mark, *this, delivery);
   }
@@ -206,8 +215,10 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
 }
 
 void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& delivery, std::string node) {
+  const Cause cause = cause_of(error);
+  if (cause == Cause::kNoMemory) release_spare_memory();
   if (meter() != nullptr) meter()->failed(error);
-  if (is_outage(error)) {
+  if (ends_as_outage(*this, cause, error)) {
     delivery.token().mark_not_done();
     if (saving() != nullptr) saving()->element_is_lost(error);
     return delivery.fail(std::move(error));

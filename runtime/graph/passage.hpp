@@ -1,4 +1,4 @@
-// The state of an inlet for retries and watermarks. Most inlets never need it. Use it on the node's thread only.
+// The state of an inlet for retries, watermarks and cycles. Most inlets never need it. Use it on the node's thread only.
 #pragma once
 
 #include <cstddef>
@@ -46,10 +46,15 @@ struct InputTimes {
 };
 
 struct Upstreams::Passage {
+  enum class Cycle : std::uint8_t { kOpen, kEnding, kEnded };
+
   bool retries() const { return attempts && attempts->busy(); }
 
   std::optional<Attempts> attempts;
   std::optional<InputTimes> times;
+  // See cycle_end.hpp.
+  std::uint64_t returns = 0;  // the elements and cuts that have come through an edge that closes a cycle
+  Cycle cycle = Cycle::kOpen;
 };
 
 }  // namespace penstock::detail

@@ -8,6 +8,7 @@
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/graph/async_call.hpp"
+#include "runtime/graph/cycle_end.hpp"
 
 namespace penstock {
 namespace {
@@ -71,7 +72,7 @@ void end_outlet(detail::OutletBase& outlet, const detail::NodeLife& life, detail
     source->stop_source();
     if (source->ends_later(delivery)) return;
   }
-  outlet.end_down(delivery);
+  if (!detail::end_cycle(outlet.node(), nullptr, delivery)) outlet.end_down(delivery);
 }
 
 void join(const detail::NodeBase& from, const detail::NodeBase& to) {
@@ -216,6 +217,7 @@ void NodeHandle::apply(ErrorPolicy policy) const {
   } else {
     pinned->set_error_kind(policy.kind());
   }
+  for (const detail::NodePtr& hidden : pinned->hidden_nodes()) NodeHandle(hold_, hidden.get()).apply(policy);
 }
 
 ErrorPolicy ErrorPolicy::dead_letter(const Stream<Failure>& errors) {

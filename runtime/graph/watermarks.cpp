@@ -6,6 +6,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/passage.hpp"
 
 namespace penstock::detail {
@@ -70,7 +71,8 @@ void InputTimes::tell(NodeBase& node, Delivery& delivery) const {
   if (smallest == kUntimed || !any_counts) return;
   const Mark passed = Mark::watermark(node.on_watermark(smallest, delivery));
   if (passed.time == kUntimed) return;
-  outlet_ != nullptr ? outlet_->downstreams().pass(passed, delivery, *outlet_) : node.pass_down(passed, delivery);
+  outlet_ != nullptr ? outlet_->downstreams().pass(passed, delivery, *outlet_)
+                     : node.pass_to_dead_letter(passed, delivery);
 }
 
 void InputTimes::pass_detached(NodeBase& node, absl::FunctionRef<void(Delivery&)> pass) {
@@ -103,7 +105,7 @@ EventNanos Upstreams::input_watermark() const {
 }
 
 void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
-  if (mark.is_end() && ++ended_ != upstreams_) return stop_counting(from, delivery);
+  if (mark.is_end()) return upstream_ends(from, delivery);
   if (mark.is_cut() && !node().saving()->cut_enters(*this, from, mark)) return;
   if (mark.is_watermark()) {
     if (Saving* const saving = node().saving()) saving->watermark_enters(*this, from, mark.time);
@@ -114,6 +116,30 @@ void Upstreams::pass(Mark mark, NodeBase& from, Delivery& delivery) {
     if (times.detached > 0 && !delivery.came_round()) times.waiting.push_back(delivery.hold());
   }
   pass_after_retries(mark, delivery);
+}
+
+// The last input of a cycle keeps its watermark, because the elements that still go round would be late otherwise.
+void Upstreams::upstream_ends(NodeBase& from, Delivery& delivery) {
+  if (++ended_ != upstreams_) {
+    if (!has_ended_early_ && !end_cycle(node(), &from, delivery)) stop_counting(from, delivery);
+  } else if (!has_ended_early_.exchange(false)) {
+    pass_after_retries(kEndMark, delivery);
+    if (dynamic_cast<Upstreams*>(&node()) != this)
+      end_cycle(node(), &from, delivery);  // through the join's other inputs
+  }
+}
+
+void Upstreams::end_early(Delivery& delivery) {
+  if (end_has_arrived_) return;
+  has_ended_early_ = open();
+  pass_after_retries(kEndMark, delivery);
+}
+
+// Other threads push into the nodes of distributed streams, whose queues are thread-safe. Other nodes have a queue only with a
+// loop.
+void Upstreams::take_probe(Mark probe, Delivery& delivery) {
+  if (!node().can_be_destroyed()) return mark_now(probe, delivery);
+  if (node().loop() != nullptr) pass_after_retries(probe, delivery);
 }
 
 void Upstreams::stop_counting(NodeBase& from, Delivery& delivery) {
@@ -135,6 +161,8 @@ void Upstreams::mark_now(Mark mark, Delivery& delivery) {
   if (mark.is_watermark()) return InputTimes::of(*this).tell(node(), delivery);
   if (!mark.is_end()) return node().pass_down(mark, delivery);
   end_now(delivery);
+  // A sink passes no end to its dead-letter stream.
+  if (Inlet<Failure>* const errors = node().dead_letter()) end_cycle(errors->node(), &node(), delivery);
   // The other inputs of a join no longer wait for this one.
   if (dynamic_cast<Upstreams*>(&node()) != this) node().renew_watermark(delivery);
 }

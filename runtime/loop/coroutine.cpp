@@ -10,6 +10,7 @@
 #include <optional>
 #include <system_error>
 #include <utility>
+#include "runtime/loop/turn.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -78,6 +79,13 @@ asio::awaitable<void> wait_for(std::shared_ptr<Loop> loop, Duration time) {
     const auto timer = loop->call_at(loop->now() + time, [wait] { wait->complete(); });
     wait->allow_cancellation([loop, timer] { loop->cancel(timer); });
   });
+}
+
+bool is_time_to_yield(const Loop& loop) {
+  thread_local LoopTurn turn;
+  if (!turn.is_over() || loop.has_virtual_time()) return false;
+  turn = {};
+  return true;
 }
 
 asio::awaitable<void> yield_to(Loop& loop) { return asio::post(loop.executor(), asio::use_awaitable); }

@@ -23,6 +23,7 @@
 #include "penstock/error.hpp"
 #include "runtime/loop/loop_waits.hpp"
 #include "runtime/loop/timers.hpp"
+#include "runtime/loop/turn.hpp"
 
 namespace penstock {
 namespace {
@@ -234,10 +235,12 @@ class AsioLoop : public Loop {
         if (!loop->posted_.fall_asleep()) loop->wake_up();
       }
     } go_on{this};
+    const detail::LoopTurn turn;
     for (int i = 0; i < kInARow; ++i) {
       auto callback = posted_.take();
       if (!callback) return;
       run(*callback);
+      if (turn.is_over()) return;
     }
   }
 
@@ -325,10 +328,12 @@ class ThreadLoop : public Loop {
     // one element after another would put this thread to sleep and wake it up for each of them.
     bool run_posted() {
       int count = 0;
+      const detail::LoopTurn turn;
       for (; count < kInARow; ++count) {
         auto callback = posted.take();
         if (!callback) break;
         if (loop != nullptr) loop->run(*callback);
+        if (turn.is_over()) return true;
       }
       return count > 0 && (count == kInARow || detail::spin_until([this] { return posted.any(); }));
     }

@@ -8,6 +8,7 @@ namespace penstock::detail {
 struct BatchTokens::Parts {
   std::vector<Token> tokens;
   EventNanos time = kUntimed;
+  std::vector<Delivery> probes;
 };
 
 BatchTokens::BatchTokens() = default;
@@ -18,6 +19,11 @@ void BatchTokens::append(const Token& token, EventNanos time) {
   if (!parts_) parts_.reset(new Parts);
   if (token) parts_->tokens.push_back(token);
   parts_->time = std::max(parts_->time, time);
+}
+
+void BatchTokens::hold(Delivery& probe) {
+  append({}, kUntimed);
+  parts_->probes.push_back(probe.hold());
 }
 
 void BatchTokens::saves(SavedState& saved) {
@@ -33,6 +39,12 @@ Stamp BatchTokens::take() {
 
 EventNanos BatchTokens::limit(EventNanos watermark) const {
   return parts_ && parts_->time != kUntimed ? std::min(watermark, parts_->time) : watermark;
+}
+
+void check_restored_batch(std::size_t elements, std::size_t n) {
+  if (elements < n) return;
+  throw Error("it has saved an incomplete vector of " + std::to_string(elements) + " elements, but n is now " +
+              std::to_string(n) + ". Undo that change");
 }
 
 }  // namespace penstock::detail

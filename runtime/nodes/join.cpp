@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "penstock/log.hpp"
 
 namespace penstock::detail {
 
@@ -9,6 +10,12 @@ std::vector<Upstreams*> without_null(std::initializer_list<Upstreams*> inlets) {
   std::vector<Upstreams*> all = inlets;
   std::erase(all, nullptr);
   return all;
+}
+
+void warn_of_unpaired(const NodeBase& join) {
+  log(LogLevel::kWarning, "stream",
+      "'" + join.name() +
+          "' drops the elements of its first input, because another input has ended without any element");
 }
 
 void check_emit_on(const std::vector<std::size_t>& emit_on, std::size_t streams) {

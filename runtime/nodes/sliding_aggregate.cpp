@@ -6,6 +6,7 @@ template class Fifo<TimePoint>;
 
 void WindowBounds::saves(SavedState& saved) const {
   saved.setting(interval ? "limit" : "n", static_cast<std::int64_t>(elements));
+  saved.added_setting("interval in ns", interval.value_or(Duration()).count());
 }
 
 void save_times(SavedState& saved, Fifo<TimePoint>& times) {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <map>
 #include <system_error>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/nodes/write_burst.hpp"
 #include "runtime/state/may_persist.hpp"
 #include "runtime/state/output_ledger.hpp"
 #include "runtime/state/state_work.hpp"
@@ -21,8 +23,28 @@ namespace penstock::detail {
 
 namespace {
 
+// Otherwise the file has had all lines when it was moved away, or archived and deleted. Deleting changes only the first time.
+bool was_written_when_deleted(int file) {
+  struct stat status {};
+  return ::fstat(file, &status) == 0 && status.st_nlink == 0 && status.st_ctim.tv_sec == status.st_mtim.tv_sec &&
+         status.st_ctim.tv_nsec == status.st_mtim.tv_nsec;
+}
+
 // A persisted sink keeps so many bytes while it cannot write.
 constexpr std::size_t kMostUnwrittenBytes = std::size_t{64} << 20;
+
+// A check of the file costs more than a line. So a fast stream skips most checks, and remembers its lines until the next one.
+constexpr unsigned kChecksPerPeriod = 16;
+constexpr std::chrono::milliseconds kCheckPeriod{10};
+constexpr std::size_t kMostUncheckedBytes = std::size_t{64} << 10;
+
+constexpr std::size_t kMostBytesOfBurst = std::size_t{32} << 10;
+
+constexpr int kAppending = O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC;
+
+bool names_a_descriptor(std::string_view path) {
+  return path.starts_with("/dev/std") || path.starts_with("/dev/fd/") || path.starts_with("/proc/");
+}
 
 bool may_persist() { return &penstock_may_persist != nullptr; }
 
@@ -60,9 +82,10 @@ struct TextFile::Truncation {
 TextFile::TextFile(std::string path, bool truncate, const char* kind)
     : kind_(kind),
       path_(std::move(path)),
-      file_(::open(path_.c_str(),
-                   O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | (truncate && !may_persist() ? O_TRUNC : 0), 0666)) {
+      file_(::open(path_.c_str(), kAppending | (truncate && !may_persist() ? O_TRUNC : 0), 0666)) {
   if (file_ < 0) throw Error(cannot("open"));
+  std::error_code ignored;
+  if (is_regular_file(file_) && !names_a_descriptor(path_)) checked_path_ = std::filesystem::absolute(path_, ignored);
   if (may_persist()) truncation_ = Truncation::of(file_, truncate);
 }
 
@@ -72,6 +95,13 @@ TextFile::TextFile(const char* kind)
 }
 
 TextFile::~TextFile() {
+  WriteBurst::forget(*this);
+  try {
+    if (!waiting_.empty() || !unchecked_.empty()) check_file();
+  } catch (const Unavailable& error) {
+    log(LogLevel::kError, "stream", error.what());
+    for (const Token& token : tokens_) token.mark_not_done();
+  }
   if (write_waiting() < waiting_.size()) {
     log(LogLevel::kError, "stream", cannot("write the last lines to"));
     for (const Token& token : tokens_) token.mark_not_done();
@@ -92,20 +122,63 @@ void TextFile::start() {
   }
   has_started_ = true;
   if (!start_text_) return;
+  check_file();
   waiting_ = start_text_();
   flush();
 }
 
-void TextFile::append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes) {
+bool TextFile::check_file_sometimes() {
+  if (const auto now = std::chrono::steady_clock::now(); now - checks_renewed_ >= kCheckPeriod) {
+    checks_renewed_ = now;
+    checks_ = 0;
+  }
+  if (checks_ >= kChecksPerPeriod && unchecked_.size() + waiting_.size() <= kMostUncheckedBytes) return false;
+  // After a failure, the next line is checked too.
+  const unsigned checks = std::exchange(checks_, 0);
+  check_file();
+  checks_ = checks + 1;
+  return true;
+}
+
+void TextFile::check_file() {
+  if (checked_path_.empty() || !is_deleted_or_replaced(file_, checked_path_)) return unchecked_.clear();
+  const std::string event = std::string(kind_) + "(): '" + path_ + "' was deleted or replaced";
+  if (ledger_) throw Unavailable(event + ". Put it back, or name its node in the option forget of persist()");
+  std::string start;
+  try {
+    if (start_text_) start = start_text_();
+  } catch (const Error& error) {
+    throw Unavailable(event + ". " + error.what());
+  }
+  const int opened = ::open(checked_path_.c_str(), kAppending | O_NONBLOCK, 0666);
+  if (opened < 0 || !is_regular_file(opened)) {
+    const std::string reason = opened < 0 ? std::generic_category().message(errno) : "it is not a regular file";
+    if (opened >= 0) ::close(opened);
+    throw Unavailable(event + ", and cannot be opened again: " + reason);
+  }
+  waiting_.insert(0, was_written_when_deleted(file_) ? start + unchecked_ : start);
+  unchecked_.clear();
+  ::close(std::exchange(file_, opened));
+  log(LogLevel::kWarning, "stream", event + ". Further lines go to the new file");
+}
+
+void TextFile::append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes,
+                      const Loop* loop) {
   if (awaits_snapshot_)
     throw Error(std::string(kind_) + "(): persist() has failed, so '" + path_ + "' stays unchanged");
   if (!has_started_) start();
+  if (loop != nullptr && WriteBurst::takes(*this, loop, wait_bytes == 0 && !checked_path_.empty()))
+    wait_bytes = kMostBytesOfBurst;
+  const std::size_t total = waiting_.size() + text.size() + end_of_line.size();
+  const bool waits = total > 0 && total <= wait_bytes;
+  const bool is_checked = waits || checked_path_.empty() || check_file_sometimes();
   const std::size_t before = waiting_.size();
   waiting_.append(text).append(end_of_line);
-  if (!waiting_.empty() && waiting_.size() <= wait_bytes) {
+  if (waits) {
     if (token) tokens_.push_back(token);
     return;
   }
+  if (!is_checked && ledger_) unchecked_ += waiting_;
   if (ledger_) return append_persisted(before, token);
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
@@ -114,6 +187,7 @@ void TextFile::append(std::string_view text, std::string_view end_of_line, const
     if (written > before) take_back(written - before);
     waiting_.resize(before);
   }
+  if (!is_checked) unchecked_.append(waiting_, 0, written);
   waiting_.erase(0, std::min(written, waiting_.size()));
   if (all) return std::exchange(tokens_, {}).clear();
   errno = reason;
@@ -143,6 +217,7 @@ void TextFile::saves(SavedState& saved) {
   if (work.is_describing()) {
     saved.setting("output", is_file ? "a file" : "a pipe or device");
     work.form.needs_no_name = !is_file;
+    if (is_file) work.form.files.push_back({.path = path_, .is_output = true});
     awaits_snapshot_ = is_file;
     return;
   }
@@ -169,6 +244,7 @@ void TextFile::saves(SavedState& saved) {
 void TextFile::flush() {
   if (awaits_snapshot_) return;
   if (!has_started_) start();
+  if (!waiting_.empty() || !unchecked_.empty()) check_file();
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   waiting_.erase(0, written);

@@ -12,12 +12,15 @@ endif()
 
 penstock_public_library(penstock_persist
   database.cpp
+  file_roles.cpp
   loop_pause.cpp
+  nested_conversion.cpp
   participant.cpp
   persist.cpp
   restore.cpp
   snapshot.cpp
   snapshots.cpp
+  starts.cpp
   state_file.cpp
   state_summary.cpp
   survey.cpp

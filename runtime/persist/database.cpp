@@ -15,10 +15,14 @@ void check_sqlite(sqlite3* database, int result) {
   const int reason =
       database != nullptr && (code == SQLITE_IOERR || code == SQLITE_CANTOPEN) ? sqlite3_system_errno(database) : 0;
   if (reason != 0) text = std::generic_category().message(reason);
-  throw DatabaseError(code == SQLITE_BUSY      ? Kind::kBusy
-                      : code == SQLITE_NOTADB  ? Kind::kForeign
-                      : code == SQLITE_CORRUPT ? Kind::kDamaged
-                                               : Kind::kOther,
+  const bool is_system = code == SQLITE_IOERR || code == SQLITE_CANTOPEN || code == SQLITE_FULL ||
+                         code == SQLITE_PERM || code == SQLITE_READONLY || code == SQLITE_PROTOCOL;
+  throw DatabaseError(code == SQLITE_BUSY                                    ? Kind::kBusy
+                      : code == SQLITE_NOTADB                                ? Kind::kForeign
+                      : code == SQLITE_CORRUPT                               ? Kind::kDamaged
+                      : code == SQLITE_NOMEM || result == SQLITE_IOERR_NOMEM ? Kind::kNoMemory
+                      : is_system                                            ? Kind::kSystem
+                                                                             : Kind::kOther,
                       text);
 }
 
@@ -69,6 +73,7 @@ std::uint64_t Statement::number(int column) const {
 
 std::string_view Statement::bytes(int column) const {
   const auto* const data = static_cast<const char*>(sqlite3_column_blob(statement_.get(), column));
+  if (data == nullptr && sqlite3_errcode(database_) == SQLITE_NOMEM) check_sqlite(database_, SQLITE_NOMEM);
   return {data, static_cast<std::size_t>(sqlite3_column_bytes(statement_.get(), column))};
 }
 
@@ -93,6 +98,10 @@ void Database::run(const std::string& sql) {
 std::uint64_t Database::number(const char* sql) const {
   Statement query = prepare(sql);
   return query.next() ? query.number(0) : 0;
+}
+
+std::size_t Database::longest_row() const {
+  return static_cast<std::size_t>(sqlite3_limit(database_.get(), SQLITE_LIMIT_LENGTH, -1));
 }
 
 void Database::adopt() { sqlite3_db_config(database_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr); }

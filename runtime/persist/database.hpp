@@ -15,7 +15,7 @@ namespace penstock::detail {
 
 class DatabaseError : public Error {
  public:
-  enum class Kind : std::uint8_t { kBusy, kForeign, kDamaged, kOther };
+  enum class Kind : std::uint8_t { kBusy, kForeign, kDamaged, kNoMemory, kSystem, kOther };
   DatabaseError(Kind kind, const std::string& text) : Error(text), kind_(kind) {}
   Kind kind() const { return kind_; }
 
@@ -59,6 +59,8 @@ class Database {
   Statement prepare(const char* sql) const { return {database_.get(), sql}; }
   // The first column of the first row.
   std::uint64_t number(const char* sql) const;
+  // In bytes.
+  std::size_t longest_row() const;
   // From now on, closing moves the log into the file.
   void adopt();
   // Does nothing outside of a transaction, and does not throw.

@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/error.hpp"
 #include "runtime/graph/passage.hpp"
+#include "runtime/graph/shortage.hpp"
 #include "runtime/persist/snapshots.hpp"
 
 namespace penstock::detail {
@@ -90,7 +91,18 @@ void Participant::cut_leaves(Mark cut) {
   snapshot->finish_part();
 }
 
+void Participant::count_elements(std::uint64_t& counter) {
+  const MutexLock lock(shape_mutex());
+  Downstreams& downstreams = dynamic_cast<OutletBase&>(*plan_.node).downstreams();
+  if (downstreams.count() == 0) return;
+  counter_ = &counter;
+  counted_inlet_ = downstreams.inlets().front();
+  downstreams.show_to_saving();
+}
+
 void Participant::element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) {
+  if (const auto& sender = static_cast<const Participant&>(*from.saving()); sender.counted_inlet_ == &inlet)
+    ++*sender.counter_;
   if (plan_.is_meeting() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
 }
 
@@ -119,7 +131,7 @@ void Participant::spoil_until(std::int64_t cut, const std::string& why) {
 
 // A source that reports a gap has nothing to deliver again.
 void Participant::element_is_lost(const std::exception_ptr& error) {
-  if (!plan_.inlets.empty()) snapshots_->give_up(plan_, error);
+  if (!plan_.inlets.empty() || cause_of(error) == Cause::kNoMemory) snapshots_->give_up(plan_, error);
 }
 
 void Participant::set_position(Position position) {

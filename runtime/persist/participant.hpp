@@ -24,6 +24,7 @@ class Participant final : public Saving {
   Participant(std::shared_ptr<Snapshots> snapshots, NodePlan& plan, std::size_t index);
 
   GraphSaving& graph() override;
+  bool has_state() const override { return plan_.form.has_state; }
   bool cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) override;
   void cut_leaves(Mark cut) override;
   std::int64_t last_cut() const override { return left_; }
@@ -37,6 +38,8 @@ class Participant final : public Saving {
 
   // For a root: starts all cuts up to this one that it has not started.
   void start_cuts(std::int64_t last);
+  // For a source: adds 1 for each of its elements.
+  void count_elements(std::uint64_t& counter);
   // The last cut that has come. Any thread.
   std::int64_t entered() const { return entered_; }
 
@@ -56,6 +59,8 @@ class Participant final : public Saving {
   std::int64_t wanted_ = 0;  // of a root
   Position position_ = Position::kExact;
   bool has_ended_ = false;
+  std::uint64_t* counter_ = nullptr;
+  const Upstreams* counted_inlet_ = nullptr;  // its first downstream
 };
 
 // The watermarks of a node's inputs, which are not part of its own state.

@@ -1,8 +1,11 @@
 #include "penstock/persist.hpp"
 
+#include <new>
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/graph/shortage.hpp"
+#include "runtime/persist/file_roles.hpp"
 #include "runtime/persist/loop_pause.hpp"
 #include "runtime/persist/restore.hpp"
 #include "runtime/persist/snapshots.hpp"
@@ -22,16 +25,26 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
   options.every.positive(subject + ": every");
   const std::vector<NodePtr> nodes = node.pin()->graph()->nodes();
   prepare_nodes(subject, nodes);
+  prepare_for_no_memory();
   const LoopPause pause(nodes);
-  Survey survey(subject, nodes);
-  auto file = std::make_unique<StateFile>(path);
-  Restoration restoration(subject, survey, options, file->read());
-  restoration.load();
-  const auto first = restoration.accept();
-  file->write(restoration.header(), *first);
-  auto snapshots = Snapshots::start(std::move(survey), restoration.take_replay(), std::move(file), restoration.header(),
-                                    *first, options.every);
-  return {node, std::move(snapshots)};
+  try {
+    Survey survey(subject, nodes);
+    check_file_roles(subject, path, survey);
+    auto file = std::make_unique<StateFile>(path);
+    StoredState stored = file->read();
+    match_spellings(survey, stored);
+    Restoration restoration(subject, survey, options, std::move(stored));
+    restoration.load();
+    const auto first = restoration.accept();
+    file->write(restoration.header(), *first);
+    const auto starts = std::make_shared<Starts>(path, file->number() - 1);
+    return {node, Snapshots::start(std::move(survey), restoration.take_replay(), std::move(file), restoration.header(),
+                                   *first, starts, options.every)};
+  } catch (const std::bad_alloc&) {
+    release_spare_memory();
+    throw Unavailable(subject +
+                      ": the program is out of memory. Keep the state file, and give the program more memory");
+  }
 }
 
 }  // namespace penstock

@@ -1,6 +1,8 @@
 #include "runtime/persist/restore.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <map>
 #include <set>
 #include <tuple>
@@ -9,6 +11,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/persist/nested_conversion.hpp"
 #include "runtime/persist/participant.hpp"
 
 namespace penstock::detail {
@@ -27,10 +30,35 @@ std::vector<std::string> lines_of_signature(std::string_view text) {
   return lines;
 }
 
+// The lines of the file, with the program's own for each added setting that the file lacks.
+std::vector<std::string> with_added_settings(std::vector<std::string> lines, const NodeForm& form) {
+  for (std::size_t i = 0; i < form.slots.size() && i <= lines.size(); ++i) {
+    const std::string& line = form.slots[i].signature;
+    if (form.slots[i].may_be_missing &&
+        (i == lines.size() || !lines[i].starts_with(line.substr(0, line.find('=') + 1))))
+      lines.insert(lines.begin() + static_cast<std::ptrdiff_t>(i), line);
+  }
+  return lines;
+}
+
 std::string on_one_line(const std::string& signature) {
   std::string text;
   for (const std::string& line : lines_of_signature(signature)) text += (text.empty() ? "" : ", ") + line;
   return text.empty() ? "nothing" : text;
+}
+
+void warn_of_old_lines(const NodePlan& forgotten) {
+  for (const FileUse& file : forgotten.form.files) {
+    std::error_code no_regular_file;
+    if (!file.is_output || std::filesystem::file_size(file.path, no_regular_file) == 0 || no_regular_file) continue;
+    std::ifstream in(file.path);
+    std::string line;
+    if (!std::getline(std::getline(in, line), line) && file.path.ends_with(".csv")) continue;  // only the new header
+    log(LogLevel::kWarning, "persist",
+        forgotten.title() + " is forgotten, so it appends to '" + file.path +
+            "' without cutting it back. Lines of the last run may be in it twice. To start again, remove the file "
+            "first");
+  }
 }
 
 std::string or_forget(const std::string& name, std::uint64_t flags) {
@@ -68,13 +96,21 @@ void RestoredNode::resume(const NodePlan& plan) {
 Restoration::Restoration(std::string subject, Survey& survey, const PersistOptions& options, StoredState stored)
     : subject_(std::move(subject)), plans_(survey.plans), options_(options), stored_(std::move(stored)) {
   check_options();
+  std::set<const NodeBase*> reading_again;  // sources that start from the beginning, and the nodes after them
   for (NodePlan& plan : plans_) {
-    const StoredNode* const chosen = chosen_.emplace_back(plan.is_stored() ? choose_stored(plan) : nullptr);
+    const StoredNode*& chosen = chosen_.emplace_back(plan.is_stored() ? choose_stored(plan) : nullptr);
+    const auto is_reading_again = [&](const NodePlan::Edge& edge) { return reading_again.contains(edge.from); };
+    if (plan.inlets.empty() ? plan.is_stored() && chosen == nullptr
+                            : std::ranges::any_of(plan.edges, is_reading_again)) {
+      reading_again.insert(plan.node);
+      // The program cannot forget such a node by its name, and the old watermark would make all elements late.
+      if (plan.form.needs_no_name && !plan.is_named_by_user && plan.form.files.empty()) chosen = nullptr;
+    }
     if (chosen == nullptr) continue;
     const std::string difference = compare(plan, *chosen);
     if (difference.empty()) continue;
     if (!plan.is_named_by_user && plan.form.shared_name.empty()) {
-      chosen_.back() = nullptr;
+      chosen = nullptr;
     } else {
       problems_ +=
           "\n" + plan.title() + " " + difference + ", or " + or_forget(chosen->header.name, chosen->header.flags);
@@ -132,7 +168,7 @@ const StoredNode* Restoration::choose_stored(const NodePlan& plan) {
 }
 
 // Returns what is different and what to do, or nothing.
-std::string Restoration::compare(NodePlan& plan, const StoredNode& stored) const {
+std::string Restoration::compare(NodePlan& plan, const StoredNode& stored) {
   if (stored.header.kind != plan.node->kind())
     return "has the kind " + std::string(plan.node->kind()) + ", but had the kind " + stored.header.kind +
            ". Undo that change";
@@ -142,9 +178,17 @@ std::string Restoration::compare(NodePlan& plan, const StoredNode& stored) const
   return difference;
 }
 
+const Conversion* Restoration::conversion_for(const std::string& old, const StateSlot& slot,
+                                              const Conversion& offered) {
+  if (slot.is_setting) return nullptr;
+  if (old == offered.old_signature && slot.signature == offered.new_signature) return &offered;
+  std::optional<Conversion> nested = nested_conversion(old, slot.signature, offered);
+  return nested ? &nested_.emplace_back(*std::move(nested)) : nullptr;
+}
+
 std::string Restoration::fit_slots(NodeForm& form, const std::string& signature, const NodePlan& plan,
-                                   const StoredNode& stored) const {
-  const std::vector<std::string> old = lines_of_signature(signature);
+                                   const StoredNode& stored) {
+  const std::vector<std::string> old = with_added_settings(lines_of_signature(signature), form);
   const std::string both = on_one_line(signature_of_form(form)) + ", but the file has " + on_one_line(signature);
   if (old.size() != form.slots.size()) return "saves " + both + ". Undo that change";
   for (const Upgrade& upgrade : options_.upgrades) {
@@ -153,10 +197,9 @@ std::string Restoration::fit_slots(NodeForm& form, const std::string& signature,
     if (conversion == nullptr) continue;
     bool is_used = false;
     for (std::size_t i = old.size(); i-- > 0;) {
-      if (form.slots[i].is_setting || old[i] != conversion->old_signature ||
-          form.slots[i].signature != conversion->new_signature)
-        continue;
-      form.slots[i].conversion = conversion;
+      const Conversion* const fitting = conversion_for(old[i], form.slots[i], *conversion);
+      if (fitting == nullptr) continue;
+      form.slots[i].conversion = fitting;
       is_used = true;
       if (old[i] == form.slots[i].signature) break;  // only the state, and not a key of the same type
     }
@@ -170,7 +213,8 @@ std::string Restoration::fit_slots(NodeForm& form, const std::string& signature,
     if (slot.is_setting) return "has " + slot.signature + ", but the file has " + old[i] + ". Undo that change";
     return "has changed its type: it saves " + slot.signature + ", but the file has " + old[i] +
            ". Add upgrade<Old>(\"" + plan.name +
-           "\", convert) to .upgrades. Old is the type in the file (i8 is an integer of 8 bytes), and convert returns "
+           "\", convert) to .upgrades. Old is the type in the file or that of its collected elements (i8 is an integer "
+           "of 8 bytes), and convert returns "
            "exactly the new type";
   }
   return "";
@@ -204,6 +248,8 @@ void Restoration::load() {
     plans_[i].node->life()->set_half_loaded();
     try {
       load_node(i);
+    } catch (const std::bad_alloc&) {
+      throw;  // forgetting the state would be bad advice
     } catch (...) {
       throw Error(subject_ + ": cannot continue with " + plans_[i].title() + ": " +
                   Failure{std::current_exception(), ""}.message() + ", or " +
@@ -268,6 +314,9 @@ std::shared_ptr<Snapshot> Restoration::accept() {
   }
   if (const std::exception_ptr error = first->result().error) std::rethrow_exception(error);
   for (NodeChanges& node : first->nodes) node.finish();
+  for (std::size_t i = 0; i < plans_.size(); ++i) {
+    if (chosen_[i] == nullptr && stored_as(plans_[i].name) != nullptr) warn_of_old_lines(plans_[i]);
+  }
   if (stored_.number > 0)
     log(LogLevel::kInfo, "persist", subject_ + " continues from snapshot " + std::to_string(stored_.number));
   return first;

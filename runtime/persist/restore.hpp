@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -47,9 +48,9 @@ class Restoration {
  private:
   const StoredNode* stored_as(const std::string& name) const;
   const StoredNode* choose_stored(const NodePlan& plan);
-  std::string compare(NodePlan& plan, const StoredNode& stored) const;
-  std::string fit_slots(NodeForm& form, const std::string& signature, const NodePlan& plan,
-                        const StoredNode& stored) const;
+  std::string compare(NodePlan& plan, const StoredNode& stored);
+  const Conversion* conversion_for(const std::string& old, const StateSlot& slot, const Conversion& offered);
+  std::string fit_slots(NodeForm& form, const std::string& signature, const NodePlan& plan, const StoredNode& stored);
   void check_options();
   void make_header();
   void load_node(std::size_t index);
@@ -61,6 +62,7 @@ class Restoration {
   const PersistOptions& options_;
   const StoredState stored_;
   std::vector<const StoredNode*> chosen_;  // for each plan; null if the node starts empty
+  std::deque<Conversion> nested_;
   std::string problems_;
   FileHeader header_;
   SharedByNodes shared_;

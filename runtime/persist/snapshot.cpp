@@ -3,12 +3,16 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/graph/shortage.hpp"
 
 namespace penstock::detail {
 
 std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& cause) {
-  const std::string text = "cannot save " + plan.title() + ": " + Failure{cause, ""}.message();
-  return is_outage(cause) ? std::make_exception_ptr(Unavailable(text)) : std::make_exception_ptr(Error(text));
+  const bool lacks_memory = cause_of(cause) == Cause::kNoMemory;
+  if (lacks_memory) release_spare_memory();
+  const std::string text = "cannot save " + plan.title() + ": " + text_of_cause(cause);
+  return lacks_memory || is_outage(cause) ? std::make_exception_ptr(Unavailable(text))
+                                          : std::make_exception_ptr(Error(text));
 }
 
 Snapshot::Snapshot(std::int64_t its_cut, std::size_t node_count, std::size_t parts, std::function<void()> completed)

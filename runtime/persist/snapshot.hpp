@@ -58,6 +58,7 @@ class Snapshot final : public OpenSnapshot, public std::enable_shared_from_this<
   const std::int64_t cut;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
   const std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
+  bool is_periodic = false;        // nobody has asked for it; set before its cuts start
   std::vector<NodeChanges> nodes;  // in the order of the plans
 
  private:

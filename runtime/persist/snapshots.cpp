@@ -10,6 +10,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
+#include "runtime/graph/shortage.hpp"
 #include "runtime/persist/participant.hpp"
 
 namespace penstock::detail {
@@ -19,7 +20,7 @@ constexpr unsigned kTicksUntilStuck = 10;
 // save() takes so many snapshots before it gives up, if they are skipped.
 constexpr int kMostAttempts = 20;
 // Docker kills a container 10 s after its signal.
-constexpr std::chrono::seconds kPatienceWithZip{5};
+constexpr std::chrono::seconds kPatienceWithJoin{5};
 
 // The snapshot or a timer ends it, whichever comes first.
 struct SaveWait {
@@ -34,6 +35,8 @@ struct SaveWait {
   Loop::Done done;
   std::atomic<State> state{kWaiting};
 };
+
+bool has_position(const NodePlan& plan) { return plan.is_named_by_user && plan.inlets.empty(); }
 
 // Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
 void on_thread_of(NodeBase& node, Loop::Callback action) {
@@ -52,7 +55,8 @@ std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
 }  // namespace
 
 std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::unique_ptr<StateFile> file,
-                                            FileHeader header, const Snapshot& first, Duration every) {
+                                            FileHeader header, const Snapshot& first,
+                                            const std::shared_ptr<Starts>& starts, Duration every) {
   const std::shared_ptr<Snapshots> self(new Snapshots(std::move(survey), every));
   std::vector<NodePlan>& plans = self->plans_;
   bool has_virtual_time = false;
@@ -66,7 +70,8 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
   if (std::ranges::all_of(self->roots_, [&](std::size_t i) { return plans[i].node->loop() != nullptr; }))
     self->clock_ = &root;
   self->due_ = std::chrono::steady_clock::now() + every;
-  self->writer_ = Writer::start(std::move(file), std::move(header), first, !has_virtual_time, reporter_for(root));
+  self->writer_ =
+      Writer::start(std::move(file), std::move(header), first, starts, !has_virtual_time, reporter_for(root));
   {
     const MutexLock own(self->mutex_);
     self->open_roots_ = self->roots_.size();
@@ -85,6 +90,7 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
         "the option every has no effect, because '" + root.name() +
             "' has no loop. Call save() between emits, or give the stream a loop");
   }
+  self->explain_crashes(*starts, first);
   self->replay_and_begin(std::move(replay));
   return self;
 }
@@ -95,6 +101,29 @@ Snapshots::~Snapshots() {
 
 Participant& Snapshots::participant(std::size_t index) const {
   return static_cast<Participant&>(*plans_[index].node->saving());
+}
+
+void Snapshots::explain_crashes(const Starts& starts, const Snapshot& first) {
+  std::string elements;
+  std::size_t source = 0;
+  for (const std::size_t root : roots_) {
+    const NodePlan& plan = plans_[root];
+    if (!has_position(plan)) continue;
+    if (std::uint64_t* const counter = starts.counter(source)) participant(root).count_elements(*counter);
+    const std::uint64_t emitted = starts.emitted_before(source++);
+    if (emitted == 0) continue;
+    const std::string& position = first.nodes[root].position;
+    elements += (elements.empty() ? "element " : " and element ") + std::to_string(emitted) + " of " + plan.title() +
+                ", counted from " + (position.empty() ? "its start" : "its position (" + position + ")");
+  }
+  if (elements.empty()) return;
+  log(LogLevel::kWarning, "persist",
+      "the last " + std::to_string(starts.crashes()) +
+          " runs have crashed or were killed at the same snapshot. The last one got as far as " + elements +
+          ". If that element, or an earlier one in a queue, crashes a function, correct the function or filter() the "
+          "element "
+          "out. "
+          "Or move the function after scatter(), where a crash fails only its element");
 }
 
 // One callback for each loop, so that no element of a cycle or of another loop gets in between. Recorded elements are older
@@ -117,13 +146,14 @@ void Snapshots::replay_and_begin(Replay replay) {
   for (Loop::Callback& run : here) run();
 }
 
-std::shared_ptr<Snapshot> Snapshots::take(bool is_last) {
+std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
   std::shared_ptr<Snapshot> snapshot;
   {
     const MutexLock lock(mutex_);
     if (last_) return last_;
     snapshot = writer_->open(plans_.size(), parts_);
-    if (is_last) last_ = snapshot;
+    snapshot->is_periodic = reason == Reason::kPeriod;
+    if (reason == Reason::kEnd) last_ = snapshot;
   }
   std::map<Loop*, std::vector<std::size_t>> by_loop;
   for (const std::size_t root : roots_) by_loop[plans_[root].node->loop()].push_back(root);
@@ -137,11 +167,11 @@ std::shared_ptr<Snapshot> Snapshots::take(bool is_last) {
   return snapshot;
 }
 
-// The elements before a cut may wait in front of a zip for those of a source that has stopped.
+// The elements before a cut may wait in front of a join for those of a source that has stopped.
 void Snapshots::save_before_exit() {
-  const auto is_zip = [](const NodePlan& plan) { return std::string_view(plan.node->kind()) == "zip"; };
-  if (clock_ == nullptr || std::ranges::none_of(plans_, is_zip)) return save();
-  if (save_within(kPatienceWithZip)) return;
+  const auto is_join = [](const NodePlan& plan) { return plan.inlets.size() > 1; };
+  if (clock_ == nullptr || std::ranges::none_of(plans_, is_join)) return save();
+  if (save_within(kPatienceWithJoin)) return;
   log(LogLevel::kWarning, "persist", "the next run starts from an earlier snapshot, because " + problem());
 }
 
@@ -158,7 +188,7 @@ bool Snapshots::save_within(std::optional<Duration> limit) {
   for (int attempt = 1;; ++attempt) {
     Waiter waiter;
     const LoopWait waits(waited, "save()", "another thread", waiter);
-    const std::shared_ptr<Snapshot> snapshot = take(false);
+    const std::shared_ptr<Snapshot> snapshot = take(Reason::kAsked);
     Loop::Done done = WakeUp(waiter);
     if (waited != nullptr) done = waited->while_lasts(std::move(done));
     const auto wait = std::make_shared<SaveWait>(std::move(done));
@@ -187,7 +217,7 @@ void Snapshots::take_if_due() {
   const auto now = std::chrono::steady_clock::now();
   if (now < due_.load() || writer_->oldest_open() != 0 || has_given_up_) return;
   due_ = now + every_;
-  take(false);
+  take(Reason::kPeriod);
 }
 
 void Snapshots::input_ends(Participant& root, bool is_new, Delivery* delivery) {
@@ -196,7 +226,7 @@ void Snapshots::input_ends(Participant& root, bool is_new, Delivery* delivery) {
     if (is_new) --open_roots_;
     if (open_roots_ > 0) return;
   }
-  const std::shared_ptr<Snapshot> last = take(true);
+  const std::shared_ptr<Snapshot> last = take(Reason::kEnd);
   root.start_cuts(last->cut);
   if (clock_ != nullptr) on_thread_of(*clock_, [this] { clock_->loop()->cancel(timer_); });
   if (delivery == nullptr) return;
@@ -210,13 +240,10 @@ void Snapshots::input_ends(Participant& root, bool is_new, Delivery* delivery) {
 
 // A later snapshot would skip the element for good. Without a position, only the program can emit it again.
 void Snapshots::give_up(const NodePlan& plan, const std::exception_ptr& error) {
-  const auto has_position = [this](std::size_t root) {
-    return plans_[root].is_named_by_user && plans_[root].inlets.empty();
-  };
-  if (std::ranges::none_of(roots_, has_position) || has_given_up_.exchange(true)) return;
-  const std::string text = "an element has failed in " + plan.title() +
-                           " because of an outage: " + Failure{error, ""}.message() +
-                           ". The sources stop. Restart the program to continue from the last snapshot";
+  if (std::ranges::none_of(plans_, has_position) || has_given_up_.exchange(true)) return;
+  const std::string text =
+      "an element has failed in " + plan.title() + " because of an outage: " + text_of_cause(error) +
+      ". The sources stop. When that is mended, restart the program to continue from the last snapshot";
   writer_->refuse_all(std::make_exception_ptr(Unavailable(text)));
   log(LogLevel::kError, "persist", text);
   for (const std::size_t root : roots_) {
@@ -239,7 +266,7 @@ void Snapshots::tick() {
   const std::uint64_t saved = writer_->report().saved;
   if (saved_at_tick_.exchange(saved) != saved) ticks_without_snapshot_ = 0;
   if (++ticks_without_snapshot_ == kTicksUntilStuck + 1) log(LogLevel::kWarning, "persist", problem());
-  if (writer_->oldest_open() == 0) take(false);
+  if (writer_->oldest_open() == 0) take(Reason::kPeriod);
 }
 
 std::string Snapshots::waits_for(std::int64_t cut) const {

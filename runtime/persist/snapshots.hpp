@@ -24,16 +24,18 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
  public:
   // The loops must be paused. `first` is in the file already.
   static std::shared_ptr<Snapshots> start(Survey survey, Replay replay, std::unique_ptr<StateFile> file,
-                                          FileHeader header, const Snapshot& first, Duration every);
+                                          FileHeader header, const Snapshot& first,
+                                          const std::shared_ptr<Starts>& starts, Duration every);
   ~Snapshots();
   Snapshots(const Snapshots&) = delete;
   Snapshots& operator=(const Snapshots&) = delete;
 
-  void begin_snapshot() override { take(false); }
+  void begin_snapshot() override { take(Reason::kAsked); }
   void save_before_exit() override;
   void save() { save_within(std::nullopt); }
   void copy_to(const std::string& path);
   SnapshotReport report() const override;
+  Duration period() const override { return every_; }
 
   // ---- for Participants ----
   // The snapshot must not be complete.
@@ -45,10 +47,13 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
  private:
   Snapshots(Survey survey, Duration every) : plans_(std::move(survey.plans)), every_(every) {}
 
+  enum class Reason : std::uint8_t { kPeriod, kAsked, kEnd };
+
   Participant& participant(std::size_t index) const;
+  void explain_crashes(const Starts& starts, const Snapshot& first);
   void replay_and_begin(Replay replay);
   // Returns the last snapshot instead, once that was taken.
-  std::shared_ptr<Snapshot> take(bool is_last);
+  std::shared_ptr<Snapshot> take(Reason reason);
   // Returns false if the time is over.
   bool save_within(std::optional<Duration> limit);
   void tick_later();

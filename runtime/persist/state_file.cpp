@@ -4,12 +4,15 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <filesystem>
 #include <map>
+#include <new>
 #include <thread>
 #include <utility>
 
+#include "penstock/log.hpp"
 #include "runtime/state/checksum.hpp"
 #include "runtime/state/output_ledger.hpp"
 
@@ -40,6 +43,25 @@ std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view po
 
 void require_sound(bool is_sound, const std::string& what) {
   if (!is_sound) throw DatabaseError(DatabaseError::Kind::kDamaged, what);
+}
+
+// Leaves out the rows, and the watermarks that the clock can move.
+std::size_t digest_of(const Snapshot& snapshot) {
+  std::size_t digest = 0;
+  const auto add = [&digest](std::string_view bytes) {
+    digest = std::rotl(digest, 23) * 0x9E3779B97F4A7C15 + std::hash<std::string_view>()(bytes);
+  };
+  for (const NodeChanges& node : snapshot.nodes) {
+    const std::string_view state = node.state.bytes;
+    std::size_t next = 0;
+    for (const std::size_t watermark : node.watermarks_in_state) {
+      add(state.substr(next, watermark - next));
+      next = watermark + sizeof(EventNanos);
+    }
+    add(state.substr(next));
+    add(node.recorded.bytes);
+  }
+  return digest;
 }
 
 void write_node(Statement& put, const FileNodeHeader& header, const NodeChanges& node) {
@@ -111,6 +133,8 @@ void StateFile::refuse(const DatabaseError& error) const {
       throw Error("the state file '" + shown_ + "' is damaged: " + error.what() +
                   ". Use a savepoint. To start from the beginning, remove it, '" + shown_ +
                   "-wal' and the output files");
+    case DatabaseError::Kind::kNoMemory:
+      throw std::bad_alloc();
     default:
       throw Error("cannot open the state file '" + shown_ + "': " + error.what());
   }
@@ -124,7 +148,13 @@ StoredState StateFile::read() {
         database_->number("SELECT count(*) FROM sqlite_master WHERE name IN ('snapshot', 'node', 'entry')") == 3,
         "a table is missing");
     Statement check = database_->prepare("PRAGMA quick_check(1)");
-    require_sound(check.next() && check.bytes(0) == "ok", "its pages do not fit together");
+    const std::string_view verdict = check.next() ? check.bytes(0) : "";
+    if (verdict != "ok") {
+      // The check reports a page that it cannot read as damage. An ordinary query fails with the true cause.
+      read_nodes(state);
+      read_rows(state);
+    }
+    require_sound(verdict == "ok", "its pages do not fit together");
     read_nodes(state);
     read_rows(state);
   } catch (const DatabaseError& error) {
@@ -181,11 +211,16 @@ void StateFile::read_rows(StoredState& state) {
   for (const StoredNode& each : state.nodes) require_sound(each.rows.size() == each.keys, "entries are missing");
 }
 
-void StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
+bool StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
   if (is_deleted(claim_.file())) throw Unavailable("the state file '" + shown_ + "' was deleted");
   for (const NodeChanges& node : snapshot.nodes) {
     if (node.before_commit) node.before_commit();
   }
+  const std::size_t digest = digest_of(snapshot);
+  const auto has_rows = [](const NodeChanges& node) { return !node.rows.empty(); };
+  if (snapshot.is_periodic && digest == digest_ && std::ranges::none_of(snapshot.nodes, has_rows)) return false;
+  check_sizes(header, snapshot);
+  digest_.reset();  // a failed commit may have reached the disk
   try {
     if (!is_adopted_) {
       database_->run(
@@ -199,10 +234,44 @@ void StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
   } catch (const DatabaseError& error) {
     database_->roll_back();
     throw Unavailable("cannot write a snapshot to '" + shown_ + "': " + error.what());
+  } catch (...) {
+    database_->roll_back();
+    throw;
   }
   if (std::exchange(is_new_, false)) sync_folder_of(path_);
   is_adopted_ = true;
   ++number_;
+  digest_ = digest;
+  shrink();
+  return true;
+}
+
+void StateFile::check_sizes(const FileHeader& header, const Snapshot& snapshot) const {
+  constexpr std::size_t kOtherColumns = std::size_t{1} << 20;
+  const std::size_t limit = database_->longest_row() - kOtherColumns;
+  for (std::size_t i = 0; i < header.nodes.size(); ++i) {
+    const NodeChanges& node = snapshot.nodes[i];
+    std::size_t largest = node.state.bytes.size() + node.recorded.bytes.size();
+    for (const RowChange& row : node.rows) largest = std::max(largest, row.size);
+    if (largest <= limit) continue;
+    throw Error("cannot save '" + header.nodes[i].name + "': one state has " + std::to_string(largest) +
+                " bytes, but the limit is " + std::to_string(limit) +
+                ". Divide it by a key, as keyed_accumulate() does");
+  }
+}
+
+// It costs as much as the pages that are in use, which are fewer than those that were freed.
+void StateFile::shrink() {
+  constexpr std::uint64_t kLeastFreeBytes = std::uint64_t{1} << 20;
+  try {
+    const std::uint64_t free = database_->number("PRAGMA freelist_count") * database_->number("PRAGMA page_size");
+    if (free < kLeastFreeBytes + 2 * free_after_failure_ || 2 * free < size()) return;
+    free_after_failure_ = free;
+    database_->run("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
+    free_after_failure_ = 0;
+  } catch (const DatabaseError& error) {
+    log(LogLevel::kWarning, "persist", "cannot shrink the state file '" + shown_ + "': " + error.what());
+  }
 }
 
 void StateFile::write_all(const FileHeader& header, const Snapshot& snapshot) {

@@ -56,15 +56,18 @@ class StateFile {
   // So long it waits for a program that is just ending.
   static constexpr std::chrono::milliseconds kPatience{1000};
 
-  // Both throw Error if the file is in use, foreign, damaged or too new. `shown` stands for the path in messages.
+  // Both throw Error if the file is in use, foreign, damaged or too new, and std::bad_alloc without memory. `shown` stands for the path in messages.
   explicit StateFile(const std::string& path, const std::string& shown = "");
   StoredState read();
 
-  // Synchronises the output files, and commits all changes or none. The nodes must be finished. Throws Unavailable.
-  void write(const FileHeader& header, const Snapshot& snapshot);
+  // Synchronises the output files, and commits all changes or none. The nodes must be finished. Throws Error. Returns false if a
+  // periodic snapshot has no changes, so that nothing was written.
+  bool write(const FileHeader& header, const Snapshot& snapshot);
   // Throws Error.
   void copy_to(const std::string& path);
   std::uint64_t size() const;
+  // Of the last snapshot.
+  std::uint64_t number() const { return number_; }
 
  private:
   // A process loses SQLite's locks when it closes any descriptor of the file, such as that of a backup. This lock stays.
@@ -86,6 +89,8 @@ class StateFile {
   void open();
   void read_nodes(StoredState& state);
   void read_rows(StoredState& state);
+  void check_sizes(const FileHeader& header, const Snapshot& snapshot) const;
+  void shrink();
   void write_all(const FileHeader& header, const Snapshot& snapshot);
   [[noreturn]] void refuse(const DatabaseError& error) const;
 
@@ -96,6 +101,8 @@ class StateFile {
   bool is_new_ = false;
   bool is_adopted_ = false;
   std::uint64_t number_ = 0;
+  std::optional<std::size_t> digest_;     // of that snapshot
+  std::uint64_t free_after_failure_ = 0;  // in bytes, when shrink() has last failed
 };
 
 }  // namespace penstock::detail

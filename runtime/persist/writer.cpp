@@ -12,14 +12,20 @@ std::uint64_t nanoseconds_since(std::chrono::steady_clock::time_point then) {
   return static_cast<std::uint64_t>(std::chrono::nanoseconds(std::chrono::steady_clock::now() - then).count());
 }
 
+void add_recent(SnapshotReport& figures, SnapshotReport::Recent snapshot) {
+  if (figures.recent.size() == SnapshotReport::kMostRecent) figures.recent.erase(figures.recent.begin());
+  figures.recent.push_back(std::move(snapshot));
+}
+
 }  // namespace
 
-Writer::Writer(std::unique_ptr<StateFile> file, FileHeader header, Report report)
-    : header_(std::move(header)), report_(std::move(report)), file_(std::move(file)) {}
+Writer::Writer(std::unique_ptr<StateFile> file, FileHeader header, std::shared_ptr<Starts> starts, Report report)
+    : header_(std::move(header)), starts_(std::move(starts)), report_(std::move(report)), file_(std::move(file)) {}
 
 std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateFile> file, FileHeader header, const Snapshot& first,
-                                      bool has_thread, Report report) {
-  const std::shared_ptr<Writer> self(new Writer(std::move(file), std::move(header), std::move(report)));
+                                      std::shared_ptr<Starts> starts, bool has_thread, Report report) {
+  const std::shared_ptr<Writer> self(
+      new Writer(std::move(file), std::move(header), std::move(starts), std::move(report)));
   {
     const MutexLock lock(self->file_mutex_);
     self->note_saved(first);
@@ -40,6 +46,7 @@ void Writer::stop() {
   if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
   std::deque<std::shared_ptr<Snapshot>> incomplete;
   const MutexLock file_lock(file_mutex_);
+  starts_->clear();
   file_.reset();
   const MutexLock lock(mutex_);
   incomplete.swap(open_);
@@ -116,8 +123,12 @@ bool Writer::write_next() {
     lock.lock();
     open_.pop_front();
     is_news = result.error && figures_.problem.empty();
-    if (result.error || !result.skipped.empty()) ++figures_.failed;
     if (result.error) figures_.problem = Failure{result.error, ""}.message();
+    if (result.error || !result.skipped.empty()) {
+      ++figures_.failed;
+      add_recent(figures_, {snapshot->began, nanoseconds_since(snapshot->began), 0,
+                            result.error ? figures_.problem : result.skipped});
+    }
     last_skipped_ = result.skipped;
   }
   if (is_news) report_(snapshot->result().error);
@@ -126,14 +137,24 @@ bool Writer::write_next() {
 }
 
 void Writer::commit(Snapshot& snapshot) {
-  for (std::size_t i = 0; i < snapshot.nodes.size(); ++i) {
-    snapshot.nodes[i].finish();
-    if (!uncommitted_.empty()) snapshot.nodes[i].add_earlier(uncommitted_[i]);
+  try {
+    for (std::size_t i = 0; i < snapshot.nodes.size(); ++i) {
+      snapshot.nodes[i].finish();
+      if (!uncommitted_.empty()) snapshot.nodes[i].add_earlier(uncommitted_[i]);
+    }
+  } catch (const std::bad_alloc&) {  // the changes are incomplete, so every later snapshot would be wrong
+    snapshot.nodes.clear();
+    uncommitted_.clear();
+    const auto error = std::make_exception_ptr(
+        Unavailable("cannot write a snapshot: the program is out of memory. Restart it with more"));
+    snapshot.fail(error);
+    const MutexLock lock(mutex_);
+    if (!refusal_) refusal_ = error;
   }
   uncommitted_.clear();
   if (const Snapshot::Result result = snapshot.result(); !result.error && result.skipped.empty()) {
     try {
-      file_->write(header_, snapshot);
+      if (file_->write(header_, snapshot)) starts_->clear();
       note_saved(snapshot);
       snapshot.nodes.clear();
     } catch (...) {
@@ -156,6 +177,7 @@ void Writer::note_saved(const Snapshot& snapshot) {
   figures_.duration_ns = nanoseconds_since(snapshot.began);
   figures_.bytes = bytes;
   figures_.file_bytes = file_bytes;
+  add_recent(figures_, {snapshot.began, figures_.duration_ns, bytes});
   last_began_ = snapshot.began;
   lock.unlock();
   if (has_recovered) log(LogLevel::kInfo, "persist", "snapshots work again");

@@ -15,6 +15,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "runtime/persist/snapshot.hpp"
+#include "runtime/persist/starts.hpp"
 #include "runtime/persist/state_file.hpp"
 
 namespace penstock::detail {
@@ -27,7 +28,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable. `report`
   // gets the first error after each success.
   static std::shared_ptr<Writer> start(std::unique_ptr<StateFile> file, FileHeader header, const Snapshot& first,
-                                       bool has_thread, Report report);
+                                       std::shared_ptr<Starts> starts, bool has_thread, Report report);
   // Writes the snapshots that are complete, and closes the file.
   void stop();
 
@@ -45,7 +46,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   std::string last_skipped() const;
 
  private:
-  Writer(std::unique_ptr<StateFile> file, FileHeader header, Report report);
+  Writer(std::unique_ptr<StateFile> file, FileHeader header, std::shared_ptr<Starts> starts, Report report);
   void completed();
   void run();
   bool write_next();
@@ -53,6 +54,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
 
   const FileHeader header_;
+  const std::shared_ptr<Starts> starts_;
   const Report report_;
   const std::uint64_t maker_ = this_thread_number();
   std::thread thread_;

@@ -6,6 +6,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -20,9 +21,6 @@ bool is_abort(const std::exception_ptr& error) {
     return false;
   }
 }
-
-// How often a source that winds down looks at its graph.
-constexpr auto kWindDownLook = std::chrono::milliseconds{10};
 
 class WindingDown {
  public:
@@ -50,6 +48,45 @@ bool leads_to_a_join(NodeBase& source) {
 
 }  // namespace
 
+// Wakes a source that winds down.
+class CoroutineNode::Alarm : public GraphWatcher, public std::enable_shared_from_this<Alarm> {
+ public:
+  // Call it once for each wind-down.
+  void attach(Graph& graph, const std::shared_ptr<Loop>& loop) {
+    if (!loop_.expired()) return;
+    loop_ = loop;
+    graph.watch_for(Graph::Change::kSources, weak_from_this());
+    graph.watch_for(Graph::Change::kActivity, weak_from_this());
+  }
+  // Call it before looking at the conditions, so that no change is missed.
+  void arm() { is_armed_ = true; }
+
+  void wake() override {
+    if (!is_armed_ || !is_armed_.exchange(false)) return;
+    const auto loop = loop_.lock();
+    if (!loop) return;
+    loop->post([self = shared_from_this()] {
+      if (Loop::Done resume = std::exchange(self->resume_, nullptr)) resume(nullptr);
+    });
+  }
+
+  asio::awaitable<void> wait(Loop& loop, std::optional<TimePoint> deadline) {
+    return suspend([this, &loop, deadline](const std::shared_ptr<Wait>& wait) {
+      const auto ring = [self = shared_from_this()] { self->wake(); };
+      const Loop::Timer timer = deadline ? loop.call_at(*deadline, ring) : Loop::Timer();
+      resume_ = loop.while_lasts([&loop, timer, wait](const std::exception_ptr& /*error*/) {
+        loop.cancel(timer);
+        wait->complete();
+      });
+    });
+  }
+
+ private:
+  std::atomic<bool> is_armed_{false};
+  std::weak_ptr<Loop> loop_;  // set before the first arm()
+  Loop::Done resume_;         // for the loop's thread
+};
+
 struct CoroutineNode::OwnPosition {
   // After stop(), a body may emit so many elements to get to its next position.
   static constexpr std::size_t kMostAfterStop = 65'536;
@@ -74,7 +111,8 @@ struct CoroutineNode::OwnPosition {
 CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Options& options)
     : NodeBase(std::move(context), kind),
       finite_(options.finite),
-      winds_down_(options.winds_down),
+      pace_(std::make_shared<SourcePace>(finite_ ? SourcePace::Kind::kFinite : SourcePace::Kind::kLive)),
+      alarm_(options.winds_down ? std::make_shared<Alarm>() : nullptr),
       on_start_(options.on_start),
       on_stop_(options.on_stop),
       partitions_(options.partitions),
@@ -92,6 +130,16 @@ void CoroutineNode::saves(SavedState& saved) {
   saved.text(own_position_->signature);
   saved.text(own_position_->bytes);
   if (saved.work().is_saving()) saved.work().changes->position = own_position_->text();
+}
+
+void CoroutineNode::report(NodeReport& report) const {
+  report.has_failed = has_failed_;
+  report.rest = add_lag_;
+}
+
+void CoroutineNode::set_lag(std::function<void(NodeReport&)> add_lag) {
+  const MutexLock lock(shape_mutex());
+  add_lag_.swap(add_lag);
 }
 
 const std::string* CoroutineNode::position(std::string signature) {
@@ -121,10 +169,32 @@ bool CoroutineNode::awaits_own_position() const {
   return own_position_ && is_position_pending_ && own_position_->after_stop < OwnPosition::kMostAfterStop;
 }
 
+SourceAction CoroutineNode::advance(SourceEvent event) {
+  const SourceStep step = handle(phase(), event);
+  phase_.store(step.phase, std::memory_order_release);
+  return step.action;
+}
+
+void CoroutineNode::set_wanted(bool wanted) {
+  using Run = SourcePace::Run;
+  wanted_ = wanted;
+  pace_->set_run(wanted ? Run::kRunning : has_failed_ ? Run::kFailed : Run::kStopped);
+  graph()->announce(Graph::Change::kSources);
+}
+
+void CoroutineNode::set_is_behind(bool is_behind) {
+  is_behind_ = is_behind;
+  note_end_of_backlog();
+}
+
+void CoroutineNode::note_end_of_backlog() {
+  if (!finite_ && !is_behind_.value_or(false) && pace_->catch_up()) graph()->announce(Graph::Change::kSources);
+}
+
 void CoroutineNode::start_source() {
   if (on_start_) on_start_();
   has_failed_ = false;
-  wanted_ = true;
+  set_wanted(true);
   if (!outlet().downstreams().anybody_listens()) return stop_source();
   need_loop({}).post(
       while_alive([this, hold = GraphHold(graph()), flight = finite_ ? Flight(graph()) : Flight()]() mutable {
@@ -136,39 +206,56 @@ void CoroutineNode::end_before_coroutine(Delivery& delivery) {
   closing_ = delivery.hold();
   Delivery end;
   outlet().end_down(end);
+  auto note = while_alive([this] {
+    end_delivered_ = true;
+    alarm_->wake();
+  });
   std::move(end).finish([on = context().domain->shared_loop(), close = delivery.hold(),
-                         note = while_alive([this] { end_delivered_ = true; })](std::exception_ptr error) mutable {
+                         note = std::move(note)](std::exception_ptr error) mutable {
     if (error) close.fail(std::move(error));
     on->post(std::move(note));
   });
 }
 
+Token CoroutineNode::with_alarm(Token token) const {
+  return Token::with_result([token = std::move(token), alarm = alarm_](bool done) mutable {
+    if (!done) token.mark_not_done();
+    token = {};
+    alarm->wake();
+  });
+}
+
 asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unreleased, Duration longest_wait) {
   const WindingDown keeps_drain_waiting(graph());
-  if (!std::exchange(stopped_, true)) wanted_ = false;  // it has failed, and a start() from now on runs it again
-  TimePoint deadline{};
-  for (std::size_t before = 0; unreleased() > 0 && !wanted_ && !life()->destroyed();) {
+  if (advance(SourceEvent::kWindDown) == SourceAction::kGiveUp) set_wanted(false);
+  alarm_->attach(*graph(), context().domain->shared_loop());
+  std::optional<TimePoint> deadline;  // none while a drain() or close() waits
+  for (std::size_t before = 0;;) {
+    alarm_->arm();
+    const std::size_t now = unreleased();
+    if (now == 0 || wanted_ || life()->destroyed()) break;
     stopping_ = {};  // otherwise the graph would always be busy
     const auto [busy, drain_waits] = graph()->activity();
     if (!busy && (drain_waits || end_delivered_)) break;
-    const bool awaited = drain_waits || (life()->closed() && !end_delivered_);
-    const std::size_t now = unreleased();
-    if (std::exchange(before, now) != now || awaited) {
+    if (drain_waits || (life()->closed() && !end_delivered_)) {
+      deadline.reset();
+    } else if (std::exchange(before, now) != now || !deadline) {
       deadline = loop()->now() + longest_wait;
-    } else if (loop()->now() >= deadline) {
+    } else if (loop()->now() >= *deadline) {
       break;
     }
-    co_await wait_for(context().domain->shared_loop(), kWindDownLook);
+    co_await alarm_->wait(*loop(), deadline);
   }
   stopping_ = Flight(graph());
 }
 
 bool CoroutineNode::ends_later(Delivery& delivery) {
-  if (winds_down_ && running_) {
+  pace_->set_run(SourcePace::Run::kStopped);
+  if (alarm_ && has_coroutine()) {
     end_before_coroutine(delivery);
     return true;
   }
-  if (!finishing_) return false;
+  if (phase() != SourcePhase::kFinishing) return false;
   end_ = delivery.hold();
   // A join may hold an element until its other source is closed, which the program does after this close().
   if (leads_to_a_join(*this)) hurry();
@@ -181,8 +268,8 @@ void CoroutineNode::hurry() {
 }
 
 void CoroutineNode::dismantle() {
-  wanted_ = false;
-  cancel({});
+  set_wanted(false);
+  stop_with(SourceEvent::kCancel, {});
 }
 
 void CoroutineNode::report(std::exception_ptr error) {
@@ -192,8 +279,9 @@ void CoroutineNode::report(std::exception_ptr error) {
 }
 
 void CoroutineNode::begin_emit() {
-  if (life()->closed() && !finishing_) throw_aborted();
+  if (life()->closed() && phase() != SourcePhase::kFinishing) throw_aborted();
   emitting_ = true;
+  if (saving() != nullptr && is_time_to_yield(*loop())) in_a_row_ = kInARow - 1;
   failure_ = nullptr;
   if (own_position_ && own_position_->is_used) set_position_is_pending(true);
 }
@@ -227,22 +315,20 @@ void CoroutineNode::end_emit() {
 void CoroutineNode::throw_aborted() { throw std::system_error(asio::error::operation_aborted); }
 
 void CoroutineNode::stop(bool cuts_emit_short) {
-  wanted_ = false;
+  set_wanted(false);
   if (loop() == nullptr) return;  // never started
   loop()->post(while_alive([this, cuts_emit_short, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
     if (wanted_) return;
-    if (emitting_ && awaits_own_position()) return hurry();
+    if (emitting_ && awaits_own_position()) return stop_with(SourceEvent::kStopBeforePosition, {});
     if (cuts_emit_short || !emitting_) interrupt(std::move(flight));  // otherwise emit() does
   }));
 }
 
 // If the previous run left an element in flight, this does nothing, and delivered() starts the coroutine later.
 void CoroutineNode::begin(Flight flight) {
-  if (running_ || delivering_ || !wanted_ || life()->closed()) return;
+  if (delivering_ || !wanted_ || life()->closed()) return;
   auto self = life()->pin();
-  if (!self) return;
-  running_ = true;
-  stopped_ = false;
+  if (!self || advance(SourceEvent::kStart) != SourceAction::kSpawn) return;
   emitting_ = false;
   hurries_ = false;
   if (own_position_) own_position_->after_stop = 0;
@@ -253,29 +339,28 @@ void CoroutineNode::begin(Flight flight) {
       [this, self = std::move(self), hold = GraphHold(graph()),
        flight = std::move(flight)](std::exception_ptr error) mutable { ended(std::move(error), std::move(flight)); },
       cancel_->slot());
+  note_end_of_backlog();
 }
 
 void CoroutineNode::interrupt(Flight flight) {
-  if (!on_stop_ || life()->destroyed() || !outlet().downstreams().anybody_listens()) return cancel(std::move(flight));
-  if (!running_ || stopped_ || finishing_) return;
-  finishing_ = true;
-  stopping_ = std::move(flight);
-  on_stop_();
+  const bool finishes = on_stop_ && !life()->destroyed() && outlet().downstreams().anybody_listens();
+  stop_with(finishes ? SourceEvent::kStopWithBacklog : SourceEvent::kCancel, std::move(flight));
 }
 
-void CoroutineNode::cancel(Flight flight) {
-  if (!running_ || stopped_) return;
-  stopped_ = true;
+void CoroutineNode::stop_with(SourceEvent event, Flight flight) {
+  const SourceAction action = advance(event);
+  if (action == SourceAction::kNone) return;
+  if (action == SourceAction::kHurry) return hurry();
   stopping_ = std::move(flight);
-  cancel_->emit(asio::cancellation_type::terminal);
+  action == SourceAction::kCallOnStop ? on_stop_() : cancel_->emit(asio::cancellation_type::terminal);
 }
 
 void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
   const Flight stopping = std::move(stopping_);
   const Delivery closing = std::move(closing_);
   if (is_position_pending_) saving()->set_position(Saving::Position::kLost);
-  running_ = false;
-  if (std::exchange(finishing_, false) || stopped_ || life()->closed()) {
+  const SourceAction action = advance(SourceEvent::kReturn);
+  if (action == SourceAction::kEndRun || life()->closed()) {
     if (error && !is_abort(error)) {
       has_failed_ = true;
       report(std::move(error));
@@ -283,11 +368,16 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
     if (end_ && !life()->destroyed()) outlet().end_down(*end_);
     end_.reset();
     if (wanted_ && !life()->destroyed()) begin(std::move(flight));  // restarted in the meantime
-    return;
+    return graph()->announce(Graph::Change::kSources);
   }
   (error ? has_failed_ : *is_ending_) = true;
-  wanted_ = false;
-  if (error) return report(std::move(error));
+  if (error) {
+    const Flight until_reported(graph());  // run() drains when it wakes
+    set_wanted(false);
+    return report(std::move(error));
+  }
+  pace_->catch_up();
+  set_wanted(false);
   outlet().close();
   Delivery delivery;
   outlet().end_down(delivery);
@@ -295,6 +385,7 @@ void CoroutineNode::ended(std::exception_ptr error, Flight flight) {
       [graph = graph(), flight = std::move(flight), is_ending = is_ending_](std::exception_ptr failed) {
         if (failed) graph->report(std::move(failed));
         *is_ending = false;
+        graph->announce(Graph::Change::kSources);
       });
 }
 
@@ -302,7 +393,7 @@ void CoroutineNode::delivered() {
   delivering_ = false;
   // While the element is in flight, so that drain() waits for the coroutine too.
   if (!wanted_ && !awaits_own_position()) interrupt(Flight(graph()));
-  if (!running_ && wanted_) begin(finite_ ? Flight(graph()) : Flight());
+  if (!has_coroutine() && wanted_) begin(finite_ ? Flight(graph()) : Flight());
 }
 
 // Waits until the delivery is complete.

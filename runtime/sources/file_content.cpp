@@ -27,15 +27,23 @@ const Magic* magic_of(std::string_view start) {
 
 const FileContent::Bookmark& FileContent::bookmark(std::uint64_t position) {
   if (form_ != Form::kKnown || decompressor_ || is_skipping_ || to_drop_ > 0) return bookmark_;
-  if (auto place = parser_->place())
-    bookmark_ = {.offset = position - (input_.size() - used_) - place->unused_bytes, .notes = std::move(place->notes)};
+  if (auto place = parser_->place()) {
+    bookmark_ = {.offset = position - (input_.size() - used_) - ahead_.bytes() - place->unused_bytes,
+                 .notes = std::move(place->notes)};
+  }
   return bookmark_;
+}
+
+std::uint64_t FileContent::unparsed_bytes() const {
+  const bool is_plain = form_ == Form::kKnown && !decompressor_ && !is_skipping_ && to_drop_ == 0;
+  const auto place = is_plain ? parser_->place() : std::nullopt;
+  return input_.size() - used_ + (place ? ahead_.bytes() + place->unused_bytes : 0);
 }
 
 void FileContent::resume(FollowedFile& file, const Bookmark& bookmark) {
   if (!bookmark.notes.empty()) {
     form_ = Form::kKnown;
-    parser_->resume(file, bookmark.notes);
+    parser_->resume(bookmark.notes);
   }
   file.go_to(std::max(bookmark.offset, file.start()));
   if (bookmark.skips_to > 0) skip_to(file, bookmark.skips_to);
@@ -62,21 +70,24 @@ void FileContent::append(std::string_view bytes) {
   input_.append(bytes);
 }
 
-bool FileContent::next(void* element) {
-  if (form_ == Form::kUnreadable) return false;
+Found FileContent::next(void* element) {
+  if (form_ == Form::kUnreadable) return {};
   try {
-    do {
+    for (;;) {
       if (is_skipping_) {
         skip_elements();
       } else if (take(element)) {
-        return true;
+        return {Found::Kind::kElement};
       }
-    } while (feed());
+      const std::optional<Found> found = ahead_.next();
+      if (!found) continue;
+      if (found->kind == Found::Kind::kResults) bookmark_.taken += found->task->report().parts[found->part].records;
+      if (*found || !feed()) return *found;
+    }
   } catch (const UnreadableFile&) {
     form_ = Form::kUnreadable;
     throw;
   }
-  return false;
 }
 
 // Elements that are dropped are parsed too, because the parser may learn from them.
@@ -112,7 +123,9 @@ void FileContent::skip_elements() {
 // Returns false if the parser has got everything.
 bool FileContent::feed() {
   if (form_ == Form::kUnknown && !detect()) return false;
-  if (feed_bytes()) return true;
+  if (!corruption_ && feed_bytes()) return true;
+  if ((std::exchange(is_flushing_, false) || is_paused_ || is_ending_ || corruption_) && ahead_.drain()) return true;
+  if (corruption_) std::rethrow_exception(corruption_);
   if (is_skipping_ && to_skip_ == 0) {
     parser_->pause();
     skip_elements();
@@ -139,14 +152,16 @@ bool FileContent::feed_bytes() {
   try {
     output = decompressor_ ? decompressor_->take(input) : std::exchange(input, {});
   } catch (const Error& error) {
-    throw UnreadableFile(setup_.subject() + ": cannot decompress the file: " + error.what());
+    corruption_ =
+        std::make_exception_ptr(UnreadableFile(setup_.subject() + ": cannot decompress the file: " + error.what()));
+    return false;
   }
   const std::size_t taken = available - input.size();
   used_ += taken;
   if (is_skipping_) to_skip_ -= taken;
   if (output.empty()) return taken > 0;
   only_skipped_ = false;
-  parser_->append(output);
+  is_skipping_ || to_drop_ > 0 ? parser_->append(output) : ahead_.append(output);
   return true;
 }
 

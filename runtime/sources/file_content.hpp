@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "runtime/sources/decompressor.hpp"
 #include "runtime/sources/file_parser.hpp"
 #include "runtime/sources/followed_file.hpp"
+#include "runtime/sources/read_ahead.hpp"
 
 namespace penstock::detail {
 
@@ -26,7 +28,17 @@ class FileContent {
   void append(std::string_view bytes);
   void pause() { is_paused_ = true; }
   void end() { is_ending_ = true; }
-  bool next(void* element);
+  Found next(void* element);
+  // Whether bytes wait for a block to fill. Then flush() makes next() go on without more of them.
+  bool reads_ahead() const { return ahead_.is_open(); }
+  void flush() { is_flushing_ = true; }
+  // Instead of append(): see ReadAhead::skip_in().
+  bool skip_in(const std::shared_ptr<FollowedFile>& file) {
+    return !decompressor_ && used_ == input_.size() && form_ == Form::kKnown && ahead_.skip_in(file);
+  }
+  // How many of the bytes that it has got are not yet part of an element. For a compressed or converted file, this lacks
+  // those that the parser has.
+  std::uint64_t unparsed_bytes() const;
 
   // Another run starts to parse at `offset`, and drops `taken` elements. That is 0 unless the file is compressed or
   // converted.
@@ -52,7 +64,9 @@ class FileContent {
 
   const FileSetup& setup_;
   const std::unique_ptr<FileParser> parser_;
+  ReadAhead ahead_{setup_, *parser_};
   std::unique_ptr<Decompressor> decompressor_;
+  std::exception_ptr corruption_;  // it follows the bytes that were read ahead
   Form form_ = Form::kUnknown;
   std::string input_;
   std::size_t used_ = 0;       // of input_
@@ -60,6 +74,7 @@ class FileContent {
   bool is_skipping_ = false;
   bool only_skipped_ = false;
   bool is_paused_ = false;
+  bool is_flushing_ = false;
   bool is_ending_ = false;
   Bookmark bookmark_;
   std::uint64_t to_drop_ = 0;

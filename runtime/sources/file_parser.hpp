@@ -44,8 +44,44 @@ class FileParser {
   };
   // Returns nothing if the parser cannot tell, for example because it converts the text.
   virtual std::optional<Place> place() const = 0;
-  // Prepares a new parser for the bytes from that place on. It may read the start of the file.
-  virtual void resume(FollowedFile& file, std::string_view notes) = 0;
+  // The options that decide which lines are elements. Without a place, another run finds its position by counting those.
+  virtual std::string division() const { return ""; }
+  // Prepares a new parser for the bytes from that place on.
+  virtual void resume(std::string_view notes) = 0;
+
+  // ---- for blocks, which another parser reads on a worker: see read_ahead.hpp
+
+  // The byte that usually ends a record, if there is one.
+  virtual std::optional<char> record_end() const { return '\n'; }
+  struct BlockStart {
+    std::string notes;               // for begin_block(); equal notes mean that the parser would read a block alike
+    std::optional<char> quote = {};  // record_end() has occurred between two of them
+  };
+  // Returns nothing unless it has used all bytes, and a record begins next.
+  virtual std::optional<BlockStart> block_start() = 0;
+  // Goes on as if it had read these bytes.
+  virtual void pass_over(std::uint64_t bytes, std::uint64_t lines) = 0;
+
+  // For a new parser.
+  virtual void begin_block(std::string_view notes) { resume(notes); }
+  struct Progress {
+    std::size_t unused_bytes;
+    std::uint64_t lines;
+    std::uint64_t changes;  // it differs after the notes of block_start() may have changed
+  };
+  virtual Progress progress() = 0;
+};
+
+// Logs a warning of a parser.
+void warn_of_input(const std::string& text);
+
+// While it exists, such warnings of this thread are only counted.
+class QuietParsing {
+ public:
+  explicit QuietParsing(std::size_t& warnings);
+  ~QuietParsing();
+  QuietParsing(const QuietParsing&) = delete;
+  QuietParsing& operator=(const QuietParsing&) = delete;
 };
 
 }  // namespace penstock::detail

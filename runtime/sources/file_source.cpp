@@ -5,12 +5,14 @@
 #include <mutex>
 #include <optional>
 
+#include "penstock/detail/sources/block_taker.hpp"
 #include "runtime/sources/byte_stream.hpp"
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/file_content.hpp"
 #include "runtime/sources/readable.hpp"
 #include "runtime/sources/saved_files.hpp"
 #include "runtime/sources/tail.hpp"
+#include "runtime/sources/unread_bytes.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -28,7 +30,7 @@ class Lookout {
   Lookout(const Lookout&) = delete;
   Lookout& operator=(const Lookout&) = delete;
 
-  bool next(void* element) {
+  Found next(void* element) {
     if (loop_->now() >= due_) look();
     return tail_.next(element);
   }
@@ -68,14 +70,28 @@ bool is_byte_stream(const FileSetup& setup) {
   return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
 }
 
+asio::awaitable<void> until_ready(BlockTask& task, const std::shared_ptr<Loop>& loop) {
+  return suspend([&task, loop](const std::shared_ptr<Wait>& wait) {
+    wait->allow_cancellation([] {});
+    task.when_ready(
+        [weak = std::weak_ptr(loop),
+         resume = loop->while_lasts([wait](const std::exception_ptr& /*error*/) { wait->complete(); })]() mutable {
+          if (const auto alive = weak.lock()) alive->post([resume = std::move(resume)]() mutable { resume(nullptr); });
+        });
+  });
+}
+
 }  // namespace
 
 // State that survives stop(), so that the next start() continues where this one stopped.
 class FileSource::Input {
  public:
-  explicit Input(FileSetup setup) : setup_(std::move(setup)), content_(std::make_shared<FileContent>(setup_)) {
+  Input(FileSource& source, FileSetup setup)
+      : setup_(std::move(setup)), content_(std::make_shared<FileContent>(setup_)) {
     setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
     setup_.loop = {};  // the graph must not keep it alive
+    // Blocks of a pipe would be lost when the source stops, because nobody can read them again.
+    setup_.find_route = [this, &source] { return is_stream_ ? nullptr : source.find_route(setup_); };
   }
 
   // Runs in the first start(), so that lines written after it, or a file rotated after it, are not missed.
@@ -99,6 +115,7 @@ class FileSource::Input {
       if (saved.work().is_describing()) saved.work().form.needs_no_name = true;
       return;
     }
+    if (saved.work().is_describing()) saved.work().form.files.push_back({.path = setup_.path, .is_output = false});
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
     if (saved.work().is_saving()) open();
     save_files(saved, setup_,
@@ -115,6 +132,18 @@ class FileSource::Input {
     } catch (const FileError& error) {
       std::rethrow_exception(explained(error));
     }
+  }
+
+  void note_lag(FileSource& source) {
+    next_lag_ = source.loop()->now() + kLagPeriod;
+    if (is_stream_) return;
+    std::vector<OpenFile> files = tail_ ? tail_->all_files() : std::vector<OpenFile>();
+    if (file_) files.push_back({file_, content_});
+    for (const auto& file : later_) files.push_back({file});
+    source.set_lag(unread_bytes_of(files));
+  }
+  void note_lag_if_due(FileSource& source) {
+    if (source.loop()->now() >= next_lag_) note_lag(source);
   }
 
   std::exception_ptr explained(const FileError& error) const {
@@ -157,9 +186,10 @@ class FileSource::Input {
   asio::awaitable<void> emit_to_end(FileSource& source) {
     for (;;) {
       co_await emit_content(source);
+      if (content_->skip_in(file_)) continue;
       const auto bytes = file_->read();
-      if (bytes.empty()) break;
-      content_->append(bytes);
+      if (bytes.empty() && !content_->reads_ahead()) break;
+      bytes.empty() ? content_->flush() : content_->append(bytes);
       // Text without a line end never suspends in emit_all(), so let the loop run other work here.
       co_await yield_to(*source.loop());
     }
@@ -192,7 +222,9 @@ class FileSource::Input {
       if (idle) {
         tail_->pause();
         co_await source.emit_all(without_looking);
+        source.set_is_behind(tail_->has_unread_files());
         co_await changes.wait(*idle);
+        source.set_is_behind(true);
       } else {
         co_await yield_to(*loop);
       }
@@ -222,12 +254,15 @@ class FileSource::Input {
         co_await emit_content(source);
         longest = kLongestWait;
       }
+      source.set_is_behind(false);
       co_await until_readable(loop, watches, longest);
+      source.set_is_behind(true);
     }
     co_await emit_content(source);
   }
 
   static constexpr Duration kLongestWait = std::chrono::minutes{1};
+  static constexpr Duration kLagPeriod = std::chrono::milliseconds{100};
 
   FileSetup setup_;
   std::once_flag opened_;
@@ -239,11 +274,12 @@ class FileSource::Input {
   bool is_stream_ = false;
   std::optional<ByteStream> stream_;
   bool has_stream_ended_ = false;
+  TimePoint next_lag_;
 };
 
 FileSource::FileSource(const NodeContext& context, FileSetup setup)
     : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail}),
-      input_(std::make_shared<Input>(std::move(setup))) {}
+      input_(std::make_shared<Input>(*this, std::move(setup))) {}
 
 FileSource::~FileSource() = default;
 
@@ -254,7 +290,21 @@ void FileSource::start_source() {
 
 void FileSource::saves(SavedState& saved) { input_->saves(saved); }
 
-asio::awaitable<void> FileSource::run_body() { return input_->emit(*this); }
+asio::awaitable<void> FileSource::run_body() {
+  set_is_behind(true);  // except while it waits for input
+  return input_->emit(*this);
+}
+
+// After a crash, persist() counts each element to find the one that has caused it.
+std::shared_ptr<BlockRoute> FileSource::find_route(const FileSetup& setup) {
+  if (const std::uint64_t shape = shape_version(); std::exchange(route_shape_, shape) == shape) return route_;
+  const std::vector<NodePtr> next = downstreams_of(*this);
+  const Downstreams& all = dynamic_cast<OutletBase&>(*this).downstreams();
+  auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
+  const bool may_ask =
+      taker != nullptr && setup.parser_from != nullptr && !all.is_recorded() && !loop()->has_virtual_time();
+  return route_ = may_ask ? taker->block_route(*this, setup) : nullptr;
+}
 
 // It suspends only if the stream makes it wait. A stop loses no element, because it ends before it takes the next one.
 asio::awaitable<void> FileSource::emit_all(Next next) {
@@ -262,8 +312,10 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
   for (;;) {
     std::exception_ptr error;
     std::any record;
+    Found found;
     try {
-      if (!next(fresh_element())) co_return;
+      found = next(fresh_element());
+      if (!found) co_return input_->note_lag(*this);
     } catch (const UnreadableFile&) {
       throw;
     } catch (const FileError& failed) {
@@ -274,10 +326,19 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
     } catch (const Error&) {
       error = std::current_exception();
     }
+    if (found.kind == Found::Kind::kWait) {
+      asio::awaitable<void> ready = until_ready(*found.task, context().domain->shared_loop());
+      co_await std::move(ready);
+      continue;
+    }
     begin_emit();
     Delivery delivery;
-    guarded(*this, delivery, [&] { error ? give_up(error, std::move(record), delivery) : push_element(delivery); });
+    guarded(*this, delivery, [&] {
+      if (error) return give_up(error, std::move(record), delivery);
+      found.kind == Found::Kind::kResults ? found.task->push(found.part, delivery) : push_element(delivery);
+    });
     if (!has_settled(delivery) && (!delivery.immediate_success() || turn.is_over())) {
+      input_->note_lag_if_due(*this);
       co_await settle(std::move(delivery));
       turn = Turn(*loop());
     }

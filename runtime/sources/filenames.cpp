@@ -1,24 +1,87 @@
 #include "penstock/sources/filenames.hpp"
 
+#include <asio/error.hpp>
+#include <atomic>
 #include <memory>
 #include <optional>
+#include <string_view>
+#include <system_error>
+#include <unordered_set>
 #include <utility>
+#include <vector>
 
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/name_finder.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 namespace {
 
+// Returns a node that may have the paths themselves in a snapshot, or null. The first other node is taken to read the files.
+detail::NodePtr node_that_stores_paths(detail::NodeBase& source) {
+  const std::unordered_set<std::string_view> passing{"buffer", "event_time", "filter", "gather",  "hop",
+                                                     "key",    "rate_limit", "remove", "scatter", "settled",
+                                                     "slice",  "stream",     "union",  "unique",  "unkey"};
+  const std::unordered_set<std::string_view> storing{"collect",
+                                                     "debounce",
+                                                     "delay",
+                                                     "hopping",
+                                                     "keyed_process",
+                                                     "latest",
+                                                     "partition",
+                                                     "partition_unique",
+                                                     "session",
+                                                     "sliding_window",
+                                                     "throttle",
+                                                     "timed_window",
+                                                     "timed_window_unique",
+                                                     "tumbling"};
+  std::unordered_set<const detail::NodeBase*> seen;
+  for (std::vector<detail::NodePtr> left = downstreams_of(source); !left.empty();) {
+    detail::NodePtr node = std::move(left.back());
+    left.pop_back();
+    if (!seen.insert(node.get()).second) continue;
+    const std::string_view kind = node->kind();
+    if (storing.contains(kind) || upstreams_of(*node).size() > 1) return node;
+    if (!passing.contains(kind)) continue;
+    for (auto& next : downstreams_of(*node)) left.push_back(std::move(next));
+  }
+  return nullptr;
+}
+
 // State that survives stop(). The finder is made at the first start(), because it takes an inotify instance.
 struct NamesFound {
-  NamesFound(std::string chosen, Duration interval) : pattern(std::move(chosen)), poll_interval(interval) {}
+  NamesFound(std::string chosen, const FilenamesOptions& options)
+      : pattern(std::move(chosen)), poll_interval(options.poll_interval), disposal{options.remove, options.move_to} {}
 
-  detail::NameFinder& need_finder() { return finder ? *finder : finder.emplace(pattern); }
+  detail::NameFinder& need_finder() { return finder ? *finder : finder.emplace(pattern, disposal); }
+
+  void saves(SavedState& saved) {
+    if (saved.work().is_describing()) describe(saved.work());
+    is_persisted = saved.work().is_saving();
+    need_finder().saves(saved);
+  }
+
+  void describe(detail::StateWork& work) const {
+    work.form.files.push_back({.path = pattern, .is_output = false, .is_pattern = true});
+    if (!disposal.move_to.empty()) work.form.files.push_back({.path = disposal.move_to, .is_output = true});
+    const detail::NodePtr storing = disposal.is_wanted() ? node_that_stores_paths(work.node) : nullptr;
+    if (!storing) return;
+    work.form.refusal = "moves or removes its files, but '" + storing->name() +
+                        "' may still store their paths then. Read the files before that node, for example with map()";
+  }
+
+  void check_start() const {
+    if (!disposal.is_wanted() || is_persisted) return;
+    throw Error("filenames('" + pattern + "'): the option " + (disposal.removes ? "remove" : "move_to") +
+                " waits for a snapshot, but the graph has none. Call persist() before start()");
+  }
 
   const std::string pattern;
   const Duration poll_interval;
+  const detail::Disposal disposal;
+  std::atomic<bool> is_persisted{false};
   std::optional<detail::NameFinder> finder;
 };
 
@@ -26,8 +89,21 @@ asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<N
   auto& finder = names->need_finder();
   detail::ChangeWait changes(out.loop(), finder.watch());
   for (;;) {
+    // A file counts as emitted from next() on, so emit() must not throw before it has sent the element.
+    const auto state = co_await asio::this_coro::cancellation_state;
+    if (state.cancelled() != asio::cancellation_type::none) throw std::system_error(asio::error::operation_aborted);
     finder.look();
-    while (auto path = finder.next()) co_await out.emit(std::move(*path));
+    while (auto path = finder.next()) {
+      std::exception_ptr stopped;
+      try {
+        co_await out.emit(std::move(*path));
+      } catch (...) {
+        stopped = std::current_exception();
+      }
+      // After a stop(), the element may still fail.
+      if (out.failure() || !out.node().has_delivered()) finder.note_failure();
+      if (stopped) std::rethrow_exception(stopped);
+    }
     co_await changes.wait(names->poll_interval);
   }
 }
@@ -41,11 +117,14 @@ Source<std::string> filenames(const std::string& pattern, FilenamesOptions optio
   if (pattern.find("**") != std::string::npos) {
     throw Error("filenames(): ** is not supported: * matches any name in one folder, as in \"/data/*/*.csv\"");
   }
+  if (options.remove && !options.move_to.empty()) throw Error("filenames(): set either move_to or remove, not both");
   const LoopRef loop = std::exchange(options.loop, {});
-  const auto names = std::make_shared<NamesFound>(pattern, options.poll_interval);
+  const auto names = std::make_shared<NamesFound>(pattern, options);
   return detail::make_coroutine_source<std::string>(
       "filenames", [names](Emitter<std::string> out) { return emit_filenames(out, names); },
-      {.loop = loop, .saves = [names](SavedState& saved) { names->need_finder().saves(saved); }});
+      {.loop = loop,
+       .on_start = [names] { names->check_start(); },
+       .saves = [names](SavedState& saved) { names->saves(saved); }});
 }
 
 }  // namespace penstock

@@ -50,6 +50,7 @@ class FollowedFile {
   FollowedFile(const FollowedFile&) = delete;
   FollowedFile& operator=(const FollowedFile&) = delete;
 
+  const std::string& path() const { return path_; }
   int handle() const { return file_; }
   std::uint64_t position() const { return position_; }
   // The status at open(), or at the last check() that returned true.
@@ -61,6 +62,11 @@ class FollowedFile {
   std::string_view read(std::size_t most = kChunkBytes);
   // The same for a file that may be truncated at any time. Returns nullopt if check() fails. Then call start_again().
   std::optional<std::string_view> read_checked();
+
+  // Does not move the position. Returns fewer bytes at the end of the file.
+  std::string bytes_at(std::uint64_t position, std::size_t size) const;
+  // Some bytes before the position.
+  const std::string& last_bytes() const { return last_bytes_; }
 
   // Returns false if the file was truncated, even if it has grown again.
   bool check();
@@ -90,7 +96,6 @@ class FollowedFile {
   void advance(std::string_view bytes);
   void skip_hole();
   std::uint64_t end_of_hole() const;
-  std::string bytes_at(std::uint64_t position, std::size_t size) const;
 
   const std::string path_;
   const int file_;

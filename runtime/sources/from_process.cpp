@@ -95,7 +95,9 @@ class Run {
     if (got == Got::kBytes) {
       splitter_.append(bytes());
       // Output without a line end never suspends in emit_lines(), so let the loop run other work here.
+      out_.node().set_is_behind(true);
       co_await asio::post(out_.executor(), asio::use_awaitable);
+      out_.node().set_is_behind(false);
       co_await detail::emit_lines(out_, splitter_);
     }
     co_return got == Got::kBytes;
@@ -185,6 +187,7 @@ asio::awaitable<void> emit_process(Out out, std::shared_ptr<const Command> comma
       out.report(std::current_exception());
     }
     if (run) {
+      out.node().set_is_behind(false);
       const std::string problem = co_await run->emit_all();
       if (!options.restart && problem.empty()) co_return;
       const std::string text = child.text() + " " + (problem.empty() ? "exited with status 0" : problem);
@@ -193,6 +196,7 @@ asio::awaitable<void> emit_process(Out out, std::shared_ptr<const Command> comma
       run.reset();
       if (out.loop()->now() - started >= options.reconnect.longest_pause) backoff.connected();
     }
+    out.node().set_is_behind(true);  // no child reads the input
     co_await out.pause(backoff.next());
   }
 }

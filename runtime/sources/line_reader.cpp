@@ -9,6 +9,7 @@ namespace penstock::detail {
 LineReader::LineReader(const LineFormat& format)
     : splitter_(format.subject, format.delimiter.value_or("\n"), format.max_line_bytes, !format.delimiter) {
   if (!format.delimiter) decoder_.emplace();
+  if (const std::string end = format.delimiter.value_or("\n"); end.size() == 1) record_end_ = end.front();
 }
 
 bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
@@ -55,7 +56,13 @@ std::optional<FileParser::Place> LineReader::place() const {
   return Place{splitter_.size(), splitter_.is_skipping() ? "skips" : "line"};
 }
 
-void LineReader::resume(FollowedFile& /*file*/, std::string_view notes) {
+std::optional<FileParser::BlockStart> LineReader::block_start() {
+  std::optional<Place> now = place();
+  if (!now || now->unused_bytes > 0 || splitter_.is_skipping()) return std::nullopt;
+  return BlockStart{std::move(now->notes)};
+}
+
+void LineReader::resume(std::string_view notes) {
   if (decoder_) decoder_->set_plain();
   if (notes == "skips") splitter_.skip_line();
 }

@@ -38,13 +38,18 @@ class LineReader final : public FileParser {
   // Throws Error once for each line that is too long.
   bool next(void* element) override;
   std::optional<Place> place() const override;
-  void resume(FollowedFile& file, std::string_view notes) override;
+  void resume(std::string_view notes) override;
+  std::optional<char> record_end() const override { return record_end_; }
+  std::optional<BlockStart> block_start() override;
+  void pass_over(std::uint64_t /*bytes*/, std::uint64_t /*lines*/) override {}
+  Progress progress() override { return {splitter_.size(), 0, 0}; }
 
  private:
   void drop_lines();
 
   std::optional<TextDecoder> decoder_;
   LineSplitter splitter_;
+  std::optional<char> record_end_;
   bool ending_ = false;
   bool only_skipped_ = false;  // whether all bytes came from skip_to()
 };

@@ -5,16 +5,11 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <new>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "penstock/log.hpp"
-#include "runtime/state/checksum.hpp"
-#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -23,16 +18,6 @@ namespace fs = std::filesystem;
 
 std::uint64_t to_nanoseconds(const statx_timestamp& time) {
   return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 + time.tv_nsec;
-}
-
-// The handle of a file contains a number that changes when its inode is reused.
-std::uint64_t generation_of(const fs::path& path) {
-  alignas(file_handle) std::array<char, sizeof(file_handle) + MAX_HANDLE_SZ> bytes{};
-  auto* const handle = new (bytes.data()) file_handle{};
-  handle->handle_bytes = MAX_HANDLE_SZ;
-  int mount = 0;
-  if (::name_to_handle_at(AT_FDCWD, path.c_str(), handle, &mount, 0) != 0) return 0;
-  return Checksum().add({bytes.data(), sizeof(file_handle) + handle->handle_bytes}).value();
 }
 
 std::uint64_t time_of_change(const fs::path& folder) {
@@ -46,19 +31,11 @@ bool is_below(const fs::path& path, const fs::path& folder) {
 
 }  // namespace
 
-// A file that cannot be examined still exists, and gets an empty stamp.
-std::optional<FileStamp> FileStamp::of(const fs::path& path) {
-  struct statx status {};
-  if (::statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_BTIME | STATX_CTIME, &status) != 0) {
-    return errno == ENOENT || errno == ENOTDIR ? std::nullopt : std::optional(FileStamp{});
-  }
-  return FileStamp{status.stx_ino, (status.stx_mask & STATX_BTIME) != 0 ? to_nanoseconds(status.stx_btime) : 0,
-                   generation_of(path), to_nanoseconds(status.stx_ctime)};
-}
-
-NameFinder::NameFinder(fs::path pattern) : pattern_(std::move(pattern)) {}
+NameFinder::NameFinder(fs::path pattern, Disposal disposal)
+    : pattern_(std::move(pattern)), emitted_(pattern_, std::move(disposal)) {}
 
 void NameFinder::look() {
+  last_ = nullptr;
   const auto changes = watch_.take();
   choose_root();
   for (const auto& change : changes) apply(change);
@@ -74,55 +51,15 @@ std::optional<std::string> NameFinder::next() {
     if (names.empty()) found_.erase(found_.begin());
     if (const auto stamp = FileStamp::of(folder / name)) {
       std::string path = folder / name;
-      auto& emitted = folders_.at(folder).emitted[name] = take_restored(path, *stamp);
+      auto& emitted = folders_.at(folder).emitted[name] = emitted_.take_restored(path, *stamp);
       if (emitted) continue;
-      emitted = std::make_unique<Emitted>(rows_, path, *stamp);
+      emitted = emitted_.add(path, *stamp);
+      last_ = emitted.get();
       return path;
     }
   }
-  if (!std::exchange(has_dropped_restored_, true)) drop_restored();
+  if (!std::exchange(has_dropped_restored_, true)) emitted_.drop_restored();
   return std::nullopt;
-}
-
-NameFinder::Emitted::Emitted(SavedRows& all, std::string its_path, const FileStamp& its_stamp)
-    : rows(all), path(std::move(its_path)), stamp(its_stamp) {
-  rows.touch(row, this);
-}
-
-std::unique_ptr<NameFinder::Emitted> NameFinder::take_restored(const std::string& path, const FileStamp& now) {
-  auto known = restored_.extract(path);
-  if (!known) return nullptr;
-  const FileStamp& then = known.mapped()->stamp;
-  const bool is_same = now.changed == then.changed ||
-                       (now.inode == then.inode && now.born == then.born && now.generation == then.generation);
-  return is_same ? std::move(known.mapped()) : nullptr;
-}
-
-// A folder that is missing may not be mounted yet, so its files are kept.
-void NameFinder::drop_restored() {
-  std::erase_if(restored_, [](const auto& file) {
-    const fs::path path = file.first;
-    return !FileStamp::of(path) && FileStamp::of(path.parent_path());
-  });
-}
-
-void NameFinder::saves(SavedState& saved) {
-  const auto transfer = [&saved](std::string& path, FileStamp& stamp) {
-    saved.text(path);
-    saved.numbers(stamp.inode, stamp.born, stamp.generation, stamp.changed);
-  };
-  const auto write = [&](void* entry, const void*) {
-    std::string path = static_cast<Emitted*>(entry)->path;
-    FileStamp stamp = static_cast<Emitted*>(entry)->stamp;
-    transfer(path, stamp);
-  };
-  saved.rows(rows_, 0, write, [&] {
-    std::string path;
-    FileStamp stamp;
-    transfer(path, stamp);
-    if (!restored_.contains(path)) restored_.emplace(path, std::make_unique<Emitted>(rows_, path, stamp));
-  });
-  if (saved.work().is_saving()) saved.work().changes->position = pattern_;
 }
 
 // A pattern that names a folder stands for all files in it. That stays so while the folder is missing.
@@ -222,8 +159,8 @@ void NameFinder::scan(const fs::path& path, Folder& folder) {
 void NameFinder::note_file(const fs::path& path, Folder& folder, const std::string& name, bool has_left) {
   if (const auto emitted = folder.emitted.find(name); emitted != folder.emitted.end()) {
     if (const auto now = FileStamp::of(path / name)) {
-      const FileStamp& then = emitted->second->stamp;
-      const bool other = now->inode != then.inode || now->born != then.born || now->generation != then.generation;
+      const FileStamp& then = (*emitted->second)->stamp;
+      const bool other = !now->is_same_file(then);
       const bool changed = now->changed != then.changed;
       // Some network file systems invent new inode numbers for files that have not changed.
       const bool is_new = (other && (changed || folder.reports_all)) || (has_left && changed);

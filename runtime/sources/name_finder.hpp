@@ -12,21 +12,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "penstock/saved_state.hpp"
 #include "runtime/sources/change_watch.hpp"
+#include "runtime/sources/emitted_files.hpp"
 
 namespace penstock::detail {
-
-// Tells a file from an earlier one with the same name. The inode number alone does not, because it is reused.
-struct FileStamp {
-  // Returns nothing if the file does not exist. Does not follow a symbolic link.
-  static std::optional<FileStamp> of(const std::filesystem::path& path);
-
-  std::uint64_t inode = 0;
-  std::uint64_t born = 0;        // 0 if the file system does not tell
-  std::uint64_t generation = 0;  // likewise
-  std::uint64_t changed = 0;     // by a write or a rename, for example
-};
 
 // It reads a folder once, and then follows its changes. It polls only folders that do not report all changes. It
 // remembers the files that exist. Not thread-safe.
@@ -36,31 +25,23 @@ class NameFinder {
   // also read regularly: less often the more entries it has.
   static constexpr std::size_t kEntriesPerPoll = 500;
 
-  explicit NameFinder(std::filesystem::path pattern);
+  explicit NameFinder(std::filesystem::path pattern, Disposal disposal = {});
 
   // Finds the files that have appeared since the last call.
   void look();
   // Returns the first path in sorted order that was found and still exists, or nothing.
   std::optional<std::string> next();
 
+  // The element of the last next() has failed. Call it before the next look().
+  void note_failure() { emitted_.note_failure(last_); }
+
   const ChangeWatch& watch() const { return watch_; }
 
   // Saves the files that were emitted. Call it before the first look() to load them.
-  void saves(SavedState& saved);
+  void saves(SavedState& saved) { emitted_.saves(saved); }
 
  private:
-  struct Emitted {
-    Emitted(SavedRows& all, std::string its_path, const FileStamp& its_stamp);
-    ~Emitted() { rows.erase(row); }
-    Emitted(const Emitted&) = delete;
-    Emitted& operator=(const Emitted&) = delete;
-
-    SavedRows& rows;
-    const std::string path;
-    const FileStamp stamp;
-    SavedRow row;
-  };
-  using ByName = std::unordered_map<std::string, std::unique_ptr<Emitted>>;
+  using ByName = std::unordered_map<std::string, std::unique_ptr<EmittedFiles::Row>>;
 
   struct Folder {
     std::size_t level = 0;  // its entries have to match parts_[level]
@@ -73,8 +54,6 @@ class NameFinder {
     ByName emitted = {};
   };
 
-  std::unique_ptr<Emitted> take_restored(const std::string& path, const FileStamp& now);
-  void drop_restored();
   void choose_root();
   void apply(const FolderChange& change);
   void poll(const std::filesystem::path& path);
@@ -90,8 +69,8 @@ class NameFinder {
   std::filesystem::path root_;      // the last folder before the wildcards
   std::vector<std::string> parts_;  // the rest of the pattern
   ChangeWatch watch_;
-  SavedRows rows_;
-  ByName restored_;  // by path: files of an earlier run that next() has not come to
+  EmittedFiles emitted_;
+  EmittedFiles::Row* last_ = nullptr;  // of the last next(), until the next look()
   bool has_dropped_restored_ = false;
   std::map<std::filesystem::path, Folder> folders_;
   std::set<std::filesystem::path> polled_;

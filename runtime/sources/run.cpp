@@ -5,18 +5,44 @@
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
+#include <memory>
 #include <set>
 #include <string>
-#include <thread>
 #include <unordered_set>
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/unflushed.hpp"
 #include "runtime/sources/interrupts.hpp"
 
 namespace penstock::detail {
+
+// Wakes run() when a source has stopped or a signal has arrived.
+class RunBell : public GraphWatcher {
+ public:
+  void wake() override {
+    const MutexLock lock(mutex_);
+    rung_.notify_all();
+  }
+
+  // A loop without a thread runs here. It gives no notice when another thread posts to it, so it gets regular turns.
+  void wait(const std::vector<Loop*>& loops_in_calls, absl::FunctionRef<bool()> is_over) {
+    constexpr std::chrono::milliseconds kTurn{1};
+    while (!is_over()) {
+      for (Loop* const loop : loops_in_calls) loop->run_until(is_over);
+      UniqueLock lock(mutex_);
+      loops_in_calls.empty() ? rung_.wait(lock.native(), is_over)
+                             : static_cast<void>(rung_.wait_for(lock.native(), kTurn, is_over));
+    }
+  }
+
+ private:
+  Mutex mutex_;
+  std::condition_variable rung_;
+};
 
 class Runner {
  public:
@@ -48,8 +74,10 @@ class Runner {
   }
 
   int run() {
+    prepare_for_no_memory();
     const Interrupts interrupts([this](int signal) { interrupt(signal); });
     for (const Start& source : sources_) {
+      source.node->graph()->watch_for(Graph::Change::kSources, bell_);
       if (signal_ == 0) attempt([&] { source.control->start_source(); });
     }
     wait_for_sources();
@@ -58,6 +86,7 @@ class Runner {
     if (signal_ != 0) save_all();
     close_all(sources_);
     close_all(streams_);
+    for (const Start& source : sources_) account_for_the_rest(source);
     if (error_) return fail(1, "the stream has failed: " + Failure{error_, ""}.message());
     for (const Start& source : sources_) {
       if (source.control->has_failed()) return fail(1, "'" + source.handle.name() + "' has failed before its end");
@@ -106,24 +135,22 @@ class Runner {
     signal_ = signal;
     log(LogLevel::kInfo, "run", "delivering the elements in flight; a second signal ends the program at once");
     for (const Start& source : sources_) source.control->stop_source();
-    const MutexLock lock(mutex_);
-    interrupted_.notify_all();
+    bell_->wake();
   }
 
-  // Looks less often the longer it has waited.
+  void wait_until(absl::FunctionRef<bool()> is_over) {
+    std::vector<Loop*> loops;
+    for (const Start& source : sources_) {
+      if (Loop* const loop = source.node->loop(); loop != nullptr && runs_in_calls(*loop)) loops.push_back(loop);
+    }
+    bell_->wait(loops, is_over);
+  }
+
   void wait_for_sources() {
-    using std::chrono::milliseconds;
-    const auto is_over = [this] {
+    wait_until([this] {
       return signal_ != 0 ||
              std::ranges::none_of(sources_, [](const Start& each) { return each.control->is_running(); });
-    };
-    for (int look = 0; !is_over(); look = std::min(look + 1, 1000)) {
-      for (const Start& source : sources_) {
-        if (Loop* const loop = source.node->loop(); loop != nullptr && runs_in_calls(*loop)) loop->run_until(is_over);
-      }
-      UniqueLock lock(mutex_);
-      interrupted_.wait_for(lock.native(), milliseconds(1 + look / 10), is_over);
-    }
+    });
   }
 
   // A persisted graph keeps its incomplete batches and windows for the next run.
@@ -132,10 +159,7 @@ class Runner {
     for (const Start& source : sources_) {
       if (source.node->saving() == nullptr) continue;
       graphs.insert(&source.node->saving()->graph());
-      const auto has_stopped = [&source] { return !source.control->may_emit(); };
-      Loop* const loop = source.node->loop();
-      while (!has_stopped() && (loop == nullptr || !loop->run_until(has_stopped)))
-        std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      wait_until([&source] { return !source.control->may_emit(); });
     }
     for (GraphSaving* const graph : graphs) attempt([graph] { graph->save_before_exit(); });
     for (const Start& source : sources_) {
@@ -160,6 +184,19 @@ class Runner {
     for (const Start& start : starts) attempt([&] { start.handle.drain(); });
   }
 
+  // Nothing else ends a dead-letter stream.
+  void account_for_the_rest(const Start& source) {
+    if (continues_in_next_run(source)) return;
+    Graph& graph = *source.node->graph();
+    for (NodePtr errors, before; (errors = spent_dead_letter_stream(graph)) && errors != before; before = errors)
+      close_all({{NodeHandle(source.handle.hold_, errors.get()), errors, nullptr}});
+    attempt([&] {
+      source.handle.run_blocking("run()", "start()", {}, [&graph](const NodeLife&, Delivery& delivery) {
+        if (auto error = find_unflushed(graph)) delivery.fail(std::move(error));
+      });
+    });
+  }
+
   void attempt(absl::FunctionRef<void()> action) {
     try {
       action();
@@ -173,8 +210,7 @@ class Runner {
   std::exception_ptr error_;
   bool is_saved_ = false;
   std::atomic<int> signal_{0};
-  Mutex mutex_;
-  std::condition_variable interrupted_;
+  const std::shared_ptr<RunBell> bell_ = std::make_shared<RunBell>();
 };
 
 int run_sources(const std::vector<NodeHandle>& nodes) { return Runner(nodes).run(); }

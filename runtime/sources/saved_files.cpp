@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/sources/rotated_files.hpp"
+#include "runtime/state/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -131,25 +132,51 @@ void add_later_files(const FileSetup& setup, const std::filesystem::path& log, b
   if (const auto unread = unread_rotations(log, loaded, saved_at); !unread.empty()) refuse_unread_file(unread.front());
 }
 
+// The order of rotated files follows from their times of change, which a copy of the folder may have reset.
+void check_times_of_copy(const std::filesystem::path& log, std::chrono::nanoseconds saved_at,
+                         const std::vector<std::shared_ptr<FollowedFile>>& unread) {
+  const std::chrono::nanoseconds born(static_cast<std::int64_t>(stamp_of_target(log.parent_path()).born));
+  for (const auto& file : unread) {
+    if (born <= saved_at || !file || is_at({file}, log) || file->status().modified < born) continue;
+    throw Error("its folder is a copy, so it cannot tell whether the rotated file '" + file->samples().path +
+                "' has new lines. Copy the folder with cp -a, which keeps the times. If the file has no new lines, "
+                "move it to another folder");
+  }
+}
+
+// For a position that counts elements, as in a compressed file.
+void keep_division(SavedState& saved, const FileSetup& setup) {
+  const std::string now = setup.make_parser()->division();
+  if (now.empty() || !has_more(saved)) return;
+  std::string before = now;
+  saved.text(before);
+  if (before == now) return;
+  throw Error("it finds its position in '" + setup.path + "' by counting records, so its options must stay (" + before +
+              ") and cannot become (" + now + ")");
+}
+
 }  // namespace
 
 void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files) {
   // The clock of the files, also on a VirtualLoop.
-  const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
-  saved.number(static_cast<std::uint64_t>(now.count()));
+  EventNanos now = std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
+  saved.watermark(now);
   std::string path = setup.path;
   saved.text(path);
   saved.count(files.size());
   if (!saved.work().is_saving()) return;
   NodeChanges& changes = *saved.work().changes;
+  bool counts = false;
   for (const auto& [file, content] : files) {
     SavedFile one{file->samples(), content ? content->bookmark(file->position()) : FileContent::Bookmark()};
     one.saves(saved);
     changes.position = one.file.path + ", byte " + std::to_string(std::max(one.bookmark.offset, one.bookmark.skips_to));
+    counts = counts || one.bookmark.taken > 0;
     if (one.bookmark.taken > 0) changes.position += " and " + std::to_string(one.bookmark.taken) + " elements";
     // After a loss of power, the input must not be shorter than the snapshot says.
     if (saved.work().cut > 0 || setup.from_end) changes.before_commit = [file = file] { ::fdatasync(file->handle()); };
   }
+  if (counts) keep_division(saved, setup);
 }
 
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
@@ -160,16 +187,23 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
   saved.text(path);
   LoadedFiles loaded;
   bool has_samples = false;  // of the current file
-  for (std::size_t left = saved.count(0); left > 0; --left) {
+  const std::size_t count = saved.count(0);
+  for (std::size_t left = count; left > 0; --left) {
     SavedFile one;
     one.saves(saved);
     has_samples = !one.file.first_bytes.empty();
-    auto file = find_again(log, one.file, path == setup.path);
+    auto file = find_again(log, one.file, path == setup.path || real_path(path) == log);
     if (!file && left == 1 && has_samples) refuse_lost_file(setup, one.file);
     if (file)
       (left == 1 ? loaded.current : loaded.rotated.emplace_back()) = resumed(setup, std::move(file), one.bookmark);
   }
+  keep_division(saved, setup);
+  const std::shared_ptr<FollowedFile> found = loaded.current.file;
   add_later_files(setup, log, has_samples, saved_at, loaded);
+  if (count > 0) {
+    check_times_of_copy(log, saved_at, loaded.later);
+    if (loaded.current.file != found) check_times_of_copy(log, saved_at, {loaded.current.file});
+  }
   // An old file with little or no content may have been mistaken for a newer one.
   std::erase_if(loaded.rotated, [&](const OpenFile& old) {
     const auto is_same = [&](const auto& file) { return file && file->status().id == old.file->status().id; };

@@ -42,7 +42,17 @@ std::vector<OpenFile> Tail::files() const {
   return files;
 }
 
-bool Tail::next(void* element) {
+std::vector<OpenFile> Tail::all_files() const {
+  std::vector<OpenFile> all = files();
+  for (std::size_t i = current_ ? 0 : 1; i < waiting_.size(); ++i) all.push_back({waiting_[i].file});
+  return all;
+}
+
+bool Tail::has_unread_files() const {
+  return std::ranges::any_of(waiting_, [](const Part& part) { return part.file->status().size > 0; });
+}
+
+Found Tail::next(void* element) {
   if (missed_ > 0) {
     report_gap("lost the lines of " + std::to_string(missed_) + (missed_ == 1 ? " file that was" : " files that were") +
                " deleted, moved to another folder or unreadable after a rotation; keep rotated files longer");
@@ -57,9 +67,9 @@ bool Tail::next(void* element) {
     std::rethrow_exception(error);
   }
   if (!complaint_.empty() && !std::exchange(complained_, true)) throw FileError(complaint_);
-  if (lines_ && lines_->next(element)) return true;
-  is_switching_ = false;
-  return false;
+  const Found found = lines_ ? lines_->next(element) : Found();
+  is_switching_ = is_switching_ && found;
+  return found;
 }
 
 void Tail::pause() {
@@ -144,6 +154,9 @@ bool Tail::read_current(TimePoint now) {
   } catch (const Error& error) {
     if (waiting_.empty()) throw;
     report_gap(std::string("may have lost the last lines of a rotated file: ") + error.what());
+    is_switching_ = true;
+    lines_ = current_->lines;
+    lines_->flush();
     current_.reset();
     return true;
   }
@@ -151,6 +164,11 @@ bool Tail::read_current(TimePoint now) {
   if (!bytes) {
     continue_after_truncation(at_end && now - *at_end <= poll_interval_ + kLongestQuiet);
   } else if (!append(*current_, *bytes, now)) {
+    if (current_->lines->reads_ahead()) {
+      lines_ = current_->lines;
+      lines_->flush();
+      return true;
+    }
     if (!current_->is_copy) return false;
     end_lines(*current_);
     current_.reset();

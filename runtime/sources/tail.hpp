@@ -36,9 +36,9 @@ class Tail {
   // Continues where an earlier run has stopped.
   Tail(const FileSetup& setup, LoadedFiles loaded);
 
-  // Like FileParser::next(). Also throws each error that does not end the tail: Unavailable for lines that are lost, and
+  // Like FileContent::next(). Also throws each error that does not end the tail: Unavailable for lines that are lost, and
   // FileError for a file that cannot be opened yet.
-  bool next(void* element);
+  Found next(void* element);
   // Call it if read() had nothing to do. See FileParser::pause().
   void pause();
 
@@ -54,8 +54,12 @@ class Tail {
 
   // For a snapshot. They do not fit the elements while is_switching().
   std::vector<OpenFile> files() const;
+  // The same with all files that wait for their turn.
+  std::vector<OpenFile> all_files() const;
   // Whether next() still has the last lines of a file that read() has ended.
   bool is_switching() const { return is_switching_; }
+  // Whether a newer file has lines, which wait until the rotated one is quiet.
+  bool has_unread_files() const;
 
  private:
   struct Part {

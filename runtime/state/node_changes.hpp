@@ -71,6 +71,7 @@ struct NodeChanges {
   StateBytes state;
   StateBytes recorded;
   std::string watermarks;
+  std::vector<std::size_t> watermarks_in_state;  // their offsets; such a state has no gaps
   std::vector<RowChange> rows;
   StateBytes values;       // of the rows
   std::uint64_t keys = 0;  // that the node has

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -30,39 +31,56 @@ bool is_deleted(int file) {
   return ::fstat(file, &status) == 0 && status.st_nlink == 0;
 }
 
+bool is_deleted_or_replaced(int file, const std::string& path) {
+  struct stat own {};
+  struct stat named {};
+  if (::fstat(file, &own) != 0) return errno == ESTALE;
+  if (::stat(path.c_str(), &named) != 0) return own.st_nlink == 0;
+  return named.st_dev != own.st_dev || named.st_ino != own.st_ino;
+}
+
 // EINVAL means that the file system has nothing to synchronise.
 void sync_file(int file, const std::string& path) {
   if (::fsync(file) != 0 && errno != EINVAL) throw_output_error("synchronise", path);
 }
 
 // Some file systems cannot do that, and a program need not be allowed to read the folder.
-void sync_folder_of(const std::string& path) {
-  std::error_code ignored;
-  const int folder = ::open(std::filesystem::canonical(path, ignored).parent_path().c_str(), O_RDONLY | O_CLOEXEC);
+void sync_folder(const std::filesystem::path& path) {
+  const int folder = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (folder < 0) return;
   ::fsync(folder);
   ::close(folder);
 }
 
+void sync_folder_of(const std::string& path) { sync_folder(real_path(path).parent_path()); }
+
 std::shared_ptr<OutputLedger> OutputLedger::join(StateWork& work, int file, const std::string& path) {
   struct stat status {};
   if (::fstat(file, &status) != 0) throw_output_error("look at", path);
   auto& known = (*work.shared)["output " + std::to_string(status.st_dev) + " " + std::to_string(status.st_ino)];
-  if (!known) known = std::make_shared<OutputLedger>(file, path);
+  if (!known) known = std::make_shared<OutputLedger>(file, path, work.form.state_file);
   auto ledger = std::static_pointer_cast<OutputLedger>(known);
   const MutexLock lock(ledger->mutex_);
   ++ledger->sinks_;
   return ledger;
 }
 
-OutputLedger::OutputLedger(int file, std::string path)
+OutputLedger::OutputLedger(int file, std::string path, const std::string& state_file)
     : path_(std::move(path)),
+      absolute_(std::filesystem::absolute(path_)),
+      place_(OutputPlace::of(path_, state_file)),
       file_(::fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)),
       reader_(file_ < 0 ? -1 : ::open(path_.c_str(), O_RDONLY | O_CLOEXEC)) {
   if (file_ < 0) throw_output_error("open", path_);
 }
 
 OutputLedger::~OutputLedger() {
+  if (owed_lines_ > 0) {
+    log(LogLevel::kWarning, "persist",
+        "the restart has cut '" + path_ + "' back to its snapshot, and " + std::to_string(owed_lines_) +
+            " of these lines were not written again. They are lost if their input is gone. Otherwise the next run "
+            "writes them");
+  }
   ::close(file_);
   if (reader_ >= 0) ::close(reader_);
 }
@@ -79,7 +97,16 @@ bool OutputLedger::write(std::string_view bytes, std::int64_t last_cut) {
     return false;
   }
   for (auto cut = cuts_.upper_bound(last_cut); cut != cuts_.end(); ++cut) cut->second.rest += bytes;
+  if (owed_lines_ > 0) owed_lines_ -= std::min<std::uint64_t>(owed_lines_, std::ranges::count(bytes, '\n'));
   return true;
+}
+
+void OutputLedger::Saved::saves(SavedState& saved) {
+  saved.text(path);
+  saved.numbers(cut.length);
+  saved.text(cut.end);
+  saved.text(cut.rest);
+  place.saves(saved);
 }
 
 void OutputLedger::save(SavedState& saved) {
@@ -87,24 +114,50 @@ void OutputLedger::save(SavedState& saved) {
   const auto [entry, is_first] = cuts_.try_emplace(saved.work().cut);
   AtCut& cut = entry->second;
   if (is_first) cut.end = bytes_before(cut.length = size());
-  std::string path = path_;
-  saved.text(path);
-  saved.numbers(cut.length);
-  saved.text(cut.end);
-  saved.text(cut.rest);
+  Saved{path_, cut, place_}.saves(saved);
   saved.work().changes->position = path_ + ", byte " + std::to_string(cut.length + cut.rest.size());
   saved.work().changes->before_commit = [self = shared_from_this()] { self->sync(); };
   if (++cut.sinks == sinks_) cuts_.erase(entry);
 }
 
+bool OutputLedger::is_state_of(std::string_view state, const std::string& path, StateWork work) {
+  Decoder in(state);
+  work.in = &in;
+  SavedState saved(work);
+  Saved then;
+  try {
+    then.saves(saved);
+  } catch (const Error&) {
+    return false;
+  }
+  const OutputPlace now = OutputPlace::of(path, work.form.state_file);
+  if (then.place.is_known()) return then.place.leads_to(now);
+  // An earlier release has saved only the spelling. If the job has moved since then, load() compares the content.
+  const std::filesystem::path before = real_path(then.path);
+  return before == now.path || (before.filename() == real_path(path).filename() && now.file.size > 0);
+}
+
+// Whether the bytes after the saved length are from this job. The bytes before it have been compared.
+bool OutputLedger::has_written_it(const Saved& then) const {
+  // Other files may begin with the same header.
+  const bool is_recognised = then.cut.length > kOutputSampleBytes || std::ranges::count(then.cut.end, '\n') > 1;
+  if (then.place.is_known()) {
+    return then.place.file.is_same_file(place_.file) ||
+           then.place.was_copied_to(place_, then.cut.length, is_recognised) ||
+           (is_recognised && then.place.path == place_.path);
+  }
+  // For the state of an earlier release, only the times can show that another working folder has a foreign file.
+  return is_recognised || !place_.from_state.starts_with("..") || place_.file.changed >= place_.state.born;
+}
+
 bool OutputLedger::load(SavedState& saved) {
-  std::string path;
-  AtCut cut;
-  saved.text(path);
-  saved.numbers(cut.length);
-  saved.text(cut.end);
-  saved.text(cut.rest);
-  if (path != path_ && cut.length == 0 && cut.rest.empty()) return false;
+  Saved then;
+  then.saves(saved);
+  const std::string& path = then.path;
+  AtCut& cut = then.cut;
+  const bool is_meant =
+      path == path_ || then.place.leads_to(place_) || (!then.place.is_known() && real_path(path) == place_.path);
+  if (!is_meant && cut.length == 0 && cut.rest.empty()) return false;
   if (size() < cut.length) {
     throw Error("its file '" + std::filesystem::absolute(path_).string() + "' " +
                 (size() == 0 ? "was missing or empty" : "has " + std::to_string(size()) + " bytes") +
@@ -112,6 +165,13 @@ bool OutputLedger::load(SavedState& saved) {
   }
   if (reader_ >= 0 && !bytes_before(cut.length).ends_with(cut.end))
     throw Error("its file '" + path_ + "' is not the one that it has written, '" + path + "'. Put that file back");
+  if (size() > cut.length && !has_written_it(then)) {
+    throw Error("its file '" + place_.path + "' is not the one that it has written" +
+                (then.place.is_known() && then.place.path != place_.path ? ", '" + then.place.path + "'" : "") +
+                ". Start the program with that file, in its old working folder. If this file is a copy of it, shorten "
+                "the copy to " +
+                std::to_string(cut.length) + " bytes");
+  }
   const MutexLock lock(mutex_);
   if (loaded_.sinks == 0 || cut.rest.size() > loaded_.rest.size()) loaded_ = std::move(cut);
   loaded_.sinks = 1;
@@ -122,8 +182,9 @@ bool OutputLedger::load(SavedState& saved) {
 void OutputLedger::roll_back() {
   UniqueLock lock(mutex_);
   const AtCut loaded = std::exchange(loaded_, {});
-  lock.unlock();
   if (loaded.sinks == 0) return;  // another sink has done it
+  owed_lines_ = lines_after(loaded.length);
+  lock.unlock();
   if (size() > loaded.length && ::ftruncate(file_, static_cast<off_t>(loaded.length)) != 0)
     throw_output_error("shorten", path_);
   if (!write(loaded.rest, 0)) throw_output_error("write to", path_);
@@ -141,9 +202,20 @@ std::string OutputLedger::bytes_before(std::uint64_t length) const {
   return got == static_cast<ssize_t>(bytes.size()) ? bytes : "";
 }
 
+std::uint64_t OutputLedger::lines_after(std::uint64_t length) const {
+  std::uint64_t lines = 0;
+  std::string chunk(std::size_t{64} << 10, '\0');
+  for (ssize_t got = 0; (got = ::pread(reader_, chunk.data(), chunk.size(), static_cast<off_t>(length))) > 0;) {
+    lines += static_cast<std::uint64_t>(std::count(chunk.begin(), chunk.begin() + got, '\n'));
+    length += static_cast<std::uint64_t>(got);
+  }
+  return lines;
+}
+
 // Linux reports a failed write only once, although the bytes stay lost.
 void OutputLedger::sync() {
-  if (is_deleted(file_)) throw Unavailable("the output file '" + path_ + "' was deleted");
+  if (is_deleted_or_replaced(file_, absolute_))
+    throw Unavailable("the output file '" + path_ + "' was deleted or replaced");
   try {
     if (sync_problem_.empty()) sync_file(file_, path_);
   } catch (const Unavailable& error) {

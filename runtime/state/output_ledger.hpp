@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "penstock/saved_state.hpp"
+#include "runtime/state/output_place.hpp"
 
 namespace penstock::detail {
 
@@ -21,8 +23,8 @@ class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
  public:
   // Returns the ledger of this open file, and counts one more sink of it.
   static std::shared_ptr<OutputLedger> join(StateWork& work, int file, const std::string& path);
-  OutputLedger(int file, std::string path);
-  ~OutputLedger();
+  OutputLedger(int file, std::string path, const std::string& state_file);
+  ~OutputLedger();  // logs a warning if the file has fewer lines than before the restart
   OutputLedger(const OutputLedger&) = delete;
   OutputLedger& operator=(const OutputLedger&) = delete;
 
@@ -32,6 +34,8 @@ class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
   void save(SavedState& saved);
   // Throws Error if the file does not fit. Returns false if the state is that of another file, which was empty.
   bool load(SavedState& saved);
+  // Whether a sink has saved this state for the file that `path` leads to now.
+  static bool is_state_of(std::string_view state, const std::string& path, StateWork work);
 
  private:
   struct AtCut {
@@ -41,27 +45,44 @@ class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
     std::size_t sinks = 0;
   };
 
+  struct Saved {
+    void saves(SavedState& saved);
+
+    std::string path;  // as the program has spelled it
+    AtCut cut;
+    OutputPlace place;
+  };
+
+  bool has_written_it(const Saved& then) const;
   std::uint64_t size() const;
   std::string bytes_before(std::uint64_t length) const;
+  std::uint64_t lines_after(std::uint64_t length) const;
   void roll_back();
   void sync();
 
   const std::string path_;
+  const std::string absolute_;
+  const OutputPlace place_;
   const int file_;
   const int reader_;  // -1 if the program may only write the file
   Mutex mutex_;
   std::size_t sinks_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::map<std::int64_t, AtCut> cuts_ PENSTOCK_GUARDED_BY(mutex_);
   AtCut loaded_ PENSTOCK_GUARDED_BY(mutex_);
+  std::uint64_t owed_lines_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // that the restart has cut off, less those written since
   // For the writer's thread.
   bool is_folder_synced_ = false;
   std::string sync_problem_;
 };
 
 bool is_deleted(int file);
+// Whether the file was deleted, or the path leads to another file. A file that was only moved still counts as there.
+bool is_deleted_or_replaced(int file, const std::string& path);
 
-// Both throw Unavailable.
+// Throws Unavailable.
 void sync_file(int file, const std::string& path);
+// These ignore errors.
 void sync_folder_of(const std::string& path);
+void sync_folder(const std::filesystem::path& path);
 
 }  // namespace penstock::detail

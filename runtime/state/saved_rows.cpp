@@ -10,27 +10,22 @@
 namespace penstock {
 namespace detail {
 
-// Ids are used again, so all lists are at most about as long as the most entries that the node has had.
-struct SavedRows::Changes {
-  struct Change {
-    SavedRow* row;  // null if the entry was erased
-    void* entry;
-    const void* owner;
-  };
+// Ids are used again, so all lists are at most about as long as the most rows that the node has had.
+struct RowChanges {
   // Free ids between two loaded rows. There can be billions of them.
   struct Gap {
     std::uint32_t first;
     std::uint32_t last;
   };
-  using Write = absl::FunctionRef<void(void*, const void*)>;
 
   void compact() {
-    std::erase_if(changed, [](const Change& change) { return change.row == nullptr; });
-    for (std::size_t i = 0; i < changed.size(); ++i) changed[i].row->change = static_cast<std::uint32_t>(i + 1);
+    std::erase(changed, nullptr);
+    for (std::size_t i = 0; i < changed.size(); ++i) changed[i]->change_ = static_cast<std::uint32_t>(i + 1);
     holes = 0;
   }
 
   std::uint32_t new_id() {
+    if (erased.capacity() <= ids_in_use) erased.reserve(2 * ids_in_use + 16);  // so that destructors need no memory
     ++ids_in_use;
     if (free_ids.empty() && gaps.empty()) return ++last_id;
     if (free_ids.empty()) {
@@ -43,19 +38,19 @@ struct SavedRows::Changes {
     return id;
   }
 
-  // If write() throws, its entry and those after it stay changed.
-  void save(std::uint64_t group, NodeChanges& to, Write write) {
-    for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
+  // If write() throws, its row and those after it stay changed.
+  void save(std::uint64_t group, NodeChanges& to, absl::FunctionRef<void(SavedRow&)> write) {
+    to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
     free_ids.insert(free_ids.end(), erased.begin(), erased.end());
+    for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
     erased.clear();
-    to.rows.reserve(to.rows.size() + changed.size() - holes);
-    for (Change& change : changed) {
-      if (change.row == nullptr) continue;
+    for (SavedRow*& row : changed) {
+      if (row == nullptr) continue;
       const std::size_t offset = to.values.bytes.size();
-      write(change.entry, change.owner);
-      if (change.row->id == 0) change.row->id = new_id();
-      to.rows.push_back({group | change.row->id, ++last_turn, offset, to.values.bytes.size() - offset});
-      std::exchange(change.row, nullptr)->change = 0;
+      write(*row);
+      if (row->id_ == 0) row->id_ = new_id();
+      to.rows.push_back({group | row->id_, ++last_turn, offset, to.values.bytes.size() - offset});
+      std::exchange(row, nullptr)->change_ = 0;
       ++holes;
     }
     changed.clear();
@@ -64,9 +59,10 @@ struct SavedRows::Changes {
   }
 
   // `rows` are sorted by id.
-  void load(std::span<const LoadedRow> rows, StateWork& work, absl::FunctionRef<void()> read) {
+  void load(std::span<const LoadedRow> rows, StateWork& work, absl::FunctionRef<void()> read, EqualKeys equal) {
     std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
     in_turn.reserve(rows.size());
+    erased.reserve(rows.size());
     for (const LoadedRow& row : rows) {
       const auto id = static_cast<std::uint32_t>(row.key);
       if (id <= last_id) throw Error("the saved state has an invalid key");
@@ -80,22 +76,25 @@ struct SavedRows::Changes {
       work.in = &in;
       const std::size_t before = changed.size();
       read();
+      const bool is_new = changed.size() > before && changed.back()->id_ == 0;
+      if (!is_new && equal == EqualKeys::kRefuse)
+        throw Error("an upgrade or another key function gives two of its states the same key. Keep the keys distinct");
       work.check_input(true);
       last_turn = turn;
       const auto id = static_cast<std::uint32_t>(row->key);
-      if (changed.size() == before) {  // an upgrade has made two keys equal
+      if (!is_new) {
         erased.push_back(id);
         continue;
       }
       ++ids_in_use;
-      changed.back().row->id = id;
+      changed.back()->id_ = id;
       if (work.rewrites_rows) continue;
-      changed.back().row->change = 0;
+      changed.back()->change_ = 0;
       changed.pop_back();
     }
   }
 
-  std::vector<Change> changed;
+  std::vector<SavedRow*> changed;  // null for a row that was erased
   std::size_t holes = 0;
   std::vector<std::uint32_t> erased;
   std::vector<std::uint32_t> free_ids;
@@ -109,19 +108,19 @@ struct SavedRows::Changes {
 SavedRows::SavedRows() = default;
 SavedRows::~SavedRows() = default;
 
-void SavedRows::note(SavedRow& row, void* entry, const void* owner) {
-  changes_->changed.push_back({&row, entry, owner});
-  row.change = static_cast<std::uint32_t>(changes_->changed.size());
+void SavedRow::note() {
+  changes_->changed.push_back(this);
+  change_ = static_cast<std::uint32_t>(changes_->changed.size());
 }
 
-void SavedRows::forget(SavedRow& row) {
-  Changes& changes = *changes_;
-  if (row.id != 0) {
-    changes.erased.push_back(std::exchange(row.id, 0));
+void SavedRow::forget() {
+  RowChanges& changes = *std::exchange(changes_, nullptr);
+  if (id_ != 0) {
+    changes.erased.push_back(std::exchange(id_, 0));
     --changes.ids_in_use;
   }
-  if (row.change == 0) return;
-  changes.changed[std::exchange(row.change, 0) - 1].row = nullptr;
+  if (change_ == 0) return;
+  changes.changed[std::exchange(change_, 0) - 1] = nullptr;
   if (++changes.holes > changes.changed.size() / 2) changes.compact();
 }
 
@@ -131,15 +130,15 @@ void SavedRows::reorder() {
   changes_->unordered = changes_->changed.size();
 }
 
-void SavedRows::put_before(SavedRow& row, void* entry) {
-  row.change = static_cast<std::uint32_t>(changes_->unordered);
-  changes_->changed[--changes_->unordered] = {&row, entry, nullptr};
+void SavedRows::put_before(SavedRow& row) {
+  row.change_ = static_cast<std::uint32_t>(changes_->unordered);
+  changes_->changed[--changes_->unordered] = &row;
 }
 
 }  // namespace detail
 
-void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(void*, const void*)> write,
-                      absl::FunctionRef<void()> read) {
+void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
+                      absl::FunctionRef<void()> read, detail::EqualKeys equal) {
   constexpr std::uint64_t kGroup = std::uint64_t{1} << detail::RowChange::kIdBits;
   const std::uint64_t group = kGroup * work_.next_rows++;
   if (work_.is_describing()) {
@@ -147,12 +146,12 @@ void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionR
     if (size > 0) work_.form.refusal = "has got elements already. Call persist() before the first emit()";
     return;
   }
-  if (!rows.changes_) rows.changes_.reset(new detail::SavedRows::Changes);
+  if (!rows.changes_) rows.changes_.reset(new detail::RowChanges);
   if (is_loading()) {
     const auto first = std::ranges::lower_bound(work_.rows, group, {}, &detail::LoadedRow::key);
     const auto last = std::ranges::lower_bound(work_.rows, group + kGroup, {}, &detail::LoadedRow::key);
     Decoder* const state = work_.in;
-    rows.changes_->load({first, last}, work_, read);
+    rows.changes_->load({first, last}, work_, read, equal);
     work_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(work_.out, &work_.changes->values);

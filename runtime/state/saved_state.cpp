@@ -83,6 +83,16 @@ void SavedState::setting(std::string_view name, std::string_view text) {
     detail::add_slot(work_, {.signature = std::string(name).append(" = ").append(text), .is_setting = true});
 }
 
+void SavedState::added_setting(std::string_view name, std::string_view text) {
+  setting(name, text);
+  if (work_.is_describing()) work_.form.slots.back().may_be_missing = true;
+}
+
+void SavedState::watermark(detail::EventNanos& watermark) {
+  if (work_.is_saving()) work_.changes->watermarks_in_state.push_back(work_.out->bytes.size());
+  numbers(watermark);
+}
+
 std::uint64_t SavedState::number(std::uint64_t now) {
   detail::transfer_plain(work_, now);
   return now;
@@ -106,12 +116,19 @@ void SavedState::index(std::uint64_t& index) {
 
 void SavedState::text(std::string& text) { detail::transfer_plain(work_, text); }
 
+// The same time gives the same bytes in each snapshot, unless the wall clock was set. Otherwise no stream would be idle.
 void SavedState::time(TimePoint& time) {
   constexpr Duration kFarthest = std::chrono::hours{24 * 365 * 100};
+  constexpr Duration kJitter = std::chrono::milliseconds{50};
   const Loop& loop = *work_.node.loop();
-  const Duration wall = loop.wall_time().time_since_epoch();
   const TimePoint now = loop.now();
-  Duration saved = is_loading() ? Duration() : wall + (std::clamp(time, now - kFarthest, now + kFarthest) - now);
+  const Duration measured = loop.wall_time().time_since_epoch() - now.time_since_epoch();
+  std::optional<Duration>& offset = work_.form.clock_offset;
+  if (!offset || std::chrono::abs(*offset - measured) > kJitter) offset = measured;
+  const Duration wall = now.time_since_epoch() + *offset;
+  Duration saved = time < now - kFarthest   ? Duration::min()
+                   : time > now + kFarthest ? Duration::max()
+                                            : wall + (time - now);
   detail::transfer_plain(work_, saved);
   if (is_loading()) time = now + (std::clamp(saved, wall - kFarthest, wall + kFarthest) - wall);
 }

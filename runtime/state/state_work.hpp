@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,6 +26,14 @@ struct StateSlot {
   EncodedElements* encoded = nullptr;
   const Conversion* conversion = nullptr;  // while the node is loaded
   bool is_setting = false;
+  bool may_be_missing = false;  // in the file; see SavedState::added_setting()
+};
+
+// A file that a node reads or writes.
+struct FileUse {
+  std::string path;
+  bool is_output;
+  bool is_pattern = false;  // of filenames()
 };
 
 // The declarations of a node's saves().
@@ -36,6 +45,9 @@ struct NodeForm {
   // For a node that users cannot name. Several may have the same, and the longest state counts.
   std::string shared_name;
   bool needs_no_name = false;
+  std::vector<FileUse> files;
+  std::string state_file;                // absolute; persist() sets it for a node with files, after it was described
+  std::optional<Duration> clock_offset;  // of the wall clock, for SavedState::time()
 };
 
 struct LoadedRow {

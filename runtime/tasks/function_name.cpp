@@ -12,6 +12,7 @@
 
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/registration.hpp"
+#include "penstock/error.hpp"
 #include "runtime/tasks/elf_symbols.hpp"
 
 namespace penstock::detail {
@@ -128,6 +129,9 @@ ExceptionText describe_exception() {
   }
   try {
     throw;
+  } catch (const Error& error) {
+    what.text = error.what();
+    what.is_outage = error.is_outage();
   } catch (const std::exception& error) {
     what.text = error.what();
   } catch (...) {

@@ -1,10 +1,13 @@
 #include "penstock/detail/tasks/shared_values.hpp"
 
+#include <atomic>
 #include <limits>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -12,6 +15,7 @@ namespace {
 
 // All entries that have had a name share this, because they have the same value.
 struct Decoded {
+  std::atomic<bool> has_any{false};
   Mutex mutex;
   std::map<const void*, DecodedValue> by_tag PENSTOCK_GUARDED_BY(mutex);
 };
@@ -99,12 +103,15 @@ DecodedValue shared_value(const std::string& name, const void* tag,
   if (name.empty()) throw Error("this Broadcast is empty: assign the result of client.broadcast() to it");
   const EntryPtr entry = shared_table().find(name);
   if (!entry) throw MissingSharedValue(name);
+  std::optional<TaskSetup> setup;  // also while another thread decodes
+  if (!entry->decoded->has_any) setup.emplace("the decoding of a broadcast value");
   const MutexLock lock(entry->decoded->mutex);
   auto& value = entry->decoded->by_tag[tag];
   if (!value) {
     if (!entry->owner) throw MissingSharedValue(name);
     value = decode(Decoder(entry->bytes, entry->owner));
     entry->owner.reset();
+    entry->decoded->has_any = true;
   }
   return value;
 }

@@ -259,6 +259,13 @@ TaskFailure bad_input(const std::string& function, std::string_view why) {
   return {false, false, "", bad_arguments(function, why), function};
 }
 
+// Call it in a catch block, for an exception of a codec. Only a lack of memory keeps its type, because the client may
+// treat that as an outage.
+TaskFailure codec_failure(const std::string& function, const std::string& beginning) {
+  const ExceptionText what = describe_exception();
+  return {false, false, what.type == kOutOfMemory ? what.type : "", beginning + what.text, function, what.is_outage};
+}
+
 }  // namespace
 
 Registration::Registration(const TaskEntry& entry) : entry_(entry) { table().add(&entry); }
@@ -333,7 +340,7 @@ std::optional<TaskFailure> BoundPlan::run(Decoder input, StageMeter* meter,
     const std::string error = input.error();
     if (!error.empty()) return bad_input(*function, error);
   } catch (...) {
-    return bad_input(*function, describe_exception().text);
+    return codec_failure(*function, bad_arguments(*function, ""));
   }
   try {
     // Prepares all stages before the first one runs. If a value is missing, the plan runs again, and no stage should run
@@ -357,12 +364,12 @@ std::optional<TaskFailure> BoundPlan::run(Decoder input, StageMeter* meter,
     return TaskFailure{.raised = false, .missing = true, .type = "", .text = missing.name(), .function = *function};
   } catch (...) {
     ExceptionText what = describe_exception();
-    return TaskFailure{true, false, std::move(what.type), std::move(what.text), *function};
+    return TaskFailure{true, false, std::move(what.type), std::move(what.text), *function, what.is_outage};
   }
   try {
     encode(*steps_.back().entry, value);
   } catch (...) {
-    return TaskFailure{false, false, "", "bad result of " + *function + ": " + describe_exception().text, *function};
+    return codec_failure(*function, "bad result of " + *function + ": ");
   }
   return std::nullopt;
 }

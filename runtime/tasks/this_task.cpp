@@ -18,6 +18,19 @@ std::uint32_t attempt() { return detail::task_context().attempt; }
 
 namespace penstock::detail {
 
+TaskSetup::TaskSetup(const std::string& what) : host_(task_context().is_in_setup ? nullptr : task_context().host) {
+  if (host_ == nullptr) return;
+  host_->begin_setup(what);
+  task_context().is_in_setup = true;
+}
+
+TaskSetup::~TaskSetup() {
+  if (host_ == nullptr) return;
+  task_context().is_in_setup = false;
+  task_context().has_setup_failed = std::uncaught_exceptions() > exceptions_;
+  if (!cluster_stayed_in_parent()) host_->end_setup();
+}
+
 TaskWait::TaskWait() : host_(task_context().waits ? nullptr : task_context().host) {
   if (host_ == nullptr) return;
   host_->begin_wait();

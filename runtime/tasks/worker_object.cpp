@@ -10,6 +10,7 @@
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/detail/tasks/shared_values.hpp"
+#include "penstock/detail/tasks/task_host.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -31,6 +32,7 @@ class WorkerObject : public std::enable_shared_from_this<WorkerObject> {
   void* of_process(absl::FunctionRef<void*()> make);
   void* of_thread(absl::FunctionRef<void*()> make);
   Object made_by(absl::FunctionRef<void*()> make) const;
+  std::string name() const;
 
   const ObjectKind& kind_;
   const std::string arguments_;
@@ -105,6 +107,7 @@ WorkerObject::~WorkerObject() {
 // Other threads wait while the constructor runs.
 void* WorkerObject::of_process(absl::FunctionRef<void*()> make) {
   if (void* const object = only_.load(std::memory_order_acquire)) return object;
+  const TaskSetup setup("the constructor of " + name());
   const MutexLock lock(mutex_);
   if (objects_.empty()) only_ = objects_.emplace(std::thread::id(), made_by(make)).first->second.get();
   return only_;
@@ -116,6 +119,7 @@ void* WorkerObject::of_thread(absl::FunctionRef<void*()> make) {
     const MutexLock lock(mutex_);
     if (const auto found = objects_.find(thread); found != objects_.end()) return found->second.get();
   }
+  const TaskSetup setup("the constructor of " + name());
   Object object = made_by(make);
   ObjectsOfThread::add(weak_from_this());
   const MutexLock lock(mutex_);
@@ -135,9 +139,12 @@ WorkerObject::Object WorkerObject::made_by(absl::FunctionRef<void*()> make) cons
     throw;
   } catch (...) {
     const ExceptionText what = describe_exception();
-    throw Unavailable(std::string(kind_.per_thread ? "per_thread<" : "per_worker<") + name_of_class(*kind_.type, "") +
-                      ">(): the constructor threw " + what.type + ": " + what.text);
+    throw Unavailable(name() + ": the constructor threw " + what.type + ": " + what.text);
   }
+}
+
+std::string WorkerObject::name() const {
+  return std::string(kind_.per_thread ? "per_thread<" : "per_worker<") + name_of_class(*kind_.type, "") + ">()";
 }
 
 ObjectHandle::ObjectHandle(const ObjectKind& kind, const std::string* arguments)

@@ -3,33 +3,45 @@
 #include <algorithm>
 #include <string>
 
+#include "runtime/time/calendar.hpp"
+
 namespace penstock::detail {
 namespace {
-
-__extension__ using WideNanos = __int128;
 
 std::int64_t saturated(WideNanos value) {
   return static_cast<std::int64_t>(std::clamp<WideNanos>(value, INT64_MIN, INT64_MAX));
 }
 
 // Leaves room to count one further.
+std::int64_t window_number(WideNanos window) { return std::min(saturated(window), INT64_MAX - 1); }
+
 std::int64_t steps_in(WideNanos time, std::int64_t step) {
-  return std::min(saturated(time / step - (time % step < 0 ? 1 : 0)), INT64_MAX - 1);
+  return window_number(time / step - (time % step < 0 ? 1 : 0));
 }
 
 }  // namespace
 
-Grid::Grid(const char* its_kind, NodeBase& upstream, Interval size, Interval step,
-           const EventWindowOptions& its_options)
-    : kind(its_kind),
-      options(its_options),
-      size_(size.positive(std::string(kind) + "(): the size").count()),
-      step_(step.positive(std::string(kind) + "(): the step").count()) {
+Grid::Grid(const char* its_kind, Interval its_size, Interval its_step, const EventWindowOptions& its_options)
+    : kind(its_kind), size(its_size), step(its_step), options(its_options) {
   const std::string call = std::string(kind) + "(): ";
+  size.positive(call + "the size");
+  step.positive(call + "the step");
   options.allowed_lateness.not_negative(call + "allowed_lateness");
   options.max_windows.at_least(1, call + "max_windows");
-  if (static_cast<std::size_t>((size_ - 1) / step_) >= options.max_windows)
+  if (options.early_every) options.early_every->positive(call + "early_every");
+  calendar_ = CalendarGrid::if_needed(call, size, step, options);
+  if (static_cast<std::size_t>((size.count() - 1) / step.count()) >= options.max_windows)
     throw Error(call + "each element would be in more than max_windows windows. Use a larger step");
+}
+
+Grid::Grid(const char* its_kind, NodeBase& upstream, Interval its_size, Interval its_step,
+           const EventWindowOptions& its_options)
+    : Grid(its_kind, its_size, its_step, its_options) {
+  if (calendar_) {
+    calendar_->check_resolution(kind, upstream);
+    require_times(kind, upstream, {{"allowed_lateness", options.allowed_lateness}});
+    return;
+  }
   require_times(kind, upstream,
                 {{"the size", size},
                  {"the step", step},
@@ -38,21 +50,51 @@ Grid::Grid(const char* its_kind, NodeBase& upstream, Interval size, Interval ste
 }
 
 Grid::Numbers Grid::windows_at(EventNanos time) const {
+  if (calendar_) [[unlikely]]
+    return {window_number(calendar_->first_window_at(time)), window_number(calendar_->last_window_at(time))};
   const WideNanos since = WideNanos{time} - options.offset.count();
-  return {steps_in(since - size_ + step_, step_), steps_in(since, step_)};
+  return {steps_in(since - size.count() + step.count(), step.count()), steps_in(since, step.count())};
+}
+
+Grid::Slice Grid::slice_at(EventNanos time) const {
+  const Numbers windows = windows_at(time);
+  const EventNanos from = std::max(start(windows.last), end(std::max(windows.first, INT64_MIN + 1) - 1));
+  const EventNanos to = std::min(start(windows.last + 1), end(windows.first));
+  // The numbers of very short windows saturate at the ends of the range of times.
+  return from <= time && time < to ? Slice{windows, from, to} : Slice{windows, time, time_plus(time, 1)};
+}
+
+EventNanos Grid::next_early(EventNanos watermark) const {
+  if (!options.early_every) return kEndOfTime;
+  const std::int64_t every = options.early_every->count();
+  return saturated((WideNanos{steps_in(watermark, every)} + 1) * every);
+}
+
+EventNanos Grid::next_due(EventNanos watermark) const {
+  return std::min(end(windows_at(watermark).first), next_early(watermark));
 }
 
 EventNanos Grid::start(std::int64_t window) const {
-  return saturated(WideNanos{window} * step_ + options.offset.count());
+  if (calendar_) [[unlikely]]
+    return saturated(calendar_->start(window));
+  return saturated(WideNanos{window} * step.count() + options.offset.count());
 }
 EventNanos Grid::end(std::int64_t window) const {
-  return saturated(WideNanos{window} * step_ + options.offset.count() + size_);
+  if (calendar_) [[unlikely]]
+    return saturated(calendar_->end(window));
+  return saturated(WideNanos{window} * step.count() + options.offset.count() + size.count());
 }
 
 void Grid::saves(SavedState& saved) const {
-  saved.setting("size in ns", size_);
-  saved.setting("step in ns", step_);
+  if (calendar_) return calendar_->saves(saved);
+  saved.setting("size in ns", size.count());
+  saved.setting("step in ns", step.count());
   saved.setting("offset in ns", options.offset.count());
+}
+
+void refuse_other_bounds(const NodeBase& node) {
+  throw Unavailable("a worker has computed other bounds for the windows of '" + node.name() +
+                    "'. Install the same time zones (tzdata) on all machines");
 }
 
 Gap::Gap(NodeBase& upstream, Interval gap, const SessionOptions& its_options)

@@ -1,6 +1,7 @@
 #include "penstock/detail/time/join_node.hpp"
 
 #include <string>
+#include <string_view>
 
 namespace penstock::detail {
 
@@ -9,7 +10,8 @@ JoinSetup::JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Dura
     : kind(its_kind),
       lower(its_lower.count()),
       upper(its_upper.count()),
-      max_elements(options.max_elements.at_least(1, std::string(kind) + "(): max_elements")) {
+      max_elements(options.max_elements.at_least(1, std::string(kind) + "(): max_elements")),
+      right_is_table(std::string_view(kind) == "as_of") {
   if (lower > upper) throw Error(std::string(kind) + "(): the lower bound must not be above the upper bound");
   require_times(kind, left);
   require_times(kind, right);

@@ -56,17 +56,26 @@ void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
   if (may_be_slowest) find_slowest();
 }
 
-bool PartitionTimes::find_idle() {
-  follow_sources();
+std::set<std::uint64_t> PartitionTimes::caught_up() const {
+  std::set<std::uint64_t> ids;
   for (const auto& source : sources_) {
     for (const auto& [id, partition] : source->all()) {
-      const auto lane = lanes_.find(id);
-      if (lane != lanes_.end())
-        lane->second.is_idle = !std::exchange(lane->second.has_moved, false) && partition.is_caught_up;
+      if (partition.is_caught_up) ids.insert(id);
     }
   }
+  return ids;
+}
+
+bool PartitionTimes::find_idle(const std::set<std::uint64_t>& caught_up) {
+  follow_sources();
+  for (auto& [id, lane] : lanes_) lane.is_idle = !std::exchange(lane.has_moved, false) && caught_up.contains(id);
   find_slowest();
   return !lanes_.empty() && slowest_ == 0;
+}
+
+bool PartitionTimes::are_all_among(const std::set<std::uint64_t>& caught_up) {
+  follow_sources();
+  return std::ranges::all_of(lanes_, [&](const auto& lane) { return caught_up.contains(lane.first); });
 }
 
 void PartitionTimes::find_slowest() {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,8 +22,11 @@ class PartitionTimes {
 
   // An element without a partition, such as a batch of several, counts for all of them.
   void note(std::uint64_t partition, EventNanos time);
-  // A partition becomes idle if it is caught up and has had no element since the last call. Returns whether all are idle.
-  bool find_idle();
+  // The partitions that their sources have read to the end. Their last elements may still be in flight.
+  std::set<std::uint64_t> caught_up() const;
+  // A partition becomes idle if it was caught up and has had no element since the last call. Returns whether all are idle.
+  bool find_idle(const std::set<std::uint64_t>& caught_up);
+  bool are_all_among(const std::set<std::uint64_t>& caught_up);
   // The newest time of the slowest partition that is not idle. If all are idle, that of the fastest.
   EventNanos newest() const { return newest_; }
   void report(TimeReport& report) const;

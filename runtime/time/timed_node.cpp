@@ -3,6 +3,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/shortage.hpp"
 
 namespace penstock::detail {
 
@@ -18,9 +19,10 @@ void require_times(const char* kind, NodeBase& upstream, std::initializer_list<N
                 (timing.some_timed ? ", to each stream that leads there" : ""));
   }
   if (timing.has_revisions) {
-    throw Error(call +
-                "a window before it has allowed_lateness, so its revisions would be late or count twice. "
-                "Remove that option, or add another .event_time() after that window");
+    throw Error(
+        call +
+        "a window before it has allowed_lateness or early_every, so its revisions would be late or count twice. "
+        "Remove that option, or add another .event_time() after that window");
   }
   for (const Duration resolution : timing.resolutions) {
     for (const auto& [name, value] : durations) {
@@ -39,8 +41,8 @@ void refuse_untimed(const NodeBase& node) {
 }
 
 void refuse_more(const NodeBase& node, const char* what, const char* option, std::size_t limit) {
-  throw Error("'" + node.name() + "' already has " + std::to_string(limit) + " " + what + ". Raise " + option +
-              ", or check whether an input holds the watermark back");
+  throw NodeIsFull("'" + node.name() + "' already has " + std::to_string(limit) + " " + what + ". Raise " + option +
+                   ", or check whether an input holds the watermark back");
 }
 
 void TimeFigures::report(NodeReport& report, std::uint64_t late) const {
@@ -60,18 +62,27 @@ void LateElements::set(const NodeBase& node) {
   stream_ = node.life();
 }
 
+NodePtr LateElements::listener() const {
+  NodePtr node = pin();
+  return node && dynamic_cast<OutletBase&>(*node).downstreams().count() > 0 ? std::move(node) : nullptr;
+}
+
 NodePtr LateElements::note(const NodeBase& owner, EventNanos time, EventNanos watermark) {
+  NodePtr node = listener();
+  node ? count_.store(count() + 1, std::memory_order_relaxed) : drop(owner, 1, time, watermark);
+  return node;
+}
+
+void LateElements::drop(const NodeBase& owner, std::uint64_t elements, EventNanos time, EventNanos watermark) {
   constexpr std::chrono::seconds kBetweenLines{10};
-  count_.store(count() + 1, std::memory_order_relaxed);
-  if (NodePtr node = pin(); node && dynamic_cast<OutletBase&>(*node).downstreams().count() > 0) return node;
-  ++unlogged_;
+  count_.store(count() + elements, std::memory_order_relaxed);
+  unlogged_ += elements;
   last_time_ = time;
   last_watermark_ = watermark;
   if (const auto now = std::chrono::steady_clock::now(); now >= next_line_) {
     next_line_ = now + kBetweenLines;
     finish(owner);
   }
-  return nullptr;
 }
 
 void LateElements::finish(const NodeBase& owner) {

@@ -14,8 +14,6 @@ namespace penstock::detail {
 namespace {
 
 constexpr Duration kSuspiciouslyAhead = std::chrono::hours{24};
-constexpr Duration kIdleStep = std::chrono::milliseconds{100};
-constexpr Duration kStall = std::chrono::seconds{1};
 
 const EventTimeOptions& checked_options(const EventTimeOptions& options) {
   options.max_delay.not_negative("event_time(): max_delay");
@@ -27,6 +25,12 @@ const EventTimeOptions& checked_options(const EventTimeOptions& options) {
 }
 
 }  // namespace
+
+EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options) {
+  const std::int64_t resolution = options.resolution.count();
+  const EventNanos exact = time_plus(newest, -options.max_delay.count());
+  return time_plus(exact, -(exact % resolution + (exact % resolution < 0 ? resolution : 0)));
+}
 
 WatermarkMaker::WatermarkMaker(const NodeContext& context, const EventTimeOptions& options)
     : NodeBase(context, "event_time"), options_(checked_options(options)), sees_all_(options.idle_after.has_value()) {
@@ -53,7 +57,9 @@ void WatermarkMaker::report(NodeReport& report) const {
 
 void WatermarkMaker::saves(SavedState& saved) {
   saved.work().form.needs_no_name = true;
-  saved.numbers(newest_, before_end_, is_live_);
+  saved.numbers(newest_);
+  saved.watermark(before_end_);
+  saved.numbers(is_live_);
   PartitionTimes none;
   (own_partitions_ ? *own_partitions_ : none).saves(saved);
 }
@@ -62,7 +68,10 @@ void WatermarkMaker::saves(SavedState& saved) {
 void WatermarkMaker::on_restored(Delivery& delivery) {
   if (before_end_ == kUntimed) return;
   watermark_ = before_end_;
+  lead_silent_inputs();
   pass_down(Mark::watermark(before_end_), delivery);
+  held_up_for_ =
+      std::chrono::nanoseconds(std::clamp<std::int64_t>(time_plus(wall_time(), -before_end_), 0, INT64_MAX / 2));
   if (options_.idle_after) note_arrival(delivery);
 }
 
@@ -97,7 +106,7 @@ void WatermarkMaker::check_ahead(EventNanos time) {
 }
 
 void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
-  if (options_.idle_after && time >= newest_) is_live_ = time_plus(time, options_.max_delay.count()) >= wall_time();
+  if (options_.idle_after && time >= newest_) note_age(time);
   newest_ = std::max(newest_, time);
   PartitionTimes* const partitions = partitions_;
   if (partitions != nullptr) partitions->note(delivery.partition(), time);
@@ -112,76 +121,17 @@ void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
 }
 
 void WatermarkMaker::pass_watermark(EventNanos newest, Delivery& delivery) {
-  const std::int64_t resolution = options_.resolution.count();
-  const EventNanos exact = time_plus(newest, -options_.max_delay.count());
-  const EventNanos watermark = time_plus(exact, -(exact % resolution + (exact % resolution < 0 ? resolution : 0)));
+  const EventNanos watermark = watermark_after(newest, options_);
   if (watermark <= watermark_.load(std::memory_order_relaxed)) return;
   watermark_.store(watermark, std::memory_order_relaxed);
   before_end_ = watermark;
+  if (led_shape_ != shape_version()) lead_silent_inputs();
   pass_down(Mark::watermark(watermark), delivery);
 }
 
 void WatermarkMaker::ended() {
   watermark_ = kEndOfTime;
   if (is_watching_) loop()->cancel(timer_);
-}
-
-// ---- idle sources
-
-void WatermarkMaker::note_arrival(Delivery& delivery) {
-  silent_since_ = last_arrival_ = loop()->now();
-  are_partitions_idle_ = false;
-  if (!delivery.immediate()) waiting_ = delivery.watch();
-  if (std::exchange(is_watching_, true)) return;
-  next_partition_check_ = last_arrival_ + *options_.idle_after;
-  look_later();
-}
-
-void WatermarkMaker::look_later() {
-  if (watermark_ == kEndOfTime) return;
-  next_look_ = loop()->now() + std::min<Duration>(*options_.idle_after, kIdleStep);
-  timer_ = loop()->call_at(next_look_, while_alive(method<&WatermarkMaker::look_for_silence>(this)));
-}
-
-// A source is not silent while back-pressure or a blocked loop keeps it from emitting.
-void WatermarkMaker::note_stall(TimePoint now) {
-  const bool was_blocked = now - next_look_ > kStall;
-  if (was_blocked || waiting_) silent_since_ = now;
-  if (was_blocked || (waiting_ && now - last_arrival_ > kStall)) {
-    next_partition_check_ = now + *options_.idle_after;
-    are_partitions_idle_ = false;
-  }
-  if (waiting_ && waiting_->expired()) waiting_.reset();
-}
-
-void WatermarkMaker::look_for_silence() {
-  const TimePoint now = loop()->now();
-  note_stall(now);
-  if (partitions_ == nullptr && now - silent_since_ < *options_.idle_after) return look_later();
-  if (partitions_ == nullptr && !is_live_) {
-    is_watching_ = false;
-    const bool seems_live = time_plus(newest_, 2 * options_.idle_after->count() + kStall.count()) >= wall_time();
-    if (seems_live && !std::exchange(has_warned_of_age_, true)) {
-      log(LogLevel::kWarning, "stream",
-          "idle_after of '" + name() +
-              "' has no effect, because the newest element was older than max_delay when it arrived. Raise max_delay");
-    }
-    return;
-  }
-
-  const auto again = [this] { look_later(); };
-  const auto push = [&](Delivery& delivery) {
-    if (PartitionTimes* const partitions = partitions_) {
-      if (now >= next_partition_check_) {
-        next_partition_check_ = now + *options_.idle_after;
-        are_partitions_idle_ = partitions->find_idle();
-      }
-      if (!are_partitions_idle_ || !is_live_) return pass_watermark(partitions->newest(), delivery);
-    }
-    pass_watermark(wall_time(), delivery);
-  };
-  const Flight flight(graph());
-  if (deliver(*this, {}, push, again)) again();
 }
 
 }  // namespace penstock::detail

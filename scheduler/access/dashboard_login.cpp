@@ -1,46 +1,59 @@
 #include "scheduler/access/dashboard_login.hpp"
 
-#include <optional>
-#include <string_view>
 #include <utility>
 
 #include "proto/link/token.hpp"
-#include "scheduler/access/tickets.hpp"
 #include "scheduler/log.hpp"
 
 namespace penstock::scheduler {
-namespace {
 
-// So renewing the scheduler's certificate ends all logins.
-std::string ticket_secret(const AccessKeeper& keeper) { return keeper.credentials().access()->key; }
+// So a new key or another authority ends all logins.
+std::string DashboardLogin::cookie_secret() const {
+  const auto own = keeper_.credentials().access();
+  return own->key + own->authority;
+}
 
-std::optional<proto_access::Holder> owner_of(const AccessKeeper& keeper, TicketKind kind, std::string_view ticket) {
-  auto holder = read_ticket(kind, ticket, ticket_secret(keeper), proto_access::wall_now());
-  if (holder && keeper.credentials().has_revoked(*holder)) return std::nullopt;
+std::optional<proto_access::Holder> DashboardLogin::owner_of(TicketKind kind, std::string_view ticket,
+                                                             const std::string& secret) const {
+  auto holder = read_ticket(kind, ticket, secret, proto_access::wall_now());
+  if (holder && keeper_.credentials().has_revoked(*holder)) return std::nullopt;
   return holder;
 }
 
-}  // namespace
-
-std::string link_ticket(const AccessKeeper& keeper, const proto_access::Holder& holder) {
-  return make_ticket(TicketKind::kLink, holder, ticket_secret(keeper), proto_access::wall_now());
+std::optional<proto_access::Holder> DashboardLogin::owner_of_link(std::string_view ticket, bool uses_it_up) {
+  const detail::MutexLock lock(mutex_);
+  auto holder = owner_of(TicketKind::kLink, ticket, link_secret_ + cookie_secret());
+  std::string signature(ticket.substr(ticket.rfind('.') + 1));
+  if (!holder || used_links_.contains(signature)) return std::nullopt;
+  if (uses_it_up) used_links_.insert(std::move(signature));
+  if (used_links_.size() >= kMaxUsedLinks) {
+    used_links_.clear();
+    link_secret_ = proto_random::token();
+  }
+  return holder;
 }
 
-Login dashboard_login(const AccessKeeper& keeper, std::string cookie_name) {
+std::string DashboardLogin::link_ticket(const proto_access::Holder& holder) const {
+  const detail::MutexLock lock(mutex_);
+  return make_ticket(TicketKind::kLink, holder, link_secret_ + cookie_secret(), proto_access::wall_now());
+}
+
+Login DashboardLogin::for_dashboard() {
   Login login;
-  login.cookie_name = std::move(cookie_name);
-  login.cookie_for = [&keeper](std::string_view ticket) -> std::optional<std::string> {
-    const auto holder = owner_of(keeper, TicketKind::kLink, ticket);
+  login.cookie_name = std::string(kCookiePrefix) + proto_random::letters(8);
+  login.cookie_lifetime = kCookieLifetime;
+  login.cookie_for = [this](std::string_view ticket) -> std::optional<std::string> {
+    const auto holder = owner_of_link(ticket, true);
     if (!holder) return std::nullopt;
     log().info("dashboard: \"{}\" has logged in", holder->name);
-    return make_ticket(TicketKind::kCookie, *holder, ticket_secret(keeper), proto_access::wall_now());
+    return make_ticket(TicketKind::kCookie, *holder, cookie_secret(), proto_access::wall_now());
   };
-  login.accepts_cookie = [&keeper](std::string_view value) {
-    return owner_of(keeper, TicketKind::kCookie, value).has_value();
+  login.accepts_cookie = [this](std::string_view value) {
+    return owner_of(TicketKind::kCookie, value, cookie_secret()).has_value();
   };
-  login.accepts_bearer = [&keeper](std::string_view token, std::string_view path) {
-    if (path == "/metrics" && !token.empty() && proto_token::equal(token, keeper.metrics_token())) return true;
-    return owner_of(keeper, TicketKind::kLink, token).has_value();
+  login.accepts_bearer = [this](std::string_view token, std::string_view path) {
+    if (path == "/metrics" && !token.empty() && proto_token::equal(token, keeper_.metrics_token())) return true;
+    return owner_of_link(token, false).has_value();
   };
   return login;
 }

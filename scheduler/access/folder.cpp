@@ -244,27 +244,49 @@ absl::Status AccessFolder::revoke(const std::string& name, bool even_if_unknown)
   const auto own = lock.status.ok() ? proto_access::read_access(file_of(kSchedulerName)) : lock.status;
   auto ended = own.ok() ? revoked() : own.status();
   if (!ended.ok()) return ended.status();
-  if (name == own->holder.name) {
+  if (own->holder.is_named(name)) {
     return absl::InvalidArgumentError(
         "the scheduler's own certificate cannot be revoked. If its key was stolen, start with a new access folder");
   }
   std::vector<std::string> paths;
+  std::size_t count = ended->count(name) + 1;
   for (const auto& [path, file] : files()) {
-    if (file.ok() && file->holder.name == name) paths.push_back(path);
+    if (file.ok() && file->holder.is_named(name)) {
+      paths.push_back(path);
+      count = std::max(count, std::size_t{file->holder.generation} + 1);  // the list may be older than the file
+    } else if (file.ok() && path == file_of(name) && !even_if_unknown) {
+      return absl::NotFoundError(absl::StrCat("nothing was revoked, because ", path, " has ", file->holder.in_words(),
+                                              ". Revoke that name, or add --force"));
+    }
   }
   if (paths.empty() && can_issue() && !ended->contains(name) && !even_if_unknown) {
     return absl::NotFoundError(absl::StrCat("nothing was revoked, because ", path_, " has no access file for \"", name,
                                             "\". Check the spelling. If you have moved the file away, add --force"));
   }
-  if (ended->size() >= kMaxRevocations) {
+  if (ended->size() - ended->count(name) + count > kMaxRevocations) {
     return absl::ResourceExhaustedError("5000 revocations are the limit. Start with a new access folder");
   }
-  ended->insert(name);
+  while (ended->count(name) < count) ended->insert(name);
   absl::Status status = write_private(path_ + kRevokedFile, text_of(*ended));
   for (const std::string& path : paths) {
     if (status.ok() && can_issue()) unlink(behind_link(path).c_str());
   }
   return status;
+}
+
+bool AccessFolder::has_file_for(const std::string& name) const {
+  return std::ranges::any_of(files(),
+                             [&](const auto& each) { return each.second.ok() && each.second->holder.is_named(name); });
+}
+
+std::vector<std::string> AccessFolder::exposed_keys() const {
+  std::vector<std::string> warnings{proto_access::exposure_of(path_ + kAuthorityKeyFile),
+                                    proto_access::exposure_of(path_ + kMetricsTokenFile)};
+  for (const auto& [path, file] : files()) {
+    if (file.ok()) warnings.push_back(file->warning);
+  }
+  std::erase(warnings, "");
+  return warnings;
 }
 
 bool AccessFolder::can_issue() const { return is_there(path_ + kAuthorityKeyFile); }

@@ -44,6 +44,10 @@ class AccessFolder {
 
   // Returns the content of each access file, by its path.
   std::map<std::string, absl::StatusOr<proto_access::Access>> files() const;
+  bool can_issue() const;
+  bool has_file_for(const std::string& name) const;
+  // Returns a warning for each key that other users can read.
+  std::vector<std::string> exposed_keys() const;
   absl::StatusOr<proto_access::Revoked> revoked() const;
   // Returns whether revoked.txt is missing, although this folder was created with it.
   bool has_lost_revocations() const;
@@ -51,7 +55,6 @@ class AccessFolder {
   std::string metrics_token() const;
 
  private:
-  bool can_issue() const;
   absl::Status create(const std::string& address, std::set<std::string> hosts) const;
   absl::Status update(const std::string& address, std::set<std::string> hosts) const;
   absl::StatusOr<Authority> authority() const;

@@ -27,6 +27,8 @@ constexpr std::string_view kUseHttps =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
     "{\"error\":\"This dashboard uses https and needs a login. `penstock dashboard --access FILE` prints a link.\"}\n";
 
+constexpr std::string_view kRestOfHealthCheck = "HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+
 using Buffer = std::array<char, 16 << 10>;
 
 // One connection from outside, and its counterpart to the dashboard. Its pending operations own it.
@@ -75,14 +77,18 @@ class Relay : public std::enable_shared_from_this<Relay> {
     });
   }
 
+  // Forwards a request of its own instead, so that nothing else can follow without TLS.
   void read_plain_request() {
-    socket().async_read_some(asio::buffer(up_), then([this](std::size_t size) {
-                               const std::string_view request(up_.data(), size);
-                               if (request.starts_with("GET /health ") || request.starts_with("HEAD /health "))
-                                 return connect(size);
-                               asio::async_write(socket(), asio::buffer(kUseHttps),
-                                                 then([this](std::size_t) { close(); }));
-                             }));
+    socket().async_read_some(
+        asio::buffer(up_), then([this](std::size_t size) {
+          const std::string_view request(up_.data(), size);
+          for (const std::string_view health : {"GET /health ", "HEAD /health "}) {
+            if (!request.starts_with(health)) continue;
+            return connect(health.size() +
+                           kRestOfHealthCheck.copy(up_.data() + health.size(), kRestOfHealthCheck.size()));
+          }
+          asio::async_write(socket(), asio::buffer(kUseHttps), then([this](std::size_t) { close(); }));
+        }));
   }
 
   // `size` bytes of the request have been read already.
@@ -99,7 +105,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
 
   void forward_request(std::size_t size) {
     asio::async_write(inner_, asio::buffer(up_, size), then([this](std::size_t) {
-                        const auto next = then([this](std::size_t more) { forward_request(more); });
+                        const auto next = then([this](std::size_t more) { forward_request(uses_tls_ ? more : 0); });
                         uses_tls_ ? outer_.async_read_some(asio::buffer(up_), next)
                                   : socket().async_read_some(asio::buffer(up_), next);
                       }));

@@ -72,6 +72,13 @@ void AccessKeeper::look() {
     read_certificates();
     // A second change can have the same time as the first.
     read_again_at_ = has_changed ? Clock::now() : Clock::now() + kCertificatePeriod;
+  } else if (awaits_own_file_) {
+    read_own_file();
+  }
+  // After the own file, because a new authority begins a new list.
+  if (const auto names = folder_.revoked(); names.ok() && revoked().size() > names->size()) {
+    warn_hourly(
+        "revoked.txt has lost lines. After a restart, their certificates would be accepted again. Restore the file");
   }
   check_expiry();
 }
@@ -89,25 +96,44 @@ void AccessKeeper::read_revoked() {
     std::ranges::set_difference(*names, revoked_, std::back_inserter(added));
     revoked_.insert(added.begin(), added.end());
   }
-  if (revoked().size() > names->size()) {
-    warn_hourly(
-        "revoked.txt has lost lines. After a restart, their certificates would be accepted again. Restore the file");
-  }
   if (added.empty()) return;
   credentials_.set_revoked(revoked());
   options_.revoked(revoked());
   for (const std::string& name : added) log().info("the certificates of \"{}\" are revoked", name);
 }
 
-void AccessKeeper::read_certificates() {
-  const std::string before = credentials_.access()->holder.serial;
-  if (const absl::Status status = credentials_.refresh(); !status.ok() && !absl::IsUnauthenticated(status)) {
-    warn_hourly(std::string(status.message()));
+void AccessKeeper::read_own_file() {
+  const std::shared_ptr<const proto_access::Access> before = credentials_.access();
+  const absl::Status status = credentials_.refresh();
+  const std::shared_ptr<const proto_access::Access> own = credentials_.access();
+  const std::string end = proto_access::in_words(own->holder.expires);
+  awaits_own_file_ = !status.ok();
+  if (!status.ok() && !absl::IsUnauthenticated(status)) {
+    warn_hourly(absl::StrCat(status.message(), ". Still using ", own->holder.in_words(), ", which is valid until ", end,
+                             ". A restart would not keep it"));
   }
-  const proto_access::Holder own = credentials_.access()->holder;
-  if (own.serial != before)
-    log().info("now using {}, which expires at {}", own.in_words(), proto_access::in_words(own.expires));
-  in_folder_ = {own};
+  if (own->holder.serial != before->holder.serial)
+    log().info("now using {}, which expires at {}", own->holder.in_words(), end);
+  if (!replaces_authority(*before, *own)) return;
+  log().warn("the authority was replaced, so the connections with its certificates end");
+  // A new folder begins its generations again.
+  const auto names = folder_.revoked();
+  if (!names.ok()) return;
+  {
+    const detail::MutexLock lock(mutex_);
+    revoked_ = *names;
+  }
+  credentials_.set_revoked(*names);
+  options_.revoked(*names);
+}
+
+void AccessKeeper::read_certificates() {
+  read_own_file();
+  const std::shared_ptr<const proto_access::Access> own = credentials_.access();
+  for (const std::string& warning : folder_.exposed_keys()) {
+    if (warning != own->warning) warn_hourly(warning);  // the credentials have logged that one
+  }
+  in_folder_ = {own->holder};
   for (const auto& [path, file] : folder_.files()) {
     if (file.ok()) in_folder_.push_back(file->holder);
   }
@@ -116,9 +142,25 @@ void AccessKeeper::read_certificates() {
 void AccessKeeper::check_expiry() {
   std::map<std::pair<std::string, proto_access::Role>, proto_access::Holder> first_to_expire;
   const proto_access::Revoked ended = revoked();
+  const auto has_file = [&](const proto_access::Holder& holder) {
+    return std::ranges::any_of(in_folder_, [&](const proto_access::Holder& each) {
+      return each.name == holder.name && each.generation == holder.generation;
+    });
+  };
   for (const auto& holders : {in_folder_, options_.connected()}) {
     for (const proto_access::Holder& holder : holders) {
       if (is_revoked(holder, ended)) continue;
+      if (holder.generation > ended.count(holder.name)) {
+        warn_hourly(absl::StrCat("revoked.txt is older than ", holder.in_words(),
+                                 ", so earlier certificates of this name are accepted again. Add the line \"",
+                                 holder.generation, " ", holder.name, "\""));
+      } else if (holder.generation > 0 && !has_file(holder) && folder_.can_issue()) {
+        warn_hourly(
+            absl::StrCat(holder.in_words(),
+                         " is connected. It is newer than the revocations of its name, but the "
+                         "folder has no file for it. If the folder is from a backup, run `penstock access revoke ",
+                         holder.name, "` again"));
+      }
       proto_access::Holder& first = first_to_expire.try_emplace({holder.name, holder.role}, holder).first->second;
       if (holder.expires < first.expires) first = holder;
     }

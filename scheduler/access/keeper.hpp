@@ -50,6 +50,7 @@ class AccessKeeper {
       : folder_(std::move(folder)), credentials_(std::move(credentials)) {}
   void look();
   void read_revoked();
+  void read_own_file();
   void read_certificates();
   void check_expiry();
   void warn_hourly(const std::string& text);
@@ -62,6 +63,7 @@ class AccessKeeper {
   std::vector<proto_access::Holder> in_folder_;
   std::filesystem::file_time_type folder_changed_;
   Clock::time_point read_again_at_;
+  bool awaits_own_file_ = false;  // scheduler.json could not be used, so it is read each second
   std::map<std::string, Clock::time_point> warned_;
 
   mutable detail::Mutex mutex_;

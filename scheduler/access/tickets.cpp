@@ -12,9 +12,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/link/token.hpp"
+#include "proto/random.hpp"
 
 namespace penstock::scheduler {
 namespace {
+
+constexpr std::size_t kFixedParts = 5;  // of a ticket, before the other names
 
 std::string signature_of(TicketKind kind, const std::string& claims, const std::string& secret) {
   std::vector<unsigned char> text(claims.begin(), claims.end());
@@ -33,9 +36,10 @@ std::string signature_of(TicketKind kind, const std::string& claims, const std::
 std::string make_ticket(TicketKind kind, const proto_access::Holder& holder, const std::string& secret,
                         proto_access::WallTime now) {
   const proto_access::WallTime end = now + (kind == TicketKind::kLink ? kLinkLifetime : kCookieLifetime);
-  const std::string claims =
-      absl::StrCat(absl::WebSafeBase64Escape(holder.name), ".", holder.generation, ".",
-                   holder.expires.time_since_epoch().count(), ".", end.time_since_epoch().count());
+  std::string claims = absl::StrCat(absl::WebSafeBase64Escape(holder.name), ".", holder.generation, ".",
+                                    holder.expires.time_since_epoch().count(), ".", end.time_since_epoch().count(), ".",
+                                    proto_random::letters(16));
+  for (const std::string& name : holder.other_names) absl::StrAppend(&claims, ".", absl::WebSafeBase64Escape(name));
   return claims + "." + signature_of(kind, claims, secret);
 }
 
@@ -48,10 +52,13 @@ std::optional<proto_access::Holder> read_ticket(TicketKind kind, std::string_vie
   proto_access::Holder holder;
   std::int64_t holder_end = 0;
   std::int64_t ticket_end = 0;
-  if (parts.size() != 4 || !absl::WebSafeBase64Unescape(parts[0], &holder.name) ||
+  if (parts.size() < kFixedParts || !absl::WebSafeBase64Unescape(parts[0], &holder.name) ||
       !absl::SimpleAtoi(parts[1], &holder.generation) || !absl::SimpleAtoi(parts[2], &holder_end) ||
       !absl::SimpleAtoi(parts[3], &ticket_end)) {
     return std::nullopt;
+  }
+  for (std::size_t i = kFixedParts; i < parts.size(); ++i) {
+    if (!absl::WebSafeBase64Unescape(parts[i], &holder.other_names.emplace_back())) return std::nullopt;
   }
   holder.expires = proto_access::WallTime(std::chrono::seconds(holder_end));
   if (now > holder.expires || now.time_since_epoch().count() > ticket_end) return std::nullopt;

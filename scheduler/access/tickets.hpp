@@ -1,5 +1,4 @@
-// Tickets for the dashboard. Each is signed with a secret of the scheduler, so nothing is stored, and a login survives a
-// restart.
+// Tickets for the dashboard. Each is signed with a secret of the scheduler, so it need not be stored.
 #pragma once
 
 #include <chrono>
@@ -17,11 +16,11 @@ enum class TicketKind : char { kLink = 'l', kCookie = 'c' };
 inline constexpr std::chrono::seconds kLinkLifetime = std::chrono::minutes(5);
 inline constexpr std::chrono::seconds kCookieLifetime = std::chrono::hours(12);
 
-// The ticket expires no later than the holder. It needs no escapes in a URL or a cookie.
+// Each ticket differs from all others. It expires no later than the holder. It needs no escapes in a URL or a cookie.
 std::string make_ticket(TicketKind kind, const proto_access::Holder& holder, const std::string& secret,
                         proto_access::WallTime now);
 
-// Returns the name, the generation and the end of the holder, or nothing if the ticket is not valid.
+// Returns the names, the generation and the end of the holder, or nothing if the ticket is not valid.
 std::optional<proto_access::Holder> read_ticket(TicketKind kind, std::string_view ticket, const std::string& secret,
                                                 proto_access::WallTime now);
 

@@ -74,11 +74,13 @@ std::string list_of(const AccessFolder& folder) {
       text += proto_text::printable(std::string(file.status().message())) + "\n";
     } else if (!is_revoked(file->holder, revoked)) {
       const char* const remark = file->holder.expires < now ? "  expired" : "  renew it soon";
-      text += row_of(file->holder, file->holder.expires_soon(now) ? remark : "");
+      const char* const otherwise = now < file->holder.begins ? "  not valid yet" : "";
+      text += row_of(file->holder, file->holder.expires_soon(now) ? remark : otherwise);
       only_revoked.erase(file->holder.name);
     }
   }
   for (const std::string& name : only_revoked) text += fmt::format("{:<20} revoked\n", proto_text::printable(name));
+  for (const std::string& warning : folder.exposed_keys()) text += proto_text::printable(warning) + "\n";
   return text;
 }
 
@@ -135,8 +137,13 @@ std::string AccessCommands::run(const std::string& access) const {
                        proto_access::in_words(holder.expires));
   }
   if (revoke_.is_chosen()) {
+    const bool is_known = folder.has_file_for(name_);
     expect_ok(folder.revoke(name_, force_));
-    return "revoked " + name_ + "\n";
+    if (is_known) return "revoked " + name_ + "\n";
+    return fmt::format(
+        "added {} to revoked.txt, but the folder has no access file with this name. Check that it is exactly a CN "
+        "of the certificate, and that the scheduler refuses the certificate\n",
+        name_);
   }
   if (!renew_.is_chosen()) return list_of(folder);
   std::string text = heading();

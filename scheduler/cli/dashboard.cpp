@@ -43,7 +43,8 @@ bool is_this_machine(const std::string& address) {
 }  // namespace
 
 Dashboard::Dashboard(Options options)
-    : options_(std::move(options)), address_(options_.address.empty() ? "127.0.0.1:8787" : options_.address) {
+    : options_(std::move(options)),
+      address_(options_.address.empty() ? "127.0.0.1:8787" : with_answering_port(options_.address)) {
   using proto_access::Role;
   if (options_.access.empty()) return;
   const bool is_admin = std::filesystem::exists(proto_access::file_at(options_.access, Role::kAdmin));
@@ -70,7 +71,7 @@ void Dashboard::log_in() {
   if (login.dashboard().empty()) throw std::runtime_error("the scheduler at " + *scheduler + " has no dashboard");
   ticket_ = login.ticket();
   logged_in_ = std::chrono::steady_clock::now();
-  address_ = options_.address.empty() ? login.dashboard() : options_.address;
+  if (options_.address.empty()) address_ = login.dashboard();
   if (ticket_.empty() && options_.address.empty() && is_on_loopback(address_) && !is_this_machine(*scheduler)) {
     throw std::runtime_error("the dashboard of the scheduler at " + *scheduler +
                              " listens only on its own machine. Start the scheduler with --dashboard-address 0.0.0.0");
@@ -79,15 +80,17 @@ void Dashboard::log_in() {
   if (options_.address.empty() && !options_.scheduler.empty()) {  // the scheduler has another name here
     address_ = "https://" + scheduler->substr(0, scheduler->rfind(':')) + address_.substr(address_.rfind(':'));
   }
-  if (!absl::StrContains(address_, "://")) address_ = "https://" + address_;
+  if (!absl::StrContains(address_, "://")) address_ = page_of(address_).replace(0, 4, "https");
   if (!absl::StartsWithIgnoreCase(address_, "https://")) {
     throw std::runtime_error("--dashboard: this dashboard needs a login, so its address must begin with https://");
   }
 }
 
-nlohmann::json Dashboard::ask(const std::string& path) {
-  if (!credentials_.uses_tls()) return cli::ask(address_, path, {});
-  const auto with_ticket = [&] { return cli::ask(address_, path, {credentials_.access()->authority, ticket_}); };
+nlohmann::json Dashboard::ask(const std::string& path, const std::string& method) {
+  if (!credentials_.uses_tls()) return cli::ask(address_, path, {}, method);
+  const auto with_ticket = [&] {
+    return cli::ask(address_, path, {credentials_.access()->authority, ticket_}, method);
+  };
   if (!ticket_.empty() && std::chrono::steady_clock::now() - logged_in_ > scheduler::kLinkLifetime / 2) log_in();
   try {
     return with_ticket();

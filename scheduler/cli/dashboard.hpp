@@ -20,7 +20,7 @@ class Dashboard {
 
   explicit Dashboard(Options options);
 
-  nlohmann::json ask(const std::string& path);
+  nlohmann::json ask(const std::string& path, const std::string& method = "GET");
   // Returns a link for a browser, with a ticket if the dashboard needs a login.
   std::string link();
 

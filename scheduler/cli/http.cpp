@@ -19,7 +19,8 @@ struct Url {
   std::string authority;  // the host and the port, as the user wrote them
   std::string host;
   std::string port;
-  std::string path;  // empty, or with a slash at its beginning and none at its end
+  std::string other_port;  // if `port` is a guess: the second guess
+  std::string path;        // empty, or with a slash at its beginning and none at its end
 };
 
 std::string percent_encoded(const std::string& path) {
@@ -47,7 +48,9 @@ Url parse_url(std::string text) {
   const std::size_t colon = url.authority.rfind(':');
   const bool has_port = colon != std::string::npos && url.authority.find(']', colon) == std::string::npos;
   const char* const scheme_port = url.is_https ? "443" : "80";
-  const char* const default_port = scheme != std::string::npos && !url.path.empty() ? scheme_port : "8787";
+  const bool has_scheme = scheme != std::string::npos;
+  const char* const default_port = url.is_https || (has_scheme && !url.path.empty()) ? scheme_port : "8787";
+  if (has_scheme && !has_port && url.path.empty()) url.other_port = url.is_https ? "8787" : scheme_port;
   url.port = has_port ? url.authority.substr(colon + 1) : default_port;
   url.host = has_port ? url.authority.substr(0, colon) : url.authority;
   if (url.host.size() > 2 && url.host.front() == '[') url.host = url.host.substr(1, url.host.size() - 2);
@@ -99,7 +102,8 @@ Answer read_answer(Connection& connection) {
 
 }  // namespace
 
-nlohmann::json ask(const std::string& dashboard, const std::string& path, const Secrets& secrets) {
+nlohmann::json ask(const std::string& dashboard, const std::string& path, const Secrets& secrets,
+                   const std::string& method) {
   const Url url = parse_url(dashboard);
   const std::string where = url.authority + url.path;
   Connection connection(url.host, url.port);
@@ -107,7 +111,7 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
     throw std::runtime_error("cannot use https with " + where + ": " + connection.error());
   }
   const bool has_ticket = url.is_https && !secrets.ticket.empty();
-  connection.write(fmt::format("GET {}{} HTTP/1.1\r\nHost: {}\r\n{}Connection: close\r\n\r\n", url.path, path,
+  connection.write(fmt::format("{} {}{} HTTP/1.1\r\nHost: {}\r\n{}Connection: close\r\n\r\n", method, url.path, path,
                                url.authority, has_ticket ? "Authorization: Bearer " + secrets.ticket + "\r\n" : ""));
   const Answer answer = read_answer(connection);
   if (answer.is_http && answer.status == 0) {
@@ -131,6 +135,13 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
                                          where, answer.status, reason_of(answer.status)));
   }
   throw std::runtime_error("the server at " + where + " is not a dashboard of this version of Penstock");
+}
+
+std::string with_answering_port(const std::string& dashboard) {
+  const Url url = parse_url(dashboard);
+  const auto answers = [&](const std::string& port) { return Connection(url.host, port).error().empty(); };
+  if (url.other_port.empty() || answers(url.port) || !answers(url.other_port)) return dashboard;
+  return fmt::format("{}://{}:{}/", url.is_https ? "https" : "http", url.authority, url.other_port);
 }
 
 std::string page_of(const std::string& dashboard) {

@@ -27,6 +27,7 @@ using penstock::proto_text::printable;
 using penstock::proto_text::printable_lines;
 
 constexpr const char* kOverview = "/api/v2/overview";
+constexpr const char* kEnded = "/api/v2/ended";
 constexpr const char* kStatus = "/api/v1/status";
 constexpr int kHeldUp = 1;  // exit codes; 0: everything is well
 constexpr int kUnreadableState = 1;
@@ -67,6 +68,21 @@ json trace(Dashboard& dashboard, unsigned seconds) {
   return trace.events();
 }
 
+// An empty name means all streams.
+std::string dismiss(Dashboard& dashboard, const std::string& name) {
+  const json overview = dashboard.ask(kOverview);
+  std::string out;
+  for (const json& stream : overview.value("ended", json::array())) {
+    if (!stream["needs_attention"] || (!name.empty() && stream["name"] != name)) continue;
+    if (!name.empty()) dashboard.ask(std::string(kEnded) + "/" + stream["id"].get<std::string>(), "DELETE");
+    out += "Dismissed: " + printable(stream["text"].get<std::string>()) + "\n";
+  }
+  if (name.empty() && !out.empty()) dashboard.ask(kEnded, "DELETE");
+  if (name.empty() || !out.empty()) return out.empty() ? "No stream needs to be dismissed.\n" : out;
+  throw std::runtime_error("no stream '" + name +
+                           "' is lost or has failed. Run `penstock status` to list those streams");
+}
+
 int show_state(const std::string& path, bool as_json) {
   if (path.empty()) throw std::runtime_error("no state file was given. Run `penstock state FILE`");
   json file;
@@ -90,6 +106,8 @@ int run(int argc, char** argv) {
   std::uint64_t id = 0;
   unsigned seconds = 10;
   std::string state_file;
+  std::string stream;
+  bool all_streams = false;
   line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD",
                  "Address of the scheduler's dashboard: HOST:PORT, or a URL such as http://proxy/penstock/\n"
                  "Default: 127.0.0.1:8787, or with --access the one that the scheduler tells"},
@@ -105,7 +123,10 @@ int run(int argc, char** argv) {
     return command;
   };
   const CommandLine of_status = with_json("status", "Print a summary, and what holds streams up");
-  const CommandLine of_streams = with_json("streams", "List the streams");
+  const CommandLine of_streams = with_json("streams", "List the streams, also those that have ended");
+  CommandLine of_dismiss = line.add_subcommand("dismiss", "End the warning about a stream that is lost or has failed");
+  of_dismiss.add_text({.name = "stream", .value = "NAME", .help = "The name of the stream"}, stream);
+  of_dismiss.add_flag({.name = "--all", .help = "Dismiss all such streams"}, all_streams);
   const CommandLine of_workers = with_json("workers", "List the workers");
   CommandLine of_errors = with_json("errors", "List the last errors, or show one of them");
   of_errors.add_id({.name = "id", .help = "ID of an error in the list"}, id);
@@ -118,7 +139,7 @@ int run(int argc, char** argv) {
   of_state.add_text({.name = "file", .value = "FILE", .help = "The state file. Its program may be running"},
                     state_file);
   const CommandLine of_dashboard =
-      line.add_subcommand("dashboard", "Print the link to the dashboard. A login link is valid for five minutes");
+      line.add_subcommand("dashboard", "Print the link to the dashboard. A login link works once, within five minutes");
   AccessCommands access(line);
   std::ostringstream help;
   if (const auto code = line.parse(argc, argv, help, std::cerr)) {
@@ -131,7 +152,10 @@ int run(int argc, char** argv) {
     print(access.run(where.access));
     return 0;
   }
+  if (of_dismiss.is_chosen() && stream.empty() != all_streams)
+    throw std::runtime_error("run either `penstock dismiss NAME` or `penstock dismiss --all`");
   Dashboard dashboard(where);
+  if (of_dismiss.is_chosen()) print(dismiss(dashboard, stream));
   if (of_dashboard.is_chosen()) print(dashboard.link() + "\n");
   if (of_top.is_chosen()) top(dashboard, as_json);
   if (of_trace.is_chosen()) print(trace(dashboard, seconds).dump() + "\n");

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
+#include <functional>
 #include <map>
 #include <set>
 #include <tuple>
@@ -115,6 +117,68 @@ std::string snapshots(const json& overview) {
   return rows.size() > 1 ? "\n" + table(std::move(rows)) + snapshot_problems(overview) : "";
 }
 
+// Empty if no source knows its lag.
+std::string lags(const json& overview) {
+  std::vector<Row> rows = {{"STREAM", "SOURCE", ">UNREAD", "TREND"}};
+  for (const json& stream : overview["streams"]) {
+    for (const json& source : stream.value("sources", json::array())) {
+      const bool is_in_bytes = source["unit"] == "bytes";
+      const double change = std::abs(source["per_second"].get<double>());
+      std::string trend = source["trend"] == "unknown" ? "-" : clean(source["trend"]);
+      if (change > 0) trend += " by " + (is_in_bytes ? size_text(change) : rate(change)) + "/s";
+      rows.push_back({clean(stream["name"]), clean(source["name"]),
+                      is_in_bytes ? size_text(source["lag"]) : counted(source["lag"], "message"), trend});
+    }
+  }
+  return rows.size() > 1 ? "\n" + table(std::move(rows)) : "";
+}
+
+constexpr std::size_t kMostEnded = 10;  // lines
+
+// Those that need attention come first. An older scheduler reports none.
+std::vector<json> ended_streams(const json& overview) {
+  std::vector<json> all = overview.value("ended", std::vector<json>());
+  std::ranges::stable_sort(all, std::greater(), [](const json& stream) {
+    return stream["needs_attention"] == true ? (stream["state"] == "lost" ? 2 : 1) : 0;
+  });
+  return all;
+}
+
+// A batch job with a few bad rows has failed too, but it has read all of its input.
+bool has_broken_off(const json& stream) {
+  return stream["needs_attention"] == true && (stream["state"] == "lost" || stream.value("source_failed", false));
+}
+
+std::string ended_table(const json& overview) {
+  const std::vector<json> all = ended_streams(overview);
+  std::vector<Row> rows = {{"ENDED", "PROGRAM", "STATE", ">AGO", ">RAN FOR", ">IN", ">DONE", ">ERRORS"}};
+  for (const json& stream : all) {
+    if (rows.size() > kMostEnded) break;
+    const double at = stream["at"];
+    const char* const note = !stream["back"].is_null() ? ", restarted" : stream["dismissed"] ? ", dismissed" : "";
+    rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]), clean(stream["state"]) + note,
+                    age(overview["at"].get<double>() - at), age(at - stream["joined"].get<double>()),
+                    stream["total_in"].dump(), stream["total_done"].dump(), stream["failed"].dump()});
+  }
+  if (all.empty()) return "";
+  const std::string more =
+      all.size() > kMostEnded ? "`penstock status --json` lists more streams that have ended.\n" : "";
+  return "\n" + table(std::move(rows)) + more;
+}
+
+std::string dead_streams(const json& overview) {
+  std::string out;
+  std::size_t count = 0;
+  for (const json& stream : ended_streams(overview)) {
+    if (stream["needs_attention"] != true || ++count > kMostEnded) continue;
+    out += clean(stream["text"]) + " That was " + age(overview["at"].get<double>() - stream["at"].get<double>()) +
+           " ago.\n";
+  }
+  if (count > kMostEnded)
+    out += "Streams that are not listed, but also lost or failed: " + std::to_string(count - kMostEnded) + ".\n";
+  return count > 0 ? out + "Restart the program, or run `penstock dismiss NAME`.\n" : "";
+}
+
 std::string longest_task(const json& task) {
   if (task.is_null()) return "-";
   return clean(task["task"]) + " for " + age(task["run"]) + (task["stuck"] ? " (hangs)" : "");
@@ -217,9 +281,9 @@ std::string streams(const json& overview) {
     rows.push_back({clean(stream["name"]), clean(stream["client"]["name"]), clean(stream["words"]), rate(stream["in"]),
                     rate(stream["done"]), in_flight["used"].dump(), age(stream["oldest"]), stream["failed"].dump()});
   }
-  return rows.size() > 1
-             ? table(std::move(rows)) + event_times(overview) + snapshots(overview) + left_out_note(overview)
-             : "No streams. A stream appears after its first scatter().\n";
+  if (rows.size() == 1) return "No streams. A stream appears after its first scatter().\n" + ended_table(overview);
+  return table(std::move(rows)) + lags(overview) + event_times(overview) + snapshots(overview) +
+         left_out_note(overview) + ended_table(overview);
 }
 
 std::string workers(const json& overview) {
@@ -272,6 +336,7 @@ bool is_well(const json& overview) {
   const json& workers = overview["workers"];
   return (!workers.empty() || overview["is_local"]) && std::none_of(workers.begin(), workers.end(), is_stuck) &&
          std::none_of(all.begin(), all.end(), has_snapshot_problem) &&
+         std::ranges::none_of(ended_streams(overview), has_broken_off) &&
          std::all_of(all.begin(), all.end(), [](const json& stream) { return stream["level"] == "good"; });
 }
 
@@ -286,7 +351,7 @@ std::string summary(const json& overview) {
                                 counted(overview["streams"].size() + streams_left_out(overview), "stream"),
                                 counted(overview["workers"].size(), "worker"), running, threads,
                                 (is_exact ? "" : "at least ") + counted(overview["errors_recent"], "error"));
-  out += left_out_note(overview);
+  out += left_out_note(overview) + dead_streams(overview);
   for (const json& stream : overview["streams"]) {
     if (stream["level"] != "good") out += clean(stream["text"]) + "\n";
   }
@@ -298,6 +363,8 @@ std::string summary(const json& overview) {
                          age(longest["run"]));
     }
   }
+  for (const json& certificate : overview.value("certificates", json::array()))
+    out += clean(certificate["text"]) + "\n";
   if (!overview["exits"].empty()) {
     const json& last = overview["exits"].front();
     out += fmt::format("The last lost worker was {}, {} ago: {}.\n", clean(last["worker"]),

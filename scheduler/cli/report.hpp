@@ -14,7 +14,8 @@ std::string workers(const json& overview);
 std::string errors(const json& status);
 std::string error(const json& error, double now);  // `now` is the "at" of the answer
 std::string summary(const json& overview);
-bool is_well(const json& overview);  // there are workers, no stream is held up, and no snapshot is stuck
+// There are workers, no stream is held up or lost, no source has failed, and no snapshot is stuck.
+bool is_well(const json& overview);
 
 // `file` is the result of read_state_file().
 std::string state(const json& file);

@@ -6,6 +6,7 @@ penstock_library(penstock_scheduler_core
   deadlines.cpp
   diagnosis.cpp
   dispatch.cpp
+  ended_streams.cpp
   histogram.cpp
   invariants.cpp
   lane.cpp
@@ -21,7 +22,9 @@ penstock_library(penstock_scheduler_core
   run_time_estimate.cpp
   scaling.cpp
   snapshot.cpp
+  source_lags.cpp
   statistics.cpp
+  stream_flow.cpp
   stream_tasks.cpp
   stream_time.cpp
   streams.cpp

@@ -34,7 +34,7 @@ void Core::State::on(ClientJoined& event) {
 }
 
 void Core::State::on(ClientLeft& event) {
-  if (Client* client = hear(event.client)) lose_client(*client, "left");
+  if (Client* client = hear(event.client)) lose_client(*client, /*was_silent=*/false);
 }
 
 void Core::State::on(ClientHeard& event) { hear(event.client); }
@@ -49,11 +49,12 @@ Client* Core::State::hear(ClientId id) {
   return client;
 }
 
-void Core::State::lose_client(Client& client, std::string_view why) {
+void Core::State::lose_client(Client& client, bool was_silent) {
+  const std::string why = was_silent ? "was silent for too long" : "left";
   const std::size_t unfinished = client.tasks.size();
   if (unfinished > 0) ++statistics.counters.clients_lost;
   log(unfinished > 0 ? Log::Level::kWarning : Log::Level::kInfo,
-      "client " + in_quotes(client.name) + " " + std::string(why) + " with " + counted(unfinished, "unfinished task"));
+      "client " + in_quotes(client.name) + " " + why + " with " + counted(unfinished, "unfinished task"));
   client.knows_of_wait = false;  // the client has left, so it need not hear that no task waits
   while (Task* task = client.tasks.front()) call_back(*task);
   for (auto& [number, defined] : client.plans) {
@@ -67,7 +68,11 @@ void Core::State::lose_client(Client& client, std::string_view why) {
     workers.for_each([&](const Worker& worker) { emit(SendGoneClient{worker.id, client.id}); });
   }
   withdraw_offer(client);
-  streams.forget(client.id);
+  if (const std::vector<std::string> lost = streams.leave(client.id, now, was_silent); !lost.empty()) {
+    log(Log::Level::kWarning, "stream " + in_quotes(lost.front()) + " of client " + in_quotes(client.name) +
+                                  " is lost" +
+                                  (lost.size() > 1 ? ", and " + counted(lost.size() - 1, "other stream") : ""));
+  }
   clients.erase(client);
   dispatch_all();
 }

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <string>
 
+#include "scheduler/core/source_lags.hpp"
 #include "scheduler/core/stream_time.hpp"
 #include "scheduler/core/wording.hpp"
 
@@ -82,6 +83,19 @@ StreamVerdict waits_for_input(const StreamSnapshot& stream, const SlowInput& inp
               ". If it is often silent, set idle_after of event_time()."};
 }
 
+StreamVerdict source_failed(const StreamSnapshot& stream, const StreamNode& source) {
+  const std::string error = source.errors.empty() ? "" : ": " + shortened(source.errors.back().text, 500);
+  return {State::kSourceFailed, source.id, "a source has failed",
+          stream.name + " gets no elements from " + in_quotes(source.name) + ", which has failed" + error +
+              ". Remove the cause, and restart the program or call start()."};
+}
+
+StreamVerdict lag_grows(const StreamSnapshot& stream, const SourceLag& lag) {
+  return {State::kFallsBehind, 0, "falls behind",
+          stream.name + " falls behind: the unread input of " + in_quotes(lag.name) + " has grown to " + in_words(lag) +
+              ". Look for a node that sets the pace, such as rate_limit()."};
+}
+
 // Finished elements wait for the thread that delivers them.
 StreamVerdict waits_for_delivery(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamNode* const after = busiest(stream, [](const StreamNode& node) { return node.after_gather; });
@@ -156,6 +170,9 @@ StreamVerdict piles_up(const StreamSnapshot& stream, const BusyNode& other) {
 
 StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamInFlight& in_flight = stream.in_flight;
+  if (const StreamNode* const failed = busiest(stream, [](const StreamNode& node) { return node.has_failed; })) {
+    return source_failed(stream, *failed);
+  }
   const StreamNode* const hindered = most_hindered(stream);
   if (hindered != nullptr && hindered->obstacle.kind != Obstacle::Kind::kFewWorkers &&
       (in_flight.used > 0 || stream.in > 0)) {
@@ -165,9 +182,9 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
     return {State::kNoWorkers, 0, "no workers",
             stream.name + " is stopped: no worker is connected. Start penstock-worker."};
   }
-  if (in_flight.held > 0 && stream.done == 0 && stream.oldest >= kStandsStill) return held_for_order(stream);
+  if (in_flight.held > 0 && stream.gathered == 0 && stream.oldest >= kStandsStill) return held_for_order(stream);
   const StreamNode* const stuck = busiest(stream, has_stuck_task);
-  if (stuck != nullptr && stream.done == 0) return stalled(stream, *stuck);
+  if (stuck != nullptr && stream.gathered == 0) return stalled(stream, *stuck);
   const bool is_full = static_cast<double>(in_flight.used) >= kFull * static_cast<double>(in_flight.limit);
   // Short tasks have a high limit, so their stream can fall far behind before emit() waits.
   const auto has_queue = [&](const StreamNode& node) { return node.tasks > 2 * in_flight.threads; };
@@ -176,9 +193,11 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamNode* const here = busiest(stream, [](const StreamNode& node) { return !node.on_workers; });
   if (here != nullptr && here->busy >= kAtLimit) return waits_for(stream, *here);
   if (const std::optional<SlowInput> input = slow_input_of(stream)) return waits_for_input(stream, *input);
+  const auto growing = std::ranges::find(stream.lags, SourceLag::Trend::kGrows, &SourceLag::trend);
+  if (growing != stream.lags.end()) return lag_grows(stream, *growing);
   const StreamNode* const most = busiest(stream, [](const StreamNode&) { return true; });
   const std::uint64_t slowest = most != nullptr ? most->id : 0;
-  if (stream.in == 0 && in_flight.used == 0) {
+  if (stream.in == 0 && (in_flight.used == 0 || in_flight.limit == 0)) {
     return {State::kIdle, slowest, "idle", "No element has entered " + stream.name + " in the last seconds."};
   }
   return {State::kKeepsUp, slowest, "keeps up", stream.name + " keeps up with its source."};

@@ -1,6 +1,8 @@
 // Handles the end of a worker: finds the task that may have caused it, and dispatches the others again.
 #include <algorithm>
+#include <functional>
 
+#include "proto/limits.hpp"
 #include "scheduler/core/state.hpp"
 #include "scheduler/core/wording.hpp"
 
@@ -29,6 +31,10 @@ constexpr std::size_t kLongestStack = 4096;
 
 bool names(const WorkerExited& report, TaskId id) {
   return !report.asked_to_leave && std::binary_search(report.running.begin(), report.running.end(), id);
+}
+
+ErrorSample::Death death_of(TimePoint at, std::string_view worker, const WorkerExited* report) {
+  return {at, std::string(worker), cause_of_death(report), report != nullptr && !report->setup.empty()};
 }
 
 }  // namespace
@@ -180,7 +186,7 @@ void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
     Task* const task = report != nullptr && names(*report, id) ? tasks.find(id) : nullptr;
     if (task == nullptr) continue;
     // If the task runs on another worker already, that run decides.
-    deaths[id].push_back({lost.at, lost.name, cause_of_death(report)});
+    deaths[id].push_back(death_of(lost.at, lost.name, report));
     if (++task->blamed >= options.max_lost_workers && task->waits()) {
       fail_lost(*task, true, lost.name, report);
     }
@@ -192,7 +198,7 @@ void Core::State::settle(LostWorker& lost, const WorkerExited* report) {
 void Core::State::settle(Task& task, bool was_running, std::string_view worker, const WorkerExited* report) {
   if (was_running) {
     ++task.blamed;
-    deaths[task.id()].push_back({now, std::string(worker), cause_of_death(report)});
+    deaths[task.id()].push_back(death_of(now, worker, report));
   }
   if (task.is_pinned() || (was_running && task.blamed >= options.max_lost_workers)) {
     fail_lost(task, was_running, worker, report);
@@ -204,8 +210,23 @@ void Core::State::settle(Task& task, bool was_running, std::string_view worker, 
 
 void Core::State::fail_lost(Task& task, bool was_running, std::string_view worker, const WorkerExited* report) {
   const std::uint32_t before = task.blamed - (was_running ? 1 : 0);
-  fail(task, FailureKind::kWorkerLost, worker_lost_text(worker, *task.plan, was_running, before, report),
-       std::string(worker));
+  Failure failure{.kind = FailureKind::kWorkerLost,
+                  .text = worker_lost_text(worker, *task.plan, was_running, before, report),
+                  .task = *task.plan->label,
+                  .worker = std::string(worker),
+                  .attempt = task.attempt};
+  // The task is at fault only if it can have caused all deaths.
+  if (const auto found = deaths.find(task.id()); found != deaths.end()) {
+    const auto last =
+        std::find_if(found->second.rbegin(), found->second.rend(), std::mem_fn(&ErrorSample::Death::in_setup));
+    if (last != found->second.rend()) {
+      failure.outage = failure.in_setup = true;
+      failure.type = proto_limits::kOutage;  // for clients that do not know these fields
+      if (last != found->second.rbegin()) failure.text += "\nAn earlier worker died of " + last->reason;
+    }
+  }
+  send_outcome(task, std::move(failure), Duration{0});
+  forget(task);
 }
 
 void Core::State::note_exit(const std::string& worker, TimePoint at, const WorkerExited* report) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -133,6 +134,7 @@ struct ErrorSample {
     TimePoint at;
     std::string worker;
     std::string reason;
+    bool in_setup = false;  // see WorkerExited::setup
   };
   ClientId client_id{};
   std::uint64_t position = 0;  // with `client_id`: the same for all attempts of a task; 0: unknown
@@ -211,13 +213,36 @@ struct StreamTime {
 
 // The snapshots that persist() writes to the state file of a stream.
 struct StreamSaving {
+  struct Recent {
+    TimePoint began;
+    Duration duration{};
+    std::uint64_t bytes = 0;
+    std::string problem = {};  // why it was not saved
+  };
   std::uint64_t saved = 0;   // since the program started
   std::uint64_t failed = 0;  // the same
   TimePoint began = {};      // the last one that was saved; so its age also grows if the program stops reporting
   Duration duration{};       // of that one
   std::uint64_t bytes = 0;   // that it has changed
   std::uint64_t file_bytes = 0;
-  std::string problem = {};  // why snapshots are stuck or fail; empty: they work
+  std::string problem = {};         // why snapshots are stuck or fail; empty: they work
+  std::vector<Recent> recent = {};  // oldest first
+};
+
+// The input that waits for a source.
+struct SourceLag {
+  enum class Trend { kUnknown, kSteady, kGrows, kShrinks };
+  struct Sample {
+    TimePoint at;
+    std::uint64_t amount = 0;
+  };
+  std::uint64_t amount = 0;
+  bool is_in_bytes = false;  // otherwise in messages
+  std::uint64_t node = 0;
+  std::string name = {};  // of the node
+  Trend trend = Trend::kUnknown;
+  double per_second = 0;             // the change in the last minute
+  std::vector<Sample> history = {};  // the last 5 min, oldest first
 };
 
 struct StreamNode {
@@ -246,6 +271,7 @@ struct StreamNode {
   std::vector<std::pair<std::string, StageSnapshot>> workers;  // by worker
   Obstacle obstacle;
   std::optional<StreamTime> event_time = {};
+  bool has_failed = false;  // of a source: an error has stopped it
 };
 
 struct StreamEdge {
@@ -279,7 +305,9 @@ struct StreamVerdict {
     kNoWorkers,
     kNoFittingWorker,
     kWaitsAtLimit,
-    kWaitsForInput
+    kWaitsForInput,
+    kFallsBehind,
+    kSourceFailed
   };
   State state = State::kIdle;
   std::uint64_t node = 0;  // that holds the stream up, or else the busiest one; 0: none
@@ -288,11 +316,15 @@ struct StreamVerdict {
   bool is_held_up() const { return state != State::kKeepsUp && state != State::kIdle; }
 };
 
+// Identifies one run of a stream on one connection.
+using StreamKey = std::pair<ClientId, std::uint64_t>;
+
 struct StreamSnapshot {
   struct Second {
     TimePoint at;
     double in = 0;
     double done = 0;
+    std::optional<double> behind = {};  // the seconds between the watermark and the clock
   };
   ClientId client{};
   std::uint64_t id = 0;  // unique among the streams of its client
@@ -300,7 +332,7 @@ struct StreamSnapshot {
   std::string client_name;
   TimePoint joined;
   double in = 0;       // elements per second that its sources emit
-  double done = 0;     // elements per second that have left it
+  double done = 0;     // the same without those that still wait in it: see stream_flow.hpp
   double blocked = 0;  // the part of the time in which an emit() waits
   Duration oldest{};   // the age of the oldest element in flight
   std::uint64_t total_in = 0;
@@ -314,7 +346,33 @@ struct StreamSnapshot {
   std::uint64_t left_out = 0;   // nodes of a very large graph
   std::vector<Second> history;  // the last 5 min, oldest first
   StreamVerdict verdict;
-  TimePoint since;  // of the verdict
+  TimePoint since;      // of the verdict
+  double gathered = 0;  // elements per second whose slot in an in-flight limit has become free
+  std::vector<SourceLag> lags;
+  std::string program;                 // the same on all connections of a client
+  std::optional<StreamKey> first_run;  // if it continues the row of a stream that has ended
+  std::uint64_t restarts = 0;
+
+  StreamKey key() const { return {client, id}; }
+  StreamKey row() const { return first_run.value_or(key()); }
+};
+
+// A stream that has failed or was lost needs attention for this long.
+inline constexpr std::chrono::hours kLongestAttention{24};
+
+struct EndedStream {
+  enum class How { kFinished, kFailed, kLost, kUnknown };  // kUnknown: its program has not told
+  std::shared_ptr<const StreamSnapshot> last;
+  How how = How::kFinished;
+  TimePoint at;
+  std::string reason = {};             // why it has failed or was lost, without a full stop
+  std::optional<TimePoint> back = {};  // when another stream continued its row
+  bool is_dismissed = false;
+
+  bool has_died() const { return how == How::kFailed || how == How::kLost; }
+  bool needs_attention(TimePoint now) const {
+    return has_died() && !back && !is_dismissed && now - at < kLongestAttention;
+  }
 };
 
 // A worker that was lost.
@@ -366,6 +424,8 @@ struct Snapshot {
   std::uint64_t streams_left_out = 0;          // further streams of clients that have very many
   std::vector<NodeErrorSnapshot> node_errors;  // the node with the newest error first
   std::vector<WorkerExitSnapshot> exits;       // the last 50, newest first
+  std::vector<EndedStream> ended;              // newest first
+  std::array<std::uint64_t, 4> ended_total{};  // since the start, by EndedStream::How
 };
 
 }  // namespace penstock::scheduler

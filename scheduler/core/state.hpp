@@ -47,7 +47,7 @@ struct Core::State {
   void on(ClientLeft& event);
   void on(ClientHeard& event);
   Client* hear(ClientId id);  // restarts its silence clock; null and counted when unknown
-  void lose_client(Client& client, std::string_view why);
+  void lose_client(Client& client, bool was_silent);
   void tell_cluster_state(const Client& client);
   void tell_cluster_state();
 
@@ -63,6 +63,7 @@ struct Core::State {
 
   // ---- stream_tasks.cpp
   void on(StreamsReported& event);
+  void on(StreamDismissed& event);
 
   // ---- tasks.cpp
   void on(TaskSubmitted& event);

@@ -26,6 +26,7 @@ struct StreamReport {
     Duration oldest{};
 
     RunRange range = {};
+    std::optional<SourceLag> lag = {};  // its amount and unit
   };
   std::uint64_t id = 0;
   std::string name;
@@ -33,8 +34,9 @@ struct StreamReport {
   std::vector<StreamEdge> edges;
   std::uint64_t left_out = 0;
   std::string reporter = {};  // the same on all connections of a client; empty: unknown
-  bool has_ended = false;     // only its errors count
+  bool has_ended = false;     // this is its last report
   std::optional<StreamSaving> saving = {};
+  std::string failure = {};  // with `has_ended`; empty: it has finished
 };
 
 }  // namespace penstock::scheduler

@@ -154,7 +154,14 @@ void Core::State::on(StreamsReported& event) {
         log(held_up ? Log::Level::kWarning : Log::Level::kInfo,
             "stream " + in_quotes(stream.name) + " of client " + in_quotes(client->name) + ": " + stream.verdict.text);
       },
-      {.idle_threads = idle_threads, .streams_left_out = event.left_out});
+      {.idle_threads = idle_threads, .streams_left_out = event.left_out, .reporter = std::move(event.reporter)});
+}
+
+void Core::State::on(StreamDismissed& event) {
+  const std::vector<std::string> names = streams.dismiss(event.stream, now);
+  if (names.empty()) return;
+  log(Log::Level::kInfo, "dashboard: the end of stream " + in_quotes(names.front()) + " was dismissed" +
+                             (names.size() > 1 ? ", and of " + counted(names.size() - 1, "other stream") : ""));
 }
 
 }  // namespace penstock::scheduler

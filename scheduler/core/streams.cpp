@@ -4,12 +4,15 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <unordered_map>
 #include <utility>
 
 #include "scheduler/core/diagnosis.hpp"
+#include "scheduler/core/source_lags.hpp"
 #include "scheduler/core/statistics.hpp"
+#include "scheduler/core/stream_flow.hpp"
 #include "scheduler/core/wording.hpp"
 
 namespace penstock::scheduler {
@@ -29,7 +32,10 @@ constexpr unsigned kSure = 3;                     // reports in a row with anoth
 
 constexpr std::size_t kMostRunTimes = 64;  // buckets
 
-constexpr std::size_t kLongestSnapshotProblem = 500;  // bytes
+constexpr std::size_t kLongestProblem = 500;  // bytes
+constexpr std::size_t kMostRecentSnapshots = 10;
+
+using How = EndedStream::How;
 
 void add(RunTimes& to, const RunTimes& more) {
   to.resize(std::max(to.size(), std::min(more.size(), kMostRunTimes)));
@@ -47,55 +53,10 @@ Duration busy_sum(Duration one, Duration other) {
   return std::clamp(one, Duration{0}, kMost) + std::clamp(other, Duration{0}, kMost);
 }
 
-// A program can also emit into a Stream that has upstream nodes, as in a cycle. Dead letters are not new elements.
-std::uint64_t entered_at(const StreamReport::Node& node, const std::vector<StreamEdge>& edges) {
-  if (node.shown.role == "source") return node.emitted;
-  const auto brings_errors = [&](const StreamEdge& edge) { return edge.errors && edge.to == node.shown.id; };
-  if (node.shown.kind != "stream" || std::any_of(edges.begin(), edges.end(), brings_errors)) return 0;
-  return node.emitted - std::min(node.emitted, node.taken);
-}
-
-using Links = std::unordered_multimap<std::uint64_t, std::uint64_t>;
-
-// Returns these nodes and all that the links lead to.
-std::set<std::uint64_t> reached(std::vector<std::uint64_t> next, const Links& links) {
-  std::set<std::uint64_t> found;
-  while (!next.empty()) {
-    const std::uint64_t node = next.back();
-    next.pop_back();
-    if (!found.insert(node).second) continue;
-    const auto [begin, end] = links.equal_range(node);
-    for (auto link = begin; link != end; ++link) next.push_back(link->second);
-  }
-  return found;
-}
-
-// Marks the nodes behind a gather(), and returns those in front of a scatter().
-std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {
-  std::vector<std::uint64_t> scatters, gathers;
-  for (const StreamNode& node : stream.nodes) {
-    if (node.kind == "scatter") scatters.push_back(node.id);
-    if (node.kind == "gather") gathers.push_back(node.id);
-  }
-  Links up, down;
-  for (const StreamEdge& edge : stream.edges) {
-    up.emplace(edge.to, edge.from);
-    down.emplace(edge.from, edge.to);
-  }
-  const std::set<std::uint64_t> after = reached(std::move(gathers), down);
-  for (StreamNode& node : stream.nodes) node.after_gather = node.kind != "gather" && after.contains(node.id);
-  return reached(std::move(scatters), up);
-}
-
-// The stream without the figures that need a calculation.
-StreamSnapshot nodes_of(const StreamReport& report, ClientId client, const std::string& client_name) {
-  StreamSnapshot stream;
-  stream.client = client;
-  stream.client_name = client_name;
-  stream.id = report.id;
-  stream.name = report.name;
-  for (const StreamReport::Node& node : report.nodes) stream.nodes.push_back(node.shown);
-  return stream;
+void apply_limits(StreamSaving& saving) {
+  saving.problem = shortened(saving.problem, kLongestProblem);
+  saving.recent.resize(std::min(saving.recent.size(), kMostRecentSnapshots));
+  for (StreamSaving::Recent& each : saving.recent) each.problem = shortened(each.problem, kLongestProblem);
 }
 
 }  // namespace
@@ -103,28 +64,40 @@ StreamSnapshot nodes_of(const StreamReport& report, ClientId client, const std::
 void Streams::report(ClientId client, const std::string& name, std::vector<StreamReport>&& reports, TimePoint now,
                      std::uint64_t threads, const TasksOf& tasks, const Tell& tell, const ReportContext& context) {
   OfClient& own = clients_[client];
-  std::set<std::uint64_t> reported;
+  const bool is_first = own.reporter != context.reporter;
+  if (is_first) leave_earlier_connections(client, context.reporter, now);
+  own.reporter = context.reporter;
+  own.reported = now;
+  std::set<std::uint64_t> reported, ended, without_row;
   for (auto& [id, node] : own.nodes) node.is_shown = false;
   own.left_out = std::min<std::uint64_t>(context.streams_left_out, UINT32_MAX);
   for (StreamReport& report : reports) {
     if (report.nodes.size() > kMostNodes) report.nodes.resize(kMostNodes);
-    if (report.has_ended) {
-      errors_.report(nodes_of(report, client, name), report.reporter, now);
-      continue;
-    }
-    if (reported.size() >= kMostStreams) {
+    if (ended.contains(report.id)) continue;
+    if (!report.has_ended && reported.size() >= kMostStreams) {
       ++own.left_out;
       continue;
     }
-    reported.insert(report.id);
     const auto [found, is_new] = own.streams.try_emplace(report.id);
     Watched& watched = found->second;
     if (is_new) watched.shown.joined = watched.since = now;
     watched.shown.client = client;
     watched.shown.client_name = name;
     const std::string reporter = std::move(report.reporter);
+    watched.shown.program = shortened(reporter.empty() ? name : reporter, kLongestProblem);
+    // A stream that is reported half built gets its name later.
+    if (is_new || (report.name != watched.shown.name && !watched.shown.first_run)) without_row.insert(report.id);
+    const std::optional<std::string> failure = report.has_ended ? std::optional(report.failure) : std::nullopt;
     renew(watched, std::move(report), own, now, threads, tasks);
     errors_.report(watched.shown, reporter, now);
+    (failure ? ended : reported).insert(found->first);
+    if (failure) {
+      if (without_row.erase(found->first) > 0) ended_.continue_row(watched.shown, now);
+      const How how = own.reporter.empty() ? How::kUnknown : failure->empty() ? How::kFinished : How::kFailed;
+      end(std::move(watched.shown), how, *failure, now);
+      own.streams.erase(found);
+      continue;
+    }
     StreamInFlight& in_flight = watched.shown.in_flight;
     const std::uint64_t unfinished = in_flight.used - std::min(in_flight.used, in_flight.held + in_flight.ready);
     in_flight.threads = threads;
@@ -132,7 +105,13 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
     in_flight.running = std::min(unfinished, in_flight.running);
     in_flight.waiting = unfinished - in_flight.running;
   }
-  std::erase_if(own.streams, [&](const auto& stream) { return !reported.contains(stream.first); });
+  // After the ends, because a program may have replaced a stream that has failed.
+  for (const std::uint64_t id : without_row) {
+    Watched& watched = own.streams.at(id);
+    watched.replaced = ended_.continue_row(watched.shown, now);
+  }
+  end_missing(own, reported, now);
+  if (is_first) ended_.program_is_back(own.reporter, now);
   std::erase_if(own.nodes,
                 [&](const auto& node) { return !node.second.is_shown && now - node.second.at > kForgetAfter; });
   const std::array<Busiest, 2> busiest = busiest_of(own);
@@ -150,6 +129,63 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
     watched.told = !watched.told;
     tell(watched.shown, watched.told);
   }
+}
+
+// A client may reconnect before the scheduler notices that its last connection is dead.
+void Streams::leave_earlier_connections(ClientId client, const std::string& reporter, TimePoint now) {
+  const auto earlier = std::ranges::find_if(
+      clients_, [&](const auto& other) { return other.first != client && other.second.reporter == reporter; });
+  if (earlier == clients_.end() || reporter.empty()) return;
+  for (auto& [id, watched] : earlier->second.streams) end(std::move(watched.shown), How::kUnknown, "", now);
+  clients_.erase(earlier);
+}
+
+void Streams::end(StreamSnapshot&& stream, How how, const std::string& reason, TimePoint now) {
+  ended_.add({std::make_shared<const StreamSnapshot>(std::move(stream)), how, now, shortened(reason, kLongestProblem)});
+}
+
+// The first node identifies a stream. So a stream that has joined an older one or has lost that node goes on under
+// another id.
+void Streams::end_missing(OfClient& client, const std::set<std::uint64_t>& reported, TimePoint now) {
+  std::vector<StreamSnapshot> missing;
+  for (auto& [id, watched] : client.streams) {
+    if (!reported.contains(id)) missing.push_back(std::move(watched.shown));
+  }
+  if (missing.empty()) return;
+  std::erase_if(client.streams, [&](const auto& stream) { return !reported.contains(stream.first); });
+  std::set<std::uint64_t> nodes;
+  for (const auto& [id, watched] : client.streams) {
+    for (const StreamNode& node : watched.shown.nodes) nodes.insert(node.id);
+  }
+  for (StreamSnapshot& stream : missing) {
+    if (std::ranges::any_of(stream.nodes, [&](const StreamNode& node) { return nodes.contains(node.id); })) continue;
+    end(std::move(stream), client.reporter.empty() ? How::kUnknown : How::kFinished, "", now);
+  }
+}
+
+// An older client closes its connection in the same way whether it exits or is killed.
+std::vector<std::string> Streams::leave(ClientId client, TimePoint now, bool was_silent) {
+  auto left = clients_.extract(client);
+  if (left.empty() || left.mapped().streams.empty()) return {};
+  const bool is_lost = was_silent || !left.mapped().reporter.empty();
+  const char* const reason = was_silent ? "its program has stopped answering"
+                             : is_lost  ? "its program was killed, has crashed or has lost its connection"
+                                        : "";
+  std::vector<std::string> lost;
+  for (auto& [id, watched] : left.mapped().streams) {
+    if (is_lost) lost.push_back(watched.shown.name);
+    end(std::move(watched.shown), is_lost ? How::kLost : How::kUnknown, reason, now);
+  }
+  // The program may have restarted on another machine while this connection was silent. It may then have taken
+  // the row of an older run.
+  const TimePoint heard = left.mapped().reported;
+  for (auto& [other, own] : clients_) {
+    for (auto& [id, watched] : own.streams) {
+      if (watched.shown.joined <= heard || watched.replaced > heard) continue;
+      if (const auto ended = ended_.continue_row(watched.shown, now, /*ended_since=*/now)) watched.replaced = ended;
+    }
+  }
+  return lost;
 }
 
 // The busiest nodes of the two streams that have the busiest ones.
@@ -211,12 +247,14 @@ Streams::Totals Streams::renew_in_client(StreamReport::Node& node, InClient& bef
 void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, TimePoint now, std::uint64_t threads,
                     const TasksOf& tasks) {
   StreamSnapshot& shown = watched.shown;
+  const std::uint64_t unfinished = unfinished_in(report);
+  shown.lags = next_lags(std::move(shown.lags), report, now);
   shown.id = report.id;
   shown.name = std::move(report.name);
   shown.edges = std::move(report.edges);
   shown.left_out = report.left_out;
   shown.saving = std::move(report.saving);
-  if (shown.saving) shown.saving->problem = shortened(shown.saving->problem, kLongestSnapshotProblem);
+  if (shown.saving) apply_limits(*shown.saving);
   shown.nodes.clear();
   shown.in_flight = {};
   shown.oldest = {};
@@ -242,7 +280,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
       }
     }
     sample.in += totals.entered;
-    if (node.shown.role == "sink") sample.done += totals.elements;
+    sample.gathered += node.finished;
     if (!node.shown.on_workers) shown.failed += node.shown.failed;  // gather() has the final errors of tasks
     shown.oldest = std::max(shown.oldest, node.oldest);
     shown.in_flight.used += node.shown.used;
@@ -253,10 +291,8 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
     sample.nodes.emplace(node.shown.id, totals);
     shown.nodes.push_back(std::move(node.shown));
   }
-  if (shown.in_flight.limit > 0) {
-    sample.done = 0;
-    for (const StreamReport::Node& node : report.nodes) sample.done += node.finished;
-  }
+  // flatten() makes more elements than have entered, but a counter must not fall.
+  sample.done = std::min(sample.in, std::max(shown.total_done, sample.in - std::min(sample.in, unfinished)));
   for (auto& [id, totals] : sample.nodes) totals.waits = blocked;
   std::erase_if(watched.nodes, [&](const auto& node) { return !sample.nodes.contains(node.first); });
   const auto is_known = [&](std::uint64_t node) { return sample.nodes.contains(node); };
@@ -282,6 +318,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   if (time > 0) {
     shown.in = per_second(last.in, first.in, time);
     shown.done = per_second(last.done, first.done, time);
+    shown.gathered = per_second(last.gathered, first.gathered, time);
     for (StreamNode& node : shown.nodes) {
       const Totals& totals = last.nodes.at(node.id);
       // A new node is not in all samples.
@@ -300,7 +337,9 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
     }
     const double step = seconds(last.at - previous.at);
     shown.history.push_back({now, per_second(last.in, previous.in, step), per_second(last.done, previous.done, step)});
-    if (shown.history.size() > kHistory) shown.history.erase(shown.history.begin());
+    if (shown.event_time && shown.event_time->is_running())
+      shown.history.back().behind = shown.event_time->seconds_behind();
+    while (shown.history.size() > kHistory) shown.history.erase(shown.history.begin());
   }
 }
 
@@ -327,6 +366,7 @@ std::vector<StreamSnapshot> Streams::snapshot() const {
   for (const auto& [client, own] : clients_) {
     for (const auto& [id, stream] : own.streams) all.push_back(stream.shown);
   }
+  std::ranges::stable_sort(all, {}, &StreamSnapshot::row);
   return all;
 }
 
@@ -334,6 +374,7 @@ void Streams::fill(Snapshot& snapshot) const {
   snapshot.streams = this->snapshot();
   for (const auto& [client, own] : clients_) snapshot.streams_left_out += own.left_out;
   snapshot.node_errors = errors_.snapshot(snapshot.at);
+  ended_.fill(snapshot);
 }
 
 }  // namespace penstock::scheduler

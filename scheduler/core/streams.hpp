@@ -7,12 +7,15 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "scheduler/core/diagnosis.hpp"
+#include "scheduler/core/ended_streams.hpp"
 #include "scheduler/core/event.hpp"
 #include "scheduler/core/node_errors.hpp"
 #include "scheduler/core/run_time_estimate.hpp"
@@ -37,6 +40,7 @@ struct NodeTasks {
 struct ReportContext {
   std::uint64_t idle_threads = 0;      // of all workers
   std::uint64_t streams_left_out = 0;  // of the report
+  std::string reporter = {};           // as in StreamsReported
 };
 
 class Streams {
@@ -51,10 +55,14 @@ class Streams {
   // A worker has run stages of a plan. `nodes` has the node of each stage.
   void measured(ClientId client, const std::vector<std::uint64_t>& nodes, const PlanMeasured& figures,
                 const std::string& worker, TimePoint now);
-  void forget(ClientId client) { clients_.erase(client); }
+  // The client's connection has ended. Returns the names of the streams that are lost with it.
+  std::vector<std::string> leave(ClientId client, TimePoint now, bool was_silent = false);
+  std::vector<std::string> dismiss(const std::optional<StreamKey>& stream, TimePoint now) {
+    return ended_.dismiss(stream, now);
+  }
 
   std::vector<StreamSnapshot> snapshot() const;
-  // Fills in the streams and their errors. Needs the time of the snapshot.
+  // Fills in the streams, their errors, and those that have ended. Needs the time of the snapshot.
   void fill(Snapshot& snapshot) const;
 
  private:
@@ -68,6 +76,7 @@ class Streams {
     TimePoint at;
     std::uint64_t in = 0;
     std::uint64_t done = 0;
+    std::uint64_t gathered = 0;
     std::unordered_map<std::uint64_t, Totals> nodes;
   };
   struct InClient {  // a node, as of the last report
@@ -78,10 +87,11 @@ class Streams {
   struct Watched {
     StreamSnapshot shown;
     std::unordered_map<std::uint64_t, InClient> nodes;
-    std::deque<Sample> samples;  // the last few seconds
-    TimePoint since;             // when the verdict last changed
-    unsigned unsure = 0;         // the number of last reports with another verdict
-    bool told = false;           // that it is held up
+    std::deque<Sample> samples;         // the last few seconds
+    TimePoint since;                    // when the verdict last changed
+    unsigned unsure = 0;                // the number of last reports with another verdict
+    bool told = false;                  // that it is held up
+    std::optional<TimePoint> replaced;  // the result of EndedStreams::continue_row()
   };
   struct OnWorkers {
     StageFigures all;
@@ -95,12 +105,17 @@ class Streams {
     std::map<std::uint64_t, Watched> streams;
     std::unordered_map<std::uint64_t, OnWorkers> nodes;
     std::uint64_t left_out = 0;  // streams
+    std::string reporter;
+    TimePoint reported;
   };
 
   struct Busiest {
     std::uint64_t stream = 0;
     BusyNode node = {};
   };
+  void leave_earlier_connections(ClientId client, const std::string& reporter, TimePoint now);
+  void end(StreamSnapshot&& stream, EndedStream::How how, const std::string& reason, TimePoint now);
+  void end_missing(OfClient& client, const std::set<std::uint64_t>& reported, TimePoint now);
   static std::array<Busiest, 2> busiest_of(const OfClient& client);
   static void renew(Watched& watched, StreamReport&& report, OfClient& client, TimePoint now, std::uint64_t threads,
                     const TasksOf& tasks);
@@ -110,6 +125,7 @@ class Streams {
 
   std::map<ClientId, OfClient> clients_;
   NodeErrors errors_;
+  EndedStreams ended_;
 };
 
 }  // namespace penstock::scheduler

@@ -54,7 +54,7 @@ void Core::State::close_silent_peers() {
   const std::string reason = "nothing was heard for " + std::to_string(ms) + " ms";
   for (Client* client : silent_clients) {
     emit(CloseClient{client->id, reason, CloseKind::kLost});
-    lose_client(*client, "was silent for too long");
+    lose_client(*client, /*was_silent=*/true);
   }
   // Removes all of them from their pools first. Otherwise the tasks of one would go to the next, and be blamed for its
   // loss.

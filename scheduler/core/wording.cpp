@@ -161,8 +161,9 @@ std::string counted(std::size_t count, std::string_view noun) {
 
 std::string cause_of_death(const WorkerExited* report) {
   if (report == nullptr) return "connection lost";
-  const std::string end =
+  std::string end =
       report->signal == 0 ? "exit code " + std::to_string(report->exit_code) : signal_text(report->signal);
+  if (!report->setup.empty()) end += " in " + shortened(report->setup, 200);
   return report->reason.empty() ? end : end + ", because " + shortened(report->reason, 200);
 }
 

@@ -1,6 +1,7 @@
 // The login of a dashboard that other machines can reach.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -8,14 +9,19 @@
 
 namespace penstock::scheduler {
 
+inline constexpr std::string_view kCookiePrefix = "penstock-";
+
 // The functions are called on the dashboard's thread.
 struct Login {
-  // Browsers send a cookie to all ports of a host, so each cluster has its own name.
+  // Browsers send a cookie to all ports of a host, so each scheduler has its own name. It begins with kCookiePrefix.
+  // Cookies with other such names are tried too, because they may be from before a restart.
   std::string cookie_name;
   // Returns the value of a cookie for the ticket of a login link, or nothing if the ticket is not valid.
+  // It uses the ticket up.
   std::function<std::optional<std::string>(std::string_view ticket)> cookie_for;
   std::function<bool(std::string_view value)> accepts_cookie;
   std::function<bool(std::string_view token, std::string_view path)> accepts_bearer;
+  std::chrono::seconds cookie_lifetime = std::chrono::hours(12);
 };
 
 }  // namespace penstock::scheduler

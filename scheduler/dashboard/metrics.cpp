@@ -16,6 +16,7 @@
 
 #include "penstock/detail/utf8.hpp"
 #include "scheduler/core/diagnosis.hpp"
+#include "scheduler/dashboard/ended_json.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -231,7 +232,8 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
                       static_cast<double>(snapshot.streams.size() + snapshot.streams_left_out)));
   if (snapshot.streams.empty()) return;
   MetricFamily in = family("penstock_stream_elements_total", MetricType::Counter, "Elements that entered a stream.");
-  MetricFamily done = family("penstock_stream_done_total", MetricType::Counter, "Elements that left a stream.");
+  MetricFamily done = family("penstock_stream_done_total", MetricType::Counter,
+                             "Elements that entered a stream and no longer wait in it.");
   MetricFamily failed = family("penstock_stream_errors_total", MetricType::Counter, "Elements that failed.");
   MetricFamily in_flight =
       family("penstock_stream_in_flight", MetricType::Gauge, "Elements between scatter() and gather().");
@@ -258,6 +260,10 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       family("penstock_stream_snapshot_bytes", MetricType::Gauge, "Changed state that the last snapshot wrote.");
   MetricFamily file_bytes = family("penstock_stream_state_file_bytes", MetricType::Gauge, "Size of the state file.");
   MetricFamily stuck = family("penstock_stream_snapshot_stuck", MetricType::Gauge, "1 if snapshots are stuck or fail.");
+  MetricFamily lag_messages =
+      family("penstock_source_lag_messages", MetricType::Gauge, "Messages that a source has not read yet.");
+  MetricFamily lag_bytes =
+      family("penstock_source_lag_bytes", MetricType::Gauge, "Bytes that a source has not read yet.");
   std::map<std::string, UniqueNames> streams;
   for (const StreamSnapshot& stream : snapshot.streams) {
     const std::string client = detail::valid_utf8(stream.client_name);
@@ -293,14 +299,49 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       const ClientMetric::Label label{"node", nodes(node.name)};
       add(busy, node.busy);
       busy.metric.back().label.push_back(label);
+      if (const auto lag = std::ranges::find(stream.lags, node.id, &SourceLag::node); lag != stream.lags.end()) {
+        MetricFamily& lags = lag->is_in_bytes ? lag_bytes : lag_messages;
+        add(lags, static_cast<double>(lag->amount));
+        lags.metric.back().label.push_back(label);
+      }
       if (node.run_times.empty()) continue;
       run.metric.push_back(run_histogram(node.run_times, std::chrono::duration<double>(node.run_time).count()));
       run.metric.back().label = labels;
       run.metric.back().label.push_back(label);
     }
   }
-  for (MetricFamily* all : {&in, &done, &failed, &in_flight, &oldest, &held_up, &watermark, &behind, &open, &late,
-                            &saved, &unsaved, &age, &duration, &bytes, &file_bytes, &stuck, &busy, &run}) {
+  for (MetricFamily* all : {&in,     &done,       &failed, &in_flight, &oldest,  &held_up,      &watermark,
+                            &behind, &open,       &late,   &saved,     &unsaved, &age,          &duration,
+                            &bytes,  &file_bytes, &stuck,  &busy,      &run,     &lag_messages, &lag_bytes}) {
+    if (!all->metric.empty()) out.push_back(std::move(*all));
+  }
+}
+
+void add_ended_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
+  std::vector<Labelled> totals;
+  for (std::size_t how = 0; how < snapshot.ended_total.size(); ++how) {
+    totals.push_back({name_of(static_cast<EndedStream::How>(how)), static_cast<double>(snapshot.ended_total[how])});
+  }
+  out.push_back(
+      labelled(family("penstock_streams_ended_total", MetricType::Counter, "Streams that have ended, by how."), "state",
+               totals));
+  const std::string until = " The series ends when the stream is back, dismissed or a day old.";
+  MetricFamily lost =
+      family("penstock_stream_lost", MetricType::Gauge, "1 for a stream whose program has vanished." + until);
+  MetricFamily failed =
+      family("penstock_stream_failed", MetricType::Gauge, "1 for a stream that ended with an error." + until);
+  std::map<std::string, UniqueNames> streams;
+  // The oldest first, so that a further one does not change the labels of the others.
+  for (auto ended = snapshot.ended.rbegin(); ended != snapshot.ended.rend(); ++ended) {
+    if (!ended->needs_attention(snapshot.at)) continue;
+    const std::string client = detail::valid_utf8(ended->last->client_name);
+    MetricFamily& to = ended->how == EndedStream::How::kLost ? lost : failed;
+    to.metric.push_back(metric(MetricType::Gauge, 1));
+    to.metric.back().label = {{"client", client}, {"stream", streams[client](ended->last->name)}};
+  }
+  out.push_back(gauge("penstock_streams_lost", "Lost streams that are not back, dismissed or a day old.",
+                      static_cast<double>(lost.metric.size())));
+  for (MetricFamily* all : {&lost, &failed}) {
     if (!all->metric.empty()) out.push_back(std::move(*all));
   }
 }
@@ -347,6 +388,7 @@ std::string metrics_text(const Snapshot& snapshot, const HttpCounters& http) {
   add_stages(snapshot, families);
   add_peers(snapshot, families);
   add_streams(snapshot, families);
+  add_ended_streams(snapshot, families);
   add_http(http, families);
   add_certificates(snapshot, families);
   std::ostringstream out;

@@ -7,6 +7,9 @@
 //   penstock_workers_wanted                                       for the present load
 //   penstock_stuck_tasks                   now; tasks that have run for much longer than usual
 //   penstock_worker_memory_bytes{worker}, penstock_worker_cpu_cores{worker}
+//   penstock_streams_lost, penstock_stream_lost{client,stream}, penstock_stream_failed{client,stream}   that need attention
+//   penstock_streams_ended_total{state="finished|failed|lost|ended"}
+//   penstock_source_lag_messages{client,stream,node}, penstock_source_lag_bytes{client,stream,node}
 //   penstock_certificate_expiry_seconds{name,role}, penstock_certificates_expiring   with an access folder
 //   penstock_dropped_messages_total{kind="outcome|submit|other"}, penstock_http_..., and a few more
 #pragma once

@@ -20,6 +20,7 @@ namespace {
 
 constexpr char kHtml[] = "text/html; charset=utf-8";
 constexpr char kJson[] = "application/json";
+constexpr std::string_view kEnded = "/api/v2/ended";
 
 absl::string_view absl_view(std::string_view text) { return {text.data(), text.size()}; }
 
@@ -87,7 +88,7 @@ HttpResponse asset(std::string_view name, std::string_view if_none_match) {
   if (found == nullptr) return not_found(absl::StrCat("/assets/", absl_view(name)));
   HttpResponse out;
   if (found->etag == if_none_match) {
-    out = {304, "Not Modified", {}, {}};
+    out = {304, "Not Modified", {}, std::string(found->body)};
   } else {
     out = response(200, "OK", content_type(name), std::string(found->body));
   }
@@ -99,16 +100,34 @@ HttpResponse asset(std::string_view name, std::string_view if_none_match) {
 HttpResponse login_needed(std::string_view path, const std::string& why) {
   HttpResponse out =
       refusal(path, 401, "Unauthorized", why + " `penstock dashboard --access FILE` prints a login link.");
-  out.fields.emplace_back("WWW-Authenticate", "Bearer");
+  out.fields.emplace_back("WWW-Authenticate", "Bearer realm=\"penstock\"");
   return out;
 }
 
-HttpResponse log_in(const Login& login, std::string_view query) {
+bool has_cookie(const Login& login, const HttpRequest& request) {
+  for (absl::string_view cookie : absl::StrSplit(absl_view(request.cookie), ';')) {
+    cookie = absl::StripAsciiWhitespace(cookie);
+    if (!absl::StartsWith(cookie, absl_view(kCookiePrefix))) continue;
+    cookie.remove_prefix(cookie.find('=') + 1);
+    if (login.accepts_cookie({cookie.data(), cookie.size()})) return true;
+  }
+  return false;
+}
+
+HttpResponse log_in(const Login& login, std::string_view query, const HttpRequest& request) {
   constexpr std::string_view kName = "ticket=";
-  const auto cookie = query.starts_with(kName) ? login.cookie_for(query.substr(kName.size())) : std::nullopt;
-  if (!cookie) return login_needed("/login", "This link is not valid any more.");
+  const std::string_view ticket = query.starts_with(kName) ? query.substr(kName.size()) : "";
+  // Programs that check links use HEAD, which must not use the link up.
+  const auto cookie = request.method == "GET" ? login.cookie_for(ticket) : std::nullopt;
+  if (!cookie && !login.accepts_bearer(ticket, "/login") && !has_cookie(login, request)) {
+    return login_needed("/login", "This link is not valid any more. A link works once, within five minutes.");
+  }
   HttpResponse out = moved("./");
-  out.fields.emplace_back("Set-Cookie", login.cookie_name + "=" + *cookie + "; Secure; HttpOnly; SameSite=Lax");
+  if (cookie) {
+    out.fields.emplace_back("Set-Cookie",
+                            absl::StrCat(login.cookie_name, "=", *cookie,
+                                         "; Secure; HttpOnly; SameSite=Lax; Max-Age=", login.cookie_lifetime.count()));
+  }
   out.fields.emplace_back("Cache-Control", "no-store");
   return out;
 }
@@ -116,16 +135,11 @@ HttpResponse log_in(const Login& login, std::string_view query) {
 bool may_read(const Login& login, std::string_view path, const HttpRequest& request) {
   if (path == "/health" || path == "/favicon.ico" || path.starts_with("/assets/")) return true;
   constexpr absl::string_view kBearer = "Bearer ";
-  if (absl::StartsWithIgnoreCase(absl_view(request.authorization), kBearer) &&
-      login.accepts_bearer(request.authorization.substr(kBearer.size()), path)) {
-    return true;
+  if (const absl::string_view given = absl_view(request.authorization); absl::StartsWithIgnoreCase(given, kBearer)) {
+    const absl::string_view token = absl::StripAsciiWhitespace(given.substr(kBearer.size()));
+    if (login.accepts_bearer({token.data(), token.size()}, path)) return true;
   }
-  for (absl::string_view cookie : absl::StrSplit(absl_view(request.cookie), ';')) {
-    cookie = absl::StripAsciiWhitespace(cookie);
-    if (!absl::ConsumePrefix(&cookie, login.cookie_name + "=")) continue;
-    if (login.accepts_cookie({cookie.data(), cookie.size()})) return true;
-  }
-  return false;
+  return has_cookie(login, request);
 }
 
 // Pages may load scripts, styles and data only from this server, and no other page may embed them in a frame.
@@ -144,12 +158,14 @@ void add_security_fields(HttpResponse& out) {
 }  // namespace
 
 Router::Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
-               std::chrono::steady_clock::duration reuse, AllowedHosts hosts, std::optional<Login> login)
+               std::chrono::steady_clock::duration reuse, AllowedHosts hosts, std::optional<Login> login,
+               Dismiss dismiss)
     : take_snapshot_(std::move(snapshot)),
       counters_(std::move(counters)),
       reuse_(reuse),
       hosts_(std::move(hosts)),
-      login_(std::move(login)) {}
+      login_(std::move(login)),
+      dismiss_(std::move(dismiss)) {}
 
 const Snapshot& Router::snapshot() {
   const auto now = std::chrono::steady_clock::now();
@@ -174,11 +190,12 @@ HttpResponse Router::respond(const HttpRequest& request) {
                   "The dashboard does not answer to this host name. Use localhost or a numeric address, or allow the "
                   "name with " +
                       hosts_.option() + " if it is yours.");
-  } else if (request.method != "GET" && request.method != "HEAD") {
+  } else if (request.method != "GET" && request.method != "HEAD" &&
+             !(request.method == "DELETE" && path.starts_with(kEnded))) {
     out = refusal(path, 405, "Method Not Allowed", "Only GET and HEAD are allowed.");
     out.fields.emplace_back("Allow", "GET, HEAD");
   } else if (login_ && path == "/login") {
-    out = log_in(*login_, query);
+    out = log_in(*login_, query, request);
   } else if (login_ && !may_read(*login_, path, request)) {
     out = login_needed(path, "This dashboard needs a login.");
   } else {
@@ -189,6 +206,7 @@ HttpResponse Router::respond(const HttpRequest& request) {
 }
 
 HttpResponse Router::route(std::string_view path, std::string_view query, const HttpRequest& request) {
+  if (request.method == "DELETE") return dismiss(path);
   if (path == "/") return asset("index.html", request.if_none_match);
   if (path == "/status") return moved("./#/workers");
   if (path == "/favicon.ico") return asset("icon.svg", request.if_none_match);
@@ -202,6 +220,17 @@ HttpResponse Router::route(std::string_view path, std::string_view query, const 
   }
   if (!absl::ConsumePrefix(&name, "/assets/")) return not_found(path);
   return asset({name.data(), name.size()}, request.if_none_match);
+}
+
+HttpResponse Router::dismiss(std::string_view path) {
+  std::optional<StreamKey> key;
+  for (const EndedStream& each : snapshot().ended) {
+    if (path == std::string(kEnded) + "/" + stream_id(each.last->client, each.last->id)) key = each.last->key();
+  }
+  if (!key && path != kEnded) return not_found(path);
+  if (dismiss_) dismiss_(key);
+  last_.reset();
+  return live(kJson, "{}\n");
 }
 
 HttpResponse Router::status_api(std::string_view query) {

@@ -7,12 +7,16 @@
 //                         &output_of=<id of a worker> adds the last lines of its output
 //   GET /metrics          metrics.hpp
 //   GET /health           {"status": "ok", ...}
-//   GET /login?ticket=... with a Login: sets a cookie, and redirects to the pages
+//   DELETE /api/v2/ended/ID   dismisses a stream that has failed or was lost; without /ID, all of them
+//   GET /login?ticket=... with a Login: sets a cookie, and redirects to the pages; works once
 //
 // With a Login, everything except /health and /assets/ needs its cookie or a bearer token, and otherwise gets 401.
 //
 // HEAD gives the same answer without the body. Other methods get 405, and other paths 404. Errors are JSON ({"error":
 // "..."}) for paths below /api/, and a page for others. A host that is not allowed gets 403, except from /health.
+//
+// Only DELETE changes something. A browser sends that method for a page of another site only if the server has allowed it
+// in its answer to OPTIONS, which gets 405.
 //
 // All links and redirects are relative, so that a reverse proxy can serve the dashboard below a path.
 #pragma once
@@ -45,15 +49,19 @@ struct HttpResponse {
   int status = 200;
   std::string reason = "OK";
   std::vector<std::pair<std::string, std::string>> fields;
-  std::string body;
+  std::string body;  // for HEAD and the status 304, only its length is sent
 };
 
 // Not thread-safe. Throws only std::bad_alloc and the exceptions of `snapshot`.
 class Router {
  public:
+  // Gets no key for all streams.
+  using Dismiss = std::function<void(const std::optional<StreamKey>& stream)>;
+
   // Reuses a snapshot that is younger than `reuse`, so that many viewers do not slow the scheduler down.
   Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
-         std::chrono::steady_clock::duration reuse, AllowedHosts hosts = {}, std::optional<Login> login = {});
+         std::chrono::steady_clock::duration reuse, AllowedHosts hosts = {}, std::optional<Login> login = {},
+         Dismiss dismiss = {});
 
   HttpResponse respond(const HttpRequest& request);
 
@@ -61,12 +69,14 @@ class Router {
   const Snapshot& snapshot();
   HttpResponse route(std::string_view path, std::string_view query, const HttpRequest& request);
   HttpResponse status_api(std::string_view query);
+  HttpResponse dismiss(std::string_view path);
 
   const std::function<Snapshot()> take_snapshot_;
   const std::function<HttpCounters()> counters_;
   const std::chrono::steady_clock::duration reuse_;
   AllowedHosts hosts_;
   const std::optional<Login> login_;
+  const Dismiss dismiss_;
   std::optional<Snapshot> last_;
   std::chrono::steady_clock::time_point taken_;
   std::chrono::system_clock::time_point wall_;

@@ -112,7 +112,9 @@ restinio::request_handling_status_t send(const restinio::request_handle_t& reque
   if (response.status >= 400 || header.connection() == http_connection_header_t::upgrade) {
     builder.connection_close();
   }
-  if (header.method() != restinio::http_method_head()) builder.set_body(std::move(response.body));
+  // RESTinio always sends a length. With 304, that must be the length of the file: RFC 9110, 8.6.
+  if (header.method() != restinio::http_method_head() && response.status != 304)
+    builder.set_body(std::move(response.body));
   return builder.done();
 }
 
@@ -148,7 +150,7 @@ class Dashboard::Server {
         traffic_(options_.max_connections, options_.read_timeout),
         router_(
             std::move(snapshot), [this] { return traffic_.counters(); }, options_.reuse_snapshot,
-            allowed_hosts(options_, address_), options_.login),
+            allowed_hosts(options_, address_), options_.login, options_.dismiss),
         watch_timer_(context_) {}
 
   ~Server() {

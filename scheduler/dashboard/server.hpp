@@ -1,4 +1,4 @@
-// The dashboard's HTTP server. It is read-only and needs no files and no access to the Internet.
+// The dashboard's HTTP server. It needs no files and no access to the Internet.
 //
 //   auto dashboard = Dashboard::start({}, [&driver] { return driver.snapshot(); });
 //   if (!dashboard.ok()) ...
@@ -36,8 +36,9 @@ struct DashboardOptions {
   // Names that requests may have besides those of this machine: see AllowedHosts. If there are none, and the address is
   // not loopback, all names are allowed, because containers and services have names that this process cannot know.
   std::vector<std::string> allowed_hosts = {};
-  std::string allowed_hosts_option = "--dashboard-allowed-hosts";  // how users set them, for error messages
-  std::optional<Login> login = {};                                 // none: everybody who can connect may read
+  std::string allowed_hosts_option = "--dashboard-allowed-hosts";     // how users set them, for error messages
+  std::optional<Login> login = {};                                    // none: everybody who can connect may read
+  std::function<void(const std::optional<StreamKey>&)> dismiss = {};  // as in Router
 };
 
 class Dashboard {

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "scheduler/core/diagnosis.hpp"
+#include "scheduler/core/wording.hpp"
+#include "scheduler/dashboard/ended_json.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
 
 namespace penstock::scheduler {
@@ -18,6 +20,7 @@ using State = StreamVerdict::State;
 
 constexpr std::size_t kLongestText = 2000;
 constexpr std::size_t kMostNodeErrors = 10;
+constexpr std::size_t kMostCertificates = 100;
 constexpr std::size_t kMostHistory = 60'000;  // seconds of all streams in one answer; beyond it, seconds are merged
 
 double ms(Duration time) { return std::chrono::duration<double, std::milli>(time).count(); }
@@ -47,6 +50,24 @@ const char* name_of(State state) {
       return "waits_at_limit";
     case State::kWaitsForInput:
       return "waits_for_input";
+    case State::kFallsBehind:
+      return "falls_behind";
+    case State::kSourceFailed:
+      return "source_failed";
+  }
+  return "unknown";
+}
+
+const char* name_of(SourceLag::Trend trend) {
+  switch (trend) {
+    case SourceLag::Trend::kSteady:
+      return "steady";
+    case SourceLag::Trend::kGrows:
+      return "grows";
+    case SourceLag::Trend::kShrinks:
+      return "shrinks";
+    case SourceLag::Trend::kUnknown:
+      break;
   }
   return "unknown";
 }
@@ -54,7 +75,8 @@ const char* name_of(State state) {
 const char* level_of(const StreamVerdict& verdict) {
   if (!verdict.is_held_up()) return "good";
   const bool moves = verdict.state == State::kWaitsForNode || verdict.state == State::kWaitsForWorkers ||
-                     verdict.state == State::kWaitsAtLimit || verdict.state == State::kWaitsForInput;
+                     verdict.state == State::kWaitsAtLimit || verdict.state == State::kWaitsForInput ||
+                     verdict.state == State::kFallsBehind;
   return moves ? "warn" : "bad";
 }
 
@@ -83,6 +105,40 @@ json saving_json(const StreamSaving& saving, const std::string& stream, TimePoin
           {"saved", saving.saved},
           {"failed", saving.failed},
           {"problem", saving.problem.empty() ? json() : json("In " + stream + ", " + saving.problem + ".")}};
+}
+
+json sources_json(const StreamSnapshot& stream) {
+  json out = json::array();
+  for (const SourceLag& lag : stream.lags) {
+    out.push_back({{"node", lag.node},
+                   {"name", lag.name},
+                   {"lag", lag.amount},
+                   {"unit", lag.is_in_bytes ? "bytes" : "messages"},
+                   {"trend", name_of(lag.trend)},
+                   {"per_second", three_digits(lag.per_second)}});
+  }
+  return out;
+}
+
+std::string expiry_text(const CertificateSnapshot& certificate) {
+  const auto hours = static_cast<std::size_t>(std::abs(certificate.seconds_left) / 3600);
+  const std::string time = hours >= 48 ? counted(hours / 24, "day")
+                           : hours > 0 ? counted(hours, "hour")
+                                       : "less than an hour";
+  return "The certificate of " + in_quotes(certificate.name) + " (" + certificate.role + ") " +
+         (certificate.seconds_left > 0 ? "expires in " + time : "expired " + time + " ago") +
+         ". Run `penstock access renew`, and copy the new access file.";
+}
+
+json certificates_json(std::vector<CertificateSnapshot> all) {
+  std::ranges::stable_sort(all, {}, &CertificateSnapshot::seconds_left);
+  json out = json::array();
+  for (const CertificateSnapshot& one : all) {
+    if (!one.expires_soon || out.size() == kMostCertificates) continue;
+    out.push_back(
+        {{"name", one.name}, {"role", one.role}, {"left", 1000 * one.seconds_left}, {"text", expiry_text(one)}});
+  }
+  return out;
 }
 
 class Writer {
@@ -114,7 +170,11 @@ class Writer {
                          {"memory_limit", worker.memory_limit},
                          {"cpu", three_digits(worker.cpu)}});
     }
+    json ended = json::array();
+    for (const EndedStream& one : snapshot_.ended) ended.push_back(ended_json(one, snapshot_));
     return {{"streams", std::move(streams)},
+            {"ended", std::move(ended)},
+            {"certificates", certificates_json(snapshot_.certificates)},
             {"streams_left_out", snapshot_.streams_left_out},
             {"workers", std::move(workers)},
             {"exits", exits_json(snapshot_, 0)}};
@@ -152,6 +212,11 @@ class Writer {
                 {"oldest", three_digits(ms(one.oldest))},
                 {"failed", one.failed},
                 {"joined", at(one.joined)},
+                {"total_in", one.total_in},
+                {"total_done", one.total_done},
+                {"row", stream_id(one.row().first, one.row().second)},
+                {"restarts", one.restarts},
+                {"sources", sources_json(one)},
                 {"history", history(one.history, history_step)}};
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);
@@ -162,8 +227,30 @@ class Writer {
     return out;
   }
 
+  void add_histories(const StreamSnapshot& one, json& out) const {
+    for (std::size_t i = 0; i < one.lags.size(); ++i) {
+      json& samples = out["sources"][i]["history"] = json::array();
+      for (const SourceLag::Sample& sample : one.lags[i].history) samples.push_back({at(sample.at), sample.amount});
+    }
+    if (one.event_time) {
+      json& samples = out["event_time"]["history"] = json::array();
+      for (const StreamSnapshot::Second& second : one.history) {
+        samples.push_back({at(second.at), second.behind ? json(std::round(1000 * *second.behind)) : json()});
+      }
+    }
+    if (!one.saving) return;
+    json& recent = out["snapshot"]["recent"] = json::array();
+    for (auto each = one.saving->recent.rbegin(); each != one.saving->recent.rend(); ++each) {
+      recent.push_back({{"at", at(each->began)},
+                        {"duration", three_digits(ms(each->duration))},
+                        {"bytes", each->bytes},
+                        {"problem", each->problem.empty() ? json() : json(each->problem)}});
+    }
+  }
+
   json with_graph(const StreamSnapshot& one) const {
     json out = stream(one);
+    add_histories(one, out);
     json nodes = json::array(), edges = json::array();
     for (const StreamNode& each : one.nodes) nodes.push_back(node(each, one));
     for (const StreamEdge& edge : one.edges) {
@@ -224,6 +311,31 @@ class Writer {
   const Snapshot& snapshot_;
 };
 
+struct Run {
+  const StreamSnapshot* stream = nullptr;
+  const EndedStream* end = nullptr;
+};
+
+// Running streams come first, and then the newest one that has ended.
+template <class Fits>
+Run first_run_that(const Snapshot& snapshot, Fits fits) {
+  for (const StreamSnapshot& stream : snapshot.streams) {
+    if (fits(stream)) return {&stream};
+  }
+  for (const EndedStream& ended : snapshot.ended) {
+    if (fits(*ended.last)) return {ended.last.get(), &ended};
+  }
+  return {};
+}
+
+Run last_run_in_row_of(const Snapshot& snapshot, const std::string& id) {
+  const Run any = first_run_that(snapshot, [&](const StreamSnapshot& each) {
+    return id_of(each) == id || stream_id(each.row().first, each.row().second) == id;
+  });
+  if (any.stream == nullptr) return any;
+  return first_run_that(snapshot, [&](const StreamSnapshot& each) { return each.row() == any.stream->row(); });
+}
+
 // Returns null if there is no such page.
 json find(const Snapshot& snapshot, std::string_view path) {
   const Writer writer(snapshot);
@@ -231,11 +343,14 @@ json find(const Snapshot& snapshot, std::string_view path) {
   if (parts == std::vector<std::string>{"overview"}) return writer.overview();
   if (parts == std::vector<std::string>{"errors"})
     return json::object({{"errors", errors_json(snapshot, kLongestText)}, {"node_errors", node_errors_json(snapshot)}});
-  if (parts.size() < 2 || parts[0] != "streams") return nullptr;
-  const auto stream = std::find_if(snapshot.streams.begin(), snapshot.streams.end(),
-                                   [&](const StreamSnapshot& each) { return id_of(each) == parts[1]; });
-  if (stream == snapshot.streams.end()) return nullptr;
-  if (parts.size() == 2) return writer.with_graph(*stream);
+  if (parts.size() < 2 || (parts[0] != "streams" && parts[0] != "rows")) return nullptr;
+  const auto [stream, end] = last_run_in_row_of(snapshot, parts[1]);
+  if (stream == nullptr || (parts[0] == "streams" && (end != nullptr || id_of(*stream) != parts[1]))) return nullptr;
+  if (parts.size() == 2) {
+    json out = writer.with_graph(*stream);
+    if (end != nullptr) out["end"] = ended_json(*end, snapshot);
+    return out;
+  }
   if (parts.size() != 4 || parts[2] != "nodes") return nullptr;
   const auto node = std::find_if(stream->nodes.begin(), stream->nodes.end(),
                                  [&](const StreamNode& each) { return std::to_string(each.id) == parts[3]; });

@@ -12,7 +12,12 @@
 //                   "text": "orders waits for 'write_db', ..", "since": .., "slowest": 8,
 //                   "in": .., "done": .., "oldest": .., "failed": .., "joined": ..,
 //                   "in_flight": {"used": .., "limit": .., "waiting": .., "running": .., "held": .., "ready": ..},
-//                   "history": [[at, in, done], ..]}],
+//                   "history": [[at, in, done], ..], "total_in": .., "total_done": ..,
+//                   "row": "1-17", "restarts": ..,           row: the id of its first run, which stays after restarts
+//                   "sources": [{"node": .., "name": .., "lag": .., "unit": "messages|bytes",
+//                                "trend": "unknown|steady|grows|shrinks", "per_second": ..}]}],
+//      "ended": [..],                                      newest first: see ended_json.hpp
+//      "certificates": [{"name": .., "role": .., "left": .., "text": ..}],   those that must be renewed, the first 100
 //      "workers": [{"name": .., "threads": .., "running": .., "memory": .., "memory_limit": .., "cpu": ..,
 //                   "longest": {"task": .., "stream_id": .., "run": .., "usual": .., "stuck": ..}}],
 //                                                          longest: the task that has run for the longest time, or null
@@ -21,6 +26,10 @@
 //     one stream as above, and "graph": {"nodes": [{"id": .., "name": .., "kind": .., "role": ..,
 //       "place": "here|workers", "after_gather": .., "rate": .., "busy": .., "threads": .., "waits": .., "mean": .., "failed": ..,
 //       "queued": .., "tasks": ..}], "edges": [{"from": .., "to": .., "order": .., "input": .., "errors": ..}]}
+//     Also "history": [[at, lag], ..] in each source, "history": [[at, behind], ..] in "event_time", and
+//     "recent": [{"at": .., "duration": .., "bytes": .., "problem": ..}] in "snapshot", newest first.
+//   GET /api/v2/rows/ID and /api/v2/rows/ID/nodes/NODE
+//     like /streams, but for the last run in the row of this stream. If that has ended, it has "end", as in "ended".
 //   GET /api/v2/streams/ID/nodes/NODE
 //     one node as above, and "p50", "p99", "latency": {"upper": [..], "counts": [..]},
 //     "workers": [{"name": .., "calls": .., "mean": ..}], "errors": [{"at": .., "type": .., "text": ..}]

@@ -22,6 +22,16 @@ if(TARGET penstock::persist)
   target_link_libraries(persist_bench PRIVATE penstock::persist)
 endif()
 
+if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock_formats AND TARGET penstock::persist)
+  foreach(name gen job loops queries)
+    penstock_program(nexmark_${name} nexmark/${name}.cpp)
+  endforeach()
+  target_compile_features(nexmark_gen PRIVATE cxx_std_20)
+  target_link_libraries(nexmark_job PRIVATE penstock::penstock penstock::formats)
+  target_link_libraries(nexmark_loops PRIVATE penstock_runtime_headers absl::flat_hash_map)
+  target_link_libraries(nexmark_queries PRIVATE penstock::persist)
+endif()
+
 penstock_program(idle_bench idle_bench.cpp)
 target_link_libraries(idle_bench PRIVATE penstock_runtime)
 

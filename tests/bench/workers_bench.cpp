@@ -57,6 +57,8 @@ int main(int argc, char** argv) {
   std::deque<penstock::Worker> workers;
   while (workers.size() < count) {
     workers.emplace_back(penstock::WorkerOptions{.scheduler = argv[1], .threads = 1, .max_value_bytes = 0}).start();
+    // The scheduler drops connections if too many begin at once.
+    if (workers.size() % 100 == 0) client.wait_for_workers(workers.size(), std::chrono::seconds(60));
   }
   client.wait_for_workers(count, std::chrono::seconds(60));
   fmt::print("| workers | tasks | tasks/s | scheduler's share of one CPU | its memory |\n|---:|---:|---:|---:|---:|\n");

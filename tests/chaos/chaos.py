@@ -15,7 +15,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
 from cluster_test import Cluster, alive, free_port  # noqa: E402
-from restarts import Restarts  # noqa: E402
+from restarts import BLOCKS, NODES, Restarts  # noqa: E402
 
 SILENCE = 2  # seconds; the scheduler's --silence
 WORKERS = int(os.environ.get("PENSTOCK_CHAOS_WORKERS", 3))
@@ -207,9 +207,12 @@ def kill_the_program(build, seconds, kinds):
         cluster.demo_bin = cluster.build / PERSISTED
         try:
             faults = Faults(cluster, free_port(), [])
-            restarts = Restarts(faults, seed)
+            restarts = Restarts(faults, seed, NODES)
             for kind in kinds:
                 restarts.test(kind, seconds / len(kinds))
+            if "program" in kinds:
+                print("with blocks, ", end="")
+                Restarts(faults, seed, BLOCKS).test("program", seconds / len(kinds))
             print("meanwhile: " + ", ".join(f"{count} {what}" for what, count in faults.counts.items() if count))
         finally:
             keep_logs(cluster)

@@ -1,9 +1,10 @@
 // A program with persist(), which restarts.py kills. Its output files depend only on its input.
 //
-//   chaos_persisted HOST:PORT INPUT FOLDER
+//   chaos_persisted HOST:PORT INPUT FOLDER [blocks]
 //
 // A line of INPUT has a time in milliseconds, an account and an amount. FOLDER gets the state file and the output files.
-// When the program has loaded its state, it prints how many bytes of totals.txt have remained.
+// When the program has loaded its state, it prints how many bytes of totals.txt have remained. With `blocks`, it runs another job,
+// in which the workers parse and fold, and prints the size of late.txt.
 #include <any>
 #include <chrono>
 #include <cstdint>
@@ -20,6 +21,8 @@
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "runtime/sources/read_ahead.hpp"
 
 namespace {
 
@@ -112,16 +115,39 @@ int run_job(const penstock::Client& client, const std::string& input, const std:
   return penstock::run(lines);
 }
 
+int run_blocks(const penstock::Client& client, const std::string& input, const std::string& folder) {
+  penstock::detail::block_sizes() = {.least = 4096, .most = 16'384, .suit_all_streams = true};
+  const auto write = [&folder](const auto& stream, const std::string& name) {
+    stream.sink_to_textfile(folder + "/" + name, {.truncate = true}).named(name);
+  };
+  const penstock::Stream<Failure> bad;
+  write(bad.map(bad_line), "bad.txt");
+  const auto lines = penstock::from_textfile(input).named("input");
+  const auto windows = lines.scatter(client)
+                           .map(parse)
+                           .event_time(time_of, {.max_delay = 200ms})
+                           .hopping(4s, 2s)
+                           .by(region_of)
+                           .sum(amount_of);
+  write(windows.named("windows").gather().on_error(ErrorPolicy::dead_letter(bad)).map(window_line), "windows.txt");
+  write(windows.late().gather().map(order_line), "late.txt");
+
+  lines.persist(folder + "/state.db", {.every = 10ms});
+  std::cout << std::filesystem::file_size(folder + "/late.txt") << std::endl;
+  return penstock::run(lines);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   penstock::init();
-  if (argc != 4) {
-    std::cerr << "usage: chaos_persisted HOST:PORT INPUT FOLDER\n";
+  if (argc != 4 && argc != 5) {
+    std::cerr << "usage: chaos_persisted HOST:PORT INPUT FOLDER [blocks]\n";
     return 2;
   }
   try {
-    return run_job(penstock::Client::connect(argv[1], {.connect_timeout = 60s}), argv[2], argv[3]);
+    return (argc == 4 ? run_job : run_blocks)(penstock::Client::connect(argv[1], {.connect_timeout = 60s}), argv[2],
+                                              argv[3]);
   } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

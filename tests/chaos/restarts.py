@@ -9,8 +9,10 @@ import time
 
 from disk import Disk
 
-ORDERS = 4000
-OUTPUTS = ["totals.txt", "balances.txt", "batches.txt", "windows.txt", "late.txt", "bad.txt", "rejected.txt"]
+Job = collections.namedtuple("Job", "arguments orders longest_delay garbage outputs")  # the first output shows the progress
+NODES = Job([], 4000, 3000, 0.02,
+            ["totals.txt", "balances.txt", "batches.txt", "windows.txt", "late.txt", "bad.txt", "rejected.txt"])
+BLOCKS = Job(["blocks"], 80_000, 6000, 0.001, ["late.txt", "windows.txt", "bad.txt"])
 PATIENCE = 60  # seconds; for one run, and for collecting the evidence after the time is over
 # Without so many of each, equal files prove too little.
 EVIDENCE = {"kills": 5, "restarts that lost lines": 3, "restarts from a later snapshot": 3}
@@ -20,34 +22,35 @@ class Damage(AssertionError):
     """The program has failed, or its output is wrong."""
 
 
-def write_orders(path):
+def write_orders(path, job):
     """Some orders are late, some have a negative amount, and some cannot be parsed."""
     chance = random.Random(1)
     with open(path, "w", encoding="utf8") as out:
-        for number in range(ORDERS):
-            delay = chance.randrange(3000 if chance.random() < 0.05 else 200)
+        for number in range(job.orders):
+            delay = chance.randrange(job.longest_delay if chance.random() < 0.05 else 200)
             order = f"{10_000 + 10 * number - delay} {chance.randrange(1000)} {chance.randrange(-20, 1000)}"
-            print(f"garbage {number}" if chance.random() < 0.02 else order, file=out)
+            print(f"garbage {number}" if chance.random() < job.garbage else order, file=out)
 
 
 class Restarts:
-    """Runs the job of persisted.cpp on the cluster of `faults`."""
+    """Runs a job of persisted.cpp on the cluster of `faults`."""
 
-    def __init__(self, faults, seed):
+    def __init__(self, faults, seed, job):
+        self.arguments, self.outputs = job.arguments, job.outputs
         self.faults, self.cluster = faults, faults.cluster
         self.chance = random.Random(seed)
         self.input = faults.folder / "orders.txt"
         self.folder = pathlib.Path(faults.folder, "job", "files").resolve()
         self.counts = collections.Counter()
         self.disk = None
-        write_orders(self.input)
+        write_orders(self.input, job)
         self.clear()
         began = time.monotonic()
         program = self.start()
         self.wait_for(program, program.out)
         self.start_time = time.monotonic() - began
         self.finish(program)
-        self.expected = {name: (self.folder / name).read_bytes() for name in OUTPUTS}
+        self.expected = {name: (self.folder / name).read_bytes() for name in self.outputs}
         assert all(self.expected.values()), "the undisturbed run has left a file empty"
         self.full_size = self.size()
         # These faults hit while the program runs, or at the same time as its kill.
@@ -58,11 +61,11 @@ class Restarts:
         self.folder.mkdir(parents=True)
 
     def start(self):
-        command = [self.cluster.demo_bin, self.cluster.address, self.input, self.folder]
+        command = [self.cluster.demo_bin, self.cluster.address, self.input, self.folder, *self.arguments]
         return self.cluster.start("persisted", command, self.disk.environment if self.disk else None)
 
     def size(self):
-        path = self.folder / OUTPUTS[0]
+        path = self.folder / self.outputs[0]
         return path.stat().st_size if path.exists() else 0
 
     def wait_for(self, program, condition):
@@ -115,7 +118,7 @@ class Restarts:
             if program.out():
                 kept = int(program.out())
                 if kept < saved:
-                    raise Damage(f"a run continued at byte {kept} of {OUTPUTS[0]}, after an earlier one at {saved}")
+                    raise Damage(f"a run continued at byte {kept} of {self.outputs[0]}, after an earlier one at {saved}")
                 self.counts["restarts that lost lines"] += kept < written
                 self.counts["restarts from a later snapshot"] += saved < kept < self.full_size
                 # A slow disk may need longer for a snapshot.
@@ -136,7 +139,7 @@ class Restarts:
         program = self.start()
         self.finish(program)
         if int(program.out()) != self.full_size:
-            raise Damage(f"the last snapshot has {program.out().strip()} of {self.full_size} bytes of {OUTPUTS[0]}")
+            raise Damage(f"the last snapshot has {program.out().strip()} of {self.full_size} bytes of {self.outputs[0]}")
         self.compare()
         self.counts["jobs"] += 1
         self.counts["identical lines"] += sum(text.count(b"\n") for text in self.expected.values())
@@ -159,7 +162,7 @@ class Restarts:
             self.job(power)
         print(f"{kind}: " + ", ".join(f"{count} {what}" for what, count in self.counts.items()), flush=True)
         if power:
-            self.expect_damage_without_syncs_of(OUTPUTS[0])
+            self.expect_damage_without_syncs_of(self.outputs[0])
 
     def expect_damage_without_syncs_of(self, name):
         try:

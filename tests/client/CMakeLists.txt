@@ -1,19 +1,24 @@
 penstock_test(client_core_test LABEL unit
-  SOURCES batching_test.cpp cell_test.cpp core_test.cpp hold_test.cpp ledger_test.cpp ordered_queue_test.cpp random_events_test.cpp scatter_gate_test.cpp in_flight_test.cpp stored_state_test.cpp
+  SOURCES batching_test.cpp cell_test.cpp core_test.cpp gate_test.cpp hold_test.cpp key_batching_test.cpp ledger_test.cpp ordered_queue_test.cpp random_events_test.cpp scatter_gate_test.cpp in_flight_test.cpp snapshot_pace_test.cpp stored_state_test.cpp
   LIBRARIES penstock_client penstock_client_core)
 
 penstock_test(client_test LABEL integration BUSY COST 100
   SOURCES arrays_test.cpp as_completed_test.cpp client_test.cpp cluster_control_test.cpp distributed_stream_test.cpp distributed_handle_test.cpp distributed_nodes_test.cpp distributed_window_test.cpp future_chain_test.cpp futures_test.cpp gather_order_test.cpp limits_test.cpp large_values_test.cpp named_task_test.cpp shared_data_test.cpp short_tasks_test.cpp tasks_of_tasks_test.cpp back_pressure_test.cpp running_values_test.cpp waiting_tasks_test.cpp stage_figures_test.cpp foreign_text_test.cpp reachable_test.cpp ../support/cluster_main.cpp
     outage_test.cpp random_pipelines_test.cpp runs_test.cpp distributed_batches_test.cpp worker_objects_test.cpp
-    distributed_time_test.cpp
+    distributed_time_test.cpp keyed_runs_test.cpp
   LIBRARIES penstock::penstock penstock_scheduler penstock_worker)
 
 # A separate program, because persist() changes when file sinks truncate.
 if(TARGET penstock::persist)
-  penstock_test(distributed_persist_test LABEL integration BUSY SOURCES distributed_persist_test.cpp ../support/cluster_main.cpp
+  penstock_test(distributed_persist_test LABEL integration BUSY SOURCES distributed_persist_test.cpp distributed_snapshots_test.cpp ../support/cluster_main.cpp
                 LIBRARIES penstock::penstock penstock::persist)
   target_compile_definitions(distributed_persist_test PRIVATE
                              PERSIST_SAMPLES="${PROJECT_SOURCE_DIR}/tests/runtime/persist/samples")
+endif()
+
+if(TARGET penstock::persist AND TARGET penstock::formats)
+  penstock_test(blocks_test LABEL integration BUSY SOURCES blocks_test.cpp folded_windows_test.cpp ../support/cluster_main.cpp
+                LIBRARIES penstock::penstock penstock::persist penstock::formats)
 endif()
 
 if(TARGET penstock_image_libraries)
@@ -43,9 +48,9 @@ if(clang_program)
       -I${PROJECT_SOURCE_DIR}/worker/include -I${PROJECT_SOURCE_DIR}/runtime/connectors/include
       -isystem ${PROJECT_BINARY_DIR}/proto
       ${PROJECT_SOURCE_DIR}/tests/locks/${part}.cpp)
-    set_tests_properties(locks_${part} PROPERTIES LABELS unit PROCESSORS 2)
+    set_tests_properties(locks_${part} PROPERTIES LABELS thorough PROCESSORS 2)
   endforeach()
 else()
   add_test(NAME locks COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/tools.py clang++)
-  set_tests_properties(locks PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
+  set_tests_properties(locks PROPERTIES LABELS thorough SKIP_RETURN_CODE 77)
 endif()

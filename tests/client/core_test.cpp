@@ -203,6 +203,74 @@ TEST_F(ClientCoreRules, ATaskOfALostBatchIsSentAlone) {
               ElementsAre("plan 2", "task 3 at 259: c", "task 4 at 257: a"));
 }
 
+TEST_F(ClientCoreRules, TheRestOfAnInterruptedBatchIsSentAlone) {
+  make_plan(2, {"g", 0, 0s, 10});
+  submit("x");
+  for (const char* input : {"a", "b", "c"}) submit(input, true, 2);
+  handle(Written{});
+  handle(Written{});
+  BatchArrived first{SendId{2}, {}, 1s};
+  first.results.emplace_back("A");
+  EXPECT_THAT(handle(std::move(first)), ElementsAre("value A", "plan 2", "task 3 at 258: b", "task 4 at 259: c"));
+}
+
+class FailedSetup : public ClientCoreRules {
+ protected:
+  FailedSetup() {
+    make_plan(2, {"g", 0, 0s, 1});
+    handle(ClusterChanged{100});
+  }
+  Texts add() {
+    Texts texts = submit("x", true, 2);
+    handle(Written{});
+    return texts;
+  }
+  Texts fail(std::uint64_t send, FailureKind kind = FailureKind::kWorkerLost, Duration run = {}) {
+    const Failure failure{.kind = kind, .text = "model", .outage = true, .in_setup = true};
+    Texts texts = handle(OutcomeArrived{SendId{send}, failed(failure), run});
+    handle(Written{});
+    return texts;
+  }
+  const std::string failure_ = "failed: model, can rerun";
+};
+
+TEST_F(FailedSetup, FailsTheOtherTasksOfItsPlanAtTheSecondTime) {
+  for (int i = 0; i < 3; ++i) add();
+  submit("of another plan");
+  handle(Written{});
+  EXPECT_THAT(fail(1), ElementsAre(failure_));
+  EXPECT_THAT(fail(2), ElementsAre(failure_, failure_, "cancel 3"));
+  EXPECT_EQ(core_.load().tasks, 1U);
+}
+
+TEST_F(FailedSetup, RefusesNewTasksForAGrowingTime) {
+  for (std::uint64_t send = 1; send <= 3; ++send) {
+    add();
+    fail(send);
+  }
+  EXPECT_THAT(add(), ElementsAre(failure_));
+  wait(1s);
+  EXPECT_THAT(add(), ElementsAre("task 4 at 260: x"));
+  fail(4);
+  wait(1s);
+  EXPECT_THAT(add(), ElementsAre(failure_));
+}
+
+TEST_F(FailedSetup, IsForgottenAfterASuccess) {
+  for (int i = 0; i < 4; ++i) add();
+  fail(1);
+  handle(OutcomeArrived{SendId{2}, "y"});
+  EXPECT_THAT(fail(3), ElementsAre(failure_));
+}
+
+TEST_F(FailedSetup, ThatThrowsCountsWithItsRunTime) {
+  for (int i = 0; i < 6; ++i) add();
+  for (std::uint64_t send = 1; send <= 3; ++send)
+    EXPECT_THAT(fail(send, FailureKind::kRaised, 1ms), ElementsAre(failure_));
+  EXPECT_THAT(fail(4, FailureKind::kRaised, 5s), ElementsAre(failure_));
+  EXPECT_THAT(fail(5, FailureKind::kRaised, 5s), ElementsAre(failure_, failure_, "cancel 6"));
+}
+
 TEST_F(ClientCoreRules, CancellingTheLastTaskOfABatchCancelsTheBatch) {
   make_plan(2, {"g", 0, 0s, 10});
   submit("x");

@@ -40,6 +40,9 @@ const RemoteCase kRemoteCases[] = {
     return s.scatter_by(fifth_of, c).map(uneven).gather({.order = Order::kKey}).keyed_accumulate(fifth_of, folded, 0).named("x").map(folded_pair); }, false},
   {CASE("accumulate") { return slow(s, c).accumulate(folded, 0).named("x").gather(); }},
   {CASE("keyed_accumulate") { return slow(s, c).keyed_accumulate(fifth_of, folded, 0).named("x").gather().map(folded_pair); }},
+  {CASE("keys_in_runs") {
+    return s.scatter(c).map([](int x) { return std::vector<int>(20, x); }).flatten()
+        .keyed_accumulate([](int x) { return x * x % 61; }, folded, 0).named("x").gather().map(folded_pair); }},
   {CASE("partition") { return slow(s, c).partition(7).named("x").map(folded_all).gather(); }},
   {CASE("partition_by_key") { return slow(s, c).partition(7, fifth_of).named("x").map(folded_all).gather(); }},
   {CASE("sliding_window") { return slow(s, c).sliding_window(4).named("x").map(folded_all).gather(); }},

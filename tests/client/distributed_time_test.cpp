@@ -26,7 +26,7 @@ Event newer_event(const Event& /*state*/, const Event& event) { return event; }
 Event fails_if_unwanted(const Event& event) { return events::is_wanted(event) ? event : throw Error("unwanted"); }
 
 DistributedStream<Event> with_random_step(const DistributedStream<Event>& stream, std::mt19937& random) {
-  switch (random() % 7) {
+  switch (random() % 8) {
     case 0:
       return stream.map(as_vector).flatten();
     case 1:
@@ -37,13 +37,64 @@ DistributedStream<Event> with_random_step(const DistributedStream<Event>& stream
       return stream.delay(1ms);
     case 4:
       return stream.union_with();
+    case 5:
+      return stream.keyed_accumulate(&Event::key, newer_event, Event()).pluck<1>();
     default:
       return stream.map(sometimes_slow);
   }
 }
 
+int next_lower(int x) { return x - 1; }
+
+TEST_F(DistributedTime, EndsACycleThroughWorkersWhenNothingComesBack) {
+  for (const Order order : {Order::kArrival, Order::kCompletion}) {
+    const auto in = from_iterable(std::vector{3, 2, 4});
+    const Stream<int> back;
+    const Stream<int> all = in.union_with(back);
+    const auto out = all.collect().sink_to_vector();
+    all.filter([](int x) { return x > 0; })
+        .scatter(client)
+        .map(next_lower)
+        .partition(2)
+        .flatten()
+        .gather({.order = order})
+        .connect(back);
+    EXPECT_EQ(run(in), 0);
+    ASSERT_EQ(out.values().size(), 1U);
+    EXPECT_THAT(out.values()[0], ::testing::UnorderedElementsAre(3, 2, 1, 0, 2, 1, 0, 4, 3, 2, 1, 0));
+  }
+}
+
+EventTime late_if_first(const std::pair<int, EventTime>& numbered, const std::string& door) {
+  if (numbered.first == 1) wait_at(door);
+  return numbered.second;
+}
+
+TEST_F(DistributedTime, DoesNotTakeASlowWorkerForSilence) {
+  const Door door;
+  const Stream<std::pair<int, EventTime>> in;
+  const auto counts = in.scatter(client)
+                          .map(late_if_first, door.name())
+                          .gather()
+                          .event_time(std::identity(), {.max_delay = 10min, .idle_after = 10ms})
+                          .tumbling(1ms)
+                          .count();
+  const auto late = counts.late().sink_to_vector();
+  const auto out = counts.sink_to_vector();
+  const EventTime oldest_live = std::chrono::system_clock::now() - 10min + 1s;
+  in.emit({0, oldest_live});
+  in.emit({1, oldest_live});
+  const bool was_in_time = std::chrono::system_clock::now() < oldest_live + 10min;
+  ASSERT_TRUE(door.is_reached());
+  std::this_thread::sleep_for(1300ms);  // the clock passes both
+  door.open();
+  in.close();
+  EXPECT_TRUE(!was_in_time || late.values().empty());
+  EXPECT_EQ(out.values().size(), 1U);
+}
+
 TEST_F(DistributedTime, GivesTheLocalResultsInEveryOrderAndAtEveryPace) {
-  for (unsigned seed = 0; seed < 24; ++seed) {
+  for (unsigned seed = 0; seed < 30; ++seed) {
     std::mt19937 random(seed);
     const std::vector<Event> all = events::random_events(random, 600);
     const Stream<Event> input;

@@ -18,6 +18,20 @@ TEST(InFlight, LetsInAsManyElementsAsItWasSetTo) {
   EXPECT_TRUE(in_flight.has_room(1));
 }
 
+TEST(InFlight, SuitsBlocksOnlyForQuickFunctionsWithSmallResultsAndWithoutAFixedLimit) {
+  const auto suits = [](InFlightLimits limits, microseconds run, std::size_t bytes) {
+    InFlight in_flight(limits);
+    EXPECT_FALSE(in_flight.suits_blocks());
+    in_flight.observe(run, bytes, 2);
+    return in_flight.suits_blocks();
+  };
+  EXPECT_TRUE(suits({}, microseconds(1), 100));
+  EXPECT_FALSE(suits({}, microseconds(50), 100));
+  EXPECT_FALSE(suits({}, microseconds(1), 10'000));
+  EXPECT_FALSE(suits({.elements = 100'000}, microseconds(1), 100));
+  EXPECT_FALSE(suits({.bytes = 1 << 20}, microseconds(1), 100));
+}
+
 TEST(InFlight, CountsBytesToo) {
   InFlight in_flight({.elements = 100, .bytes = 10});
   in_flight.take(6);

@@ -2,7 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
+#include <thread>
+
 #include "client/reminders.hpp"
+#include "client/streams/room.hpp"
 #include "penstock/virtual_loop.hpp"
 
 namespace penstock::detail {
@@ -24,10 +28,12 @@ class NoCluster : public TaskPort {
   }
   CellPtr bring(Encoded) override { return nullptr; }
   void cancel(const CellPtr&) override {}
+  std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override { return nodes.empty() ? 0 : tasks; }
   unsigned threads() const override { return 1; }
   const std::shared_ptr<Loop>& loop() const override { return loop_; }
 
   client::Reminders reminders;
+  std::size_t tasks = 0;
   const std::shared_ptr<void> expected = std::make_shared<int>();
 
  private:
@@ -44,6 +50,7 @@ struct ScatterGateTest : testing::Test {
             for (const std::string_view value : element.cell->outcome().many->values) entered.back() += value;
           }
           tickets.push_back(std::move(element.ticket));
+          if (on_push) on_push();
         },
         [this](Mark, Delivery&) { entered.push_back("end"); }, [this] { return in_cycle; });
   }
@@ -80,6 +87,7 @@ struct ScatterGateTest : testing::Test {
   std::shared_ptr<ScatterGate> gate;
   std::vector<std::string> entered;
   std::deque<Ticket> tickets;
+  std::function<void()> on_push;
   int emits_over = 0;
   bool in_cycle = false;
 };
@@ -219,6 +227,50 @@ TEST_F(ScatterGateTest, MakesANodeWaitWhenItsResultsExceedTheLimit) {
   EXPECT_EQ(gate->in_flight(), 4u);
 }
 
+struct PacedGate : ScatterGateTest {
+  PacedGate() {
+    open({});
+    gate->keep_pace(std::make_shared<const PacedGraph>(PacedGraph{std::chrono::hours(1), {1}, {}}));
+  }
+  void look(std::size_t tasks) {
+    cluster->tasks = tasks;
+    cluster->reminders.call_due(TimePoint::max());
+    loop.run_pending();
+  }
+};
+
+TEST_F(PacedGate, AdmitsMoreElementsOnlyIfAThreadHasNoTask) {
+  EXPECT_TRUE(enter("a") && enter("b"));
+  EXPECT_FALSE(enter("c"));
+  look(1);
+  EXPECT_EQ(entered.size(), 2U);
+  look(0);
+  EXPECT_EQ(entered.size(), 3U);
+}
+
+TEST_F(PacedGate, LimitsRunsToo) {
+  gate->observe(std::chrono::nanoseconds(100), 8, 1);
+  EXPECT_TRUE(enter("a") && enter("b"));
+  EXPECT_FALSE(enter("c"));
+  leave();
+  EXPECT_EQ(emits_over, 3);
+}
+
+TEST_F(PacedGate, MakesANodeWaitUntilItsResultsLeaveOrHaveNoTasks) {
+  const auto room = Room::create(gate);
+  std::vector<Ticket> made{room->admit(Stamp()), room->admit(Stamp())};
+  EXPECT_FALSE(over([&](Delivery& delivery) { room->wait(delivery); }));
+  look(2);
+  EXPECT_EQ(emits_over, 0);
+  made.pop_back();
+  loop.run_pending();
+  EXPECT_EQ(emits_over, 1);
+  made.push_back(room->admit(Stamp()));
+  EXPECT_FALSE(over([&](Delivery& delivery) { room->wait(delivery); }));
+  look(0);
+  EXPECT_EQ(emits_over, 2);
+}
+
 using Texts = std::vector<std::string>;
 
 TEST_F(ScatterGateTest, SendsALoneElementAtOnceAndCombinesThoseThatFollowIt) {
@@ -270,6 +322,50 @@ TEST_F(ScatterGateTest, SendsTheOpenRunBeforeAMarkAndBeforeALargeElement) {
   Delivery delivery;
   gate->enter(kEndMark, delivery);
   EXPECT_TRUE(entered == (Texts{"a", "bc", large, "d", "end"}));
+}
+
+TEST_F(ScatterGateTest, PassesTheResultsOfBlocksInOrderWithTheElements) {
+  open_for_runs(12);
+  const auto enter_results = [&](const std::string& name, std::size_t slots) {
+    const auto element = [this, name, slots] {
+      return RemoteElement{Ticket(gate, std::vector<Ticket::Element>(slots)), name, nullptr, nullptr};
+    };
+    return over([&](Delivery& delivery) { gate->enter(ScatterGate::Results{slots, 0, element}, delivery); });
+  };
+  for (const char* bytes : {"a", "b", "c"}) enter(bytes);
+  EXPECT_TRUE(enter_results("X", 20));
+  EXPECT_FALSE(enter_results("Y", 2));
+  EXPECT_FALSE(enter("d"));
+  EXPECT_EQ(gate->in_flight(), 23u);
+  bool drained = false;
+  graph->when_drained([&](std::exception_ptr) { drained = true; });
+  while (!tickets.empty()) leave();
+  EXPECT_EQ(entered, (Texts{"a", "bc", "X", "Y", "d"}));
+  EXPECT_EQ(emits_over, 6);
+  EXPECT_TRUE(drained);
+}
+
+TEST_F(ScatterGateTest, FlushWaitsForAnotherThreadThatPassesARun) {
+  open_for_runs(100);
+  for (const char* bytes : {"a", "b", "c"}) enter(bytes);
+  std::promise<void> passing;
+  std::promise<void> go_on;
+  bool has_passed = false;
+  on_push = [&] {
+    gate->flush();  // the same thread does not wait for itself
+    passing.set_value();
+    go_on.get_future().wait();
+    has_passed = true;
+  };
+  const std::jthread passer([&] { gate->flush(); });
+  passing.get_future().wait();
+  auto flushed = std::async(std::launch::async, [&] {
+    gate->flush();
+    return has_passed;
+  });
+  EXPECT_EQ(flushed.wait_for(std::chrono::milliseconds(20)), std::future_status::timeout);
+  go_on.set_value();
+  EXPECT_TRUE(flushed.get());
 }
 
 TEST_F(ScatterGateTest, DrainWaitsForTheOpenRun) {

@@ -124,5 +124,30 @@ TEST_F(ShortTasks, AreCancelledOneByOne) {
   }
 }
 
+// Returns nothing at once for 0. Otherwise returns the name of its worker, after more time than a batch may take.
+std::string worker_if_slow(int x) {
+  if (x == 0) return "";
+  std::this_thread::sleep_for(std::chrono::milliseconds(25));
+  return this_task::worker();
+}
+
+TEST(SlowTasks, AfterQuickOnesAreSharedByTheWorkers) {
+  const Client client = Client::local({.workers = 2, .threads = 1, .dashboard = false});
+  client.wait_for_workers(2, std::chrono::minutes(1));
+  std::vector<int> items(5000, 0);
+  items.resize(5040, 1);
+  const auto expect_shared = [](std::vector<std::string> workers) {
+    std::erase(workers, "");
+    ASSERT_EQ(workers.size(), 40U);
+    EXPECT_LT(std::ranges::count(workers, workers.front()), 40);
+  };
+  const Stream<std::vector<int>> source;
+  const auto out = source.scatter(client).flatten().map(worker_if_slow).gather().sink_to_vector();
+  source.emit(items);
+  source.drain();
+  expect_shared(out.values());
+  expect_shared(client.gather(client.map(worker_if_slow, items)));
+}
+
 }  // namespace
 }  // namespace penstock

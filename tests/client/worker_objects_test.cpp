@@ -1,5 +1,8 @@
 // per_worker() and per_thread() on a cluster.
 #include <algorithm>
+#include <atomic>
+#include <csignal>
+#include <cstdlib>
 #include <set>
 #include <sstream>
 
@@ -99,6 +102,102 @@ TEST_F(WorkerObjects, WhoseConstructorThrowsAreAnOutage) {
     EXPECT_TRUE(error.is_outage());
     EXPECT_EQ(error.text(),
               "per_worker<penstock::Diarist>(): the constructor threw std::runtime_error: cannot write /no/folder");
+  }
+}
+
+// Notes each attempt in a file, and then ends its process in the way that another file names.
+struct Fragile {
+  explicit Fragile(const std::string& file) {
+    std::ofstream(file, std::ios::app) << '+';
+    std::string way;
+    std::ifstream(file + ".way") >> way;
+    if (way == "crash") std::abort();
+    if (way == "exit") std::exit(1);  // NOLINT(concurrency-mt-unsafe): the subject of the test
+    if (way == "kill") static_cast<void>(std::raise(SIGKILL));
+  }
+};
+int with_fragile(int x, const Fragile& /*fragile*/) { return x; }
+
+struct FragileObjects : WorkerObjects {
+  // Emits so many elements, and expects that all of them fail because of the constructor.
+  void expect_outage(const std::string& way, const Stream<int>& results, int elements = 3) {
+    folder.write("diary.way", way);
+    results.on_error(ErrorPolicy::skip());
+    std::atomic<int> not_done = 0;
+    for (int x = 0; x < elements; ++x)
+      source.emit(x, Token::with_result([&](bool is_done) { not_done += is_done ? 0 : 1; }));
+    try {
+      source.drain();
+      ADD_FAILURE();
+    } catch (const WorkerLost& error) {
+      EXPECT_TRUE(error.is_outage());
+      EXPECT_NE(error.text().find(" in the constructor of per_worker<penstock::Fragile>()"), std::string::npos)
+          << error.text();
+    }
+    EXPECT_EQ(not_done, elements);
+  }
+
+  const Stream<int> source;
+  const DistributedStream<int> scattered = source.scatter(client);
+  const decltype(per_worker<Fragile>(std::string())) fragile = per_worker<Fragile>(file);
+};
+
+TEST_F(FragileObjects, ThatCrashAreAnOutageWhichCostsFewWorkers) {
+  expect_outage("crash", scattered.map(with_fragile, fragile).gather(), 500);
+  EXPECT_LT(diary().size(), 50U);
+}
+
+TEST_F(FragileObjects, ThatExitAreAnOutageOfBatches) {
+  const auto same = [](const std::vector<int>& batch, const Fragile&) { return batch; };
+  expect_outage("exit", scattered.map_batches(same, {}, fragile).gather());
+}
+
+TEST_F(FragileObjects, ThatAreKilledAreAnOutageOfAnAccumulate) {
+  const auto add = [](int sum, int x, const Fragile&) { return sum + x; };
+  expect_outage("kill", scattered.accumulate(add, 0, fragile).gather());
+}
+
+TEST_F(FragileObjects, AreTriedAgainByTheNextCall) {
+  folder.write("diary.way", "exit");
+  EXPECT_THROW(client.submit(with_fragile, 1, fragile).get(), WorkerLost);
+  folder.write("diary.way", "");
+  EXPECT_EQ(client.submit(with_fragile, 1, fragile).get(), 1);
+}
+
+TEST_F(FragileObjects, DoNotExcuseAnElementThatKillsItsWorkers) {
+  const auto dies = [](int x, const Fragile&) { return x == 1 ? std::raise(SIGKILL) : x; };
+  const auto out = scattered.map(dies, fragile).gather().on_error(ErrorPolicy::skip()).sink_to_vector();
+  source.emit(1);
+  source.drain();
+  source.emit(2);
+  source.drain();
+  EXPECT_EQ(out.values(), std::vector{2});
+}
+
+struct AtDoor {
+  explicit AtDoor(const std::string& door) : is_open(wait_at(door)) {}
+  bool is_open;
+};
+
+TEST_F(WorkerObjects, MayTakeLongerThanTheTimeoutOfTheirTask) {
+  const Door door;
+  const auto limited = client.with({.timeout = std::chrono::seconds(1)});
+  const auto result = limited.submit([](const AtDoor& at) { return at.is_open; }, per_worker<AtDoor>(door.name()));
+  ASSERT_TRUE(door.is_reached());
+  EXPECT_THROW(limited.submit(until_stopped, 1).get(), TaskTimedOut);
+  door.open();
+  EXPECT_TRUE(result.get());
+}
+
+TEST_F(WorkerObjects, ThatFailInANestedTaskAreAnOutageOfTheOuterOne) {
+  const auto outer = [](int x) {
+    return Client::current().submit(is_made_here, x, per_worker<Diarist>("/no/folder")).get();
+  };
+  try {
+    client.submit(outer, 1).get();
+    ADD_FAILURE();
+  } catch (const TaskRaised& error) {
+    EXPECT_TRUE(error.is_outage()) << error.what();
   }
 }
 

@@ -33,7 +33,7 @@ set(compile_fail_cases
   distributed_scatter
   distributed_sink
   distributed_sink_to_vector
-  distributed_tumbling
+  distributed_keyed_process
   distributed_union_type
   distributed_window
   distributed_zip_local
@@ -121,8 +121,8 @@ foreach(header runtime/include/penstock/runtime.hpp client/include/penstock/pens
   list(APPEND compiled_headers ${compiled})
 endforeach()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
-  add_custom_target(compile_fail_headers ALL DEPENDS ${compiled_headers})
-  add_dependencies(unit_tests compile_fail_headers)
+  add_custom_target(compile_fail_headers DEPENDS ${compiled_headers})
+  add_dependencies(thorough compile_fail_headers)
 endif()
 
 foreach(case IN LISTS compile_fail_cases)
@@ -130,5 +130,5 @@ foreach(case IN LISTS compile_fail_cases)
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${CMAKE_CXX_COMPILER}
                    -I${CMAKE_CURRENT_BINARY_DIR}/compiled ${compile_fail_flags}
                    ${CMAKE_CURRENT_SOURCE_DIR}/${case}.cpp)
-  set_tests_properties(compile_fail_${case} PROPERTIES LABELS unit PROCESSORS 2)
+  set_tests_properties(compile_fail_${case} PROPERTIES LABELS thorough PROCESSORS 2)
 endforeach()

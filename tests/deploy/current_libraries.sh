@@ -56,14 +56,14 @@ check_origins() {
 cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DPENSTOCK_MOLD=OFF \
   -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_CONNECTORS=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF \
   ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
-targets=(unit_tests runtime/all)
+targets=(unit_tests thorough runtime/all)
 [ $cluster = OFF ] || targets+=(proto/all scheduler/all worker/all client/all)
 cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" -- -k 0
 check_origins "$build"
 
 # The excluded tests use the system's tools and none of these libraries.
-ctest --test-dir "$build" --parallel "$(nproc)" --output-on-failure --no-tests=error -L unit \
-  -E '^(tidy|release|docs|locks_.*)$'
+ctest --test-dir "$build" --parallel "$(nproc)" --output-on-failure --no-tests=error -L 'unit|thorough' \
+  -LE 'lint|rebuilds|integration' -E '^(tidy|release|docs|locks_.*)$'
 
 rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"
 cmake --install "$build" --prefix "$work/penstock" >/dev/null

@@ -5,14 +5,14 @@
 #
 #   --local   install only the packages for local streams, build without the cluster, and run all of its tests
 set -euo pipefail
-export KIND=build CLUSTER=ON LABELS=unit
+export KIND=build CLUSTER=ON LABELS='unit|thorough' OTHERS='lint|rebuilds|integration'
 if [ "${1:-}" = --local ]; then
-  KIND=local CLUSTER=OFF LABELS='unit|integration'
+  KIND=local CLUSTER=OFF LABELS='unit|thorough|integration' OTHERS='lint|rebuilds'
   shift
 fi
 suite=${1:-trixie}
 source=$(cd "$(dirname "$0")/../.." && pwd)
-"$source/deploy/install-packages.sh" test
+"$source/deploy/install-packages.sh" deploy
 
 root=$(mktemp -d)
 finish() {
@@ -37,5 +37,5 @@ chroot "$root" /bin/bash -euc '
   [ $KIND = local ] || apt-get install -y -q --no-install-recommends python3-markdown >/dev/null
   g++ --version | head -1
   cmake --preset dev -DPENSTOCK_BUILD_CLUSTER=$CLUSTER -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_COMPILE_WARNING_AS_ERROR=ON
-  cmake --build --preset dev -- -k 0
-  ctest --preset dev -L "$LABELS" -E "^(tidy|release)$"'
+  cmake --build --preset dev --target all thorough -- -k 0
+  ctest --preset dev -L "$LABELS" -LE "$OTHERS" -E "^(tidy|release|prometheus_rules)$"'

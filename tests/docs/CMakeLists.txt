@@ -49,9 +49,8 @@ if(connectors)
   target_compile_definitions(docs_snippets PRIVATE PENSTOCK_DOCS_CONNECTORS)
 endif()
 add_test(NAME docs_snippets COMMAND docs_snippets)
-set_tests_properties(docs_snippets PROPERTIES LABELS unit TIMEOUT 120 PROCESSORS 2)
+set_tests_properties(docs_snippets PROPERTIES TIMEOUT 120 PROCESSORS 2)
 penstock_sanitized_test(docs_snippets)
-add_dependencies(unit_tests docs_snippets)
 
 # Compiled but not linked, because the examples use functions that are only declared.
 add_library(docs_examples OBJECT header_examples.cpp node_examples.cpp client_examples.cpp time_examples.cpp)
@@ -69,3 +68,4 @@ set_target_properties(docs_examples PROPERTIES UNITY_BUILD OFF POSITION_INDEPEND
 penstock_compile_quickly(docs_examples program_header)
 # The precompiled header needs -fPIE. With -flto, the compiler generates no machine code.
 target_compile_options(docs_examples PRIVATE -O0 -g0 -Wno-unused -fPIE -flto)
+penstock_thorough(TESTS docs_snippets TARGETS docs_snippets docs_examples)

@@ -167,4 +167,13 @@ void zip_latest(penstock::Stream<Order> orders, penstock::Stream<double> rates) 
   orders.zip_latest(rates).starmap(convert).sink(print);
 }
 
+struct Rate {
+  std::string symbol;
+  double euros;
+};
+double in_euros(const Order& order, const std::optional<Rate>& rate);
+void look_up(const penstock::Stream<Order>& orders, const penstock::Stream<Rate>& rates) {
+  orders.look_up(rates).by(&Order::symbol, &Rate::symbol).starmap(in_euros).sink(print);
+}
+
 }  // namespace examples::nodes

@@ -1,6 +1,7 @@
 // The examples in the comments of the headers for event time. See header_examples.cpp.
 #include <chrono>
 #include <penstock/event_time.hpp>
+#include <penstock/penstock.hpp>
 #include <string>
 
 namespace examples::times {
@@ -31,6 +32,11 @@ void windows(const Hits& hits) {
       .tumbling(1min)
       .by(&Hit::url)
       .aggregate_all(of_window.count(), of_window.mean(&Hit::seconds), of_window.quantile(0.95, &Hit::seconds));
+  hits.event_time(&Hit::time).tumbling(std::chrono::months(1), {.zone = "Europe/Berlin"}).count();
+}
+
+void with_workers(const Hits& hits) {
+  hits.scatter().event_time(&Hit::time, {.max_delay = 5s}).tumbling(1min).by(&Hit::url).count().gather().sink(print);
 }
 
 void joins(const Hits& trades, const Hits& quotes, const Hits& orders, const Hits& payments) {

@@ -20,6 +20,7 @@ endfunction()
 
 penstock_engine_tests(through integration Python3::Interpreter)
 penstock_engine_tests(tls integration Python3::Interpreter)
+penstock_engine_tests(access integration Python3::Interpreter)
 foreach(name slurm docker python files)
   penstock_engine_tests(${name} engines python3 CONFIGURATIONS engines)  # Python of the virtual environment in PATH
 endforeach()

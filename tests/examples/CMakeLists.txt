@@ -4,6 +4,18 @@ list(REMOVE_ITEM examples penstock_image_libraries example_images)  # the second
 foreach(example IN LISTS examples)
   penstock_compile_quickly(${example} program_header)
 endforeach()
+# Other tests that start an example depend on it.
+foreach(example IN LISTS examples ITEMS example_images example_plugin_node plugin_node_shout)
+  if(TARGET ${example})
+    penstock_thorough(TARGETS ${example})
+  endif()
+endforeach()
+
+function(penstock_examples_are_thorough)
+  get_directory_property(tests TESTS)
+  penstock_thorough(TESTS ${tests})
+endfunction()
+cmake_language(DEFER CALL penstock_examples_are_thorough)
 
 # penstock_example_test(NAME PROGRAM ARGUMENTS...) runs the program with run_example.py, which gets the arguments. Does
 # nothing if the program is not built.

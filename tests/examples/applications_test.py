@@ -76,8 +76,10 @@ def images(program, folder):
     result = subprocess.run([program, "4", "2"], cwd=folder, capture_output=True, text=True, timeout=120, check=False)
     assert [line.split()[0] for line in result.stdout.splitlines()] == ["0", "1", "3"], result
     assert '[1280 x 720]' in result.stdout and '"camera":"gate"' in result.stdout and result.returncode == 1, result
-    assert "Sanitizer" in result.stderr or "runtime error" in result.stderr or (
-        "Crash in measure: null pointer" in result.stderr and "images.cpp:" in result.stderr), result.stderr
+    source = (pathlib.Path(__file__).parents[2] / "examples/images.cpp").read_text()
+    line = source[:source.index("calibration->gain")].count("\n") + 1
+    assert f"images.cpp:{line}" in result.stderr, result.stderr
+    assert any(text in result.stderr for text in ("Crash in measure: null pointer", "Sanitizer", "runtime error")), result
 
 
 def embed(program, folder, model):

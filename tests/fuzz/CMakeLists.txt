@@ -29,7 +29,7 @@ if(PENSTOCK_SANITIZE MATCHES "fuzzer")
   return()
 endif()
 
-penstock_test(fuzz_test LABEL unit SOURCES replay_test.cpp)
+penstock_test(fuzz_test LABEL thorough SOURCES replay_test.cpp)
 foreach(name ${targets})
   target_sources(fuzz_test PRIVATE ${name}.cpp)
   target_link_libraries(fuzz_test PRIVATE ${${name}})

@@ -35,6 +35,8 @@ enum Option : unsigned {
   kHasTimeUnit = 1 << 8,
   kHasTimeZone = 1 << 9,
   kHasTimeFormat = 1 << 10,
+  kHasOtherMarks = 1 << 11,
+  kHasZoneName = 1 << 12,
 };
 
 FromCsvOptions options_of(unsigned bits) {
@@ -46,6 +48,13 @@ FromCsvOptions options_of(unsigned bits) {
   if ((bits & kHasTimeUnit) != 0) options.time_unit = std::chrono::seconds{1};
   if ((bits & kHasTimeZone) != 0) options.time_zone = "Europe/Berlin";
   if ((bits & kHasTimeFormat) != 0) options.time_format = "%d %b %Y %H:%M";
+  if ((bits & kHasZoneName) != 0) options.time_format = "%Y-%j %H:%M %p %z %Z";
+  if ((bits & kHasOtherMarks) != 0) {
+    options.escape = '\\';
+    options.comment = '#';
+    options.null_marks = {"-"};
+    options.units = {"%"};
+  }
   return options;
 }
 
@@ -73,7 +82,8 @@ void check(unsigned bits, std::string_view bytes, std::size_t piece_bytes) {
                                                    : read_in_two_ways<T>(setup, bytes, piece_bytes);
   // Without a first line, the first cell could look like the start of another encoding or format.
   const std::string text = written(reading.elements);
-  const FromCsvOptions plain{.header = !std::is_same_v<T, Cells>, .skip_rows = 1, .separator = ','};
+  const FromCsvOptions plain{
+      .header = !std::is_same_v<T, Cells>, .skip_rows = 1, .separator = ',', .quote = '"', .further_headers = false};
   PENSTOCK_CHECK(written(read_file<T>(setup_of<T>(plain), "first line\n" + text).elements) == text);
 }
 
@@ -97,11 +107,13 @@ Seeds seeds() {
                                  {"ID", "Text", "Amount", "Count", "Paid", "Time", "Day"},
                                  {"(7)", "caf\u00E9", "1.234,5", "1 234", "yes", "03/04/2026 1:30 PM", "30.01.2026"},
                                  {"12.0", "N/A", "7-", "1.2E+03", "off", "30 Jan 2026 02:30", "Jan 30, 2026"},
-                                 {"4", "", "1,234", "NA", "", "1769731200", "20260130"}};
+                                 {"4", "", "1,234", "NA", "", "1769731200", "20260130"},
+                                 {"Amount", "ID", "Day", "Time"},
+                                 {"$1,5", "5%", "17/06/09", "2026-063 01:20 PM +0100 CET"}};
   const ToCsvOptions german{.separator = ';', .decimal = ',', .byte_order_mark = true, .end_of_line = "\r\n"};
   Seeds all{seed(0, as_utf16(written(bookings))), seed(kHasSemicolons | kHasDecimalComma, written(bookings, german)),
             seed(kHasNoHeader, written(bookings, {.header = false, .separator = '\t'}))};
-  for (unsigned bit = 1; bit <= 2 * kHasTimeFormat; bit *= 2) {
+  for (unsigned bit = 1; bit <= 2 * kHasZoneName; bit *= 2) {
     all.push_back(seed(bit, written(bookings)));
     all.push_back(seed(bit, written(cells, german)));
   }

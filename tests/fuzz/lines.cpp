@@ -24,7 +24,7 @@ struct Order {
 
 namespace {
 
-enum Option : unsigned { kDelimiterBits = 3, kIsShort = 4, kIsJson = 8, kHasTimeUnit = 16 };
+enum Option : unsigned { kDelimiterBits = 3, kIsShort = 4, kIsJson = 8, kHasTimeUnit = 16, kAllowsNan = 32 };
 
 void check_text(unsigned options, std::string_view bytes, std::size_t piece_bytes) {
   const std::array<std::optional<std::string>, 4> delimiters{std::nullopt, "\n", "\r\n", "aab"};
@@ -39,7 +39,8 @@ void check_json(unsigned options, std::string_view bytes, std::size_t piece_byte
   FromJsonlOptions chosen;
   if ((options & kIsShort) != 0) chosen.max_record_bytes = 24;
   if ((options & kHasTimeUnit) != 0) chosen.time_unit = std::chrono::milliseconds{1};
-  const auto setup = detail::jsonl_setup("input", detail::shape_of<Order, detail::ShapeUse::kRead>(), chosen);
+  chosen.allow_nan = (options & kAllowsNan) != 0;
+  const auto setup = detail::jsonl_setup("input", &detail::shape_of<Order, detail::ShapeUse::kRead>, chosen);
   for (const Order& order : read_in_two_ways<Order>(setup, bytes, piece_bytes).elements) {
     const std::string text = to_json(order);
     PENSTOCK_CHECK(to_json(parse_json<Order>(text)) == text);
@@ -65,6 +66,7 @@ Seeds seeds() {
   for (const unsigned options : {0U, 0U + kIsShort, 0U + kHasTimeUnit})
     all.push_back(std::string{static_cast<char>(kIsJson | options), 6} + json);
   all.push_back(std::string{kIsJson, 2} + as_utf16(to_json(Order{3})));
+  all.push_back(std::string{kIsJson | kAllowsNan, 2} + R"([{"id":1,"price":NaN,"text":"\ud83d"},)" + json + "]");
   return all;
 }
 

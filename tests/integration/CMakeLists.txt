@@ -138,6 +138,8 @@ endforeach()
 foreach(case
     names_the_line_of_a_crash
     names_the_function_of_a_crash_without_symbols
+    finds_the_lines_of_a_crash_in_a_debug_file
+    ends_a_worker_whose_crash_handler_hangs
     shows_a_crash_in_the_dashboard_and_a_terminal
     dumps_the_core_of_a_crash
     runs_in_one_process_that_may_be_paused
@@ -164,7 +166,17 @@ foreach(case
   penstock_cluster_test(${case} integration figures_test.py)
 endforeach()
 penstock_cluster_test(shows_true_figures_in_a_browser browser figures_test.py)
+foreach(case
+    warns_of_a_killed_program_until_it_is_back_or_dismissed
+    tells_finished_from_failed_streams
+    forgets_the_loss_of_a_program_that_reconnects)
+  penstock_cluster_test(${case} integration ended_test.py)
+endforeach()
+penstock_cluster_test(names_a_certificate_that_expires browser ended_test.py)
+penstock_cluster_test(says_in_a_browser_that_the_login_has_ended browser ended_test.py)
 if(TARGET penstock_persist)
+  penstock_cluster_test(shows_the_progress_of_a_persisted_stream_on_both_dashboards integration ended_test.py)
+  penstock_cluster_test(shows_a_lost_stream_and_its_restart_in_a_browser browser ended_test.py)
   penstock_cluster_test(says_when_snapshots_fail_or_are_stuck integration figures_test.py)
   penstock_cluster_test(lists_a_state_file_during_and_after_its_program integration figures_test.py)
   penstock_cluster_test(shows_a_stuck_snapshot_in_a_browser browser figures_test.py)
@@ -179,6 +191,7 @@ if(NOT PENSTOCK_SANITIZE)
            COMMAND ${PROJECT_SOURCE_DIR}/tests/install/install_test.sh ${PROJECT_BINARY_DIR}
                    ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/install_test ${CMAKE_CXX_COMPILER})
   set_tests_properties(install PROPERTIES LABELS integration TIMEOUT 300 PROCESSORS 2 FIXTURES_SETUP installed)
+  penstock_thorough(TESTS install)
   add_test(NAME parent_project
            COMMAND ${PROJECT_SOURCE_DIR}/tests/install/parent_test.sh ${PROJECT_SOURCE_DIR}
                    ${PROJECT_BINARY_DIR}/parent_test ${CMAKE_CXX_COMPILER})

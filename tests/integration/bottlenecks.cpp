@@ -7,6 +7,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <filesystem>
 #include <iostream>
 #include <penstock/penstock.hpp>
 #include <stdexcept>
@@ -16,6 +17,7 @@
 
 #if PENSTOCK_HAS_PERSIST
 #include <penstock/dashboard.hpp>
+#include <penstock/event_time.hpp>
 #include <penstock/persist.hpp>
 #endif
 
@@ -77,7 +79,17 @@ void run_many_streams(const penstock::Client& client) {
 void run_many_idle_streams(const penstock::Client& client, std::size_t count) {
   const std::vector<penstock::Stream<int>> sources(count);
   for (const auto& source : sources) source.scatter(client).map(pass).gather().sink([](int) {});
-  std::this_thread::sleep_for(1h);
+  if (kind != "500_streams_exit") std::this_thread::sleep_for(1h);
+  while (!std::filesystem::exists(std::getenv("EXIT_FILE"))) std::this_thread::sleep_for(50ms);
+  std::exit(0);
+}
+
+// Its last element fails, and the exception leaves the function.
+void run_failing_job(const penstock::Client& client) {
+  penstock::Stream<int> source;
+  source.named("job").scatter(client).map(fail_sometimes).gather().sink([](int) {});
+  for (int i = 0; i <= 3; ++i) source.emit(i);
+  source.drain();
 }
 
 int take_200_ms(int x) {
@@ -141,6 +153,26 @@ int run_persisted(const penstock::Client& client) {
   std::cerr << "own dashboard: " << dashboard.url() << std::endl;
   return penstock::run(lines);
 }
+
+// Reads 20 lines of $FOLDER/in.txt each second. Each has a time in seconds since 1970.
+int run_behind(const penstock::Client& client) {
+  const std::string folder = std::getenv("FOLDER");
+  const auto lines = penstock::from_textfile(folder + "/in.txt", {.tail = true}).named("orders<i>");
+  lines.rate_limit(50ms)
+      .map([](const std::string& line) { return std::stoi(line); })
+      .scatter(client)
+      .map(pass)
+      .gather()
+      .event_time([](int time) { return penstock::EventTime(std::chrono::seconds(time)); })
+      .tumbling(10s)
+      .count()
+      .named("counts")
+      .sink([](const auto&) {});
+  lines.persist(folder + "/state.db", {.every = 500ms});
+  const penstock::Dashboard dashboard(lines, {.port = 0});
+  std::cerr << "own dashboard: " << dashboard.url() << std::endl;
+  return penstock::run(lines);
+}
 #endif
 
 int (*function())(int) {
@@ -159,13 +191,21 @@ int main(int argc, char** argv) {
   kind = argv[2];
   const auto client = penstock::Client::connect(argv[1], {.name = kind});
   if (kind == "many_streams") run_many_streams(client);
-  if (kind == "500_streams") run_many_idle_streams(client, 500);
+  if (kind.starts_with("500_streams")) run_many_idle_streams(client, 500);
   if (kind == "1200_streams") run_many_idle_streams(client, 1200);
   if (kind == "burst") run_burst(client);
   if (kind == "flatten") run_flatten(client);
 #if PENSTOCK_HAS_PERSIST
   if (kind == "persisted") return run_persisted(client);
+  if (kind == "behind") return run_behind(client);
 #endif
+  if (kind == "failing_job") {
+    try {
+      run_failing_job(client);
+    } catch (const std::exception&) {
+      return 1;
+    }
+  }
   if (kind.starts_with("short_job")) {
     run_short_job(client);
     if (kind == "short_job_stays") std::this_thread::sleep_for(1h);

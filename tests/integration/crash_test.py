@@ -61,6 +61,23 @@ def names_the_function_of_a_crash_without_symbols(cluster):
     assert re.search(r"at crash \(stripped\+0x\w+\)", crash(cluster, "abort", stripped).out())
 
 
+def finds_the_lines_of_a_crash_in_a_debug_file(cluster):
+    folder = pathlib.Path(cluster.folder.name)
+    subprocess.run(["objcopy", "--only-keep-debug", program_of(cluster), "app.debug"], cwd=folder, check=True)
+    subprocess.run(["objcopy", "--strip-debug", "--add-gnu-debuglink=app.debug", program_of(cluster), "app"], cwd=folder, check=True)
+    assert place("abort: first") in crash(cluster, "abort", folder / "app").out()
+    shutil.copy(cluster.worker_bin, folder / "app.debug")  # of another build
+    assert re.search(r"at crash \(app\+0x\w+\)", crash(cluster, "abort", folder / "app").out())
+
+
+def ends_a_worker_whose_crash_handler_hangs(cluster):
+    cluster.scheduler(env={"PENSTOCK_MAX_LOST_WORKERS": "1"})
+    cluster.worker("worker", app=program_of(cluster))
+    cluster.wait_for_workers(1)
+    process = cluster.start("crashes", [program_of(cluster), "locked", cluster.address])
+    assert process.wait(60) == 0 and "Crash in crash" in process.out(), process.out()
+
+
 def shows_a_crash_in_the_dashboard_and_a_terminal(cluster):
     cluster.scheduler()
     copy = shutil.copy(program_of(cluster), cluster.folder.name)

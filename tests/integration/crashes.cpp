@@ -1,7 +1,10 @@
 // Runs tasks that crash or take long, for crash_test.py. Usage: crashes KIND [SCHEDULER]
+#include <link.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdlib>
+#include <future>
 #include <iostream>
 #include <penstock/penstock.hpp>
 #include <stdexcept>
@@ -26,6 +29,19 @@ void fail_although_noexcept(const std::string& text) noexcept {
   [&] { throw std::runtime_error(text); }();  // NOLINT(bugprone-exception-escape)
 }
 
+// Another thread keeps the lock of the dynamic linker, which the crash handler needs.
+void abort_while_the_linker_is_locked() {
+  std::signal(SIGALRM, SIG_IGN);
+  static std::promise<void> locked;
+  const auto keep_lock = [](dl_phdr_info*, std::size_t, void*) -> int {
+    locked.set_value();
+    for (;;) pause();
+  };
+  std::thread([keep_lock] { dl_iterate_phdr(keep_lock, nullptr); }).detach();
+  locked.get_future().wait();
+  std::abort();
+}
+
 std::string same(const std::string& kind) { return kind; }
 
 int crash(const std::string& kind) {
@@ -33,6 +49,7 @@ int crash(const std::string& kind) {
   if (kind == "null") return value_at(nullptr);  // null: second
   if (kind == "call") return no_function() + 1;  // NOLINT(clang-analyzer-core.CallAndMessage) call: first
   if (kind == "abort") std::abort();             // abort: first
+  if (kind == "locked") abort_while_the_linker_is_locked();
   if (kind == "overflow") return recurse(0);
   if (kind == "terminate") fail_although_noexcept("unexpected");   // terminate: first
   if (kind == "thread") std::thread([] { std::abort(); }).join();  // thread: first

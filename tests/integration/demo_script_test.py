@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Tests demo.sh with the programs of a build. demo_script_test.py --build DIR CASE runs a case."""
 
+import contextlib
 import os
 import re
 import signal
+import sqlite3
 import time
 
 import cluster_test
@@ -50,6 +52,21 @@ def kills_processes_in_the_demo_script_and_loses_nothing(cluster):
     assert totals in demo.out(), demo.out()
 
 
+def keep_only_the_index(path, name):
+    """Gives a from_iterable() the state that commit ba47c402 saved. See docs/state-file.md."""
+    with contextlib.closing(sqlite3.connect(path)) as file, file:
+        *row, state = file.execute("SELECT id, name, kind, signature, recorded_signature, flags, position, keys, watermarks, "
+                                   "recorded, substr(state, 1, 8) FROM node WHERE name = ?", [name]).fetchone()
+        checksum = 1
+        for value in *row, state:
+            data = value.encode() if isinstance(value, str) else value
+            for number in [data] if isinstance(data, int) else [len(data), *(
+                    int.from_bytes(data[at:at + 8], "little") for at in range(0, len(data), 8))]:
+                checksum = (checksum ^ number) * 0x9E3779B97F4A7C15 % 2**64
+                checksum ^= checksum >> 32
+        file.execute("UPDATE node SET state = ?, checksum = ? WHERE name = ?", [state, checksum % 2**32, name])
+
+
 def notices_lost_and_duplicated_files_across_a_restart_of_the_demo(cluster):
     words = Words(cluster.folder.name, 20, bad=1)
     with open(words.path / "too-large.txt", "wb") as sparse:  # fails in the program, and the bad file on a worker
@@ -62,9 +79,12 @@ def notices_lost_and_duplicated_files_across_a_restart_of_the_demo(cluster):
     again = cluster.demo(words.path, *options)
     words.check(again)
     assert "continuing after 20 files" in again.log(), again.log()
-    # The saved position is an index. New files before it are lost, and the last files come again.
     for name in ("0-a.txt", "0-b.txt", "0-c.txt"):
         (words.path / name).write_text("new")
+    refused = cluster.demo(words.path, *options)
+    assert refused.wait() != 0 and "are not the ones that it has emitted" in refused.log(), refused.log()
+    # With only an index, new files before it are lost, and the last files come again.
+    keep_only_the_index(options[-1], "paths")
     shifted = cluster.demo(words.path, *options)
     assert shifted.wait() == 1 and "3 lost, 3 duplicated" in shifted.log(), shifted.log()
 

@@ -231,6 +231,7 @@ mapfile -t containers < <("${compose[@]}" ps -q worker)
 
 [ "$(docker exec "${containers[0]}" find /var/lib/penstock -type f)" = /var/lib/penstock/worker/worker.json ] ||
   fail "a worker sees other secrets than its own"
+docker exec "${containers[0]}" test -s /etc/ssl/certs/ca-certificates.crt || fail "the image trusts no authority"
 
 if timeout --foreground 60 "${compose[@]}" run --rm -T -e PENSTOCK_ACCESS= demo /data \
   >"$scratch/log" 2>&1; then fail "an application without an access file was let in"; fi

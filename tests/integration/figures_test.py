@@ -54,7 +54,7 @@ def says_that_the_workers_have_another_build(cluster):
 
 def counts_the_first_elements_and_errors_of_a_stream(cluster):
     [program] = start(cluster, ["burst"])
-    for series, value in (("elements_total", 80), ("done_total", 60), ("errors_total", 20)):
+    for series, value in (("elements_total", 80), ("done_total", 80), ("errors_total", 20)):
         line = f'penstock_stream_{series}{{client="burst",stream="s"}} {value}'
         wait_until(lambda line=line: line in get(cluster, "/metrics").splitlines(), line)
     assert "1 stream, 1 worker" in ask(cluster, "status").stdout

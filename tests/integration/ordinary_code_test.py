@@ -14,6 +14,7 @@ from cluster_test import alive, wait_until
 
 WRITTEN = {"static": "0\n1\n2\n", "thread_local": "0\n1\n2\n", "atexit": "called\n"}
 TOO_SLOW = "destructors and atexit() functions did not finish within 5 s"
+NO_LEAK_SEARCH = {"LSAN_OPTIONS": "detect_leaks=0"}  # it fails after setuid(), and changes the exit code
 
 
 def skip(why):
@@ -28,8 +29,7 @@ class Program:
         self.cluster = cluster
         self.path = cluster.build / "tests/integration/ordinary_code"
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=cluster.folder.name))
-        # The search for leaks fails after fork() and setuid(), and changes the exit code.
-        self.variables = {"FOLDER": str(self.folder), "LSAN_OPTIONS": "detect_leaks=0", "ENGINE": "env", **variables}
+        self.variables = {"FOLDER": str(self.folder), "ENGINE": "env", **variables}
 
     def start(self, *arguments, prefix=()):
         return self.cluster.start("program", [*prefix, self.path, *arguments], self.variables)
@@ -221,11 +221,11 @@ def leaves_no_process_behind_after_giving_up_root(cluster):
     if os.geteuid() != 0:
         skip("needs root")
     for kind in "processes", "through":
-        program = Program(cluster)
+        program = Program(cluster, **NO_LEAK_SEARCH)
         wait_for_end(program.run(kind, "give_up_root"))
         assert program.files() == WRITTEN and "killed" not in program.last.log(), (program.files(), program.last.log())
 
-    running = Program(cluster).start("processes", "give_up_root", "exit")
+    running = Program(cluster, **NO_LEAK_SEARCH).start("processes", "give_up_root", "exit")
     wait_until(lambda: running.out().endswith("\n"), "the ids of the processes")
     wait_for_end(running.out())
     running.kill()
@@ -234,7 +234,7 @@ def leaves_no_process_behind_after_giving_up_root(cluster):
     assert killed.wait() == -signal.SIGKILL, killed.log()
     wait_for_end(killed.out())
 
-    program = Program(cluster)
+    program = Program(cluster, **NO_LEAK_SEARCH)
     frozen = program.run("processes", "give_up_root", "stop")  # the program exits although its worker cannot
     assert "this process may not kill it" in program.last.log(), program.last.log()
     with contextlib.suppress(ProcessLookupError):  # the kernel may have continued it
@@ -246,7 +246,7 @@ def exits_with_a_queued_command_after_giving_up_root(cluster):
     if os.geteuid() != 0:
         skip("needs root")
     engine = 'mkdir "$FOLDER/first" || { echo $$ >"$FOLDER/id"; mv "$FOLDER/id" "$FOLDER/queued"; exec sleep 200; }; env'
-    program = Program(cluster, ENGINE=engine)
+    program = Program(cluster, ENGINE=engine, **NO_LEAK_SEARCH)
     try:
         program.run("through", "give_up_root", "queue")
     finally:

@@ -24,6 +24,7 @@ import tools
 CONFIG = Path(__file__).resolve().with_name("clang-tidy.yaml")
 OPTIONAL = "examples/embed"  # it needs a library that Debian does not have
 MAX_JOBS = 8  # each needs up to 2 GB of memory
+MAX_UNUSED = 200  # results of other units stay, because a run may check only some files
 FINDING = re.compile(r"^(?:(.+?):\d+:\d+: )?(warning|error): .*(?:\n(?!(?:.+?:\d+:\d+: )?(?:warning|error): ).*)*", re.M)
 
 
@@ -144,7 +145,8 @@ def check_unit(tool: str, root: Path, folder: Path, unit: Unit) -> list[str]:
 def check(tool: str, root: Path, build: Path, files: list[Path]) -> list[str]:
     cache = build / "lint/clang-tidy"
     units = {cache / digest(tool, unit): unit for unit in units_of(build, files)}
-    for outdated in set(cache.glob("*")) - set(units):
+    unused = sorted(set(cache.glob("*")) - set(units), key=lambda folder: -folder.stat().st_mtime)
+    for outdated in unused[MAX_UNUSED:]:
         shutil.rmtree(outdated)
     with ThreadPoolExecutor(min(len(os.sched_getaffinity(0)), MAX_JOBS)) as pool:
         results = pool.map(lambda folder: check_unit(tool, root, folder, units[folder]), units)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import clang_tidy
 import tools
-from new_files import check_list, new_files
+from new_files import check_list, git, new_files
 
 HERE = Path(__file__).resolve().parent
 
@@ -63,10 +63,19 @@ CHECKS = {
 }
 
 
-def lint(name: str, root: Path, build: Path) -> list[str]:
+def changed_files(root: Path, commit: str) -> set[Path]:
+    lists = git(root, "diff", "--name-only", "--relative", "-z", commit), git(root, "ls-files", "-z", "-o", "--exclude-standard")
+    if None in lists:
+        sys.exit(f"git cannot compare {root} with {commit}")
+    return {root / name for names in lists for name in (names or "").split("\0")}
+
+
+def lint(name: str, root: Path, build: Path, since: str | None = None) -> list[str]:
     check, program, language, with_tests = CHECKS[name]
     tool = tools.find(program)
     files = [file for file in new_files(root, language) if with_tests or not file.is_relative_to(root / "tests")]
+    if since:
+        files = sorted(changed_files(root, since).intersection(files))
     print(f"{program}: {len(files)} files", flush=True)
     return check(tool, root, build, files) if files else []
 
@@ -76,10 +85,11 @@ def main() -> int:
     parser.add_argument("check", choices=[*CHECKS, "exempt"], help="a linter, or exempt to check the list itself")
     parser.add_argument("--root", type=Path, default=HERE.parents[1], help="the folder of the sources")
     parser.add_argument("--build", type=Path, help="the build folder (default: build/dev)")
+    parser.add_argument("--changed", nargs="?", const="HEAD", metavar="COMMIT", help="only files that differ from the commit")
     options = parser.parse_args()
     root = options.root.resolve()
     build = (options.build or root / "build/dev").resolve()
-    findings = check_list(root) if options.check == "exempt" else lint(options.check, root, build)
+    findings = check_list(root) if options.check == "exempt" else lint(options.check, root, build, options.changed)
     print("\n".join(findings) or "no findings")
     return 1 if findings else 0
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <thread>
 
+#include "proto/link/poller_pool.hpp"
 #include "tests/client/becomes_true.hpp"
 
 namespace penstock::proto_link {
@@ -67,6 +68,25 @@ TEST(Poller, ContinuesTheWorkOfAThreadThatTookOverAndDoesNotComeBack) {
   const int before = series.on_other_thread;
   EXPECT_TRUE(becomes_true([&] { return series.on_other_thread > before + 100; }));
   EXPECT_EQ(series.on_test_thread, 1);
+}
+
+TEST(PollerPool, SharesTheLastPollerWhenItIsFull) {
+  PollerPool pool(2);
+  const auto first = pool.take();
+  const auto second = pool.take();
+  EXPECT_NE(first, second);
+  const auto third = pool.take();
+  EXPECT_EQ(third, second);
+  EXPECT_EQ(pool.take(), second);
+}
+
+TEST(PollerPool, EndsAPollerWithItsLastUserAndStartsAnother) {
+  PollerPool pool(1);
+  const std::weak_ptr<Poller> first = pool.take();
+  EXPECT_TRUE(first.expired());
+  const auto second = pool.take();
+  const Series series(*second);
+  EXPECT_TRUE(becomes_true([&] { return series.on_other_thread > 0; }));
 }
 
 }  // namespace

@@ -126,6 +126,33 @@ TEST(SharedBytes, BeginWhereOneOfThemIsAligned) {
   }
 }
 
+TEST(SharedBytes, ReceiveEveryByteOfLargeArraysOfOddSizes) {
+  share_large_values();
+  std::string array(200'003, '\0');
+  for (std::size_t i = 0; i < array.size(); ++i) array[i] = static_cast<char>(i % 251);
+  detail::LargeRuns runs;
+  std::string bytes = "before";
+  {
+    const detail::LargeRuns::Noting noting(runs, bytes);
+    ASSERT_TRUE(detail::LargeRuns::note(array, bytes));
+    bytes += "between";
+    ASSERT_TRUE(detail::LargeRuns::note(array, bytes));
+  }
+  const detail::Payload payload = runs.join(bytes + "after");
+  detail::set_shared_allocator(nullptr);
+  EXPECT_NE(payload.memory(), nullptr);
+  EXPECT_TRUE(payload.view() == "before" + array + "between" + array + "after");
+}
+
+TEST(SharedBytes, ThatWereReadBeforeAreNotFoundInAnotherFile) {
+  const auto made = make("bytes");
+  const auto other = make("other");
+  ASSERT_TRUE(read(*made).ok());
+  Location location = made->location();
+  location.descriptor = other->location().descriptor;
+  EXPECT_TRUE(absl::IsNotFound(read_shared(location, 5).status()));
+}
+
 TEST(SharedBytes, AreRefusedIfTheMachineHasNoMemoryForThem) {
   EXPECT_TRUE(absl::IsResourceExhausted(SharedBytes::reserve(std::size_t{1} << 46).status()));
   EXPECT_TRUE(absl::IsResourceExhausted(SharedBytes::reserve(~std::size_t{0}).status()));

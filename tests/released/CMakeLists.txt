@@ -1,5 +1,5 @@
 # Spellings that a released version accepted. tests/released.sh tries whole releases.
-penstock_test(released_test LABEL unit EACH_ALONE SOURCES spellings_test.cpp LIBRARIES penstock::penstock)
+penstock_test(released_test LABEL thorough EACH_ALONE SOURCES spellings_test.cpp LIBRARIES penstock::penstock)
 
 # These depend on their includes, so they have no precompiled header.
 foreach(name future_header task_header own_asio small_start)
@@ -7,7 +7,9 @@ foreach(name future_header task_header own_asio small_start)
   target_compile_options(released_${name} PRIVATE -O0)
   target_link_libraries(released_${name} PRIVATE penstock::penstock)
   add_test(NAME released_${name} COMMAND released_${name})
-  set_tests_properties(released_${name} PROPERTIES LABELS unit)
-  add_dependencies(unit_tests released_${name})
+  penstock_thorough(TESTS released_${name} TARGETS released_${name})
 endforeach()
 target_compile_options(released_small_start PRIVATE -w)
+
+add_test(NAME released_programs COMMAND ${PROJECT_SOURCE_DIR}/tests/released.sh ba47c402 ${PROJECT_BINARY_DIR})
+set_tests_properties(released_programs PROPERTIES LABELS "thorough;rebuilds" TIMEOUT 1800 RUN_SERIAL ON SKIP_RETURN_CODE 77)

@@ -2,8 +2,8 @@
 penstock_test(nodes_test LABEL unit
   SOURCES
     accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
-    delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp keyed_accumulate_test.cpp latest_test.cpp
-    map_test.cpp map_async_test.cpp map_batches_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
+    delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp key_map_test.cpp keyed_accumulate_test.cpp latest_test.cpp
+    look_up_test.cpp map_test.cpp map_async_test.cpp map_batches_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
     sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
     throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp
@@ -12,15 +12,15 @@ penstock_test(nodes_test LABEL unit
 # Graphs, joins, sources, loops, and the encoding of values and functions.
 penstock_test(runtime_test LABEL unit
   SOURCES
-    aggregate_test.cpp array_test.cpp async_emit_test.cpp codec_test.cpp combine_latest_test.cpp cycle_test.cpp
+    aggregate_test.cpp array_test.cpp async_emit_test.cpp codec_test.cpp combine_latest_test.cpp cycle_test.cpp cycle_end_test.cpp
     dead_letter_test.cpp delivery_test.cpp describe_test.cpp destroy_test.cpp drain_test.cpp error_policy_test.cpp
     filenames_test.cpp from_coroutine_test.cpp from_periodic_test.cpp from_queue_test.cpp from_textfile_test.cpp
     graph_report_test.cpp handle_test.cpp interval_test.cpp line_splitter_test.cpp log_test.cpp loop_test.cpp
     loop_end_test.cpp options_test.cpp ownership_test.cpp reconnect_test.cpp retry_test.cpp sending_sink_test.cpp
-    signature_test.cpp size_test.cpp source_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
+    signature_test.cpp size_test.cpp source_test.cpp source_phase_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
     token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp
     zip_latest_test.cpp error_log_test.cpp outage_test.cpp shared_values_test.cpp source_backlog_test.cpp
-    rotation_test.cpp text_decoder_test.cpp
+    rotation_test.cpp source_report_test.cpp text_decoder_test.cpp
     ../examples/five_ways_test.cpp ../support/matchers_test.cpp
   LIBRARIES penstock_runtime)
 
@@ -32,27 +32,40 @@ penstock_test(runtime_integration_test LABEL integration BUSY
   LIBRARIES penstock_runtime PkgConfig::penstock_test_loops)
 
 penstock_test(event_time_test LABEL unit
-  SOURCES event_time/as_of_test.cpp event_time/event_time_test.cpp event_time/interval_join_test.cpp
-          event_time/keyed_process_test.cpp event_time/programs_test.cpp event_time/watermarks_test.cpp
-          event_time/windows_test.cpp
+  SOURCES event_time/as_of_test.cpp event_time/calendar_test.cpp event_time/event_time_test.cpp event_time/interval_join_test.cpp
+          event_time/keyed_process_test.cpp event_time/programs_test.cpp event_time/silence_test.cpp event_time/watermarks_test.cpp
+          event_time/windows_test.cpp event_time/aggregates_test.cpp event_time/buffers_test.cpp event_time/pause_test.cpp
   LIBRARIES penstock_runtime)
 
 if(TARGET penstock::formats)
   penstock_test(formats_test LABEL unit
     SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/from_csv_test.cpp formats/json_test.cpp
-            formats/spellings_test.cpp formats/to_csv_test.cpp
+            formats/ordinary_csv_test.cpp formats/ordinary_json_test.cpp formats/spellings_test.cpp formats/to_csv_test.cpp
     LIBRARIES penstock::formats)
 endif()
 
 if(TARGET penstock::formats AND TARGET penstock::persist)
   find_package(SQLite3 REQUIRED)
   penstock_test(persist_test LABEL unit COST 20
-    SOURCES persist/any_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/format_test.cpp
-            persist/persist_test.cpp persist/positions_test.cpp persist/wrong_rows_test.cpp
+    SOURCES persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/format_test.cpp
+            persist/fate_simulation_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp
+            persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/wrong_rows_test.cpp
     LIBRARIES penstock::persist penstock::formats SQLite::SQLite3)
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk
     set_property(TEST persist_test APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
+  endif()
+  penstock_test_program(nexmark_answers ../bench/nexmark/queries.cpp)
+  target_link_libraries(nexmark_answers PRIVATE penstock::persist)
+  set_target_properties(nexmark_answers PROPERTIES OUTPUT_NAME nexmark_queries)
+  add_test(NAME nexmark COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/bench/nexmark/measure.py
+                                $<TARGET_FILE_DIR:nexmark_answers> --check)
+  set_tests_properties(nexmark PROPERTIES TIMEOUT 600)
+  penstock_thorough(TESTS nexmark TARGETS nexmark_answers)
+  if(PENSTOCK_BUILD_CLUSTER)
+    add_test(NAME persist_planted_faults
+             COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/persist/faults.py ${PROJECT_BINARY_DIR})
+    set_tests_properties(persist_planted_faults PROPERTIES LABELS "thorough;rebuilds" TIMEOUT 2400 PROCESSORS 2 COST 100)
   endif()
 endif()
 

@@ -3,12 +3,15 @@
 #include <gtest/gtest.h>
 
 #include <concepts>
+#include <cstdint>
 #include <functional>
+#include <numeric>
 #include <random>
 #include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include "tests/runtime/codec_values.hpp"
 
@@ -52,6 +55,17 @@ TEST(Codec, ReplacesTheOldValueOfTheTarget) {
   std::optional<int> some = 3;
   ASSERT_TRUE(decode(encoded(std::optional<int>{}), some).ok());
   EXPECT_FALSE(some.has_value());
+}
+
+TEST(Codec, ReadsALargeVectorOfNumbersAtEveryAlignment) {
+  std::vector<std::uint64_t> numbers(10'000);
+  std::iota(numbers.begin(), numbers.end(), 1);
+  for (std::size_t offset = 0; offset < sizeof(std::uint64_t); ++offset) {
+    const std::string bytes = std::string(offset, 'x') + encoded(numbers);
+    std::vector<std::uint64_t> copy(offset * 3'000, 7);
+    EXPECT_TRUE(decode(std::string_view(bytes).substr(offset), copy).ok()) << offset;
+    EXPECT_TRUE(copy == numbers) << offset;
+  }
 }
 
 TEST(Codec, GivesABitSetNoMoreBitsThanItHas) {

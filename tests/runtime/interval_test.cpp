@@ -17,6 +17,9 @@ using std::chrono::seconds;
 static_assert(Interval(290ms) == Duration(290'000'000));
 static_assert(Interval(duration<double>(0.29)) == 290ms);
 static_assert(Interval() == 0s);
+static_assert(Interval(std::chrono::months(1)) == seconds(2'629'746));
+static_assert(Interval(std::chrono::months(1)).is_in_months() && Interval(std::chrono::years(1)).is_in_months());
+static_assert(!Interval(seconds(2'629'746)).is_in_months() && !Interval(std::chrono::weeks(1)).is_in_months());
 
 TEST(Interval, DurationsThatNanosecondsCannotHoldCountAsAHundredYears) {
   EXPECT_EQ(Interval(seconds::max()), Interval::kLongest);

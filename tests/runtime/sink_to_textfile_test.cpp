@@ -5,6 +5,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "runtime/nodes/write_burst.hpp"
 #include "tests/runtime/stream_support.hpp"
 
 namespace penstock {
@@ -155,6 +156,38 @@ bool is_refused(const Stream<std::string>& source, const std::string& line, rlim
   } catch (const Error&) {
     return true;
   }
+}
+
+TEST_F(SinkToTextfile, LinesOfABurstKeepTheirOrderAndWaitOnlyOnItsLoop) {
+  const auto loop = LoopRef(VirtualLoop()).get();
+  detail::TextFile one(path, true);
+  detail::TextFile other(path, false);
+  detail::WriteBurst burst(loop.get());
+  one.append("a", "", {}, 0, loop.get());
+  one.append("b", "", {}, 0, loop.get());
+  EXPECT_EQ(text(), "");
+  other.append("c", "", {}, 0, loop.get());
+  EXPECT_EQ(text(), "ab");
+  EXPECT_EQ(burst.end(), nullptr);
+  EXPECT_EQ(text(), "abc");
+  one.append("d", "", {}, 0, LoopRef(VirtualLoop()).get().get());
+  EXPECT_EQ(text(), "abcd");
+}
+
+TEST_F(SinkToTextfile, LinesOfABurstThatCannotBeWrittenAreAnErrorAndStayInTheSink) {
+  const auto loop = LoopRef(VirtualLoop()).get();
+  detail::TextFile file(path, true);
+  std::exception_ptr error;
+  {
+    const FileSizeLimit limit(5);
+    detail::WriteBurst burst(loop.get());
+    for (const char* line : {"one", "two", "three"}) file.append(line, "\n", {}, 0, loop.get());
+    error = burst.end();
+  }
+  ASSERT_NE(error, nullptr);
+  EXPECT_THROW(std::rethrow_exception(error), Unavailable);
+  file.flush();
+  EXPECT_EQ(text(), "one\ntwo\nthree\n");
 }
 
 TEST_F(SinkToTextfile, RemovesAPartiallyWrittenLine) {

@@ -4,7 +4,7 @@ penstock_test(scheduler_test LABEL unit BUSY
     clients_test.cpp credit_test.cpp dashboard_json_test.cpp dashboard_metrics_test.cpp dashboard_server_test.cpp diagnosis_test.cpp
     dispatch_test.cpp histogram_test.cpp loss_test.cpp names_test.cpp options_test.cpp plans_test.cpp
     random_events_test.cpp resources_test.cpp scaling_test.cpp scenario_test.cpp snapshot_test.cpp streams_test.cpp
-    stream_tasks_test.cpp
+    ended_streams_test.cpp stream_progress_test.cpp stream_tasks_test.cpp
     structures_test.cpp tasks_test.cpp ticks_test.cpp timeline_test.cpp waits_test.cpp workers_test.cpp
   LIBRARIES penstock_scheduler_core penstock_scheduler_options penstock_dashboard nlohmann_json::nlohmann_json
             absl::strings)
@@ -14,10 +14,18 @@ target_compile_definitions(scheduler_test PRIVATE
 
 penstock_test(scheduler_server_test LABEL integration
   SOURCES access_test.cpp driver_test.cpp local_dashboard_test.cpp program_store_test.cpp roles_test.cpp
-          server_test.cpp strangers_test.cpp
+          server_test.cpp strangers_test.cpp withdrawal_test.cpp
           ${PROJECT_SOURCE_DIR}/scheduler/cli/report.cpp
-  LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock)
+  LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock OpenSSL::Crypto)
 target_compile_definitions(scheduler_server_test PRIVATE PENSTOCK_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
+find_program(PENSTOCK_PROMTOOL promtool)
+if(PENSTOCK_PROMTOOL)
+  add_test(NAME prometheus_rules COMMAND ${PENSTOCK_PROMTOOL} test rules ${CMAKE_CURRENT_SOURCE_DIR}/prometheus_rules_test.yaml)
+else()
+  add_test(NAME prometheus_rules COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/lint/tools.py promtool)
+endif()
+set_tests_properties(prometheus_rules PROPERTIES LABELS thorough SKIP_RETURN_CODE 77)
 
 # Serves the dashboard with example data.
 penstock_test_program(dashboard_preview dashboard_preview.cpp)

@@ -204,7 +204,10 @@ TEST(Metrics, DescribeStreams) {
 TEST(Metrics, HaveEverySeriesOfTheGrafanaDashboard) {
   std::ifstream file(PENSTOCK_SOURCE_DIR "/deploy/grafana.json");
   const auto dashboard = nlohmann::json::parse(file);
-  const std::string text = metrics_text(sample_snapshot(), {});
+  Snapshot snapshot = sample_snapshot();
+  snapshot.streams[0].event_time = {.watermark = 1};
+  snapshot.streams[0].lags = {{.is_in_bytes = true, .node = 5}, {.is_in_bytes = false, .node = 6}};
+  const std::string text = metrics_text(snapshot, {});
   ASSERT_GE(dashboard["panels"].size(), 5u);
   for (const auto& panel : dashboard["panels"]) {
     const std::string query = panel["targets"][0]["expr"];

@@ -183,6 +183,7 @@ TEST_F(DashboardServer, SendsNoFileThatTheBrowserHasCached) {
   const std::string second = request("GET", "/assets/base.css", "If-None-Match: " + tag + "\r\n");
   EXPECT_THAT(second, StartsWith("HTTP/1.1 304 "));
   EXPECT_EQ(body(second), "");
+  EXPECT_THAT(second, HasSubstr("Content-Length: " + std::to_string(body(first).size()) + "\r\n"));
 }
 
 TEST_F(DashboardServer, LeavesOldTimelinesOutWhenAsked) {

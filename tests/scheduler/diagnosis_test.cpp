@@ -15,7 +15,7 @@ using State = StreamVerdict::State;
 StreamSnapshot calm_stream() {
   StreamSnapshot stream;
   stream.name = "orders";
-  stream.in = stream.done = 100;
+  stream.in = stream.gathered = 100;
   stream.in_flight = {.used = 10, .limit = 100, .running = 4, .threads = 4};
   const auto add = [&](std::string name, bool on_workers, bool after_gather) {
     StreamNode node;
@@ -52,7 +52,7 @@ TEST(Diagnosis, APartitionHoldsTheWatermarkBack) {
 
 TEST(Diagnosis, AStreamIsIdle) {
   StreamSnapshot stream = calm_stream();
-  stream.in = stream.done = 0;
+  stream.in = stream.gathered = 0;
   stream.in_flight.used = stream.in_flight.running = 0;
   EXPECT_EQ(diagnose(stream).state, State::kIdle);
 }
@@ -77,7 +77,7 @@ TEST(Diagnosis, AnotherStreamHasTheThread) {
 
 TEST(Diagnosis, TheOnlyElementInFlightHangs) {
   StreamSnapshot stream = calm_stream();
-  stream.in = stream.done = 0;
+  stream.in = stream.gathered = 0;
   stream.in_flight = {.used = 1, .limit = 100, .running = 1, .threads = 4};
   stream.nodes[1].stuck = 4min;
   const StreamVerdict verdict = diagnose(stream);
@@ -105,7 +105,7 @@ TEST(Diagnosis, ThereAreTooFewWorkers) {
 
 TEST(Diagnosis, OneElementHoldsUpTheRest) {
   StreamSnapshot stream = calm_stream();
-  stream.done = 0;
+  stream.gathered = 0;
   stream.oldest = 4min;
   stream.in_flight = {.used = 50, .limit = 100, .running = 1, .held = 49, .threads = 4};
   stream.nodes[1].tasks = 1;

@@ -119,5 +119,18 @@ TEST(LocalDashboard, SaysWhyItCannotListen) {
               ::testing::ThrowsMessage<Error>(::testing::HasSubstr("is in use by another program")));
 }
 
+TEST(StatusCommand, AnEndedStreamIsUnwellOnlyIfItWasLostOrItsSourceHadFailed) {
+  const auto is_well = [](const char* state, bool source_failed, bool needs_attention) {
+    auto overview = nlohmann::json::parse(R"({"streams": [], "workers": [], "is_local": true})");
+    overview["ended"].push_back(
+        {{"state", state}, {"source_failed", source_failed}, {"needs_attention", needs_attention}});
+    return cli::is_well(overview);
+  };
+  EXPECT_FALSE(is_well("lost", false, true));
+  EXPECT_FALSE(is_well("failed", true, true));
+  EXPECT_TRUE(is_well("failed", true, false));
+  EXPECT_TRUE(is_well("failed", false, true));
+}
+
 }  // namespace
 }  // namespace penstock

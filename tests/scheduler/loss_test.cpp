@@ -194,6 +194,22 @@ TEST_F(Loss, WaitsForTheStackOfACrashWhicheverComesFirst) {
   }
 }
 
+TEST_F(Loss, NamesASetupInWhichAnEarlierWorkerDied) {
+  restart({.max_lost_workers = 2});
+  have_client(1);
+  have_worker(1, {.supervised = true});
+  have_plan(1, 1);
+  submit_quietly(1, "a");
+  worker_left(1);
+  taken();
+  handle(WorkerExited{.name = "w1", .exit_code = 1, .running = {task_id(0)}, .setup = "a model"});
+  taken();
+  join_worker(2);
+  taken();
+  worker_left(2);
+  EXPECT_THAT(taken(), ::testing::Contains(HasSubstr("An earlier worker died of exit code 1 in a model")));
+}
+
 TEST_F(Loss, HoldsBackATaskThatHasCrashedWhileItsStackIsAwaited) {
   const auto dispatched_to = [&](std::uint64_t worker) {
     taken();

@@ -327,8 +327,8 @@ TEST_F(Roles, MayDoExactlyWhatTheTableSays) {
 
 TEST_F(Roles, LetTasksSubmitTasks) {
   EXPECT_EQ(owner_.submit(twice_in_a_task, 21).get(), 42);
-  for (const std::string& address :
-       {std::string(), address_, "[::ffff:127.0.0.1]:" + std::to_string(server_->port())}) {
+  const std::string port = std::to_string(server_->port());
+  for (const std::string& address : {std::string(), address_, "localhost:" + port, "[::ffff:127.0.0.1]:" + port}) {
     EXPECT_EQ(owner_.submit(twice_with_own_client, address).get(), 8) << address;
   }
 }

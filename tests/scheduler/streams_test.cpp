@@ -115,7 +115,7 @@ TEST_F(StreamFigures, EndWithTheStreamAndTheClient) {
   report(std::vector<StreamReport>{}, 2);
   EXPECT_THAT(streams_.snapshot(), IsEmpty());
   report(3);
-  streams_.forget(kClient);
+  streams_.leave(kClient, start_);
   EXPECT_THAT(streams_.snapshot(), IsEmpty());
 }
 
@@ -163,7 +163,7 @@ PlanMeasured figures_of(const std::vector<Duration>& runs) {
 
 TEST_F(StreamFigures, HaveThePercentilesOfEqualRuns) {
   for (const Duration run : std::vector<Duration>{700ns, 135ms, 200ms, 268ms, 5s, 20min}) {
-    streams_.forget(kClient);
+    streams_.leave(kClient, start_);
     const PlanMeasured figures = figures_of({run, run, run});
     streams_.measured(kClient, {3}, figures, "w1", start_);
     StreamReport stream = after(1);
@@ -247,11 +247,11 @@ TEST_F(StreamFigures, KeepTheErrorsOfTenMinutes) {
   report({fail(20, 1)}, 1);
   report({fail(25, 300)}, 300);
   EXPECT_EQ(all(300).node_errors.at(0).recent, 25u);
-  streams_.forget(kClient);
+  streams_.leave(kClient, start_);
   streams_.report(
       ClientId{4}, "shop", {fail(26, 310)}, start_ + 310s, 4, [](std::uint64_t) { return NodeTasks{}; },
       [](const StreamSnapshot&, bool) {});
-  streams_.forget(ClientId{4});
+  streams_.leave(ClientId{4}, start_);
   ASSERT_THAT(all(310).node_errors, SizeIs(1)) << "the client has reconnected, and then ended";
   EXPECT_EQ(all(310).node_errors[0].recent, 26u);
   EXPECT_EQ(all(310).node_errors[0].last.text, "full");

@@ -16,6 +16,7 @@ penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
     ${simulation}/messages.cpp
     ${simulation}/minimise.cpp
     ${simulation}/report.cpp
+    ${simulation}/scatter.cpp
     ${simulation}/scenario.cpp
     ${simulation}/scheduler_process.cpp
     ${simulation}/stream.cpp

@@ -61,6 +61,7 @@ class ClusterSimulation : public ::testing::Test {
     asked_ += world.asked();
     batches_ += world.batches();
     runs_ += world.runs();
+    formed_runs_ += world.formed_runs();
     missed_ += world.missed();
     stuck_ += world.stuck();
     if (world.report().failed()) {
@@ -80,6 +81,7 @@ class ClusterSimulation : public ::testing::Test {
   std::uint64_t asked_ = 0;
   std::uint64_t batches_ = 0;
   std::uint64_t runs_ = 0;
+  std::uint64_t formed_runs_ = 0;
   std::uint64_t missed_ = 0;
   std::uint64_t stuck_ = 0;
 
@@ -102,6 +104,7 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   EXPECT_GT(asked_, seeds * 5);
   EXPECT_GT(batches_, seeds);
   EXPECT_GT(runs_, seeds);
+  EXPECT_GT(formed_runs_, seeds / 2);
   EXPECT_GT(missed_, seeds);
   EXPECT_GT(stuck_, seeds / 10);
   EXPECT_GT(values_.kept, seeds * 10);

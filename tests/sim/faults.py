@@ -35,6 +35,8 @@ FAULTS = [
     ("a cancelled task drops the outcomes of its batch", "outcomes.cpp",
      "    if (task == nullptr) continue;  // cancelled\n    if (!std::exchange(observed",
      "    if (task == nullptr) return;\n    if (!std::exchange(observed"),
+    ("the rest of an interrupted batch is not sent again", "outcomes.cpp",
+     "      send_again(submission.batch[i - 1], *task);\n", ""),
     ("cancelling the last task does not cancel the batch", "tasks.cpp",
      "->wanted == 0) {", "->wanted == 0 && outgoing_.submissions.find(send)->batch.empty()) {"),
     ("two messages are written at once", "sending.cpp",
@@ -85,6 +87,18 @@ FAULTS = [
      "if (!part->settled()) watch(part, 0);", "(void)part;"),
     ("the slots of a run's elements stay taken", "../streams/ticket.cpp",
      "free_slots(freed, bytes)", "free_slots(1, bytes)"),
+    ("an element overtakes one that waits at the gate", "gate.cpp",
+     "if (!waiting_.empty() || (is_busy && !makes_runs_) ||", "if ((is_busy && !makes_runs_) ||"),
+    ("an element overtakes a ready run", "gate.cpp", "} else if (is_busy || ready_ > 0) {", "} else if (is_busy) {"),
+    ("the results of a block overtake the open run", "gate.cpp",
+     "    end_run(out);\n    ++tickets_;\n    return true;", "    ++tickets_;\n    return true;"),
+    ("a mark overtakes a run that another thread passes", "gate.cpp",
+     "if (passes_ != Passes::kNothing || !waiting_.empty()) {", "if (!waiting_.empty()) {"),
+    ("a watermark overtakes the open run", "gate.cpp",
+     "has_watermark_ && open_.elements == 0 &&", "has_watermark_ &&"),
+    ("the open run has no time limit", "gate.cpp", "  if (is_reminded_) out.push_back(Step::kRemind);\n", ""),
+    ("the gate is woken only once", "gate.cpp", "  is_waking_ = false;\n", ""),
+    ("a waiting entry needs no slot", "gate.cpp", "(has_room(waiting_.front()) && is_in_pace())", "is_in_pace()"),
 ]
 
 

@@ -74,6 +74,35 @@ TEST(BlackBox, NeverShowsAMixtureOfTwoOutputs) {
   writer.join();
 }
 
+TEST(BlackBox, ShowsTheSetupOfARunningTask) {
+  const auto box = created();
+  box->started(1, TaskId{1}, 1);
+  box->started(2, TaskId{2}, 1);
+  box->note_setup(2, "a model");
+  EXPECT_EQ(box->setup_on(1), "");
+  EXPECT_EQ(box->setup_on(2), "a model");
+  EXPECT_EQ(box->thread_in_setup(), 2U);
+  EXPECT_EQ(box->setup_on(std::nullopt), "a model");
+  box->started(3, TaskId{3}, 1);
+  box->note_setup(3, "a model");
+  EXPECT_EQ(box->running_like(1), std::vector{TaskId{1}});
+  EXPECT_EQ(box->running_like(2), (std::vector{TaskId{2}, TaskId{3}}));
+  box->finished(3);
+  box->note_setup(2, "");
+  EXPECT_EQ(box->setup_on(std::nullopt), "");
+}
+
+TEST(BlackBox, OfAnOlderSupervisorRecordsNoSetup) {
+  const auto supervisors = created();
+  const off_t old_size = lseek(supervisors->fd(), 0, SEEK_END) - 128 * BlackBox::kMaxThreads;
+  ASSERT_EQ(ftruncate(supervisors->fd(), old_size), 0);
+  const auto workers = *BlackBox::open(copied_fd(*supervisors));
+  workers->started(1000, TaskId{1}, 1);
+  workers->note_setup(1000, "a model");
+  EXPECT_EQ(workers->setup_on(1000), "");
+  EXPECT_NE(workers->crash(), nullptr);
+}
+
 TEST(BlackBox, RefusesAMemoryThatIsTooSmall) {
   const int fd = memfd_create("small", MFD_CLOEXEC);
   ASSERT_EQ(ftruncate(fd, 100), 0);

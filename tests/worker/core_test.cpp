@@ -85,6 +85,26 @@ TEST_F(WorkerCore, RunsATaskAtOnceWhenAThreadIsIdle) {
   EXPECT_THAT(task(1), ElementsAre("execute 1/1 of plan 7 on thread 0 with x1"));
 }
 
+TEST_F(WorkerCore, ReturnsItsQueueAfterTwoLongTasks) {
+  make({});
+  connect_with_plan();
+  for (std::uint64_t id = 1; id <= 5; ++id) task(id);
+  EXPECT_EQ(handle(ThreadFinished{0, "y", kLongTask}).size(), 2U);
+  EXPECT_THAT(
+      handle(ThreadFinished{0, "y", kLongTask}),
+      ElementsAre("done 2/1 on thread 0: y", "execute 3/1 of plan 7 on thread 0 with x3", "return 4", "return 5"));
+}
+
+TEST_F(WorkerCore, ReturnsAQueueOfShorterTasksOnlyIfItIsVeryLong) {
+  for (const std::uint64_t tasks : {50U, 200U}) {
+    make({});
+    connect_with_plan();
+    for (std::uint64_t id = 1; id <= tasks; ++id) task(id);
+    for (int i = 0; i < 2; ++i) handle(ThreadFinished{0, "y", kLongTask / 2});
+    EXPECT_EQ(core_.queued(), tasks == 50 ? 47U : 0U);
+  }
+}
+
 TEST_F(WorkerCore, UsesAllThreadsBeforeATaskWaits) {
   make({.threads = 2, .max_queued = 3});
   connect_with_plan();

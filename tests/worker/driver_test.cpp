@@ -145,6 +145,31 @@ TEST_F(WorkerDriver, ATaskThatStopsWhenAskedHasTimedOutRegardlessOfItsResult) {
   EXPECT_EQ(std::get<Failure>(out.done[0].result).kind, FailureKind::kTimedOut);
 }
 
+TEST_F(WorkerDriver, TheTimeoutPausesDuringASetup) {
+  arrive(definition(within_a_second()));
+  arrive(tasks(1, 1));
+  driver_->first(0);
+  driver_->begins_setup(0, "the constructor");
+  const auto later = std::chrono::steady_clock::now() + std::chrono::minutes(5);
+  EXPECT_GT(driver_->check_time(later), later + std::chrono::minutes(1));
+  driver_->ends_setup(0);
+  const auto now = std::chrono::steady_clock::now();
+  EXPECT_LE(driver_->check_time({}), now + std::chrono::seconds(1));
+}
+
+TEST_F(WorkerDriver, ASetupThatExceedsItsOwnLimitIsAnOutage) {
+  arrive(definition(within_a_second()));
+  arrive(tasks(1, 2));
+  driver_->first(0);
+  driver_->begins_setup(0, "the constructor");
+  driver_->check_time(std::chrono::steady_clock::now() + std::chrono::minutes(11));
+  driver_->ends_setup(0);
+  driver_->next(0, "a", Duration(1));
+  const Failure failure = std::get<Failure>(take().done.at(0).result);
+  EXPECT_EQ(failure.text, "the constructor ran for longer than 600 s");
+  EXPECT_TRUE(failure.outage && failure.in_setup);
+}
+
 TEST_F(WorkerDriver, ACancelledTaskIsAskedToStop) {
   arrive(tasks(1, 1));
   const Job* const job = driver_->first(0);

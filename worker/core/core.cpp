@@ -123,7 +123,15 @@ void Core::on(ThreadFinished&& event, Actions& out) {
   }
   idle_.push_back(event.thread);
   if (!done.waits) use_run_slot(out);
+  if (has_too_much_queued(std::min(event.run, std::exchange(last_run_, event.run)))) return_queued(out, false);
   leave_if_done(out);
+}
+
+// The scheduler fills the queue according to earlier run times. If tasks have become much slower, other workers should
+// share them. `run` is the shorter one of the last two run times, because the system may delay a single task.
+bool Core::has_too_much_queued(Duration run) const {
+  const auto for_each_thread = static_cast<Duration::rep>(queue_.size() / options_.threads);
+  return for_each_thread > 1 && (run >= kLongTask || run * for_each_thread > kLongestQueue);
 }
 
 std::uint32_t Core::next_thread() const {

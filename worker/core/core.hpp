@@ -107,6 +107,7 @@ class Core {
   void on(StatusDue&&, Actions& out);
 
   std::size_t alive() const { return threads_.size() - ended_.size(); }
+  bool has_too_much_queued(Duration run) const;
   bool is_awaited(const Running& running) const;
   void give_back(TaskId task, Actions& out);
   void return_queued(Actions& out, bool pinned_too);
@@ -128,6 +129,7 @@ class Core {
   bool left_ = false;
   std::uint64_t epoch_ = 0;
   std::uint32_t awaited_ = 0;  // running tasks whose outcome the scheduler needs
+  Duration last_run_{};        // of the task that finished last
   std::deque<Queued> queue_;
   std::vector<std::optional<Running>> threads_;
   std::vector<std::uint32_t> free_run_slots_;

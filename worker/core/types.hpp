@@ -43,6 +43,10 @@ using Result = std::variant<std::string, Failure, Kept, PartlyFailed>;
 // The maximum number of queued tasks for each thread: twice as many as a scheduler sends in advance.
 inline constexpr std::size_t kMaxQueuedPerThread = 8192;
 
+// A scheduler queues neither tasks that are this long, nor this much work for a thread, unless its estimate is wrong.
+inline constexpr Duration kLongTask = std::chrono::milliseconds(20);
+inline constexpr Duration kLongestQueue = std::chrono::seconds(1);
+
 // The maximum number of tasks that wait for other tasks. Each occupies a thread.
 inline constexpr std::size_t kMaxWaitingTasks = 1000;
 

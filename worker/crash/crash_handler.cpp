@@ -8,6 +8,8 @@
 
 #include <atomic>
 #include <csignal>
+#include <ctime>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -25,6 +27,7 @@ constexpr unsigned kRecordingSeconds = 10;      // in case the crash has left a 
 // Written before the handler is installed.
 CrashRecord* crash_record = nullptr;
 pid_t crash_owner = 0;
+std::optional<timer_t> recording_timer;  // sends SIGKILL, because the program may handle or block any other signal
 
 std::atomic<pid_t> crashing_thread{0};
 constinit thread_local std::uint32_t thread_of_tasks = 0;
@@ -103,6 +106,12 @@ CrashRecord::Cause cause_of(std::uintptr_t bad_address) {
   return is_below_stack ? CrashRecord::Cause::kStackOverflow : CrashRecord::Cause::kUnknown;
 }
 
+// 0 seconds stop the timer.
+void limit_recording(unsigned seconds) {
+  const itimerspec time{{}, {seconds, 0}};
+  if (recording_timer) timer_settime(*recording_timer, 0, &time, nullptr);
+}
+
 void record_crash(CrashRecord& record, int signal, const siginfo_t& info, ucontext_t& context) {
   const bool has_address = signal == SIGSEGV && (info.si_code == SEGV_MAPERR || info.si_code == SEGV_ACCERR);
   const auto address = has_address ? reinterpret_cast<std::uintptr_t>(info.si_addr) : ~std::uintptr_t{0};
@@ -110,9 +119,9 @@ void record_crash(CrashRecord& record, int signal, const siginfo_t& info, uconte
   record.thread = thread_of_tasks;
   record.signal = signal;
   if (const std::string* const function = detail::running_function()) record.function.assign(*function);
-  alarm(kRecordingSeconds);
+  limit_recording(kRecordingSeconds);
   walk_stack_of(record, context, address);
-  alarm(0);
+  limit_recording(0);
 }
 
 void handle_crash(int signal, siginfo_t* info, void* context) {
@@ -134,6 +143,10 @@ void handle_crash(int signal, siginfo_t* info, void* context) {
 void record_crashes(CrashRecord& record) {
   crash_record = &record;
   crash_owner = getpid();
+  sigevent event{};
+  event.sigev_notify = SIGEV_SIGNAL;
+  event.sigev_signo = SIGKILL;
+  if (timer_t timer{}; timer_create(CLOCK_MONOTONIC, &event, &timer) == 0) recording_timer = timer;
   _Unwind_Backtrace([](_Unwind_Context*, void*) { return _URC_END_OF_STACK; }, nullptr);  // initialises the unwinder
   struct sigaction action {};
   action.sa_sigaction = handle_crash;
@@ -142,6 +155,10 @@ void record_crashes(CrashRecord& record) {
     struct sigaction before {};
     if (sigaction(signal, nullptr, &before) == 0 && before.sa_handler == SIG_DFL) sigaction(signal, &action, nullptr);
   }
+}
+
+void record_exit() {
+  if (crash_record != nullptr && crashing_thread == 0) crash_record->thread = thread_of_tasks;
 }
 
 CrashStack::CrashStack(std::uint32_t thread) {

@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstring>
+#include <filesystem>
 #include <optional>
 
 namespace penstock::worker {
@@ -57,6 +59,38 @@ const Libdw& libdw() {
 
 std::string text_or_empty(const char* text) { return text != nullptr ? text : ""; }
 
+// Returns -1 unless it is a regular file.
+int open_regular_file(const std::string& path) {
+  struct stat status {};
+  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return -1;
+  return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+}
+
+std::string_view build_id_of(Dwfl_Module* module) {
+  const unsigned char* id = nullptr;
+  GElf_Addr ignored = 0;
+  const int size = std::max(libdw().dwfl_module_build_id(module, &id, &ignored), 0);
+  return {reinterpret_cast<const char*>(id), static_cast<std::size_t>(size)};
+}
+
+// Finds a separate debug file by its build-id, or by the name in .gnu_debuglink, in the folders where gdb looks. The
+// standard function of libdw would also ask servers for it.
+int find_debug_file(Dwfl_Module* module, void** data, const char* name, Dwarf_Addr base, const char* path,
+                    const char* link, GElf_Word checksum, char** found) {
+  namespace fs = std::filesystem;
+  const int by_id = libdw().dwfl_build_id_find_debuginfo(module, data, name, base, path, link, checksum, found);
+  if (by_id >= 0 || path == nullptr || link == nullptr || build_id_of(module).empty()) return by_id;
+  std::error_code ignored;
+  const fs::path folder = fs::canonical(path, ignored).parent_path();
+  for (const fs::path& each :
+       {folder / link, folder / ".debug" / link, "/usr/lib/debug" / folder.relative_path() / link}) {
+    if (fs::equivalent(each, path, ignored) || !Symbols::open(each, build_id_of(module))) continue;
+    *found = strdup(each.c_str());
+    return open_regular_file(each);
+  }
+  return -1;
+}
+
 class DwarfSymbols final : public Symbols {
  public:
   ~DwarfSymbols() override { dw_.dwfl_end(session_); }
@@ -69,11 +103,9 @@ class DwarfSymbols final : public Symbols {
       return false;
     }
     dw_.dwfl_report_end(session_, nullptr, nullptr);
-    const unsigned char* id = nullptr;
     GElf_Addr ignored = 0;
     dw_.dwfl_module_getelf(module_, &ignored);
-    const int size = std::max(dw_.dwfl_module_build_id(module_, &id, &ignored), 0);
-    return std::string_view(reinterpret_cast<const char*>(id), static_cast<std::size_t>(size)) == build_id;
+    return build_id_of(module_) == build_id;
   }
 
   std::vector<SourceLine> lines_at(std::uint64_t address) override {
@@ -147,8 +179,7 @@ class DwarfSymbols final : public Symbols {
   }
 
   const Libdw& dw_ = libdw();
-  // Finds separate debug files by their build-id. The standard function would also ask servers for them.
-  const Dwfl_Callbacks callbacks_{nullptr, dw_.dwfl_build_id_find_debuginfo, nullptr, nullptr};
+  const Dwfl_Callbacks callbacks_{nullptr, find_debug_file, nullptr, nullptr};
   Dwfl* const session_ = dw_.dwfl_begin(&callbacks_);
   Dwfl_Module* module_ = nullptr;
 };
@@ -158,9 +189,7 @@ class DwarfSymbols final : public Symbols {
 bool Symbols::are_available() { return libdw().is_complete; }
 
 std::unique_ptr<Symbols> Symbols::open(const std::string& path, std::string_view build_id) {
-  struct stat status {};
-  if (!are_available() || stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return nullptr;
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  const int file = are_available() ? open_regular_file(path) : -1;
   if (file < 0) return nullptr;
   auto symbols = std::make_unique<DwarfSymbols>();
   return symbols->read(file, path, build_id) ? std::move(symbols) : nullptr;

@@ -73,9 +73,12 @@ std::string line_from_input(std::string_view beginning) {
   return line.starts_with(beginning) ? line.substr(beginning.size()) : "";
 }
 
-absl::StatusOr<proto_access::Credentials> launched_credentials(const std::string& access, std::string token) {
+absl::StatusOr<proto_access::Credentials> launched_credentials(const WorkerSettings& settings, std::string token) {
   token = proto_token::given_or_from_environment(std::move(token));
-  if (access != kAccessFollows) return proto_access::Credentials::from_file(access, proto_access::Role::kWorker, token);
+  if (settings.access != kAccessFollows) {
+    return proto_access::Credentials::from_file(settings.access, proto_access::Role::kWorker, token,
+                                                settings.last_access);
+  }
   std::string encoded;
   for (std::string line;
        encoded.size() <= proto_access::kMaxFileBytes && !(line = line_from_input(kAccessLine)).empty();) {
@@ -116,7 +119,7 @@ absl::StatusOr<SupervisorOptions> launched_options() {
     return percent_decoded(value);
   });
   if (!environment.ok()) return environment.status();
-  auto credentials = launched_credentials(environment->settings.access, std::move(token));
+  auto credentials = launched_credentials(environment->settings, std::move(token));
   if (!credentials.ok()) return credentials.status();
   const auto scheduler = choose_address(environment->settings.scheduler);
   if (!scheduler.ok()) return scheduler.status();
@@ -141,6 +144,7 @@ Spawn launch_command(const std::string& prefix, const SupervisorOptions& worker,
               .surroundings = &surroundings};
   WorkerSettings there = worker.settings;
   there.access = worker.credentials.path();
+  there.last_access = prefix.empty() ? worker.credentials.last_usable_path() : "";
   // Workers on this machine read the file themselves, and so they see when it is renewed.
   if (worker.credentials.uses_tls() && !prefix.empty()) {
     there.access = kAccessFollows;

@@ -106,7 +106,6 @@ class Launcher::Thread {
     message.set_room(state.room);
     message.set_at_once(state.at_once);
 
-    if (!stub_) stub_ = v1::Cluster::NewStub(connect_anew(worker_));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kOrdersTimeout);
     worker_.credentials.show(context);
@@ -138,7 +137,7 @@ class Launcher::Thread {
   }
 
   void unanswered(const grpc::Status& status) {
-    stub_.reset();  // gRPC would delay a reconnect on the old channel
+    if (stub_.disconnect()) return;
     const std::string why = worker_.credentials.explain(status);
     const bool is_distrusted = !worker_.credentials.distrust_in(status).empty();
     const std::chrono::duration<double> timeout = options_.reconnect_timeout;
@@ -227,7 +226,10 @@ class Launcher::Thread {
       worker.program = program_.path_for_others();
       for (std::size_t i = 0; i < libraries_.size(); ++i) worker.settings.load[i] = libraries_[i].path_for_others();
     }
-    worker.credentials.refresh().IgnoreError();
+    if (const absl::Status file = worker.credentials.refresh(); !file.ok() && !options_.through.empty()) {
+      log().warn("{}. {} gets {}", std::string(file.message()), action.worker,
+                 worker.credentials.access()->holder.in_words());
+    }
     const Spawn spawn = launch_command(options_.through, worker, surroundings_);
     const SecretHider hider(spawn, worker.credentials.token());
     auto process = ChildProcess::spawn(spawn);
@@ -264,7 +266,7 @@ class Launcher::Thread {
   const std::vector<PinnedFile> libraries_{worker_.settings.load.begin(), worker_.settings.load.end()};
   fleet::Fleet fleet_;
   std::map<std::string, Command> commands_;  // by worker
-  std::unique_ptr<v1::Cluster::Stub> stub_;
+  SchedulerStub stub_{worker_};
   std::optional<Clock::time_point> alone_since_;  // without an answer of the scheduler
   std::string addresses_;                         // of the scheduler, for workers; known after its first answer
   SupervisorEnd end_;

@@ -91,7 +91,7 @@ void ProgramHost::pause(detail::UniqueLock& lock, Milliseconds time) {
 
 void ProgramHost::report() {
   Milliseconds next_pause = kFirstPause;
-  std::unique_ptr<v1::Cluster::Stub> stub;
+  SchedulerStub stub(options_.worker);
   bool complained = false;
   auto answered = std::chrono::steady_clock::now();
   detail::UniqueLock lock(mutex_);
@@ -104,9 +104,8 @@ void ProgramHost::report() {
     options_.worker.credentials.show(context);
     reporting_ = &context;
     lock.unlock();
-    // Uses a new channel after a failure, because gRPC would delay a reconnect on the old one.
-    if (!stub) stub = v1::Cluster::NewStub(connect_anew(options_.worker));
     const grpc::Status status = stub->HostPrograms(&context, report, &orders);
+    const bool has_new_file = !status.ok() && stub.disconnect();
     lock.lock();
     reporting_ = nullptr;
     if (stopping_) break;
@@ -118,7 +117,7 @@ void ProgramHost::report() {
       obey(orders);
       continue;
     }
-    stub.reset();
+    if (has_new_file) continue;
     const Milliseconds limit = options_.worker.settings.reconnect_timeout;
     if (limit.count() > 0 && std::chrono::steady_clock::now() - answered >= limit) {
       refusal_ = fmt::format("the scheduler did not answer for {} s", std::chrono::duration<double>(limit).count());

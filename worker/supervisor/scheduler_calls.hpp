@@ -3,8 +3,10 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <chrono>
 #include <memory>
 
+#include "cluster.grpc.pb.h"
 #include "proto/link/channel.hpp"
 #include "worker/supervisor/supervisor.hpp"
 
@@ -15,6 +17,48 @@ inline std::shared_ptr<grpc::Channel> connect_anew(const SupervisorOptions& work
   worker.credentials.refresh().IgnoreError();  // the last usable certificate may still work
   return worker.credentials.connect(worker.settings.scheduler);
 }
+
+// Keeps its connection until a call fails. TLS checks certificates only in its handshake, so with TLS it also reconnects
+// when the access file has changed, and once a minute. Not thread-safe.
+class SchedulerStub {
+ public:
+  // `worker` must outlive the stub.
+  explicit SchedulerStub(const SupervisorOptions& worker) : worker_(worker) {}
+
+  v1::Cluster::Stub* operator->() {
+    const Clock::time_point now = Clock::now();
+    if (stub_ && used_ && now - looked_ >= std::chrono::seconds(1)) {
+      looked_ = now;
+      if (now - connected_ >= std::chrono::minutes(1) || current_access() != used_) stub_.reset();
+    }
+    if (stub_) return stub_.get();
+    connected_ = looked_ = now;
+    used_ = current_access();
+    stub_ = v1::Cluster::NewStub(worker_.credentials.connect(worker_.settings.scheduler));
+    return stub_.get();
+  }
+
+  // Call it after a failure, because gRPC would delay a reconnect on the old channel. Returns whether the access file has
+  // changed since the connection began. Then the failure says nothing about the next call.
+  bool disconnect() {
+    stub_.reset();
+    return current_access() != used_;
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  std::shared_ptr<const proto_access::Access> current_access() const {
+    worker_.credentials.refresh().IgnoreError();
+    return worker_.credentials.uses_tls() ? worker_.credentials.access() : nullptr;
+  }
+
+  const SupervisorOptions& worker_;
+  std::unique_ptr<v1::Cluster::Stub> stub_;
+  std::shared_ptr<const proto_access::Access> used_;
+  Clock::time_point connected_;
+  Clock::time_point looked_;  // at the access file
+};
 
 // Returns whether trying again does not help. It does if somebody can renew a certificate or correct a clock.
 inline bool is_refusal(const SupervisorOptions& worker, const grpc::Status& status) {

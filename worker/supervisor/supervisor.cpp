@@ -76,6 +76,14 @@ struct Supervisor::Life {
     return death->signal != 0 && record.signal != 0 && !killed ? std::make_unique<CrashRecord>(record) : nullptr;
   }
 
+  // The thread that has crashed or called exit(), if it is known and was running a task.
+  std::optional<std::uint32_t> fatal_thread() const {
+    const CrashRecord& record = *black_box.crash();
+    const std::uint32_t thread = record.thread;
+    const bool is_cause = !killed && (death->signal != 0) == (record.signal != 0);
+    return is_cause && thread > 0 && black_box.running_on(thread - 1) ? std::optional(thread - 1) : std::nullopt;
+  }
+
   ChildProcess process;
   BlackBox& black_box;
   LineTail log_tail;
@@ -200,6 +208,7 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   options_.credentials.refresh().IgnoreError();  // the child says what is wrong
   environment.settings.scheduler = options_.credentials.current_address(options_.settings.scheduler);
   environment.settings.access = options_.credentials.path();
+  environment.settings.last_access = options_.credentials.last_usable_path();
   Variables variables = to_variables(environment);
   if (options_.credentials.uses_tls() || !options_.credentials.token().empty()) {
     variables.emplace_back(proto_token::kEnvironment, options_.credentials.token());
@@ -324,8 +333,12 @@ void Supervisor::bury(const Life& life) {
   const Death& death = *life.death;
   const std::vector<TaskId> running = life.black_box.running();
   const bool was_stuck = life.own_exit_code() == kExitStuck;
+  std::optional<std::uint32_t> thread = stopping() ? std::nullopt : life.fatal_thread();
+  // If the system has killed it, a setup is the likeliest cause. Other tasks must not fail because of it.
+  if (!thread && !stopping() && !was_stuck) thread = life.black_box.thread_in_setup();
+  const std::string setup = life.black_box.setup_on(thread);
   if (!stopping() && !was_stuck) {
-    log().warn("worker {} died: {}{}", options_.settings.name, death.in_words(),
+    log().warn("worker {} died: {}{}{}", options_.settings.name, death.in_words(), setup.empty() ? "" : " in " + setup,
                running.empty() ? "" : fmt::format(", running tasks: {}", running.size()));
   }
   v1::WorkerExit exit;
@@ -335,9 +348,9 @@ void Supervisor::bury(const Life& life) {
   exit.set_worker(options_.settings.name);
   exit.set_exit_code(death.exit_code);
   exit.set_signal(death.signal);
+  exit.set_setup(setup);
   const auto crash = stopping() ? nullptr : life.crash();
-  const auto culprit = crash && crash->thread > 0 ? life.black_box.running_on(crash->thread - 1) : std::nullopt;
-  for (const TaskId task : culprit ? std::vector{*culprit} : running)
+  for (const TaskId task : thread ? life.black_box.running_like(*thread) : running)
     exit.add_running(static_cast<std::uint64_t>(task));
   exit.set_last_lines(life.log_tail.last_lines());
   if (crash) {

@@ -21,12 +21,12 @@ constexpr std::uint32_t kVersion = 3;
 absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::create() {
   const int fd = memfd_create("penstock-black-box", MFD_CLOEXEC);
   if (fd < 0) return absl::ErrnoToStatus(errno, "memfd_create");
-  if (ftruncate(fd, sizeof(WithCrash)) != 0) {
+  if (ftruncate(fd, sizeof(WithSetups)) != 0) {
     const int error = errno;
     ::close(fd);
     return absl::ErrnoToStatus(error, "ftruncate of the black box");
   }
-  auto box = map(fd, true);
+  auto box = map(fd, sizeof(WithSetups));
   if (!box.ok()) return box;
   Layout& layout = *(*box)->layout_;
   layout.magic = kMagic;
@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::open(int fd) {
     ::close(fd);
     return absl::InvalidArgumentError("the black box is too small");
   }
-  auto box = map(fd, static_cast<std::uint64_t>(facts.st_size) >= sizeof(WithCrash));
+  auto box = map(fd, static_cast<std::uint64_t>(facts.st_size));
   if (!box.ok()) return box;
   Layout& layout = *(*box)->layout_;
   if (layout.magic != kMagic) return absl::InvalidArgumentError("not a black box");
@@ -53,18 +53,18 @@ absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::open(int fd) {
   return box;
 }
 
-absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::map(int fd, bool has_crash) {
-  void* memory = mmap(nullptr, sizeof(WithCrash), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+absl::StatusOr<std::unique_ptr<BlackBox>> BlackBox::map(int fd, std::uint64_t size) {
+  void* memory = mmap(nullptr, sizeof(WithSetups), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (memory == MAP_FAILED) {
     const int error = errno;
     ::close(fd);
     return absl::ErrnoToStatus(error, "mapping the black box");
   }
-  return std::unique_ptr<BlackBox>(new BlackBox(fd, static_cast<Layout*>(memory), has_crash));
+  return std::unique_ptr<BlackBox>(new BlackBox(fd, static_cast<Layout*>(memory), size));
 }
 
 BlackBox::~BlackBox() {
-  munmap(layout_, sizeof(WithCrash));
+  munmap(layout_, sizeof(WithSetups));
   close_fd();
 }
 
@@ -96,6 +96,38 @@ std::vector<TaskId> BlackBox::running() const {
 std::optional<TaskId> BlackBox::running_on(std::uint32_t thread) const {
   if (thread >= kMaxThreads || layout_->slots[thread].attempt.load(std::memory_order_acquire) == 0) return std::nullopt;
   return TaskId{layout_->slots[thread].task.load(std::memory_order_relaxed)};
+}
+
+std::vector<TaskId> BlackBox::running_like(std::uint32_t thread) const {
+  const std::string setup = setup_on(thread);
+  std::vector<TaskId> tasks;
+  for (std::uint32_t each = 0; each < kMaxThreads; ++each) {
+    const auto task = running_on(each);
+    if (task && (each == thread || (!setup.empty() && setup_on(each) == setup))) tasks.push_back(*task);
+  }
+  return tasks;
+}
+
+void BlackBox::note_setup(std::uint32_t thread, std::string_view name) {
+  if (thread < kMaxThreads && size_ >= sizeof(WithSetups))
+    static_cast<WithSetups*>(layout_)->setups[thread].assign(name);
+}
+
+std::optional<std::uint32_t> BlackBox::thread_in_setup() const {
+  for (std::uint32_t each = 0; each < kMaxThreads; ++each) {
+    if (running_on(each) && !setup_on(each).empty()) return each;
+  }
+  return std::nullopt;
+}
+
+std::string BlackBox::setup_on(std::optional<std::uint32_t> thread) const {
+  if (size_ < sizeof(WithSetups)) return "";
+  for (std::uint32_t each = 0; each < kMaxThreads; ++each) {
+    if (each != thread.value_or(each) || !running_on(each)) continue;
+    const std::string_view name = static_cast<const WithSetups*>(layout_)->setups[each].view();
+    if (!name.empty()) return std::string(name);
+  }
+  return "";
 }
 
 // The version is odd during a write. If a reader sees a word of a new text, it also sees the version of that write.

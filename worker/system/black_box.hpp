@@ -11,6 +11,7 @@
 //   each slot: task (8 bytes), attempt (4 bytes, 0 = idle), padding (4 bytes)
 //   output: version (4 bytes, odd while the supervisor writes), size (4 bytes), text (4096 bytes)
 //   a CrashRecord, unless the supervisor is of a version without it
+//   for each slot: the name of its TaskSetup (128 bytes), unless the supervisor is of a version without them
 #pragma once
 
 #include <array>
@@ -62,6 +63,13 @@ class BlackBox {
     layout_->slots[thread].attempt.store(0, std::memory_order_relaxed);
   }
 
+  // The same for a TaskSetup. An empty name ends it.
+  void note_setup(std::uint32_t thread, std::string_view name);
+  // Returns the name of this thread's TaskSetup. Without a thread, returns that of any thread. Empty if there is none.
+  std::string setup_on(std::optional<std::uint32_t> thread) const;
+  // Returns the first one.
+  std::optional<std::uint32_t> thread_in_setup() const;
+
   // The size of the process's shared memory, which the supervisor cannot measure. See resident_bytes().
   void note_shared(std::uint64_t bytes) { layout_->shared_mib = static_cast<std::uint32_t>(bytes >> 20); }
   std::uint64_t shared() const { return std::uint64_t{layout_->shared_mib} << 20; }
@@ -96,8 +104,10 @@ class BlackBox {
   std::vector<TaskId> running() const;
   // The task of one thread, if it was running one.
   std::optional<TaskId> running_on(std::uint32_t thread) const;
+  // The same, and the tasks that are in the same TaskSetup or wait for it.
+  std::vector<TaskId> running_like(std::uint32_t thread) const;
   // Null if the supervisor has made no room for it.
-  CrashRecord* crash() const { return has_crash_ ? &static_cast<WithCrash*>(layout_)->crash : nullptr; }
+  CrashRecord* crash() const { return size_ >= sizeof(WithCrash) ? &static_cast<WithCrash*>(layout_)->crash : nullptr; }
   // Prepares it for the next worker process.
   void clear();
 
@@ -135,13 +145,17 @@ class BlackBox {
     CrashRecord crash;
   };
 
-  BlackBox(int fd, Layout* layout, bool has_crash) : fd_(fd), layout_(layout), has_crash_(has_crash) {}
-  static absl::StatusOr<std::unique_ptr<BlackBox>> map(int fd, bool has_crash);
+  struct WithSetups : WithCrash {
+    std::array<FixedText<124>, kMaxThreads> setups;
+  };
+
+  BlackBox(int fd, Layout* layout, std::uint64_t size) : fd_(fd), layout_(layout), size_(size) {}
+  static absl::StatusOr<std::unique_ptr<BlackBox>> map(int fd, std::uint64_t size);
   bool has(std::uint32_t flag) const { return (layout_->flags & flag) != 0; }
 
   int fd_;
   Layout* layout_;
-  const bool has_crash_;
+  const std::uint64_t size_;  // of the file
   std::string output_;
 };
 

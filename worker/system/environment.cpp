@@ -26,6 +26,7 @@ constexpr const char* kLauncher = "PENSTOCK_LAUNCHER";
 constexpr const char* kLauncherWorkers = "PENSTOCK_LAUNCHER_WORKERS";
 constexpr const char* kLauncherCpus = "PENSTOCK_LAUNCHER_CPUS";
 constexpr const char* kAccess = "PENSTOCK_ACCESS";
+constexpr const char* kLastAccess = "PENSTOCK_LAST_ACCESS";
 constexpr const char* kBlackBox = "PENSTOCK_BLACK_BOX_FD";
 constexpr const char* kSupervisor = "PENSTOCK_SUPERVISOR_PID";
 
@@ -73,6 +74,7 @@ Variables to_variables(const Environment& environment) {
           {kLauncherWorkers, absl::StrCat(environment.launcher_workers)},
           {kLauncherCpus, environment.launcher_cpus},
           {kAccess, environment.settings.access},
+          {kLastAccess, environment.settings.last_access},
           {kBlackBox, absl::StrCat(environment.black_box_fd)},
           {kSupervisor, absl::StrCat(environment.supervisor)}};
 }
@@ -98,6 +100,7 @@ absl::StatusOr<Environment> read_environment(const Lookup& lookup) {
   out.settings.resource_group = lookup(kResourceGroup).value_or("");
   out.settings.launcher = lookup(kLauncher).value_or("");
   out.settings.access = lookup(kAccess).value_or("");
+  out.settings.last_access = lookup(kLastAccess).value_or("");
   out.launcher_cpus = lookup(kLauncherCpus).value_or("");
   out.settings.load = absl::StrSplit(lookup(kLoad).value_or(""), ':', absl::SkipEmpty());
   return out;

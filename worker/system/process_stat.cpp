@@ -46,16 +46,22 @@ std::uint64_t default_value_bytes(std::uint64_t memory_limit, unsigned workers) 
   return memory_limit > 0 ? memory_limit / 2 : machine_bytes() / 2 / std::max(workers, 1U);
 }
 
-CpuMeter::CpuMeter() : at_(std::chrono::steady_clock::now()), used_(cpu_used()) {}
+UsageMeter& UsageMeter::of_process() {
+  static auto* const meter = new UsageMeter(std::chrono::steady_clock::now());  // workers may outlive main()
+  return *meter;
+}
 
-double CpuMeter::sample() {
-  const auto now = std::chrono::steady_clock::now();
+UsageMeter::UsageMeter(TimePoint now) : at_(now), used_(cpu_used()) {}
+
+UsageMeter::Sample UsageMeter::sample(TimePoint now) {
+  const detail::MutexLock lock(mutex_);
+  if (last_ && now - at_ < kRecent) return *last_;
   const std::chrono::microseconds used = cpu_used();
   const std::chrono::duration<double> wall = now - at_;
   const std::chrono::duration<double> busy = used - used_;
   at_ = now;
   used_ = used;
-  return wall.count() > 0 ? busy / wall : 0;
+  return last_.emplace(Sample{resident_bytes(getpid()), wall.count() > 0 ? busy / wall : 0});
 }
 
 }  // namespace penstock::worker

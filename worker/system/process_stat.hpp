@@ -5,6 +5,9 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
+
+#include "penstock/detail/mutex.hpp"
 
 namespace penstock::worker {
 
@@ -22,15 +25,29 @@ std::uint64_t machine_bytes();
 // share of the machine's memory if `workers` are started together.
 std::uint64_t default_value_bytes(std::uint64_t memory_limit, unsigned workers);
 
-// Measures how many CPU cores this process has used since the last call, or since the constructor.
-class CpuMeter {
+// Measures the resources that this process uses. Thread-safe.
+//
+// The system adds up the CPU time of all threads for each measurement. So the workers of a process share one meter, which
+// repeats a recent result.
+class UsageMeter {
  public:
-  CpuMeter();
-  double sample();
+  using TimePoint = std::chrono::steady_clock::time_point;
+  struct Sample {
+    std::uint64_t resident = 0;  // as resident_bytes()
+    double cpu = 0;              // the cores in use since the previous measurement, or since the constructor
+  };
+  static constexpr std::chrono::milliseconds kRecent{100};
+
+  static UsageMeter& of_process();
+
+  explicit UsageMeter(TimePoint now);
+  Sample sample(TimePoint now);
 
  private:
-  std::chrono::steady_clock::time_point at_;
-  std::chrono::microseconds used_;
+  detail::Mutex mutex_;
+  TimePoint at_ PENSTOCK_GUARDED_BY(mutex_);
+  std::chrono::microseconds used_ PENSTOCK_GUARDED_BY(mutex_);
+  std::optional<Sample> last_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::worker

@@ -25,6 +25,7 @@ struct WorkerSettings {
   std::chrono::milliseconds leave_when_idle{0};    // as in WorkerOptions
   std::string launcher{};                          // as in WorkerParts
   std::string access{};                            // the path of the access file; empty: no TLS
+  std::string last_access{};  // the path of its last usable content in the parent process, or empty
 };
 
 }  // namespace penstock::worker

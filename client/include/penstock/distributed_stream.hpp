@@ -8,7 +8,7 @@
 //   direct.emit(1);
 //
 // The functions of map, map_batches, starmap, filter, remove, accumulate and keyed_accumulate run on the workers, and so
-// do key functions. Only the functions of window(...) run in the client.
+// do key functions. Only the functions of window(...) run in the client. For event time, see distributed_event_time.hpp.
 //
 // Consecutive maps and filters run as one task. Where the stream branches, the common part
 // is one task, and each branch is another task that uses its result. Client and workers must be the same build. See
@@ -274,6 +274,19 @@ class DistributedStream : public detail::NotOnFutures<T> {
   // Computes aggregates over the elements of the last `interval`: window(1min).mean(). See distributed_window.hpp.
   auto window(Interval interval, WindowOptions options = {}) const;
 
+  // Gives each element the time time_of(x), and makes watermarks. See distributed_event_time.hpp.
+  template <class F = Itself, class Door = detail::TimeDoor<T>>
+  DistributedStream event_time(F time_of, const EventTimeOptions& options = {}) const;
+  // Computes aggregates of windows that follow each other in event time. See distributed_event_time.hpp.
+  template <class Door = detail::TimeDoor<T>>
+  auto tumbling(Interval size, const EventWindowOptions& options = {}) const;
+  // Computes aggregates of windows in event time that begin at every step. See distributed_event_time.hpp.
+  template <class Door = detail::TimeDoor<T>>
+  auto hopping(Interval size, Interval step, const EventWindowOptions& options = {}) const;
+  // Computes aggregates of elements that are less than `gap` apart in event time. See distributed_event_time.hpp.
+  template <class Door = detail::TimeDoor<T>>
+  auto session(Interval gap, const SessionOptions& options = {}) const;
+
   // Emits a tuple of the first elements of all streams, then of the second ones, and so on. See nodes/zip.hpp.
   template <class... Others>
   auto zip(const Others&... others) const {
@@ -387,7 +400,12 @@ class DistributedStream : public detail::NotOnFutures<T> {
   DistributedStream(detail::RemoteStream stream, Stream<T> source)
       : Base(std::move(stream)), source_(std::move(source)) {}
 
+  using detail::RemoteStream::pin;
   using detail::RemoteStream::used_client;
+  // For local nodes between scatter() and gather(): their input, and the stream after them.
+  Stream<T> in_client() const;
+  template <class U>
+  DistributedStream<U> continued(const Stream<U>& local) const;
 
  private:
   template <class U>
@@ -418,4 +436,5 @@ class DistributedStream : public detail::NotOnFutures<T> {
 }  // namespace penstock
 
 #include "penstock/detail/distributed_impl.hpp"
+#include "penstock/distributed_event_time.hpp"
 #include "penstock/distributed_window.hpp"

@@ -74,7 +74,8 @@ class TaskError : public Error {
   const std::string& node() const { return info_.node; }
   // Whether the task is not at fault. This is true for CodeNotAvailable, NoWorker and TaskCancelled, for TaskRefused
   // unless a value is too large, for WorkerLost if the only worker that may run the task is gone or a stored value
-  // cannot be read, for BadArguments if the worker's function has other types, and for TaskRaised if the function threw Unavailable.
+  // cannot be read, for BadArguments if the worker's function has other types, and for TaskRaised if the function threw an
+  // outage, such as Unavailable. It is also true if a per_worker() object or a broadcast value could not be made.
   bool is_outage() const override;
 
  private:

@@ -1,66 +1,62 @@
-// Tells the event_time() nodes after a source which partitions its consumer reads.
+// Tells the event_time() nodes after a source which partitions its consumer reads, and which of them are caught up.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
-#include <string>
-#include <utility>
 
 #include "penstock/detail/time/partitions.hpp"
+#include "runtime/connectors/kafka/partition_key.hpp"
 
 namespace penstock::kafka {
 
+// A partition is caught up if the source has emitted all messages before its end, and its leader has confirmed that end
+// recently. librdkafka reports an end only once, and says nothing if a leader is silent.
+//
 // Use it on the loop's thread. It does nothing unless the list is wanted when it is created.
 class AssignedPartitions {
  public:
-  explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list)
-      : list_(list->is_wanted() ? list : nullptr) {
-    await_assignment();
-  }
-  ~AssignedPartitions() {
-    assignment_done();
-    for (const auto& [key, partition] : all_) list_->remove(partition.id);
-  }
+  explicit AssignedPartitions(const std::shared_ptr<detail::Partitions>& list);
+  ~AssignedPartitions();
   AssignedPartitions(const AssignedPartitions&) = delete;
   AssignedPartitions& operator=(const AssignedPartitions&) = delete;
 
   bool is_wanted() const { return list_ != nullptr; }
 
   // In between, a placeholder keeps other sources from moving the watermark.
-  void await_assignment() {
-    if (list_ && placeholder_ == 0) placeholder_ = list_->add("not assigned yet");
-  }
-  void assignment_done() {
-    if (placeholder_ != 0) list_->remove(std::exchange(placeholder_, 0));
-  }
+  void await_assignment();
+  void assignment_done();
 
-  void assign(const std::string& topic, std::int32_t number) {
-    if (list_ && !all_.contains({number, topic}))
-      all_[{number, topic}].id = list_->add(topic + " [" + std::to_string(number) + "]");
-  }
-  void revoke(const std::string& topic, std::int32_t number) {
-    if (const auto revoked = all_.extract({number, topic})) list_->remove(revoked.mapped().id);
-  }
-  // For a message, or for the end of a partition. Returns its id, or 0.
-  std::uint64_t note(const std::string& topic, std::int32_t number, bool is_caught_up) {
-    const auto found = list_ ? all_.find({number, topic}) : all_.end();
-    if (found == all_.end()) return 0;
-    Assigned& partition = found->second;
-    if (std::exchange(partition.is_caught_up, is_caught_up) != is_caught_up)
-      list_->set_caught_up(partition.id, is_caught_up);
-    return partition.id;
-  }
+  void assign(const PartitionKey& key);
+  // The partition keeps its id, and so its watermark, in case the rebalance brings it back.
+  void revoke(const PartitionKey& key);
+  void remove_unless(const std::function<bool(const PartitionKey&)>& stays);
+
+  // Returns the id of the partition, or 0. `is_held`: the message waits in a batch until release_held().
+  std::uint64_t note_message(const PartitionKey& key, bool is_held);
+  void release_held();
+  void note_end(const PartitionKey& key, std::int64_t offset);
+  // The ends that the leaders report now. The other partitions are not caught up.
+  void confirm(const std::map<PartitionKey, std::int64_t>& ends);
 
  private:
+  static constexpr std::int64_t kUnknown = -1;
+
   struct Assigned {
     std::uint64_t id = 0;
+    std::int64_t reached = kUnknown;  // the end that the consumer has reached, until the next message
+    std::int64_t confirmed = kUnknown;
+    bool is_held = false;
     bool is_caught_up = false;
   };
 
+  Assigned* find(const PartitionKey& key);
+  void publish(Assigned& partition);
+
   const std::shared_ptr<detail::Partitions> list_;
   std::uint64_t placeholder_ = 0;
-  std::map<std::pair<std::int32_t, std::string>, Assigned> all_;
+  std::map<PartitionKey, Assigned> all_;
 };
 
 }  // namespace penstock::kafka

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "runtime/connectors/kafka/message.hpp"
+#include "runtime/connectors/kafka/partition_list.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -16,7 +17,7 @@ void wake_by(const Queue& queue, const EventFd& fd) {
 
 // How long librdkafka waits for an answer when it leaves the group.
 constexpr auto kLeaveTimeout = std::chrono::seconds{6};
-// How long the loop waits for a request of the PartitionFinder.
+// How long the loop waits for a request of the PartitionFinder or the Inspector.
 constexpr auto kFinderTimeout = std::chrono::milliseconds{200};
 
 // Adds the partition, which the messages of librdkafka do not contain.
@@ -29,9 +30,11 @@ std::string error_text_of(const rd_kafka_message_t& failed) {
 // If the client did not leave the group, librdkafka waits for outstanding answers, up to session.timeout.ms. The loop
 // must not wait for that.
 void destroy_in_background(rd_kafka_t* client, std::shared_ptr<Brokers> brokers, std::shared_ptr<OffsetResets> resets,
-                           std::unique_ptr<PartitionFinder> finder) {
-  std::thread([client, brokers = std::move(brokers), resets = std::move(resets), finder = std::move(finder)]() mutable {
+                           std::unique_ptr<PartitionFinder> finder, std::unique_ptr<Inspector> inspector) {
+  std::thread([client, brokers = std::move(brokers), resets = std::move(resets), finder = std::move(finder),
+               inspector = std::move(inspector)]() mutable {
     finder.reset();
+    inspector.reset();
     rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
   }).detach();
 }
@@ -59,19 +62,23 @@ std::shared_ptr<Consumer> Consumer::join(std::shared_ptr<const ConsumerSetup> se
 Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext context)
     : setup_(std::move(setup)),
       context_(std::move(context)),
-      offsets_(
-          std::make_shared<TrackedOffsets>(most_outstanding(setup_->options, assigned_.is_wanted()), messages_ready_)),
       brokers_(
           std::make_shared<Brokers>(setup_->call, setup_->options.brokers, setup_->options.reconnect, events_ready_)),
       messages_wait_(messages_ready_->descriptor(context_.executor)),
       events_wait_(events_ready_->descriptor(context_.executor)) {
+  const bool has_event_time = assigned_.is_wanted();
+  offsets_->begin(most_outstanding(setup_->options, has_event_time), messages_ready_);
+  const SharedClient lookups = make_lookup_client(*setup_);
   Conf conf = setup_->configure();
-  if (assigned_.is_wanted() || context_.positions)
+  const bool is_latest = setup_->reset_offset() == RD_KAFKA_OFFSET_END;
+  // The finder knows where each partition starts, so librdkafka needs this setting only for an offset that is missing.
+  if (is_latest && context_.positions) rd_kafka_conf_set(conf.get(), "auto.offset.reset", "earliest", nullptr, 0);
+  if (has_event_time || context_.positions || is_latest)
     rd_kafka_conf_set(conf.get(), "enable.partition.eof", "true", nullptr, 0);
   // The broker removes a member that does not poll within max_poll_interval.
   tick_ = std::min<Duration>(setup_->options.commit_interval, setup_->max_poll_interval() / 3);
   brokers_->watch(conf.get());
-  resets_->watch(conf, setup_->options.config);
+  resets_->watch(conf, setup_->options.config, is_latest && !context_.positions);
   client_ = make_client(setup_->call, RD_KAFKA_CONSUMER, std::move(conf));
   rd_kafka_poll_set_consumer(client_);
   events_.reset(rd_kafka_queue_get_consumer(client_));
@@ -80,10 +87,16 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
   wake_by(messages_, *messages_ready_);
   if (context_.positions) {
     context_.positions->set_brokers_are_away(false);
-    finder_ = std::make_unique<PartitionFinder>(client_, *setup_, context_.positions->all(), events_ready_);
   } else {
     subscribe();
   }
+  if (context_.positions || has_event_time) {
+    const auto saved = context_.positions ? std::optional(context_.positions->all()) : std::nullopt;
+    finder_ = std::make_unique<PartitionFinder>(client_, lookups, *setup_, has_event_time, saved, events_ready_);
+  }
+  inspector_ = std::make_unique<Inspector>(lookups, *setup_, has_event_time,
+                                           context_.positions ? context_.positions->own_mark() : "", events_ready_,
+                                           client_, context_.lag);
   next_commit_ = context_.loop->now() + setup_->options.commit_interval;
 }
 
@@ -107,6 +120,8 @@ Consumer::~Consumer() {
 void Consumer::leave() {
   const auto deadline = context_.loop->now() + setup_->options.close_timeout;
   context_.loop->cancel(timer_);
+  context_.loop->cancel(ends_timer_);
+  assigned_.confirm({});
   events_wait_.close();
   messages_wait_.close();
   commit_and_wait(deadline);
@@ -118,12 +133,15 @@ void Consumer::disconnect(TimePoint deadline) {
   do_not_wake(events_);
   do_not_wake(messages_);
   events_.reset();
-  const bool is_idle = !finder_ || finder_->stop(kFinderTimeout);
-  if (is_idle) finder_.reset();
-  const bool closed = is_idle && close_before(deadline);
+  if (inspector_) inspector_->stop(Duration::zero());
+  if (finder_ && finder_->stop(kFinderTimeout)) finder_.reset();
+  // A member must leave its group even if the finder is busy.
+  const bool closed = (!finder_ || !context_.positions) && close_before(deadline);
+  if (inspector_ && inspector_->stop(kFinderTimeout)) inspector_.reset();
   messages_.reset();
   rd_kafka_t* const client = std::exchange(client_, nullptr);
-  closed ? rd_kafka_destroy(client) : destroy_in_background(client, brokers_, resets_, std::move(finder_));
+  if (closed && !finder_ && !inspector_) return rd_kafka_destroy(client);
+  destroy_in_background(client, brokers_, resets_, std::move(finder_), std::move(inspector_));
 }
 
 // Leaves the group. Once this has begun, its events must be handled to the end, because otherwise rd_kafka_destroy()
@@ -148,46 +166,78 @@ bool Consumer::close_before(TimePoint deadline) {
 
 // ---- messages -----------------------------------------------------------------------------------
 
-std::optional<Consumer::Taken> Consumer::take() {
+std::optional<Consumer::Taken> Consumer::take(bool is_for_batch) {
   for (;;) {
     if (failure_) std::rethrow_exception(failure_);
     if (!offsets_->has_room()) {
       throw_if_undelivered();
       return std::nullopt;
     }
+    if (may_lack_a_partition()) return std::nullopt;
     const Message message(rd_kafka_consume_queue(messages_.get(), 0));
     if (!message) return std::nullopt;
-    if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message->rkt != nullptr) reach_end(*message);
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-      handle_error(message->err, error_text_of(*message));
+      take_error(*message);
       continue;
     }
     Taken taken{message_of(*message), {}};
-    if (!track(taken)) continue;  // another member has the partition now
-    taken.partition = assigned_.note(taken.message.topic, taken.message.partition, false);
+    const PartitionKey key{taken.message.topic, taken.message.partition};
+    if (returns_to_beginning(key, taken.message.offset, false) || !track(key, taken)) continue;
+    taken.partition = assigned_.note_message(key, is_for_batch);
     return taken;
   }
 }
 
+void Consumer::take_error(const rd_kafka_message_t& failed) {
+  if (failed.err == RD_KAFKA_RESP_ERR__PARTITION_EOF && failed.rkt != nullptr) return reach_end(failed);
+  // Without an offset, this error means that the group has no commit.
+  if (failed.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET || failed.offset < 0 || failed.rkt == nullptr)
+    return handle_error(failed.err, error_text_of(failed));
+  fail(std::make_exception_ptr(
+      error("stopping, because " + name_of({rd_kafka_topic_name(failed.rkt), failed.partition}) +
+            " no longer has the offset " + std::to_string(failed.offset) +
+            ", and auto_offset_reset is \"error\". Retention has deleted the message, or the topic was created again. "
+            "To continue with the first message that is left, set that option to \"earliest\"")));
+}
+
+// With "latest", librdkafka also skips the messages that retention has left. Returns true if it has done so.
+bool Consumer::returns_to_beginning(const PartitionKey& key, std::int64_t offset, bool is_end) {
+  if (!resets_->has_jumped_to(key, offset, is_end)) {
+    if (!is_end) returning_.erase(key);
+    return false;
+  }
+  if (!is_end) returning_.insert(key);
+  const PartitionList list = list_of(std::set{key}, RD_KAFKA_OFFSET_BEGINNING);
+  const OwnedError refused(rd_kafka_seek_partitions(client_, list.get(), 0));
+  return true;
+}
+
 void Consumer::reach_end(const rd_kafka_message_t& end) {
   const std::string topic = rd_kafka_topic_name(end.rkt);
-  assigned_.note(topic, end.partition, true);
+  if (returns_to_beginning({topic, end.partition}, end.offset, true)) return;
+  assigned_.note_end({topic, end.partition}, end.offset);
   PartitionPosition* const saved = context_.positions ? context_.positions->find(topic, end.partition) : nullptr;
   if (saved != nullptr && end.offset >= 0) saved->reached_end(end.offset);
 }
 
-// Returns false if the partition is not assigned.
-bool Consumer::track(Taken& taken) {
+// Returns false if the partition is not assigned, or if the stream has got the message already.
+bool Consumer::track(const PartitionKey& key, Taken& taken) {
   const KafkaMessage& message = taken.message;
+  const std::uint64_t checksum = checksum_of(message);
   if (context_.positions) {
     taken.saved = context_.positions->find(message.topic, message.partition);
-    if (taken.saved != nullptr) taken.saved->taken(message.offset);
-    return taken.saved != nullptr;
+    if (taken.saved == nullptr) return false;
+    taken.saved->taken(message.offset);
+  } else {
+    const auto position = offsets_->with([&](OffsetTracker& tracker) {
+      const bool is_repeated = tracker.is_repeated(message.topic, message.partition, message.offset, checksum);
+      return is_repeated ? std::nullopt : tracker.add(message.topic, message.partition, message.offset, checksum);
+    });
+    if (!position) return false;
+    taken.position = *position;
   }
-  const auto position = offsets_->with(
-      [&](OffsetTracker& tracker) { return tracker.add(message.topic, message.partition, message.offset); });
-  if (position) taken.position = *position;
-  return position.has_value();
+  fingerprints_.note(key, {message.offset, checksum});
+  return true;
 }
 
 // Nothing after such a message can be committed. So reading on would only make more results that are written twice.
@@ -210,11 +260,12 @@ asio::awaitable<void> Consumer::ready() {
 }
 
 asio::awaitable<std::vector<Consumer::Taken>> Consumer::take_batch() {
+  assigned_.release_held();
   std::vector<Taken> batch;
   TimePoint deadline{};
   Loop::Timer alarm;
   while (batch.size() < setup_->options.max_batch) {
-    if (auto taken = take()) {
+    if (auto taken = take(true)) {
       if (batch.empty()) {
         deadline = context_.loop->now() + setup_->options.poll_interval;
         alarm = context_.loop->call_at(deadline, [fd = messages_ready_] { fd->notify(); });
@@ -231,12 +282,12 @@ asio::awaitable<std::vector<Consumer::Taken>> Consumer::take_batch() {
 }
 
 Token Consumer::token(OffsetTracker::Position position) const {
-  offsets_->hold();
+  offsets_->hold(&position, 1);
   return Token::with_result([offsets = offsets_, position](bool done) { offsets->release(&position, 1, done); });
 }
 
 Token Consumer::token(std::vector<OffsetTracker::Position> positions) const {
-  offsets_->hold();
+  offsets_->hold(positions.data(), positions.size());
   return Token::with_result([offsets = offsets_, positions = std::move(positions)](bool done) {
     offsets->release(positions.data(), positions.size(), done);
   });
@@ -257,11 +308,11 @@ void Consumer::watch_events() {
 
 void Consumer::serve() {
   brokers_->look();
-  for (const auto& text : resets_->take_notices(client_)) detail::notice(setup_->options.reconnect, setup_->call, text);
+  for (const auto& text : resets_->take_notices(client_)) tell(text);
   while (const Event event{rd_kafka_queue_poll(events_.get(), 0)}) handle(event.get());
-  if (!finder_) return;
-  assign_found();
-  report_commit_problem();
+  if (finder_) take_from_finder();
+  take_from_inspector();
+  if (context_.positions) report_commit_problem();
 }
 
 void Consumer::handle(rd_kafka_event_t* event) {

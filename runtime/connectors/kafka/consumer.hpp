@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,10 @@
 #include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
+#include "runtime/connectors/kafka/fingerprints.hpp"
+#include "runtime/connectors/kafka/inspector.hpp"
+#include "runtime/connectors/kafka/lag.hpp"
+#include "runtime/connectors/kafka/membership.hpp"
 #include "runtime/connectors/kafka/offset_resets.hpp"
 #include "runtime/connectors/kafka/partition_finder.hpp"
 #include "runtime/connectors/kafka/positions.hpp"
@@ -31,6 +36,9 @@ struct ConsumerContext {
   std::function<void(std::exception_ptr)> report;
   std::shared_ptr<detail::Partitions> partitions;
   std::shared_ptr<Positions> positions;  // null unless the graph is persisted
+  std::shared_ptr<TrackedOffsets> offsets;
+  std::shared_ptr<Fingerprints> fingerprints;
+  std::shared_ptr<Lag> lag;
 };
 
 // Use it on the loop's thread. It handles rebalances, errors and commits immediately, even while the stream is slow,
@@ -50,10 +58,10 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
 
   // Returns the next message, or nothing if there is none or max_outstanding is reached. Throws the fatal error if
   // there was one, and Unavailable if a message was not delivered.
-  std::optional<Taken> take();
+  std::optional<Taken> take(bool is_for_batch = false);
   // Waits until take() may return a message.
   asio::awaitable<void> ready();
-  // Waits for one or more messages.
+  // Waits for one or more messages. Call it again when all of them have been emitted.
   asio::awaitable<std::vector<Taken>> take_batch();
 
   // Returns a token that marks the messages as done when it is released, unless they failed because of an outage.
@@ -74,8 +82,10 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void handle_error(rd_kafka_resp_err_t error, const std::string& text);
   void fail(std::exception_ptr error);
   void throw_if_undelivered() const;
+  void take_error(const rd_kafka_message_t& failed);
+  bool returns_to_beginning(const PartitionKey& key, std::int64_t offset, bool is_end);
   void reach_end(const rd_kafka_message_t& end);
-  bool track(Taken& taken);
+  bool track(const PartitionKey& key, Taken& taken);
 
   // ---- in consumer_offsets.cpp ----
   void tick();
@@ -91,25 +101,48 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   bool is_cooperative() const;
 
   // ---- in consumer_persisted.cpp ----
-  void assign_found();
+  void assign_found(const PartitionFinder::Findings& found);
+  void start_compared(const std::vector<Comparison>& compared);
+  void start_reading(const std::vector<Commit>& starts);
   void report_commit_problem();
+
+  // ---- in consumer_findings.cpp ----
+  void take_from_finder();
+  bool may_lack_a_partition() const;
+  void follow_membership();
+  void take_from_inspector();
+  void confirm_ends(const Inspector::Ends& ends);
+  void compare_next_messages();
+  void stop_in_replaced_topic(const PartitionKey& key);
 
   // ---- in consumer.cpp ----
   void subscribe();
   void disconnect(TimePoint deadline);
   bool close_before(TimePoint deadline);
   Error error(const std::string& text) const { return Error(std::string(setup_->call) + ": " + text); }
+  void tell(const std::string& text) const { detail::notice(setup_->options.reconnect, setup_->call, text); }
 
   const std::shared_ptr<const ConsumerSetup> setup_;
   const ConsumerContext context_;
   AssignedPartitions assigned_{context_.partitions};
   const std::shared_ptr<EventFd> messages_ready_ = std::make_shared<EventFd>();
   const std::shared_ptr<EventFd> events_ready_ = std::make_shared<EventFd>();
-  const std::shared_ptr<TrackedOffsets> offsets_;
+  const std::shared_ptr<TrackedOffsets> offsets_ = context_.offsets;
+  Fingerprints& fingerprints_ = *context_.fingerprints;
   const std::shared_ptr<Brokers> brokers_;
   const std::shared_ptr<OffsetResets> resets_ = std::make_shared<OffsetResets>(events_ready_);
   rd_kafka_t* client_ = nullptr;
-  std::unique_ptr<PartitionFinder> finder_;  // only if the graph is persisted
+  std::unique_ptr<PartitionFinder> finder_;  // only with persist() or event time
+  std::unique_ptr<Inspector> inspector_;
+  std::set<PartitionKey> reading_;
+  std::set<PartitionKey> returning_;  // to their beginning, until their next message
+  Membership membership_;             // only for a member with event time
+  bool has_warned_of_members_ = false;
+  TimePoint next_look_ends_{};
+  Loop::Timer ends_timer_;
+  const Duration comparison_interval_ = setup_->look_interval(false);
+  TimePoint next_comparisons_{};
+  std::size_t open_comparisons_ = 0;
   Queue messages_;
   Queue events_;
   asio::posix::stream_descriptor messages_wait_;

@@ -27,6 +27,7 @@ void Consumer::skip_markers() {
   const auto list = list_of(offsets_->with([](OffsetTracker& tracker) { return tracker.caught_up(); }));
   if (rd_kafka_position(client_, list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
   each(list.get(), [this](const rd_kafka_topic_partition_t& part) {
+    if (returning_.contains({part.topic, part.partition})) return;  // its position is still at the end
     offsets_->with([&](OffsetTracker& tracker) { tracker.skip_to({part.topic, part.partition, part.offset}); });
   });
 }
@@ -83,17 +84,24 @@ void Consumer::rebalance(rd_kafka_event_t* event) {
   const auto* partitions = rd_kafka_event_topic_partition_list(event);
   if (rd_kafka_event_error(event) == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
     assign(partitions);
+    fingerprints_.keep_only(reading_);
+    membership_.rebalance_ends(reading_);
+    follow_membership();
     assigned_.assignment_done();
+    if (finder_) finder_->assigned(reading_);
   } else {
-    if (!is_cooperative()) assigned_.await_assignment();
+    assigned_.await_assignment();
+    membership_.rebalance_begins();
     revoke(partitions);
   }
+  inspector_->watch(reading_);
 }
 
 // Must happen before messages are fetched. Otherwise they would enter the queue of events, which is read even while the
 // stream is slow.
 void Consumer::prepare_to_read(const char* topic, std::int32_t partition) {
-  assigned_.assign(topic, partition);
+  reading_.insert({topic, partition});
+  assigned_.assign({topic, partition});
   const Queue queue(rd_kafka_queue_get_partition(client_, topic, partition));
   if (queue) rd_kafka_queue_forward(queue.get(), messages_.get());
 }
@@ -101,6 +109,7 @@ void Consumer::prepare_to_read(const char* topic, std::int32_t partition) {
 void Consumer::assign(const rd_kafka_topic_partition_list_t* partitions) {
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
     offsets_->with([&](OffsetTracker& tracker) { tracker.assign(part.topic, part.partition); });
+    fingerprints_.may_jump({part.topic, part.partition});
     prepare_to_read(part.topic, part.partition);
   });
   if (is_cooperative()) {
@@ -115,8 +124,12 @@ void Consumer::revoke(const rd_kafka_topic_partition_list_t* partitions) {
     commit_and_wait(context_.loop->now() + setup_->options.close_timeout);
   }
   each(partitions, [this](const rd_kafka_topic_partition_t& part) {
-    offsets_->with([&](OffsetTracker& tracker) { tracker.revoke(part.topic, part.partition); });
-    assigned_.revoke(part.topic, part.partition);
+    offsets_->with([&](OffsetTracker& tracker) { tracker.suspend(part.topic, part.partition); });
+    const PartitionKey key{part.topic, part.partition};
+    assigned_.revoke(key);
+    reading_.erase(key);
+    returning_.erase(key);
+    resets_->forget(key);
   });
   if (!is_cooperative()) {
     rd_kafka_assign(client_, nullptr);

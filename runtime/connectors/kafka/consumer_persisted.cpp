@@ -2,35 +2,72 @@
 // partition to another member of the group.
 #include <exception>
 #include <string>
+#include <vector>
 
+#include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
 
 namespace penstock::kafka {
 
-void Consumer::assign_found() {
-  const PartitionFinder::Findings found = finder_->take();
+void Consumer::assign_found(const PartitionFinder::Findings& found) {
+  std::vector<Commit> starts;
   for (const Commit& start : found.starts) {
+    const PartitionKey key{start.topic, start.partition};
+    if (!fingerprints_.knows(key)) {
+      starts.push_back(start);
+      continue;
+    }
+    assigned_.assign(key);
+    inspector_->compare(fingerprints_.before_start(key));
+  }
+  start_reading(starts);
+  if (found.is_complete) *found.is_complete ? assigned_.assignment_done() : assigned_.await_assignment();
+  for (const std::string& text : found.notices) tell(text);
+  for (const PartitionFinder::Problem& problem : found.problems) handle_error(problem.error, problem.text);
+}
+
+// If the comparison has failed, the consumer meets the same error and reports it. The comparison is repeated later.
+void Consumer::start_compared(const std::vector<Comparison>& compared) {
+  std::vector<Commit> starts;
+  for (const Comparison& done : compared) {
+    if (!done.is_before_start) continue;
+    const auto& [topic, number] = done.partition;
+    starts.push_back({topic, number, context_.positions->find(topic, number)->next()});
+    if (done.result != Comparison::Result::kDifferent && done.result != Comparison::Result::kShorter) continue;
+    const std::string text =
+        name_of(done.partition) +
+        " no longer has the messages that the source has read, so its topic was probably created again";
+    if (setup_->reset_offset() == RD_KAFKA_OFFSET_INVALID) {
+      return fail(std::make_exception_ptr(
+          error(text + ". To read it from its beginning, set auto_offset_reset to \"earliest\"")));
+    }
+    tell(text + ". The source reads it from its beginning. The state still includes the old messages");
+    fingerprints_.forget(done.partition);
+    starts.back().offset = done.beginning;
+  }
+  start_reading(starts);
+}
+
+void Consumer::start_reading(const std::vector<Commit>& starts) {
+  if (starts.empty()) return;
+  for (const Commit& start : starts) {
     context_.positions->start_at(start);
+    context_.lag->starts_at({start.topic, start.partition}, start.offset);
     prepare_to_read(start.topic.c_str(), start.partition);
   }
   context_.positions->save_new_starts();
-  if (found.is_complete) assigned_.assignment_done();
-  if (!found.starts.empty()) {
-    const std::unique_ptr<rd_kafka_error_t, Destroy<rd_kafka_error_destroy>> refused(
-        rd_kafka_incremental_assign(client_, list_of(found.starts).get()));
-    if (refused) fail(std::make_exception_ptr(error(rd_kafka_error_string(refused.get()))));
-  }
-  for (const PartitionFinder::Problem& problem : found.problems) handle_error(problem.error, problem.text);
+  inspector_->watch(reading_);
+  if (const OwnedError refused{rd_kafka_incremental_assign(client_, list_of(starts).get())})
+    fail(std::make_exception_ptr(error(rd_kafka_error_string(refused.get()))));
 }
 
 void Consumer::report_commit_problem() {
   const auto failed = context_.positions->take_commit_problem();
   if (is_of_a_rebalance(failed)) {
-    detail::notice(setup_->options.reconnect, setup_->call,
-                   "cannot commit offsets, because the group " + setup_->options.group +
-                       " has other members. The snapshots have the offsets. Give this program its own group");
+    tell("cannot commit offsets, because the group " + setup_->options.group +
+         " has other members. With persist(), this source reads all partitions itself. " + kAdviceOnShards);
   } else if (failed != RD_KAFKA_RESP_ERR_NO_ERROR) {
     context_.report(std::make_exception_ptr(error("a commit failed and will be repeated: " + text_of(failed))));
   }

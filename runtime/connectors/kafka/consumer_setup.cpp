@@ -1,5 +1,7 @@
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
 
 namespace penstock::kafka {
@@ -34,6 +36,19 @@ Conf ConsumerSetup::configure() const {
 
 Duration ConsumerSetup::max_poll_interval() const {
   return std::chrono::milliseconds(number_of(configure(), "max.poll.interval.ms"));
+}
+
+// librdkafka has checked the word, and knows several for each meaning.
+std::int64_t ConsumerSetup::reset_offset() const {
+  const auto is = [this](const char* word) { return ::strcasecmp(options.auto_offset_reset.c_str(), word) == 0; };
+  if (is("error")) return RD_KAFKA_OFFSET_INVALID;
+  return is("latest") || is("largest") || is("end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
+}
+
+Duration ConsumerSetup::look_interval(bool is_urgent) const {
+  const long longest = is_urgent ? 500 : 2000;
+  const long given = number_of(configure(), "topic.metadata.refresh.interval.ms");
+  return std::chrono::milliseconds(given > 0 ? std::min(given, longest) : longest);
 }
 
 }  // namespace penstock::kafka

@@ -12,14 +12,24 @@ namespace kafka {
 namespace {
 
 using SetupPtr = std::shared_ptr<const ConsumerSetup>;
-using PositionsPtr = std::shared_ptr<Positions>;
+
+// A source keeps these from one start() to the next.
+struct Memory {
+  std::shared_ptr<Positions> positions;
+  std::shared_ptr<TrackedOffsets> offsets = std::make_shared<TrackedOffsets>();
+  std::shared_ptr<Fingerprints> fingerprints = std::make_shared<Fingerprints>();
+};
 
 template <class T>
-std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, PositionsPtr positions) {
-  if (out.node().saving() == nullptr) positions = nullptr;
+std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memory& memory) {
+  auto positions = out.node().saving() != nullptr ? memory.positions : nullptr;
+  // Without event time, start() reads all messages after the last commit again.
+  const auto offsets = out.node().partitions()->is_wanted() ? memory.offsets : std::make_shared<TrackedOffsets>();
   const auto report = [out](std::exception_ptr error) { out.report(std::move(error)); };
-  return Consumer::join(std::move(setup),
-                        {out.loop(), out.executor(), report, out.node().partitions(), std::move(positions)});
+  const auto lag = std::make_shared<Lag>(setup->reset_offset());
+  out.node().set_lag([lag](detail::NodeReport& to) { lag->add_to(to); });
+  return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions(),
+                                           std::move(positions), offsets, memory.fingerprints, lag});
 }
 
 // Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
@@ -90,8 +100,8 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
 
 // Emits until the source stops or fails. Then stays in the group until the elements in flight can be committed.
 template <class T>
-asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, PositionsPtr positions) {
-  const auto consumer = join(out, setup, std::move(positions));
+asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory) {
+  const auto consumer = join(out, setup, memory);
   std::exception_ptr end;
   try {
     co_await emit_all(out, *consumer);
@@ -108,13 +118,16 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, PositionsPtr posit
 template <class T>
 Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
-  const auto positions = std::make_shared<Positions>(setup);
+  const Memory memory{std::make_shared<Positions>(setup)};
   return detail::make_coroutine_source<T>(
-      kind, [setup = std::move(setup), positions](Emitter<T> out) { return consume(out, setup, positions); },
+      kind, [setup = std::move(setup), memory](Emitter<T> out) { return consume(out, setup, memory); },
       {.loop = loop,
        .winds_down = true,
        .partitions = std::make_shared<detail::Partitions>(),
-       .saves = [positions](SavedState& saved) { positions->saves(saved); }});
+       .saves = [memory](SavedState& saved) {
+         memory.positions->saves(saved);
+         memory.fingerprints->saves(saved);
+       }});
 }
 
 SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceOptions options) {

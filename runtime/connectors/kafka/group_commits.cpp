@@ -7,12 +7,14 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
 
 namespace penstock::kafka {
 
-GroupCommits::GroupCommits(const char* call, Conf conf) : call_(call), conf_(std::move(conf)) {
+GroupCommits::GroupCommits(const char* call, Conf conf, std::string run)
+    : call_(call), conf_(std::move(conf)), run_(std::move(run)) {
   // The consumer reports the errors of connections.
   rd_kafka_conf_set_events(conf_.get(), RD_KAFKA_EVENT_OFFSET_COMMIT);
 }
@@ -44,7 +46,9 @@ void GroupCommits::begin(const std::vector<Commit>& offsets) {
     rd_kafka_poll_set_consumer(client_);
     answers_.reset(rd_kafka_queue_get_consumer(client_));
   }
-  const Problem refused = rd_kafka_commit_queue(client_, list_of(offsets).get(), answers_.get(), nullptr, nullptr);
+  const PartitionList list = list_of(offsets);
+  set_marks(*list, run_, ++sent_);
+  const Problem refused = rd_kafka_commit_queue(client_, list.get(), answers_.get(), nullptr, nullptr);
   refused != RD_KAFKA_RESP_ERR_NO_ERROR ? note(refused) : static_cast<void>(++in_flight_);
 }
 

@@ -5,6 +5,8 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
+#include <string>
 #include <vector>
 
 #include "runtime/connectors/kafka/configuration.hpp"
@@ -18,7 +20,8 @@ class GroupCommits {
  public:
   using Problem = rd_kafka_resp_err_t;
 
-  GroupCommits(const char* call, Conf conf);
+  // `run`: from mark_of_run().
+  GroupCommits(const char* call, Conf conf, std::string run);
   ~GroupCommits() { disconnect(); }
   GroupCommits(const GroupCommits&) = delete;
   GroupCommits& operator=(const GroupCommits&) = delete;
@@ -43,6 +46,8 @@ class GroupCommits {
 
   const char* const call_;
   const Conf conf_;
+  const std::string run_;
+  std::uint64_t sent_ = 0;
   rd_kafka_t* client_ = nullptr;
   Queue answers_;
   std::size_t in_flight_ = 0;

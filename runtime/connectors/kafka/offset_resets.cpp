@@ -30,23 +30,22 @@ std::optional<Reset> reset_of(const std::string& line) {
   return numbers == 2 ? std::optional(reset) : std::nullopt;
 }
 
-std::string notice_of(rd_kafka_t* client, const std::string& line, int timeout_ms) {
-  const auto reset = reset_of(line);
-  std::int64_t first = 0;
-  std::int64_t end = 0;
-  const bool deleted = reset && timeout_ms > 0 &&
-                       rd_kafka_query_watermark_offsets(client, reset->topic.c_str(), reset->partition, &first, &end,
-                                                        timeout_ms) == RD_KAFKA_RESP_ERR_NO_ERROR &&
-                       reset->offset < first;
-  if (!deleted) return "messages may have been deleted before the group read them: " + line;
-  return reset->topic + " [" + std::to_string(reset->partition) + "]: " + std::to_string(first - reset->offset) +
-         " messages were deleted before the group read them (offsets " + std::to_string(reset->offset) + " to " +
-         std::to_string(first - 1) + "); continuing as auto_offset_reset says. Raise the retention of the topic";
+std::string notice_of_deleted(const Reset& reset, std::int64_t first) {
+  return name_of({reset.topic, reset.partition}) + ": " + std::to_string(first - reset.offset) +
+         " messages were deleted before the group read them (offsets " + std::to_string(reset.offset) + " to " +
+         std::to_string(first - 1) +
+         "); continuing with the first message that is left. Raise the retention of the topic";
+}
+
+std::string notice_of_shorter(const Reset& reset) {
+  return name_of({reset.topic, reset.partition}) + " ends before the offset " + std::to_string(reset.offset) +
+         " that the source wants to read, so its topic was probably created again; continuing ";
 }
 
 }  // namespace
 
-void OffsetResets::watch(const Conf& conf, const Settings& users) {
+void OffsetResets::watch(const Conf& conf, const Settings& users, bool goes_to_end) {
+  goes_to_end_ = goes_to_end;
   const auto level = static_cast<int>(number_of(conf, "log_level"));
   if (wants_log(users)) printed_level_ = users.contains("debug") ? LOG_DEBUG : level;
   if (level < LOG_WARNING) rd_kafka_conf_set(conf.get(), "log_level", std::to_string(LOG_WARNING).c_str(), nullptr, 0);
@@ -63,6 +62,10 @@ void OffsetResets::on_log(const rd_kafka_t* client, int level, const char* facil
   if (std::string_view(line).find("offset reset") == std::string_view::npos) return;
   const detail::MutexLock lock(self->mutex_);
   if (self->lines_.size() < kMostLines) self->lines_.emplace_back(line);
+  if (const auto reset = self->goes_to_end_ ? reset_of(line) : std::nullopt) {
+    self->jumps_[{reset->topic, reset->partition}] = reset->offset;
+    self->has_jumps_ = true;
+  }
   self->wake_->notify();
 }
 
@@ -74,9 +77,39 @@ std::vector<std::string> OffsetResets::take_notices(rd_kafka_t* client) {
   }
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{1};
   for (std::string& text : texts) {
-    text = notice_of(client, text, milliseconds_until(deadline, std::chrono::steady_clock::now()));
+    const auto reset = reset_of(text);
+    const int timeout_ms = milliseconds_until(deadline, std::chrono::steady_clock::now());
+    std::int64_t first = 0;
+    std::int64_t end = 0;
+    if (!reset || timeout_ms == 0 ||
+        rd_kafka_query_watermark_offsets(client, reset->topic.c_str(), reset->partition, &first, &end, timeout_ms)) {
+      text = "messages may have been deleted before the group read them: " + text;
+    } else if (reset->offset < first) {
+      text = notice_of_deleted(*reset, first);
+    } else {
+      forget({reset->topic, reset->partition});
+      text = notice_of_shorter(*reset) + (goes_to_end_ ? "at its end, as auto_offset_reset says" : "at its beginning");
+    }
   }
   return texts;
+}
+
+// The messages that were fetched before the reset come first.
+bool OffsetResets::has_jumped_to(const PartitionKey& partition, std::int64_t offset, bool is_end) {
+  if (!has_jumps_) return false;
+  const detail::MutexLock lock(mutex_);
+  const auto found = jumps_.find(partition);
+  if (found == jumps_.end() || offset < found->second || (offset == found->second && is_end)) return false;
+  const bool has_jumped = offset > found->second;
+  jumps_.erase(found);
+  has_jumps_ = !jumps_.empty();
+  return has_jumped;
+}
+
+void OffsetResets::forget(const PartitionKey& partition) {
+  const detail::MutexLock lock(mutex_);
+  jumps_.erase(partition);
+  has_jumps_ = !jumps_.empty();
 }
 
 }  // namespace penstock::kafka

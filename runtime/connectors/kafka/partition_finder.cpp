@@ -1,57 +1,20 @@
 #include "runtime/connectors/kafka/partition_finder.hpp"
 
-#include <strings.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
 
 namespace penstock::kafka {
 namespace {
 
-constexpr int kLookupTimeoutMs = 10'000;
-
-// librdkafka has checked the word, and knows several for each meaning.
-Duration refresh_interval_of(const ConsumerSetup& setup) {
-  const long milliseconds = number_of(setup.configure(), "topic.metadata.refresh.interval.ms");
-  return milliseconds > 0 ? Duration(std::chrono::milliseconds(milliseconds)) : Duration(std::chrono::hours{1});
-}
-
-rd_kafka_resp_err_t list_partitions(rd_kafka_t* client, const std::string& name, std::vector<std::int32_t>& numbers) {
-  const std::unique_ptr<rd_kafka_topic_t, Destroy<rd_kafka_topic_destroy>> topic(
-      rd_kafka_topic_new(client, name.c_str(), nullptr));
-  if (!topic) return rd_kafka_last_error();
-  const rd_kafka_metadata_t* answer = nullptr;
-  if (const auto failed = rd_kafka_metadata(client, 0, topic.get(), &answer, kLookupTimeoutMs)) return failed;
-  const std::unique_ptr<const rd_kafka_metadata_t, Destroy<rd_kafka_metadata_destroy>> metadata(answer);
-  if (metadata->topic_cnt != 1) return RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC;
-  const rd_kafka_metadata_topic_t& found = metadata->topics[0];
-  if (found.err != RD_KAFKA_RESP_ERR_NO_ERROR) return found.err;
-  for (int i = 0; i < found.partition_cnt; ++i) numbers.push_back(found.partitions[i].id);
-  return numbers.empty() ? RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE : RD_KAFKA_RESP_ERR_NO_ERROR;
-}
+constexpr Duration kLookupTimeout = std::chrono::seconds{10};
+constexpr Duration kUsualLookup = std::chrono::milliseconds{300};
 
 bool lacks_offset(const Commit& start) { return start.offset < 0; }
-
-// Calls rd_kafka_committed() or rd_kafka_offsets_for_times() for the partitions that lack an offset.
-template <class Request>
-rd_kafka_resp_err_t ask_for_offsets(rd_kafka_t* client, Request request, std::vector<Commit>& starts) {
-  std::vector<Commit> open = starts;
-  std::erase_if(open, [](const Commit& start) { return !lacks_offset(start); });
-  if (open.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
-  const PartitionList list = list_of(open);
-  if (const auto failed = request(client, list.get(), kLookupTimeoutMs)) return failed;
-  for (Commit& start : starts) {
-    const auto* const answer = rd_kafka_topic_partition_list_find(list.get(), start.topic.c_str(), start.partition);
-    if (answer == nullptr) continue;
-    if (answer->err != RD_KAFKA_RESP_ERR_NO_ERROR) return answer->err;
-    if (answer->offset >= 0) start.offset = answer->offset;
-  }
-  return RD_KAFKA_RESP_ERR_NO_ERROR;
-}
 
 bool is_temporary(rd_kafka_resp_err_t error) {
   return is_of_the_connection(error) || is_of_a_busy_partition(error) || error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN;
@@ -64,38 +27,46 @@ std::string problem_text(const std::string& topic, rd_kafka_resp_err_t error) {
          "for each partition, or change that option";
 }
 
-}  // namespace
-
-std::int64_t logical_offset_of(const std::string& auto_offset_reset) {
-  const auto is = [&](const char* word) { return ::strcasecmp(auto_offset_reset.c_str(), word) == 0; };
-  if (is("error")) return RD_KAFKA_OFFSET_INVALID;
-  return is("latest") || is("largest") || is("end") ? RD_KAFKA_OFFSET_END : RD_KAFKA_OFFSET_BEGINNING;
+TopicSize ask_for_size(rd_kafka_t* client, const std::string& name) {
+  const TopicHandle topic(rd_kafka_topic_new(client, name.c_str(), nullptr));
+  if (!topic) return {.error = rd_kafka_last_error()};
+  Metadata metadata;
+  if (const auto failed = ask_for_metadata(client, topic.get(), kLookupTimeout, metadata)) return {.error = failed};
+  return size_in(*metadata, name);
 }
 
-PartitionFinder::PartitionFinder(rd_kafka_t* client, const ConsumerSetup& setup, const std::vector<Commit>& saved,
+}  // namespace
+
+PartitionFinder::PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup,
+                                 bool has_event_time, const std::optional<std::vector<Commit>>& saved,
                                  std::shared_ptr<EventFd> wake)
     : client_(client),
+      lookups_(std::move(lookups)),
       wake_(std::move(wake)),
-      reset_(logical_offset_of(setup.options.auto_offset_reset)),
+      is_member_(!saved),
+      group_(setup.options.group),
+      reset_(setup.reset_offset()),
       first_pause_(setup.options.reconnect.first_pause),
-      longest_pause_(std::min<Duration>(setup.options.reconnect.longest_pause, std::chrono::hours{1})),
-      refresh_interval_(refresh_interval_of(setup)) {
-  for (const std::string& name : setup.topics) topics_.try_emplace(name);
-  for (const Commit& next : saved) {
+      interval_(setup.look_interval(has_event_time)) {
+  for (const std::string& name : setup.topics) {
+    if (!name.starts_with('^')) topics_[name].is_named = true;
+  }
+  for (const Commit& next : saved.value_or(std::vector<Commit>())) {
     if (const auto topic = topics_.find(next.topic); topic != topics_.end())
       topic->second.offsets[next.partition] = next.offset;
   }
-  thread_ = std::thread([this] {
+  thread_.start([this] {
     run();
-    const detail::MutexLock lock(mutex_);
-    has_ended_ = true;
-    changed_.notify_all();
+    topics_.clear();
+    lookups_.reset();
   });
 }
 
-PartitionFinder::~PartitionFinder() {
-  stop(Duration::zero());
-  thread_.join();
+void PartitionFinder::assigned(const std::set<PartitionKey>& partitions) {
+  const detail::MutexLock lock(mutex_);
+  for (const auto& [topic, number] : partitions) assigned_topics_.insert(topic);
+  findings_.sizes.reset();  // they are older than the assignment
+  thread_.wake();
 }
 
 PartitionFinder::Findings PartitionFinder::take() {
@@ -103,57 +74,96 @@ PartitionFinder::Findings PartitionFinder::take() {
   return std::exchange(findings_, {});
 }
 
-bool PartitionFinder::stop(Duration patience) {
-  detail::UniqueLock lock(mutex_);
-  is_stopping_ = true;
-  changed_.notify_all();
-  return changed_.wait_for(lock.native(), patience, [this]() PENSTOCK_REQUIRES(mutex_) { return has_ended_; });
-}
-
-// Returns false after stop().
-bool PartitionFinder::pause(Duration time) {
-  detail::UniqueLock lock(mutex_);
-  return !changed_.wait_for(lock.native(), time, [this]() PENSTOCK_REQUIRES(mutex_) { return is_stopping_; });
-}
-
 void PartitionFinder::run() {
   for (Duration retry_pause = first_pause_;;) {
-    bool is_complete = true;
-    bool must_retry = false;
-    for (auto& [name, topic] : topics_) {
-      if (!pause(Duration::zero())) return;
-      const auto error = look_at(name, topic);
-      must_retry = must_retry || error != RD_KAFKA_RESP_ERR_NO_ERROR;
-      if (is_temporary(error)) {
-        is_complete = false;
-      } else if (std::exchange(topic.reported, error) != error && error != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        publish({.starts = {}, .problems = {{error, problem_text(name, error)}}});
-      }
-    }
-    if (is_complete) publish({.starts = {}, .problems = {}, .is_complete = true});
-    retry_pause = std::min(retry_pause, longest_pause_);
-    if (!pause(must_retry ? retry_pause : refresh_interval_)) return;
+    const auto failed = list_topics();
+    if (thread_.is_stopping()) return;
+    const bool must_retry = is_temporary(failed) || !(is_member_ ? report_sizes() : find_starts());
+    // If the brokers answer only the consumer, it must not wait for each timeout of this thread.
+    const Duration next_lookup = failed != RD_KAFKA_RESP_ERR_NO_ERROR ? kLookupTimeout : kUsualLookup;
+    publish({.next_look_ends = std::chrono::steady_clock::now() + interval_ + next_lookup});
+    retry_pause = std::min(retry_pause, interval_);
+    if (!thread_.pause(must_retry ? retry_pause : interval_)) return;
     retry_pause = must_retry ? 2 * retry_pause : first_pause_;
   }
+}
+
+rd_kafka_resp_err_t PartitionFinder::list_topics() {
+  std::erase_if(topics_, [](const auto& entry) {
+    return !entry.second.is_named && entry.second.size.error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+  });
+  {
+    const detail::MutexLock lock(mutex_);
+    for (const std::string& name : std::exchange(assigned_topics_, {})) topics_.try_emplace(name);
+  }
+  if (topics_.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
+  for (auto& [name, topic] : topics_) {
+    if (!topic.handle) topic.handle.reset(rd_kafka_topic_new(lookups_.get(), name.c_str(), nullptr));
+  }
+  Metadata metadata;
+  const auto failed = ask_for_metadata(lookups_.get(), nullptr, kLookupTimeout, metadata);
+  for (auto& [name, topic] : topics_) topic.size = metadata ? size_in(*metadata, name) : TopicSize{.error = failed};
+  return failed;
+}
+
+// Returns false if it must be repeated soon.
+bool PartitionFinder::report_sizes() {
+  Findings news;
+  news.sizes.emplace();
+  bool has_grown = false;
+  for (auto& [name, topic] : topics_) {
+    if (is_temporary(topic.size.error)) return false;
+    (*news.sizes)[name] = topic.size.partitions;
+    topic.told = std::min(topic.told.value_or(topic.size.partitions), topic.size.partitions);
+    has_grown = has_grown || topic.size.partitions > *topic.told;
+  }
+  publish(news);
+  if (!has_grown) return true;
+  // Only a request for all topics makes librdkafka begin a rebalance at once.
+  Metadata ignored;
+  if (ask_for_metadata(client_, nullptr, kLookupTimeout, ignored, true) != RD_KAFKA_RESP_ERR_NO_ERROR) return false;
+  for (auto& [name, topic] : topics_) topic.told = topic.size.partitions;
+  return true;
+}
+
+// Returns false if it must be repeated soon.
+bool PartitionFinder::find_starts() {
+  bool is_complete = true;
+  bool must_retry = false;
+  for (auto& [name, topic] : topics_) {
+    if (thread_.is_stopping()) return true;
+    const bool has_grown = std::cmp_less(topic.started.size(), topic.size.partitions);
+    const auto error = has_grown ? look_at(name, topic) : topic.size.error;
+    must_retry = must_retry || error != RD_KAFKA_RESP_ERR_NO_ERROR;
+    if (is_temporary(error)) {
+      is_complete = is_complete && !has_grown && !topic.started.empty();
+    } else if (std::exchange(topic.reported, error) != error && error != RD_KAFKA_RESP_ERR_NO_ERROR) {
+      publish({.problems = {{error, problem_text(name, error)}}});
+    }
+  }
+  publish({.is_complete = is_complete});
+  return !must_retry;
 }
 
 // The partitions of a new topic start together or not at all. Otherwise the next run would take the rest for partitions
 // that were added later.
 rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& topic) {
-  std::vector<std::int32_t> numbers;
-  if (const auto failed = list_partitions(client_, name, numbers)) return failed;
+  const TopicSize size = ask_for_size(client_, name);  // so that the consumer's client knows the partitions
+  if (size.error != RD_KAFKA_RESP_ERR_NO_ERROR) return size.error;
+  if (size.partitions < topic.size.partitions) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;  // this broker is behind
   Findings known;
   Findings added;
-  for (const std::int32_t number : numbers) {
+  for (std::int32_t number = 0; number < size.partitions; ++number) {
     if (const auto saved = topic.offsets.find(number); saved == topic.offsets.end()) {
       added.starts.push_back({name, number, RD_KAFKA_OFFSET_BEGINNING});
     } else if (topic.started.insert(number).second) {
       known.starts.push_back({name, number, saved->second});
     }
   }
-  if (!known.starts.empty()) publish(known);
+  if (!added.starts.empty()) known.is_complete = false;
+  publish(known);
   if (added.starts.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
-  if (const auto failed = find_offsets(added.starts, topic.offsets.empty())) return failed;
+  if (const auto failed = find_offsets(added, topic.offsets.empty())) return failed;
   for (const Commit& start : added.starts) {
     topic.offsets[start.partition] = start.offset;
     topic.started.insert(start.partition);
@@ -162,25 +172,67 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
-rd_kafka_resp_err_t PartitionFinder::find_offsets(std::vector<Commit>& starts, bool is_new_topic) {
+rd_kafka_resp_err_t PartitionFinder::find_offsets(Findings& added, bool is_new_topic) {
   if (is_new_topic) {
-    for (Commit& start : starts) start.offset = reset_;
-    if (const auto failed = ask_for_offsets(client_, rd_kafka_committed, starts)) return failed;
-    if (reset_ == RD_KAFKA_OFFSET_INVALID && std::ranges::any_of(starts, lacks_offset))
+    if (const auto failed = take_commits(added)) return failed;
+    if (reset_ == RD_KAFKA_OFFSET_INVALID && std::ranges::any_of(added.starts, lacks_offset))
       return RD_KAFKA_RESP_ERR__NO_OFFSET;
   }
-  if (!pause(Duration::zero())) return RD_KAFKA_RESP_ERR__DESTROY;
+  if (thread_.is_stopping()) return RD_KAFKA_RESP_ERR__DESTROY;
+  std::vector<Commit> open = added.starts;
+  std::erase_if(open, [](const Commit& start) { return !lacks_offset(start); });
+  if (open.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
   // In Kafka's protocol, the logical offsets for the beginning and the end are special timestamps.
-  if (const auto failed = ask_for_offsets(client_, rd_kafka_offsets_for_times, starts)) return failed;
-  return std::ranges::any_of(starts, lacks_offset) ? RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE
-                                                   : RD_KAFKA_RESP_ERR_NO_ERROR;
+  const PartitionList list = list_of(open);
+  if (const auto failed = rd_kafka_offsets_for_times(client_, list.get(), timeout_in_ms(kLookupTimeout))) return failed;
+  for (Commit& start : added.starts) {
+    const auto* const answer = rd_kafka_topic_partition_list_find(list.get(), start.topic.c_str(), start.partition);
+    if (answer == nullptr) continue;
+    if (answer->err != RD_KAFKA_RESP_ERR_NO_ERROR) return answer->err;
+    if (answer->offset < 0) return RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE;
+    start.offset = answer->offset;
+  }
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+// The commit of a snapshot belongs to the state in that snapshot, which this program does not have. But with "latest"
+// or "error", ignoring the commit would read fewer messages, and not more.
+rd_kafka_resp_err_t PartitionFinder::take_commits(Findings& added) {
+  const PartitionList list = list_of(added.starts);
+  if (const auto failed = rd_kafka_committed(client_, list.get(), timeout_in_ms(kLookupTimeout))) return failed;
+  bool starts_again = false;
+  bool continues = false;
+  for (Commit& start : added.starts) {
+    start.offset = reset_;
+    const auto* const commit = rd_kafka_topic_partition_list_find(list.get(), start.topic.c_str(), start.partition);
+    if (commit == nullptr) continue;
+    if (commit->err != RD_KAFKA_RESP_ERR_NO_ERROR) return commit->err;
+    const bool is_ignored = reset_ == RD_KAFKA_OFFSET_BEGINNING && !mark_in(*commit).empty();
+    if (commit->offset >= 0 && !is_ignored) start.offset = commit->offset;
+    if (commit->offset > 0) (is_ignored ? starts_again : continues) = true;
+  }
+  const std::string begin = "the state file has no offsets for the topic " + added.starts.front().topic;
+  if (starts_again) {
+    added.notices.push_back(begin + ", so the source reads it from its beginning. The commits of the group " + group_ +
+                            " belong to a state that was removed, or to another copy. " + kAdviceOnShards);
+  }
+  if (continues) {
+    added.notices.push_back(begin + ", so the source starts at the commits of the group " + group_ +
+                            ". The state does not include earlier messages. To read them too, remove the state file "
+                            "and the output, and use a new group with auto_offset_reset \"earliest\"");
+  }
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
 void PartitionFinder::publish(const Findings& news) {
+  const auto append = [](auto& all, const auto& more) { all.insert(all.end(), more.begin(), more.end()); };
   const detail::MutexLock lock(mutex_);
-  findings_.starts.insert(findings_.starts.end(), news.starts.begin(), news.starts.end());
-  findings_.problems.insert(findings_.problems.end(), news.problems.begin(), news.problems.end());
-  findings_.is_complete = findings_.is_complete || news.is_complete;
+  append(findings_.starts, news.starts);
+  append(findings_.problems, news.problems);
+  append(findings_.notices, news.notices);
+  if (news.is_complete) findings_.is_complete = news.is_complete;
+  if (news.sizes) findings_.sizes = news.sizes;
+  if (news.next_look_ends) findings_.next_look_ends = news.next_look_ends;
   wake_->notify();
 }
 

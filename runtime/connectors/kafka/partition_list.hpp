@@ -3,10 +3,13 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include <cstdint>
+#include <set>
 #include <vector>
 
 #include "runtime/connectors/kafka/configuration.hpp"
 #include "runtime/connectors/kafka/offset_tracker.hpp"
+#include "runtime/connectors/kafka/partition_key.hpp"
 
 namespace penstock::kafka {
 
@@ -15,6 +18,13 @@ inline PartitionList list_of(const std::vector<Commit>& commits) {
   for (const auto& commit : commits) {
     rd_kafka_topic_partition_list_add(list.get(), commit.topic.c_str(), commit.partition)->offset = commit.offset;
   }
+  return list;
+}
+
+inline PartitionList list_of(const std::set<PartitionKey>& partitions, std::int64_t offset) {
+  PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(partitions.size())));
+  for (const auto& [topic, number] : partitions)
+    rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), number)->offset = offset;
   return list;
 }
 

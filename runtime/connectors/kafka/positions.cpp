@@ -5,7 +5,7 @@
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/state/saving.hpp"
-#include "runtime/connectors/kafka/partition_finder.hpp"
+#include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::kafka {
@@ -77,16 +77,16 @@ std::vector<Commit> Positions::all() const {
   return offsets;
 }
 
+std::string Positions::own_mark() const { return mark_of_run(&node_->saving()->graph()); }
+
 void Positions::start_at(const Commit& start) {
-  if (!commits_) commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure());
+  if (!commits_) commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure(), own_mark());
   if (partitions_.insert_or_assign({start.topic, start.partition}, PartitionPosition(start.offset)).second)
     has_new_starts_ = true;
 }
 
 void Positions::save_new_starts() {
-  if (!std::exchange(has_new_starts_, false) ||
-      logical_offset_of(setup_->options.auto_offset_reset) != RD_KAFKA_OFFSET_END)
-    return;
+  if (!std::exchange(has_new_starts_, false) || setup_->reset_offset() != RD_KAFKA_OFFSET_END) return;
   node_->loop()->post(node_->while_alive([node = node_] { node->saving()->graph().begin_snapshot(); }));
 }
 

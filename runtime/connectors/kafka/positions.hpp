@@ -55,6 +55,8 @@ class Positions {
   // Returns null for an unknown partition. The object lives as long as this one.
   PartitionPosition* find(const std::string& topic, std::int32_t partition);
 
+  // The beginning of the marks that the commits of these snapshots have.
+  std::string own_mark() const;
   // A snapshot does not wait for its commit if the brokers did not answer at the end of the last run.
   void set_brokers_are_away(bool are_away) { brokers_are_away_ = are_away; }
   GroupCommits::Problem take_commit_problem() { return commits_ ? commits_->take_problem() : GroupCommits::Problem(); }

@@ -9,6 +9,7 @@
 #include "runtime/connectors/kafka/event_fd.hpp"
 #include "runtime/connectors/kafka/records.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
+#include "runtime/connectors/kafka/stall_reason.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -18,6 +19,8 @@ using detail::KafkaPayload;
 using detail::KafkaSinkSetup;
 
 constexpr auto kPurgeTimeout = std::chrono::seconds{5};
+// A record that is in flight for this time, in addition to linger.ms, causes a notice.
+constexpr auto kStallTime = std::chrono::seconds{5};
 
 // The settings of a client cannot change. So if a broker refuses a batch, the producer takes back all records that
 // have not been sent, waits for the others, and continues with a new client that makes smaller batches.
@@ -33,6 +36,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   }
 
   ~Producer() override {
+    if (watched_ != 0 && loop_->on_loop_thread()) loop_->cancel(stall_timer_);
     backlog_.clear();
     disconnect();
   }
@@ -66,6 +70,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     if (batch_bytes_ > 0) set("batch.size", batch_bytes_);
     if (alone_until_ > 0) set("batch.num.messages", 1);
     batch_bytes_ = static_cast<std::size_t>(number_of(conf, "batch.size"));
+    stall_time_ = kStallTime + std::chrono::milliseconds(number_of(conf, "linger.ms"));
     brokers_.watch(conf.get());
     client_ = make_client("to_kafka()", RD_KAFKA_PRODUCER, std::move(conf));
     events_.reset(rd_kafka_queue_get_main(client_));
@@ -135,6 +140,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   void watch() {
     if (watching_ || (in_flight_.empty() && backlog_.empty())) return;
     watching_ = true;
+    look_for_stall_later();
     wait_.async_wait(asio::posix::stream_descriptor::wait_read,
                      [weak = weak_from_this()](const std::error_code& failed) {
                        const auto self = weak.lock();
@@ -163,7 +169,35 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     if (gives_up()) purge();
     producing_ = false;
     produce_all();
+    // A timer would keep io_context::run() from returning.
+    if (in_flight_.empty() && std::exchange(watched_, 0) != 0) loop_->cancel(stall_timer_);
   }
+
+  // 0 if no record is in flight.
+  std::uint64_t oldest() const { return in_flight_.empty() ? 0 : in_flight_.front().number; }
+
+  void look_for_stall_later() {
+    if (watched_ != 0 || in_flight_.empty()) return;
+    watched_ = oldest();
+    stall_timer_ = loop_->call_at(loop_->now() + stall_time_, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->look_for_stall();
+    });
+  }
+
+  void look_for_stall() {
+    const std::uint64_t watched = std::exchange(watched_, 0);
+    const bool has_reports = rd_kafka_queue_length(events_.get()) > 0;  // the loop may have been blocked
+    // Brokers reports the other reasons.
+    if (oldest() == watched && stalled_ == 0 && !has_reports && !brokers_.away() && !brokers_.refuses_login()) {
+      stalled_ = watched;
+      tell("the brokers have not stored an element for the topic " + setup_->topic + " within " +
+           std::to_string(stall_time_ / std::chrono::seconds{1}) + " s; trying again. " +
+           stall_reason(client_, setup_->topic));
+    }
+    look_for_stall_later();
+  }
+
+  void tell(const std::string& text) const { detail::notice(setup_->options.reconnect, "to_kafka()", text); }
 
   // An event has the reports of one batch.
   void take_reports(rd_kafka_event_t* event, Records& again) {
@@ -206,13 +240,16 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     const std::string text = kafka::without_secrets(rd_kafka_event_error_string(event), setup_->options.config);
     if (rd_kafka_event_error_is_fatal(event) != 0) outdated_ = true;
     if (brokers_.take(error, text.c_str())) return;
-    if (error != RD_KAFKA_RESP_ERR__AUTHENTICATION)
-      return detail::notice(setup_->options.reconnect, "to_kafka()", text);
+    if (error != RD_KAFKA_RESP_ERR__AUTHENTICATION) return tell(text);
     graph_->report(std::make_exception_ptr(Unavailable(message("the login was refused: " + text))));
   }
 
   void finish(Records& list, Record& record, rd_kafka_resp_err_t error) {
     auto outcome = failure(record.payload, error);
+    if (record.number == stalled_) {
+      stalled_ = 0;
+      if (!outcome) tell("the brokers store elements for the topic " + setup_->topic + " again");
+    }
     const auto delivery = std::move(record.delivery);
     list.erase(record.entry);
     delivery->over(std::move(outcome));
@@ -243,6 +280,10 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   std::size_t batch_bytes_ = 0;    // batch.size of the next client; 0 before the first
   std::uint64_t alone_until_ = 0;  // records up to this number get a batch each, because a broker refuses one of them
   std::uint64_t last_number_ = 0;
+  std::uint64_t watched_ = 0;  // the record that was the oldest when stall_timer_ was set; 0 without a timer
+  std::uint64_t stalled_ = 0;  // the record for which a notice was sent, until it is finished
+  Duration stall_time_{};
+  Loop::Timer stall_timer_;
   Records in_flight_;
   Records backlog_;  // not yet in librdkafka's queue, in order; at most max_in_flight
 };

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <mosquitto.h>
-#include <mqtt_protocol.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -11,6 +10,10 @@
 #include <cstring>
 #include <mutex>
 #include <utility>
+
+#ifndef MQTT_MAX_PAYLOAD  // since libmosquitto 2.1, mosquitto.h includes it from another folder
+#include <mqtt_protocol.h>
+#endif
 
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
@@ -114,7 +117,7 @@ std::unique_ptr<mosquitto, Connection::Destroy> Connection::make_client() {
   std::call_once(once, mosquitto_lib_init);
   const bool named = !settings_.client_id.empty();
   std::unique_ptr<mosquitto, Destroy> client(
-      mosquitto_new(named ? settings_.client_id.c_str() : nullptr, !named || settings_.asks_for_limits, this));
+      Wire::new_client(named ? settings_.client_id.c_str() : nullptr, !named || settings_.asks_for_limits, this));
   if (!client)
     throw Error(std::string(settings_.call) +
                 ": libmosquitto cannot create a client: the client_id is invalid, or no memory is left");

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <deque>
 #include <exception>
+#include <functional>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -76,7 +77,9 @@ class Subscriber final : public Events {
     stopped_ = false;
     *outage_ = false;
   }
-  void open(std::shared_ptr<Loop> loop) {
+  void open(std::shared_ptr<Loop> loop, std::function<void(bool)> set_is_behind) {
+    set_is_behind_ = std::move(set_is_behind);
+    note_backlog();
     if (stopped_) return;
     connection_->open(std::move(loop));
     if (is_full()) connection_->pause();
@@ -93,6 +96,7 @@ class Subscriber final : public Events {
   }
   bool has_stopped() const { return stopped_ && !connection_->is_open(); }
   void close() {
+    set_is_behind_ = nullptr;
     connection_->close();
     on_change_ = nullptr;
   }
@@ -103,6 +107,7 @@ class Subscriber final : public Events {
     waiting_.pop_front();
     bytes_ -= message->payload.size();
     if (!is_full() && connection_->is_open()) connection_->resume();
+    note_backlog();
     return message;
   }
 
@@ -142,7 +147,9 @@ class Subscriber final : public Events {
   void connected(bool session_present) override {
     if (!session_present || !subscribed_) connection_->subscribe(filters_, qos_);
     subscribed_ = true;
+    note_backlog();
   }
+  void lost() override { note_backlog(); }
   void left() override { changed(); }
   void refused(const std::string& why) override {
     subscribed_ = false;
@@ -157,7 +164,11 @@ class Subscriber final : public Events {
   }
 
   bool is_full() const { return waiting_.size() >= limit_.messages() || bytes_ >= max_bytes_; }
+  void note_backlog() const {
+    if (set_is_behind_) set_is_behind_(!connection_->connected() || !waiting_.empty());
+  }
   void changed() {
+    note_backlog();
     if (auto call = std::exchange(on_change_, nullptr)) call();
   }
 
@@ -174,14 +185,15 @@ class Subscriber final : public Events {
   const std::shared_ptr<std::atomic<bool>> outage_ = std::make_shared<std::atomic<bool>>(false);
   std::exception_ptr error_;
   absl::AnyInvocable<void()> on_change_;
+  std::function<void(bool)> set_is_behind_;  // of the source, while its coroutine runs
   const std::shared_ptr<Connection> connection_;
 };
 
 // Opens the connection, and closes it when the source's coroutine ends.
 class Opened {
  public:
-  Opened(std::shared_ptr<Subscriber> subscriber, std::shared_ptr<Loop> loop) : subscriber_(std::move(subscriber)) {
-    subscriber_->open(std::move(loop));
+  Opened(std::shared_ptr<Subscriber> subscriber, Emitter<MqttMessage> out) : subscriber_(std::move(subscriber)) {
+    subscriber_->open(out.loop(), [out](bool is_behind) { out.node().set_is_behind(is_behind); });
   }
   Opened(const Opened&) = delete;
   Opened& operator=(const Opened&) = delete;
@@ -200,7 +212,7 @@ asio::awaitable<void> news(std::shared_ptr<Loop> loop, std::shared_ptr<Subscribe
 
 asio::awaitable<void> emit_messages(Emitter<MqttMessage> out, std::shared_ptr<Subscriber> subscriber) {
   const auto loop = out.loop();
-  const Opened opened(subscriber, loop);
+  const Opened opened(subscriber, out);
   for (;;) {
     subscriber->throw_after_an_outage();
     if (auto message = subscriber->take()) {
@@ -241,6 +253,7 @@ Source<MqttMessage> from_mqtt(std::vector<std::string> filters, FromMqttOptions 
       "from_mqtt",
       [subscriber](Emitter<MqttMessage> out) {
         subscriber->begin();
+        out.node().set_is_behind(true);
         return mqtt::emit_messages(out, subscriber);
       },
       {.loop = options.loop, .on_stop = [subscriber] { subscriber->stop(); }});

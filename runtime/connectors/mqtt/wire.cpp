@@ -8,6 +8,7 @@
 
 #include <cerrno>
 #include <csignal>
+#include <mutex>
 
 #include "penstock/error.hpp"
 #include "runtime/connectors/tls/tls_failure.hpp"
@@ -20,13 +21,24 @@ thread_local Wire* running_wire = nullptr;
 
 SSL* ssl_of(mosquitto* client) { return static_cast<SSL*>(mosquitto_ssl_get(client)); }
 
-// OpenSSL raises this signal if the broker has closed the connection. Only older releases of libmosquitto ignore it.
-void ignore_sigpipe() {
-  struct sigaction action = {};
-  if (::sigaction(SIGPIPE, nullptr, &action) == 0 && action.sa_handler == SIG_DFL) std::signal(SIGPIPE, SIG_IGN);
-}
-
 }  // namespace
+
+// A write raises SIGPIPE if the broker has closed the connection. Up to release 2.0.14, mosquitto_new() ignores the signal
+// even if the program has a handler. Later releases leave it alone, although OpenSSL still raises it.
+mosquitto* Wire::new_client(const char* id, bool clean_session, void* object) {
+  static std::mutex mutex;  // otherwise a thread could take the change of libmosquitto for the program's choice
+  const std::scoped_lock lock(mutex);
+  struct sigaction before = {};
+  ::sigaction(SIGPIPE, nullptr, &before);
+  mosquitto* const client = mosquitto_new(id, clean_session, object);
+  const bool would_end_program = before.sa_handler == SIG_DFL || (before.sa_flags & SA_RESETHAND) != 0;
+  if (would_end_program) {
+    std::signal(SIGPIPE, SIG_IGN);
+  } else {
+    ::sigaction(SIGPIPE, &before, nullptr);
+  }
+  return client;
+}
 
 // Each handshake begins with a context that trusts nobody, and on_event() replaces it. So a client that keeps its
 // session still gets renewed certificates: libmosquitto does not release a context that is replaced.
@@ -37,7 +49,6 @@ void Wire::set_up(mosquitto* client) const {
     SSL_CTX_set_info_callback(context, &Wire::on_event);
     return context;
   }();
-  ignore_sigpipe();
   if (mosquitto_int_option(client, MOSQ_OPT_SSL_CTX_WITH_DEFAULTS, 0) != MOSQ_ERR_SUCCESS ||
       mosquitto_void_option(client, MOSQ_OPT_SSL_CTX, blank) != MOSQ_ERR_SUCCESS) {
     throw Error(tls_->settings().call + ": this build of libmosquitto has no TLS");

@@ -23,6 +23,8 @@ class Wire {
   // `tls` is null for plain text.
   explicit Wire(std::shared_ptr<connectors::TlsContext> tls) : tls_(std::move(tls)) {}
 
+  // Like mosquitto_new(), but keeps the program's handler for SIGPIPE.
+  static mosquitto* new_client(const char* id, bool clean_session, void* object);
   // Call it for each new client. Throws Error if libmosquitto was built without TLS.
   void set_up(mosquitto* client) const;
   // Runs a function of libmosquitto that connects, reads or writes. Returns its error code. A failure of TLS becomes

@@ -81,6 +81,8 @@ class Channel : public std::enable_shared_from_this<Channel> {
 
   // Why TLS has failed, or that only one side uses it. Empty for all other failures.
   std::string problem() const;
+  // As TlsSession::distrust(). Empty during the handshake.
+  std::string distrust(SSL_CTX* current) { return established_ ? session_->distrust(current) : ""; }
   bool uses_tls() const { return tls_ != nullptr; }
   tcp::socket& socket() { return socket_; }
   executor_type get_executor() { return socket_.get_executor(); }

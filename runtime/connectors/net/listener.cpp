@@ -63,7 +63,8 @@ Listener::Listener(const boost::asio::any_io_executor& executor, ListenOptions o
       report_(std::move(report)),
       acceptor_(executor),
       pause_(executor),
-      deadline_(executor) {}
+      deadline_(executor),
+      next_check_(executor) {}
 
 std::uint16_t Listener::open() {
   const tcp::endpoint endpoint(boost::asio::ip::make_address(options_.address), options_.port);
@@ -79,17 +80,42 @@ std::uint16_t Listener::open() {
                 (error == boost::asio::error::address_in_use ? "; choose another port, or 0 for any" : ""));
   }
   accept();
+  if (tls_ && tls_->settings().verifies) check_clients_later();
   return acceptor_.local_endpoint().port();
+}
+
+void Listener::check_clients_later() {
+  next_check_.expires_after(kFinishTimeout);
+  next_check_.async_wait([self = shared_from_this()](error_code) {
+    if (self->state_ != State::kListening) return;
+    if (!self->connections_.empty()) self->check_clients();
+    self->check_clients_later();
+  });
+}
+
+// Ends a connection in the same way as stop(), so that a client with a renewed certificate loses nothing.
+void Listener::check_clients() {
+  const connectors::SslContext current = tls_->current();
+  for (auto& [connection, client] : connections_) {
+    if (client.is_distrusted) {
+      connection->stop_waiting();
+    } else if (const std::string why = client.channel->distrust(current.get()); !why.empty()) {
+      client.is_distrusted = true;
+      warn(client.peer, why);
+      connection->finish();
+    }
+  }
 }
 
 void Listener::close() {
   state_ = State::kClosed;
   done_ = nullptr;
   deadline_.cancel();
+  next_check_.cancel();
   error_code ignored;
   acceptor_.close(ignored);
   pause_.cancel();
-  for (const auto& connection : std::exchange(connections_, {})) connection->close();
+  for (const auto& [connection, client] : std::exchange(connections_, {})) connection->close();
 }
 
 void Listener::finish(std::function<void()> done) {
@@ -100,12 +126,12 @@ void Listener::finish(std::function<void()> done) {
   error_code ignored;
   acceptor_.close(ignored);
   pause_.cancel();
-  for (const auto& connection : connections_) connection->finish();
+  for (const auto& [connection, client] : connections_) connection->finish();
   deadline_.expires_after(kFinishTimeout);
   deadline_.async_wait([self = shared_from_this()](error_code) {
     if (self->state_ != State::kFinishing) return;
     self->state_ = State::kOverdue;
-    for (const auto& connection : self->connections_) connection->stop_waiting();
+    for (const auto& [connection, client] : self->connections_) connection->stop_waiting();
   });
   tell_if_done();
 }
@@ -165,7 +191,7 @@ void Listener::serve(tcp::socket socket) {
   set_up(socket);
   auto channel = std::make_shared<Channel>(std::move(socket), Channel::Role::server, tls_);
   auto connection = make_(channel, text_of(peer));
-  connections_.insert(connection);
+  connections_.emplace(connection, Client{channel, text_of(peer)});
   if (state_ != State::kListening) connection->finish();
   if (state_ == State::kOverdue) connection->stop_waiting();
   boost::asio::co_spawn(acceptor_.get_executor(),

@@ -11,8 +11,8 @@
 #include <cstdint>
 #include <exception>
 #include <functional>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "penstock/size.hpp"
@@ -65,7 +65,14 @@ class Listener : public std::enable_shared_from_this<Listener> {
 
  private:
   enum class State { kListening, kFinishing, kOverdue, kClosed };
+  struct Client {
+    std::shared_ptr<Channel> channel;
+    std::string peer;
+    bool is_distrusted = false;
+  };
 
+  void check_clients_later();
+  void check_clients();
   void accept_backlog();
   void tell_if_done();
   void accept();
@@ -83,11 +90,12 @@ class Listener : public std::enable_shared_from_this<Listener> {
   tcp::acceptor acceptor_;
   boost::asio::steady_timer pause_;
   boost::asio::steady_timer deadline_;  // of finish()
+  boost::asio::steady_timer next_check_;
   State state_ = State::kListening;
   std::function<void()> done_;
   bool accepting_ = false;
   bool failing_ = false;  // the last accept failed
-  std::set<std::shared_ptr<Connection>> connections_;
+  std::map<std::shared_ptr<Connection>, Client> connections_;
   std::chrono::steady_clock::time_point warnings_until_;  // the end of the minute in which they are counted
   int warnings_ = 0;
 };

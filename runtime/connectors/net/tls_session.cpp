@@ -3,6 +3,8 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
+#include <limits>
 #include <new>
 #include <utility>
 
@@ -29,6 +31,31 @@ void TlsSession::on_message(int sent, int /*version*/, int type, const void* byt
 }
 
 bool TlsSession::may_be_refused() const { return being_checked_ && SSL_version(ssl_.get()) >= TLS1_3_VERSION; }
+
+std::string TlsSession::distrust(SSL_CTX* current) {
+  if (current == verifier_.get() && std::time(nullptr) < trusted_until_) return "";
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              X509_STORE_CTX_free);
+  if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(current), SSL_get0_peer_certificate(ssl_.get()),
+                                    SSL_get_peer_cert_chain(ssl_.get())) != 1) {
+    return "";  // there is no memory now, and the next call tries again
+  }
+  X509_STORE_CTX_set_default(check.get(), "ssl_client");
+  X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(check.get()), SSL_CTX_get0_param(current));
+  const bool is_valid = X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  if (!is_valid) return connectors::explain_certificate(context_->settings(), X509_STORE_CTX_get_error(check.get()));
+  SSL_CTX_up_ref(current);
+  verifier_.reset(current);
+  trusted_until_ = std::numeric_limits<std::time_t>::max();
+  const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check.get());
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    std::tm end{};
+    ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &end);
+    trusted_until_ = std::min(trusted_until_, timegm(&end));
+  }
+  return "";
+}
 
 void TlsSession::receive(std::string_view encrypted) {
   const int size = static_cast<int>(encrypted.size());

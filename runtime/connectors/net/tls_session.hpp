@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <ctime>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -36,6 +37,9 @@ class TlsSession {
   const std::string& problem() const { return problem_; }
   // In TLS 1.3, the handshake of a client is complete before the server has checked the client's certificate.
   bool may_be_refused() const;
+  // For a server, after the handshake: returns why it would now refuse the client's certificate, or an empty string.
+  // `current` is from TlsContext::current(). It is fast unless that has changed or a date has passed.
+  std::string distrust(SSL_CTX* current);
 
  private:
   static void on_message(int sent, int version, int type, const void* bytes, std::size_t size, SSL* ssl, void* self);
@@ -43,6 +47,8 @@ class TlsSession {
 
   const std::shared_ptr<connectors::TlsContext> context_;
   const connectors::Ssl ssl_;
+  connectors::SslContext verifier_;  // that has last accepted the client
+  std::time_t trusted_until_ = 0;
   std::string problem_;
   bool ended_ = false;
   bool ended_writing_ = false;

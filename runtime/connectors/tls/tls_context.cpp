@@ -7,13 +7,17 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <fstream>
 #include <new>
 #include <system_error>
 #include <utility>
+#include <vector>
 
+#include "penstock/detail/key_file.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/tls/tls_failure.hpp"
+#include "runtime/connectors/tls/tls_identity.hpp"
 
 namespace penstock::connectors {
 namespace {
@@ -81,11 +85,22 @@ void load_identity(SSL_CTX* context, const TlsContext::Settings& settings) {
   }
 }
 
-SslContext load(const TlsContext::Settings& settings) {
+void copy_identity(SSL_CTX* from, SSL_CTX* to) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(from, &chain);
+  if (SSL_CTX_use_cert_and_key(to, SSL_CTX_get0_certificate(from), SSL_CTX_get0_privatekey(from), chain, 1) != 1) {
+    throw Error("OpenSSL cannot copy a certificate: " + openssl_reason());
+  }
+}
+
+// Takes the certificate and the key from `previous`, unless it is null.
+SslContext load(const TlsContext::Settings& settings, SSL_CTX* previous = nullptr) {
   ERR_clear_error();
   SslContext context = blank_context();
   if (settings.verifies) load_authorities(context.get(), settings);
-  if (!settings.certificate_file.empty()) load_identity(context.get(), settings);
+  if (!settings.certificate_file.empty()) {
+    previous != nullptr ? copy_identity(previous, context.get()) : load_identity(context.get(), settings);
+  }
   if (settings.is_server) {
     // A ticket tells to_tcp() that its certificate was accepted. Other clients get none: if a sender closes without
     // reading it, its system resets the connection and drops the data that it has not sent yet.
@@ -94,21 +109,24 @@ SslContext load(const TlsContext::Settings& settings) {
     // Without a name, OpenSSL refuses a client that has a certificate and returns with a ticket.
     constexpr unsigned char kName[] = "penstock";
     SSL_CTX_set_session_id_context(context.get(), kName, sizeof kName);
+    // OpenSSL checks no certificate when it resumes a session. With this option, a ticket only names an entry of the
+    // cache, which is off.
+    if (settings.verifies) SSL_CTX_set_options(context.get(), SSL_OP_NO_TICKET);
   }
   ERR_clear_error();
   return context;
 }
 
-// Returns a text that changes if one of the files is written, replaced or given other permissions.
+// Returns a text that changes if the file is written, replaced or given other permissions.
+std::string version_of(const std::string& path) {
+  struct stat status = {};
+  if (path.empty() || ::stat(path.c_str(), &status) != 0) return "";
+  return std::to_string(status.st_ino) + " " + std::to_string(status.st_size) + " " +
+         std::to_string(status.st_ctim.tv_sec) + " " + std::to_string(status.st_ctim.tv_nsec) + " ";
+}
+
 std::string versions_of(const TlsContext::Settings& settings) {
-  std::string text;
-  for (const auto* path : {&settings.authority_file, &settings.certificate_file, &settings.key_file}) {
-    struct stat status = {};
-    if (path->empty() || ::stat(path->c_str(), &status) != 0) continue;
-    text += std::to_string(status.st_ino) + " " + std::to_string(status.st_size) + " " +
-            std::to_string(status.st_ctim.tv_sec) + " " + std::to_string(status.st_ctim.tv_nsec) + " ";
-  }
-  return text;
+  return version_of(settings.authority_file) + version_of(settings.certificate_file) + version_of(settings.key_file);
 }
 
 bool expect_host(SSL* ssl, std::string name) {
@@ -117,6 +135,35 @@ bool expect_host(SSL* ssl, std::string name) {
   if (name.size() > 1 && name.back() == '.') name.pop_back();
   SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   return SSL_set1_host(ssl, name.c_str()) == 1 && SSL_set_tlsext_host_name(ssl, name.c_str()) == 1;
+}
+
+bool offer_protocol(SSL* ssl, const std::string& name) {
+  std::vector<unsigned char> list(name.begin(), name.end());
+  list.insert(list.begin(), static_cast<unsigned char>(name.size()));
+  return SSL_set_alpn_protos(ssl, list.data(), static_cast<unsigned>(list.size())) == 0;  // 0 means success here
+}
+
+std::string exposure_of(const TlsContext::Settings& settings) {
+  const std::string warning = detail::key_file_warning(settings.key_file);
+  return warning.empty() ? "" : settings.call + ": " + warning;
+}
+
+// OpenSSL accepts the mark at the beginning of a file. Elsewhere, it skips the next certificate without an error.
+std::string misplaced_mark_in(const TlsContext::Settings& settings, bool only_authorities = false) {
+  for (const std::string& path : {settings.authority_file, only_authorities ? "" : settings.certificate_file}) {
+    std::ifstream file(path);
+    std::string line;
+    for (int number = 1; std::getline(file, line); ++number) {
+      if (number == 1 || !line.starts_with("\xEF\xBB\xBF-----BEGIN")) continue;
+      return settings.call + ": line " + std::to_string(number) + " of '" + path +
+             "' begins with a byte order mark, which hides a certificate; remove the mark";
+    }
+  }
+  return "";
+}
+
+void warn_unless_empty(const std::string& text) {
+  if (!text.empty()) detail::log(LogLevel::kWarning, "tls", text);
 }
 
 }  // namespace
@@ -139,12 +186,13 @@ SslContext blank_context() {
 
 bool asks_for_tls(const TlsClientOptions& options) {
   return options.enabled || options.skip_verification || !options.authority_file.empty() ||
-         !options.certificate_file.empty() || !options.key_file.empty() || !options.host_name.empty();
+         !options.certificate_file.empty() || !options.key_file.empty() || !options.host_name.empty() ||
+         !options.alpn.empty();
 }
 
 std::shared_ptr<TlsContext> TlsContext::of_client(std::string call, const TlsClientOptions& options,
                                                   const std::string& host) {
-  constexpr std::size_t kLongestHostName = 255;
+  constexpr std::size_t kLongestName = 255;
   if (!asks_for_tls(options)) return nullptr;
   if (options.certificate_file.empty() != options.key_file.empty()) {
     throw Error(call + ": set both tls.certificate_file and tls.key_file, or neither");
@@ -153,13 +201,15 @@ std::shared_ptr<TlsContext> TlsContext::of_client(std::string call, const TlsCli
     throw Error(call + ": tls.skip_verification would ignore tls.authority_file; set only one of them");
   }
   const std::string& name = options.host_name.empty() ? host : options.host_name;
-  if (name.size() > kLongestHostName) throw Error(call + ": the host name for TLS has more than 255 bytes");
+  if (name.size() > kLongestName) throw Error(call + ": the host name for TLS has more than 255 bytes");
+  if (options.alpn.size() > kLongestName) throw Error(call + ": tls.alpn has more than 255 bytes");
   return std::make_shared<TlsContext>(Settings{.call = std::move(call),
                                                .verifies = !options.skip_verification,
                                                .authority_file = options.authority_file,
                                                .certificate_file = options.certificate_file,
                                                .key_file = options.key_file,
-                                               .host_name = name});
+                                               .host_name = name,
+                                               .alpn = options.alpn});
 }
 
 std::shared_ptr<TlsContext> TlsContext::of_server(std::string call, const TlsServerOptions& options) {
@@ -179,7 +229,15 @@ std::shared_ptr<TlsContext> TlsContext::of_server(std::string call, const TlsSer
 }
 
 TlsContext::TlsContext(Settings settings)
-    : settings_(std::move(settings)), versions_(versions_of(settings_)), context_(load(settings_)) {}
+    : settings_(std::move(settings)),
+      versions_(versions_of(settings_)),
+      authority_version_(version_of(settings_.authority_file)),
+      context_(load(settings_)) {
+  warn_unless_empty(exposure_of(settings_));
+  const std::string mark = misplaced_mark_in(settings_);
+  has_mark_ = !mark.empty();
+  warn_unless_empty(mark);
+}
 
 Ssl TlsContext::make_connection() {
   Ssl ssl(SSL_new(current().get()));
@@ -194,29 +252,63 @@ bool TlsContext::adopt(SSL* ssl) {
   if (!settings_.is_server) {
     SSL_set_tlsext_host_name(ssl, nullptr);
     if (!expect_host(ssl, settings_.host_name)) return false;
+    if (!settings_.alpn.empty() && !offer_protocol(ssl, settings_.alpn)) return false;
   }
   if (!settings_.verifies) SSL_set_verify(ssl, SSL_VERIFY_NONE, nullptr);
   ERR_clear_error();
   return SSL_set_SSL_CTX(ssl, context.get()) != nullptr;  // last, so that a failure above leaves no authority trusted
 }
 
+std::string TlsContext::reload() {
+  const std::string known = std::exchange(problem_, "");
+  const std::string authority_version = version_of(settings_.authority_file);
+  try {
+    SslContext next = load(settings_);
+    if (const std::string why = objection_to(next.get(), context_.get(), settings_.is_server); !why.empty()) {
+      throw Error(settings_.call + ": tls.certificate_file '" + settings_.certificate_file + "' " + why);
+    }
+    const std::string mark = misplaced_mark_in(settings_);
+    if (!mark.empty() && !has_mark_) throw Error(mark);
+    context_ = std::move(next);
+    authority_version_ = authority_version;
+    has_mark_ = !mark.empty();
+    return has_mark_ ? mark : exposure_of(settings_);
+  } catch (const Error& error) {
+    problem_ = error.what();
+  }
+  // The cause may pass without a change of the files, such as a lack of descriptors or a date in the future.
+  retry_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+  if (authority_version != authority_version_ && reload_authorities()) {
+    authority_version_ = authority_version;
+    return problem_ + "; the previous certificate and key stay in use, with the new authorities";
+  }
+  return problem_ == known ? "" : problem_ + "; the previous files stay in use";
+}
+
+// The removal of an authority must not wait for a usable certificate.
+bool TlsContext::reload_authorities() {
+  if (!has_mark_ && !misplaced_mark_in(settings_, /*only_authorities=*/true).empty()) return false;
+  try {
+    context_ = load(settings_, context_.get());
+    return true;
+  } catch (const Error&) {
+    return false;
+  }
+}
+
 SslContext TlsContext::current() {
-  std::string problem;
+  std::string warning;
   SslContext context;
   {
     const detail::MutexLock lock(mutex_);
-    if (std::string versions = versions_of(settings_); versions != versions_) {
-      versions_ = std::move(versions);
-      try {
-        context_ = load(settings_);
-      } catch (const Error& error) {
-        problem = error.what();
-      }
-    }
+    const std::string versions = versions_of(settings_);
+    const bool has_changed = std::exchange(versions_, versions) != versions;
+    if (has_changed) problem_.clear();
+    if (has_changed || (!problem_.empty() && std::chrono::steady_clock::now() >= retry_at_)) warning = reload();
     SSL_CTX_up_ref(context_.get());
     context.reset(context_.get());
   }
-  if (!problem.empty()) detail::log(LogLevel::kWarning, "tls", problem + "; the previous files stay in use");
+  warn_unless_empty(warning);
   return context;
 }
 

@@ -3,6 +3,7 @@
 
 #include <openssl/types.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -34,6 +35,7 @@ class TlsContext {
     std::string certificate_file;
     std::string key_file;
     std::string host_name;  // of the server, if this is a client
+    std::string alpn;
   };
 
   // These return null if the options do not ask for TLS. They throw Error for invalid options and files.
@@ -48,14 +50,23 @@ class TlsContext {
   Ssl make_connection();
   // Applies the certificates and rules to a connection that has sent nothing yet. Returns false if that fails.
   bool adopt(SSL* ssl);
+  // Reads the files again if they have changed, and returns the context for new connections.
+  SslContext current();
 
  private:
-  SslContext current();
+  // Returns a warning, or an empty string.
+  std::string reload() PENSTOCK_REQUIRES(mutex_);
+  // Keeps the certificate and the key. Returns false if the authorities cannot be used.
+  bool reload_authorities() PENSTOCK_REQUIRES(mutex_);
 
   const Settings settings_;
   detail::Mutex mutex_;
-  std::string versions_ PENSTOCK_GUARDED_BY(mutex_);  // of the files, when they were last read
+  std::string versions_ PENSTOCK_GUARDED_BY(mutex_);           // of the files, when they were last read
+  std::string authority_version_ PENSTOCK_GUARDED_BY(mutex_);  // of the file in use
+  bool has_mark_ PENSTOCK_GUARDED_BY(mutex_) = false;          // a file in use has a misplaced byte order mark
   SslContext context_ PENSTOCK_GUARDED_BY(mutex_);
+  std::string problem_ PENSTOCK_GUARDED_BY(mutex_);  // why the files were not used
+  std::chrono::steady_clock::time_point retry_at_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::connectors

@@ -9,12 +9,17 @@ namespace {
 
 std::string peer_of(const TlsContext::Settings& settings) { return settings.is_server ? "the client" : "the server"; }
 
+}  // namespace
+
 std::string explain_certificate(const TlsContext::Settings& settings, long result) {
   const std::string subject = "the certificate of " + peer_of(settings);
   const std::string reason = X509_verify_cert_error_string(result);
   switch (result) {
-    case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
+      return subject + " is not valid for the host name '" + settings.host_name +
+             "', because its subjectAltName lacks IP:" + settings.host_name +
+             "; an address in the CN does not count, so issue it again, or set tls.host_name to a DNS name that it has";
+    case X509_V_ERR_HOSTNAME_MISMATCH:
       return subject + " is not valid for the host name '" + settings.host_name +
              "'; connect to a name that it has, or set tls.host_name";
     case X509_V_ERR_CERT_HAS_EXPIRED:
@@ -35,8 +40,6 @@ std::string explain_certificate(const TlsContext::Settings& settings, long resul
       return subject + " is invalid: " + reason;
   }
 }
-
-}  // namespace
 
 std::string openssl_reason() {
   const char* const reason = ERR_reason_error_string(ERR_peek_error());
@@ -75,6 +78,8 @@ std::string explain_alert(const TlsContext::Settings& settings, int alert) {
       return peer + " says that " + own + " has expired";
     case SSL_AD_PROTOCOL_VERSION:
       return peer + " supports none of the allowed versions of TLS";
+    case SSL_AD_NO_APPLICATION_PROTOCOL:
+      return peer + " does not accept the protocol '" + settings.alpn + "'; check tls.alpn";
     case SSL_AD_BAD_CERTIFICATE:
       if (has_none) break;
       return peer + " refused " + own + (settings.is_server ? "; it may expect another host name" : "");

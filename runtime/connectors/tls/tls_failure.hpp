@@ -21,6 +21,9 @@ std::string openssl_reason();
 // Call it immediately after an operation has failed with SSL_ERROR_SSL.
 std::string explain_failure(const TlsContext::Settings& settings, const SSL* ssl);
 
+// Explains an error code of X509_verify_cert().
+std::string explain_certificate(const TlsContext::Settings& settings, long result);
+
 // Explains a fatal alert that the peer has sent.
 std::string explain_alert(const TlsContext::Settings& settings, int alert);
 

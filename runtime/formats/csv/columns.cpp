@@ -6,35 +6,46 @@
 
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/names.hpp"
+#include "runtime/formats/numbers.hpp"
 
 namespace penstock::detail {
 namespace {
 
 constexpr std::size_t kMostListed = 100;
-constexpr unsigned kMarks = Habits::kPoint | Habits::kComma;
 
 bool is_optional(const CsvMember& member) { return member.shape().kind == Shape::Kind::kOptional; }
 
-// Returns the one of two habits that the column shows, or else the file.
-unsigned habit_among(unsigned both, unsigned of_column, unsigned of_file) {
-  const unsigned shown = (of_column & both) != 0 ? of_column & both : of_file & both;
-  return shown == both ? 0 : shown;
+// Says how to read a cell that looks like a mark for no value, or like a number with a unit.
+const char* advice_for(std::string_view text, Refusal why, bool is_optional) {
+  constexpr std::string_view kOfNumbers = "0123456789.,+-()";
+  if (text.find_first_of("0123456789") == std::string_view::npos)
+    return is_optional ? ". If it means no value, add it to the option null_marks" : "";
+  const bool has_unit = (text.find_first_not_of(kOfNumbers) == 0) !=
+                        (text.find_last_not_of(kOfNumbers) == text.size() - 1 && !text.ends_with('e'));
+  return why == kNoNumber && has_unit ? ". If it has a unit such as %, add that to the option units" : "";
 }
 
 }  // namespace
 
-std::string_view text_of(const CsvCell& cell, bool has_guards, std::string& scratch) {
-  const std::string_view text = cell.plain(scratch);
-  return has_guards && text.starts_with('\'') && needs_guard(text) ? text.substr(1) : text;
+std::string_view text_of(const CsvCell& cell, const CsvDialect& dialect, bool has_guards, std::string& scratch) {
+  const std::string_view text = cell.plain(dialect, scratch);
+  if (!has_guards) return text;
+  if (text.starts_with("=\"") && text.find('"', 2) == text.size() - 1) return text.substr(2, text.size() - 3);
+  return text.starts_with('\'') && needs_guard(text) ? text.substr(1) : text;
 }
 
-CsvColumns::CsvColumns(const CsvMembers& members, const Spelling& spelling, bool has_guards, const CsvRow* header)
-    : members_(&members), spelling_(&spelling), has_guards_(has_guards) {
+bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options) {
+  return std::ranges::find(options.null_marks, cell.text) != options.null_marks.end();
+}
+
+CsvColumns::CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header)
+    : settings_(&settings), members_(&settings.members), dialect_(dialect) {
+  const CsvMembers& members = settings.members;
   if (header != nullptr) {
-    for (const CsvCell& cell : header->cells) names_.emplace_back(text_of(cell, has_guards, scratch_));
+    for (const CsvCell& cell : header->cells)
+      names_.emplace_back(text_of(cell, dialect_, settings.options.guard_formulas, scratch_));
     quotes_all_ = std::ranges::all_of(header->cells, &CsvCell::is_quoted);
-    match(true);
-    match(false);
+    for (const Likeness likeness : kLikenesses) match(likeness);
   }
   for (const CsvMember& member : members) {
     if (header != nullptr || !member.is_expected) continue;
@@ -47,26 +58,34 @@ CsvColumns::CsvColumns(const CsvMembers& members, const Spelling& spelling, bool
     const auto bound = std::ranges::find(bound_, least_cells_ - 1, &Bound::column);
     if (bound != bound_.end() ? bound->optional == nullptr : !names_[least_cells_ - 1].empty()) break;
   }
+  has_only_text_ = std::ranges::all_of(bound_, [](const Bound& bound) { return is_text(*bound.shape); });
+  const auto required =
+      std::ranges::find_if(members, [](const CsvMember& each) { return each.is_expected && !is_optional(each); });
+  for (const CsvMember& member : members) {
+    if (header != nullptr && (required == members.end() || &member == &*required)) key_names_.emplace_back(member.name);
+  }
+  reconsider();
 }
 
 void CsvColumns::bind(const CsvMember& member, std::size_t column) {
   const Shape& shape = member.shape();
-  bound_.push_back(
-      {&member, is_optional(member) ? &shape.item() : &shape, is_optional(member) ? &shape : nullptr, column});
+  bound_.push_back({&member, is_optional(member) ? &shape.item() : &shape, is_optional(member) ? &shape : nullptr,
+                    &settings_->spellings[static_cast<std::size_t>(&member - members_->data())], column});
 }
 
 bool CsvColumns::is_bound(const CsvMember& member) const {
   return std::ranges::find(bound_, &member, &Bound::member) != bound_.end();
 }
 
-void CsvColumns::match(bool exactly) {
-  std::vector<std::string> names = names_;
-  if (!exactly) std::ranges::transform(names, names.begin(), loose_name);
+void CsvColumns::match(Likeness likeness) {
   for (const CsvMember& member : *members_) {
     if (is_bound(member)) continue;
-    const std::string wanted = exactly ? member.name : loose_name(member.name);
-    for (std::size_t column = 0; column < names.size(); ++column) {
-      if (names[column] != wanted || std::ranges::find(bound_, column, &Bound::column) != bound_.end()) continue;
+    for (std::size_t column = 0; column < names_.size(); ++column) {
+      // A line such as "Name:,Report" is a title.
+      if (likeness == Likeness::kBare && names_[column].ends_with(':')) continue;
+      if (!is_same_name(names_[column], member.name, likeness) ||
+          std::ranges::find(bound_, column, &Bound::column) != bound_.end())
+        continue;
       if (!is_bound(member)) {
         bind(member, column);
       } else if (std::ranges::count(*members_, member.name, &CsvMember::name) == 1) {
@@ -93,10 +112,15 @@ std::string CsvColumns::found() const {
 }
 
 bool CsvColumns::is_header(const CsvRow& row) const {
-  const auto is_same = [](const CsvCell& cell, const std::string& name) {
-    return cell.text == name || (cell.text.starts_with("\xEF\xBB\xBF") && cell.text.substr(3) == name);
-  };
-  return std::ranges::equal(row.cells, names_, is_same);
+  return std::ranges::equal(row.cells, names_, {}, &CsvCell::text);
+}
+
+bool CsvColumns::is_key_name(std::string_view text) const {
+  return std::ranges::any_of(key_names_, [text](std::string_view name) { return is_same_name(text, name); });
+}
+
+bool CsvColumns::may_be_header(const CsvRow& row) const {
+  return std::ranges::any_of(row.cells, [this](const CsvCell& cell) { return is_key_name(cell.text); });
 }
 
 bool CsvColumns::is_empty(const CsvRow& row) const {
@@ -117,43 +141,94 @@ std::optional<CsvColumns::Mistake> CsvColumns::read(const CsvRow& row, void* rec
     static constexpr CsvCell kLeftOut;
     const CsvCell& cell = bound.column < row.cells.size() ? row.cells[bound.column] : kLeftOut;
     const unsigned before = bound.habits.shown;
-    if (const Refusal why = read_member(bound, cell, static_cast<char*>(record) + bound.member->offset)) {
-      const std::string text = cell.text.empty() ? "the cell" : quoted_start(cell.plain(scratch_));
-      return Mistake{names_[bound.column], text + " " + why, why == kAmbiguousNumber || why == kAmbiguousDate,
-                     why == kAmbiguousNumber && bound.shape->kind == Shape::Kind::kFloat &&
-                         cell.text.find('.') != std::string_view::npos};
-    }
+    const Refusal why = read_member(bound, cell, static_cast<char*>(record) + bound.member->offset);
     if (bound.habits.shown != before) reconsider();
+    if (why != nullptr) return mistake_of(bound, cell, why);
   }
   return std::nullopt;
 }
 
+CsvColumns::Mistake CsvColumns::mistake_of(const Bound& bound, const CsvCell& cell, Refusal why) {
+  const std::string text = cell.text.empty() ? "the cell" : quoted_start(cell.plain(dialect_, scratch_));
+  const bool is_real = bound.shape->kind == Shape::Kind::kFloat;
+  return {.column = names_[bound.column],
+          .why = text + " " + why + advice_for(cell.text, why, bound.optional != nullptr),
+          .is_ambiguous = is_ambiguity(why),
+          .may_be_fraction = why == kAmbiguousNumber && is_real && cell.text.find('.') != std::string_view::npos,
+          .is_searched = (bound.habits.shown & Habits::kSearched) != 0,
+          .index = bound.column};
+}
+
+// Quotes make an empty text or a mark a value, unless all cells have them.
+bool CsvColumns::is_nothing(const Bound& bound, const CsvCell& cell, std::string_view text) const {
+  if (bound.shape->kind == Shape::Kind::kString && cell.is_quoted && !quotes_all_) return false;
+  if (is_null_mark(cell, settings_->options)) return true;
+  return bound.optional != nullptr && (is_text(*bound.shape) ? text.empty() : means_nothing(text, *bound.shape));
+}
+
 Refusal CsvColumns::read_member(Bound& bound, const CsvCell& cell, char* to) {
-  const std::string_view text = text_of(cell, has_guards_, scratch_);
-  if (bound.optional == nullptr) return read_cell(text, *bound.shape, to, *spelling_, bound.habits);
+  const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
+  const bool is_empty = is_nothing(bound, cell, text);
+  if (bound.optional == nullptr)
+    return read_cell(is_empty ? "" : text, *bound.shape, to, *bound.spelling, bound.habits);
   bound.optional->clear(to);
-  const bool is_empty_string = bound.shape->kind == Shape::Kind::kString && cell.is_quoted && !quotes_all_;
-  if (is_text(*bound.shape) ? text.empty() && !is_empty_string : means_nothing(text)) return nullptr;
+  if (is_empty) return nullptr;
   Refusal why = nullptr;
   bound.optional->add(
-      to, [&](void*, void* value) { why = read_cell(text, *bound.shape, value, *spelling_, bound.habits); });
+      to, [&](void*, void* value) { why = read_cell(text, *bound.shape, value, *bound.spelling, bound.habits); });
   return why;
+}
+
+// Reads the cell as if no other one had shown anything.
+Refusal CsvColumns::try_cell(const Bound& bound, const CsvRow& row, Habits& habits) const {
+  if (is_text(*bound.shape) || bound.column >= row.cells.size()) return nullptr;
+  const CsvCell& cell = row.cells[bound.column];
+  const std::string_view text = text_of(cell, dialect_, settings_->options.guard_formulas, scratch_);
+  if (is_nothing(bound, cell, text)) return nullptr;
+  std::uint64_t ignored = 0;  // large enough for any number or time
+  habits.assumed = assumed_habits(0, false, {});
+  return read_cell(text, *bound.shape, &ignored, *bound.spelling, habits);
+}
+
+bool CsvColumns::could_read(const CsvRow& row) const {
+  return !check_length(row) && std::ranges::all_of(bound_, [&](const Bound& bound) {
+    Habits habits;
+    const Refusal why = try_cell(bound, row, habits);
+    return why == nullptr || is_ambiguity(why);
+  });
 }
 
 void CsvColumns::learn_from(const CsvRow& row) {
   for (Bound& bound : bound_) {
-    if (is_text(*bound.shape) || bound.column >= row.cells.size()) continue;
-    std::uint64_t ignored = 0;  // large enough for any number or time
     Habits habits;
-    read_cell(row.cells[bound.column].text, *bound.shape, &ignored, *spelling_, habits);
-    if ((habits.shown & ~bound.habits.shown) == 0) continue;
-    bound.habits.shown |= habits.shown;
-    reconsider();
+    try_cell(bound, row, habits);
+    bound.habits.shown |= habits.shown % Habits::kFirstCurrency;  // the first currency that is read stays
+    bound.years.add(habits.date);
   }
 }
 
+void CsvColumns::end_search(std::size_t column) {
+  for (Bound& bound : bound_) {
+    if (bound.column != column) continue;
+    const bool has_order = (bound.habits.shown & (Habits::kDayFirst | Habits::kMonthFirst)) != 0;
+    bound.habits.shown |= Habits::kSearched | (has_order ? 0 : bound.years.shown());
+    if ((bound.habits.shown & Habits::kYearMayLead) != 0)
+      bound.spelling->warn("the dates in column " + quoted_start(names_[column]) +
+                           " may begin with the year. Set the option date_order");
+  }
+  reconsider();
+}
+
+void CsvColumns::begin_part() {
+  for (Bound& bound : bound_) {
+    bound.habits.shown = habits_for_next_part(bound.habits.shown);
+    bound.years = {};
+  }
+  reconsider();
+}
+
 bool CsvColumns::expect_points() {
-  if ((shown_in_file() & kMarks) != 0 || std::exchange(expects_points_, true)) return false;
+  if ((shown_in_file() & (Habits::kPoint | Habits::kComma)) != 0 || std::exchange(expects_points_, true)) return false;
   reconsider();
   return true;
 }
@@ -180,11 +255,11 @@ void CsvColumns::set_learned(const Learned& learned) {
 }
 
 void CsvColumns::reconsider() {
-  const unsigned of_file = shown_in_file();
+  ++changes_;
+  const FileHabits file{shown_in_file(), dialect_.separator, expects_points_};
   for (Bound& bound : bound_) {
-    bound.habits.assumed = habit_among(kMarks, bound.habits.shown, of_file) |
-                           habit_among(Habits::kDayFirst | Habits::kMonthFirst, bound.habits.shown, of_file) |
-                           (expects_points_ && (of_file & kMarks) == 0 ? Habits::kLikelyPoint : 0);
+    bound.habits.assumed = assumed_habits(bound.habits.shown, bound.shape->kind != Shape::Kind::kFloat, file);
+    bound.shortcut = shortcut_for(bound);
   }
 }
 

@@ -8,14 +8,15 @@
 #include <string>
 #include <vector>
 
-#include "penstock/formats/column.hpp"
+#include "runtime/formats/csv/habits.hpp"
 #include "runtime/formats/csv/rows.hpp"
-#include "runtime/formats/spelling.hpp"
+#include "runtime/formats/csv/settings.hpp"
 
 namespace penstock::detail {
 
 // Returns the text of a cell. It may be in `scratch`.
-std::string_view text_of(const CsvCell& cell, bool has_guards, std::string& scratch);
+std::string_view text_of(const CsvCell& cell, const CsvDialect& dialect, bool has_guards, std::string& scratch);
+bool is_null_mark(const CsvCell& cell, const FromCsvOptions& options);
 
 class CsvColumns {
  public:
@@ -24,10 +25,12 @@ class CsvColumns {
     std::string why;
     bool is_ambiguous = false;
     bool may_be_fraction = false;  // like 1.234
+    bool is_searched = false;      // the cells ahead in its column have been looked at
+    std::size_t index = 0;         // of the column
   };
 
-  // Without a header, the columns are in the order of the members. `members` and `spelling` must outlive it.
-  CsvColumns(const CsvMembers& members, const Spelling& spelling, bool has_guards, const CsvRow* header);
+  // Without a header, the columns are in the order of the members. `settings` must outlive it.
+  CsvColumns(const CsvSettings& settings, const CsvDialect& dialect, const CsvRow* header);
 
   // How well the header fits.
   std::size_t matched() const { return bound_.size(); }
@@ -38,7 +41,17 @@ class CsvColumns {
   std::string found() const;
   const std::string& duplicate() const { return duplicate_; }
 
+  const std::vector<std::string>& names() const { return names_; }
+  const CsvDialect& dialect() const { return dialect_; }
+  // Then no cell can fail, not even one of a header.
+  bool has_only_text() const { return has_only_text_; }
+
+  // Whether the row has exactly the names of these columns.
   bool is_header(const CsvRow& row) const;
+  // A quick test that every complete header passes, if it has the same separator.
+  bool may_be_header(const CsvRow& row) const;
+  // Whether it has the right length, and no cell that fails in every spelling.
+  bool could_read(const CsvRow& row) const;
   bool is_empty(const CsvRow& row) const;
   // Returns nothing if the row has the right number of cells.
   std::optional<Mistake> check_length(const CsvRow& row) const;
@@ -51,6 +64,10 @@ class CsvColumns {
 
   // Notes how the row spells numbers and dates.
   void learn_from(const CsvRow& row);
+  // Call it after the rows ahead. From now on, other columns may decide for this one.
+  void end_search(std::size_t column);
+  // Call it at a repeated header.
+  void begin_part();
   // From now on, 1.234 is a fraction unless the file shows otherwise. Returns false if that changes nothing.
   bool expect_points();
 
@@ -61,34 +78,48 @@ class CsvColumns {
   };
   Learned learned() const;
   void set_learned(const Learned& learned);
+  // It grows when that may have changed.
+  std::uint64_t changes() const { return changes_; }
 
  private:
+  enum class Shortcut : std::uint8_t { kNone, kInteger, kDouble, kString };  // of read_plain()
   struct Bound {
     const CsvMember* member;
     const Shape* shape;     // of the value
     const Shape* optional;  // null unless the member is one
+    const Spelling* spelling;
     std::size_t column;
+    Shortcut shortcut = Shortcut::kNone;
     Habits habits = {};
+    YearFinder years = {};
   };
 
   void bind(const CsvMember& member, std::size_t column);
-  void match(bool exactly);
+  void match(Likeness likeness);
+  bool is_key_name(std::string_view text) const;
+  bool is_nothing(const Bound& bound, const CsvCell& cell, std::string_view text) const;
+  Refusal try_cell(const Bound& bound, const CsvRow& row, Habits& habits) const;
+  Mistake mistake_of(const Bound& bound, const CsvCell& cell, Refusal why);
   bool is_bound(const CsvMember& member) const;
   Refusal read_member(Bound& bound, const CsvCell& cell, char* to);
   unsigned shown_in_file() const;
   const char* read_plain_cell(Bound& bound, const char* at, const char* end, char separator, char* to);
+  static Shortcut shortcut_for(const Bound& bound);
   void reconsider();
 
+  const CsvSettings* settings_;
   const CsvMembers* members_;
-  const Spelling* spelling_;
-  bool has_guards_;
+  CsvDialect dialect_;
+  std::vector<std::string_view> key_names_;  // each complete header has one of them
+  bool has_only_text_ = false;
   std::vector<std::string> names_;
   std::vector<Bound> bound_;
   std::size_t least_cells_ = 0;
   std::string duplicate_;
   bool quotes_all_ = false;  // so "" is an empty cell like any other
   bool expects_points_ = false;
-  std::string scratch_;
+  std::uint64_t changes_ = 0;
+  mutable std::string scratch_;
 };
 
 }  // namespace penstock::detail

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/utf8.hpp"
-#include "penstock/log.hpp"
-#include "runtime/formats/csv/columns.hpp"
+#include "runtime/formats/csv/doubts.hpp"
+#include "runtime/formats/csv/header.hpp"
 #include "runtime/formats/csv/separator.hpp"
-#include "runtime/formats/record_origin.hpp"
 #include "runtime/formats/record_text.hpp"
 #include "runtime/sources/file_parser.hpp"
 
@@ -22,13 +22,6 @@ constexpr std::size_t kMostLinesAboveHeader = 100;
 constexpr std::size_t kSeparatorSampleBytes = std::size_t{64} << 10;
 constexpr std::size_t kLookAheadBytes = std::size_t{4} << 20;
 constexpr std::size_t kNoEnd = std::string_view::npos;
-
-struct CsvSettings {
-  RecordOrigin origin;
-  CsvMembers members;  // empty for rows of cells
-  Spelling spelling;
-  FromCsvOptions options;
-};
 
 // Lets a parser continue in the middle of a file. State files contain it, so it must not change.
 struct CsvNotes {
@@ -48,8 +41,12 @@ class CsvParser final : public FileParser {
       : settings_(std::move(settings)),
         options_(settings_->options),
         text_(settings_->origin.subject, options_.encoding, true),
-        dialect_{static_cast<unsigned char>(options_.separator), !settings_->members.empty()},
-        skips_header_(options_.header && settings_->members.empty()) {}
+        dialect_(dialect_of(settings_->origin.subject, options_)),
+        has_plain_rows_(options_.null_marks.empty() && dialect_.escape == CsvDialect::kNone &&
+                        (dialect_.quote == '"' || dialect_.quote == '\'' || dialect_.quote == CsvDialect::kNone)),
+        skips_header_(options_.header && settings_->members.empty()) {
+    dialect_.trims = !settings_->members.empty();
+  }
 
   void append(std::string_view bytes) override {
     text_.append(bytes);
@@ -65,6 +62,7 @@ class CsvParser final : public FileParser {
       if (is_empty_row() || std::exchange(skips_header_, false)) {
         consume_row();
       } else if (!columns_) {
+        check_quotes();
         if (element != nullptr) read_cells(*static_cast<std::vector<std::string>*>(element));
         consume_row();
         return true;
@@ -78,16 +76,37 @@ class CsvParser final : public FileParser {
   std::optional<Place> place() const override {
     const auto unused = text_.unused_bytes();
     if (!has_layout_ || !unused) return std::nullopt;
-    Place place{*unused, ""};
-    const CsvColumns::Learned learned = columns_ ? columns_->learned() : CsvColumns::Learned();
-    encode(CsvNotes{header_, dialect_.separator, line_, follows_return_, is_overlong_, skips_header_,
-                    text_.is_known_as_utf8(), learned},
-           place.notes);
-    return place;
+    return Place{*unused, notes(line_)};
+  }
+
+  std::string division() const override { return division_of(options_); }
+
+  // A byte after the notes says whether a row has had several lines.
+  std::optional<BlockStart> block_start() override {
+    if (!has_layout_ || !unread().empty() || text_.unused_bytes() != 0U || is_overlong_ || follows_return_ ||
+        skips_header_)
+      return std::nullopt;
+    return BlockStart{notes(0) + (has_long_rows_ ? '+' : '-'),
+                      has_long_rows_ ? std::optional(static_cast<char>(dialect_.quote)) : std::nullopt};
+  }
+  void pass_over(std::uint64_t bytes, std::uint64_t lines) override {
+    text_.pass_over(bytes);
+    line_ += lines;
+  }
+
+  void begin_block(std::string_view notes) override {
+    has_long_rows_ = notes.ends_with('+');
+    resume(notes.substr(0, notes.size() - 1));
+  }
+  // The changes only grow, or else the number of headers does.
+  Progress progress() override {
+    unread();
+    const std::uint64_t changes = (columns_ ? columns_->changes() : 0) + text_.changes() + (has_long_rows_ ? 1 : 0);
+    return {text_.unread().size() + text_.pending_bytes(), line_, (headers_ << 32) + changes};
   }
 
   // The struct may have other members by now, so they are matched with the header again.
-  void resume(FollowedFile& /*file*/, std::string_view bytes) override {
+  void resume(std::string_view bytes) override {
     CsvNotes notes{};
     if (!decode_error(bytes, notes).empty()) throw Error("its position cannot be decoded");
     text_.resume(notes.is_utf8);
@@ -102,9 +121,8 @@ class CsvParser final : public FileParser {
     if (options_.header && header_.empty())
       throw Error("it has not read a header before, so it cannot continue with one");
     row_.split(header_, dialect_, true);
-    best_ = columns_for(options_.header ? &row_ : nullptr);
-    if (!best_->is_complete()) refuse_header();
-    columns_ = std::exchange(best_, std::nullopt);
+    columns_.emplace(*settings_, dialect_, options_.header ? &row_ : nullptr);
+    if (!columns_->is_complete()) refuse_header(*columns_, "the file");
     columns_->set_learned(notes.learned);
   }
 
@@ -112,9 +130,18 @@ class CsvParser final : public FileParser {
   enum class Outcome : std::uint8_t { kRead, kSkipped, kWaits };
 
   bool may_wait() const { return !is_paused_ && !text_.is_at_end(); }
-  void warn(const std::string& text) const {
-    log(LogLevel::kWarning, "stream", settings_->origin.subject + ": " + text);
+  std::string notes(std::uint64_t line) const {
+    std::string bytes;
+    encode(CsvNotes{header_, dialect_.separator, line, follows_return_, is_overlong_, skips_header_,
+                    text_.is_known_as_utf8(), columns_ ? columns_->learned() : CsvColumns::Learned()},
+           bytes);
+    return bytes;
   }
+  void warn(const std::string& text) const { warn_of_input(settings_->origin.subject + ": " + text); }
+  void warn_once(std::string_view kind, const std::string& text) {
+    if (warned_.insert(kind).second) warn(text);
+  }
+  std::string this_line() const { return "line " + std::to_string(line_); }
   [[noreturn]] void give_up(const std::string& why) const {
     throw UnreadableFile(settings_->origin.subject + ": " + why);
   }
@@ -146,6 +173,7 @@ class CsvParser final : public FileParser {
     follows_return_ = row_.size > row_.text.size() && row_.text.data()[row_.text.size()] == '\r';
     text_.consume(row_.size);
     line_ += 1 + row_.line_breaks;
+    has_long_rows_ = has_long_rows_ || row_.line_breaks > 0;
   }
 
   // Looks at no more than the size limit, so that the result does not depend on the size of the chunks.
@@ -164,10 +192,11 @@ class CsvParser final : public FileParser {
     if (text.size() < 2 * tried_bytes_ && may_wait() && !exceeds_limit) return false;
     const CsvRow::End end = split(text, dialect_, row_);
     tried_bytes_ = end == CsvRow::End::kIncomplete && !exceeds_limit ? text.size() : 0;
-    if (end == CsvRow::End::kOpenQuote) fail_line("a quote is not closed");
+    if (end == CsvRow::End::kOpenQuote) fail_line("a quote is not closed", true);
     if (end == CsvRow::End::kIncomplete && exceeds_limit) {
       fail_line("the row has more than max_record_bytes (" + std::to_string(options_.max_record_bytes) +
-                ") bytes, or a quote is not closed");
+                    ") bytes, or a quote is not closed",
+                false);
     }
     if (end == CsvRow::End::kWhole && text_.has_invalid_bytes() && !is_utf8(row_.text)) {
       skips_header_ = false;
@@ -178,15 +207,18 @@ class CsvParser final : public FileParser {
   }
 
   // The following lines may be rows of their own.
-  [[noreturn]] void fail_line(const std::string& why) {
+  [[noreturn]] void fail_line(const std::string& why, bool is_about_quotes) {
     const std::uint64_t line = line_;
-    throw settings_->origin.error(line, consume_line(unread()).substr(0, options_.max_record_bytes), "", why);
+    skips_header_ = false;
+    const std::string_view text = consume_line(unread()).substr(0, options_.max_record_bytes);
+    throw settings_->origin.error(line, text, "", why + advice_for_row(text, dialect_, is_about_quotes));
   }
 
   [[noreturn]] void fail_row(const CsvColumns::Mistake& mistake) {
     const std::uint64_t line = line_;
     consume_row();
-    throw settings_->origin.error(line, row_.text, mistake.column, mistake.why);
+    throw settings_->origin.error(line, row_.text, mistake.column,
+                                  mistake.why + advice_for_row(row_.text, dialect_, row_.has_text_after_quote));
   }
 
   bool is_empty_row() const {
@@ -199,7 +231,7 @@ class CsvParser final : public FileParser {
     if (!skip_first_lines()) return false;
     if (options_.header && !settings_->members.empty()) return find_header();
     if (dialect_.separator == 0 && !find_separator()) return false;
-    if (!settings_->members.empty()) columns_.emplace(columns_for(nullptr));
+    if (!settings_->members.empty()) columns_.emplace(*settings_, dialect_, nullptr);
     return true;
   }
 
@@ -216,14 +248,14 @@ class CsvParser final : public FileParser {
       if (!names_separator) return true;
       if (dialect_.separator == 0) dialect_.separator = static_cast<unsigned char>(text[4]);
     }
-    return line_ > options_.skip_rows && best_.has_value();
+    return line_ > options_.skip_rows && (best_ || has_open_quote_);
   }
 
   bool find_separator() {
     const std::string_view text = unread();
     if (may_wait() && text.size() < kSeparatorSampleBytes) return false;
     if (!text_.is_at_end() && text.find_first_not_of("\r\n") == kNoEnd) return false;
-    const SeparatorGuess guess = guess_separator(text.substr(0, kSeparatorSampleBytes),
+    const SeparatorGuess guess = guess_separator(text.substr(0, kSeparatorSampleBytes), dialect_,
                                                  text_.is_at_end() && text.size() <= kSeparatorSampleBytes);
     if (guess.is_doubtful)
       warn("several separators fit the file, and " + quoted_start({&guess.separator, 1}) +
@@ -232,67 +264,85 @@ class CsvParser final : public FileParser {
     return true;
   }
 
-  CsvColumns columns_for(const CsvRow* header) const {
-    return {settings_->members, settings_->spelling, options_.guard_formulas, header};
-  }
-
   // The header is the first row that has the names of all members, with any separator.
   bool find_header() {
-    const char given = static_cast<char>(dialect_.separator);
+    const std::size_t limit = options_.max_record_bytes;
     for (std::string_view text; has_line(text = unread()); consume_line(text)) {
-      std::optional<CsvColumns> found;
-      for (const char separator : given != '\0' ? std::string_view(&given, 1) : kSeparators) {
-        const CsvDialect dialect{static_cast<unsigned char>(separator)};
-        CsvRow row;
-        const CsvRow::End end = split(text, dialect, row);
-        if (end == CsvRow::End::kIncomplete && may_wait() && text.size() <= options_.max_record_bytes) {
-          dialect_.separator = static_cast<unsigned char>(given);
-          return false;
-        }
-        if (end != CsvRow::End::kWhole) continue;
-        CsvColumns columns = columns_for(&row);
-        if (columns.is_empty(row) || (found && !fits_better(columns, *found))) continue;
-        found = std::move(columns);
-        row_ = std::move(row);
-        dialect_.separator = found->size() == 1 && given == '\0' ? CsvDialect::kOneColumn : dialect.separator;
+      if (text.front() == dialect_.comment) continue;
+      const bool exceeds_limit = text.size() > limit;
+      if (exceeds_limit && size_of_line(text.substr(0, limit + 1)) == kNoEnd) {
+        give_up(this_line() + " may be the header, but has more than max_record_bytes (" + std::to_string(limit) +
+                ") bytes. Raise that option, or set the option skip_rows");
       }
-      if (found && found->is_complete()) return accept_header(*std::move(found));
-      dialect_.separator = static_cast<unsigned char>(given);
+      bool is_incomplete = false;
+      auto found = read_header(*settings_, dialect_, text.substr(0, exceeds_limit ? limit + 1 : limit),
+                               !exceeds_limit && text_.is_at_end(), is_incomplete);
+      if (is_incomplete && may_wait() && !exceeds_limit) return false;
+      if (found && found->columns.is_complete()) return accept_header(*std::move(found));
+      has_open_quote_ =
+          has_open_quote_ || (!found && split(text, dialect_.with_separator(','), row_) != CsvRow::End::kWhole);
       if (found) ++candidates_;
-      if (found && (!best_ || fits_better(*found, *best_))) best_ = std::move(found);
-      if (candidates_ > kMostLinesAboveHeader) refuse_header();
+      if (found && (!best_ || fits_better(found->columns, *best_))) best_ = std::move(found->columns);
+      if (candidates_ > kMostLinesAboveHeader) refuse_header(*best_, "the file");
     }
     // A tail cannot wait for the end of the file.
-    if (best_ && (text_.is_at_end() || (is_paused_ && candidates_ > 1 && best_->size() > 1))) refuse_header();
+    if (best_ && (text_.is_at_end() || (is_paused_ && candidates_ > 1 && best_->size() > 1)))
+      refuse_header(*best_, "the file");
+    if (has_open_quote_ && text_.is_at_end())
+      give_up("a quote in the header is not closed" + advice_for_row("", dialect_, true));
     return false;
   }
 
-  static bool fits_better(const CsvColumns& columns, const CsvColumns& other) {
-    if (columns.matched() != other.matched()) return columns.matched() > other.matched();
-    return columns.size() > other.size() && (other.size() == 1 || columns.matched() > 0);
-  }
-
-  bool accept_header(CsvColumns columns) {
+  bool accept_header(CsvHeader header) {
+    const CsvColumns& columns = header.columns;
     if (!columns.duplicate().empty())
       give_up("the header has several columns for the member " + columns.duplicate() + ": " + columns.found() +
               ". Rename all but one");
     if (const std::string missing = columns.missing(false); !missing.empty()) {
       warn("the file has no column for the optional " + missing + ". Its columns are " + columns.found());
     }
-    columns_ = std::move(columns);
-    header_ = row_.text;
+    dialect_ = columns.dialect();
+    header_ = header.row.text;
+    ++headers_;
+    if (!columns_) row_ = std::move(header.row);
+    columns_ = std::move(header.columns);
+    looked_to_ = 0;
     consume_row();
     return true;
   }
 
-  [[noreturn]] void refuse_header() const {
-    const std::string required = best_->missing(true);
-    give_up("the file has no column " + (required.empty() ? best_->missing(false) : required) + ". Its columns are " +
-            best_->found() + ". " +
+  [[noreturn]] void refuse_header(const CsvColumns& columns, const std::string& where) const {
+    const std::string required = columns.missing(true);
+    give_up(where + " has no column " + (required.empty() ? columns.missing(false) : required) + ". Its columns are " +
+            columns.found() + ". " +
             (text_.has_invalid_bytes() ? "It is not UTF-8: set the option encoding"
-             : best_->matched() > 0
+             : columns.matched() > 0
                  ? "Rename the member, make it a std::optional, or give from_csv() a list of columns"
                  : "Give from_csv() a list of columns, or set the option header, separator or skip_rows"));
+  }
+
+  // Returns whether the row was a header. Later rows would be misread under the old one.
+  bool take_later_header(bool fails) {
+    using Is = LaterHeader::Kind;
+    if (!fails && row_.cells.size() > 1 && !columns_->may_be_header(row_)) return false;
+    LaterHeader later = later_header(*settings_, *columns_, row_, fails);
+    if (later.kind == Is::kAfterRow)
+      give_up(this_line() + " ends with a header that has another order. Put a line break before that header");
+    if (later.kind == Is::kAmbiguous)
+      give_up(this_line() +
+              " may be a header with another order, or a record. Set the option further_headers to true or false");
+    if (later.kind == Is::kPossible)
+      warn_once("header",
+                this_line() + " looks like a header, but is read as a record. See the option further_headers");
+    if (later.kind == Is::kSame) {
+      columns_->begin_part();
+      looked_to_ = 0;
+      consume_row();
+    }
+    if (later.kind != Is::kOther) return later.kind == Is::kSame;
+    if (!later.header->columns.is_complete()) refuse_header(later.header->columns, "the header in " + this_line());
+    warn_once("order", this_line() + " is a new header with the columns " + later.header->columns.found());
+    return accept_header(*std::move(later.header));
   }
 
   // ---- records
@@ -300,16 +350,22 @@ class CsvParser final : public FileParser {
   void read_cells(std::vector<std::string>& cells) const {
     std::string scratch;
     cells.reserve(row_.cells.size());
-    for (const CsvCell& cell : row_.cells) cells.emplace_back(text_of(cell, options_.guard_formulas, scratch));
+    for (const CsvCell& cell : row_.cells) {
+      const bool is_null = !cell.is_quoted && is_null_mark(cell, options_);
+      cells.emplace_back(is_null ? "" : text_of(cell, dialect_, options_.guard_formulas, scratch));
+    }
   }
 
   bool read_plain_row(void* record) {
     const char separator = dialect_.separator == CsvDialect::kOneColumn ? '\n' : static_cast<char>(dialect_.separator);
     const bool is_usual =
         separator == ',' || separator == ';' || separator == '\t' || separator == '|' || separator == '\n';
-    if (!columns_ || !is_usual || tried_bytes_ > 0 || text_.has_invalid_bytes()) return false;
+    if (!columns_ || !is_usual || !has_plain_rows_ || tried_bytes_ > 0 || text_.has_invalid_bytes()) return false;
     const std::string_view text = unread();
-    const std::size_t size = is_overlong_ ? 0 : columns_->read_plain(text, separator, record);
+    const char first = *text.data();
+    if (is_overlong_ || first == '#' || first == '/' || first == kCtrlZ || first == '\xEF' || first == dialect_.comment)
+      return false;
+    const std::size_t size = columns_->read_plain(text, separator, record);
     if (size == 0 || size >= options_.max_record_bytes) return false;
     follows_return_ = text[size] == '\r';
     text_.consume(size + 1);
@@ -317,41 +373,83 @@ class CsvParser final : public FileParser {
     return true;
   }
 
-  Outcome read_record(void* record) {
-    if (row_.has_text_after_quote)
+  void check_quotes() {
+    if ((row_.has_text_after_quote && columns_) || has_escaped_quotes(row_, dialect_))
       fail_row({"", "text follows the closing quote of a cell. Write a quote in a cell as \"\""});
-    if (const auto mistake = columns_->check_length(row_)) {
-      row_.line_breaks > 0 ? fail_line("a quote is not closed, or " + mistake->why) : fail_row(*mistake);
+    const Doubt doubt =
+        options_.quote ? Doubt::kNone : doubt_of_quotes(row_, dialect_, columns_ ? &*columns_ : nullptr);
+    if (doubt == Doubt::kNone) return;
+    const std::string why =
+        R"(its quotes merge cells or rows. Set the option quote to '"' if that is right, or else to '\0')";
+    doubt == Doubt::kLikely ? fail_row({"", why}) : warn_once("quotes", this_line() + ": " + why);
+  }
+
+  // Many values begin with a hyphen, so the option must not skip that.
+  void check_comment() {
+    const Doubt doubt = options_.comment ? Doubt::kNone : doubt_of_comment(row_, *columns_);
+    if (doubt == Doubt::kNone) return;
+    const std::string advice = "Set the option comment to " +
+                               (row_.text.starts_with('-') || row_.text.starts_with(' ')
+                                    ? ""
+                                    : quoted_start(row_.text.substr(0, 1)) + " to skip such lines, or to ") +
+                               "'\\0' to read such lines";
+    if (doubt == Doubt::kPossible) return warn_once("comment", this_line() + " may be a comment. " + advice);
+    const std::uint64_t line = line_;
+    throw settings_->origin.error(line, consume_line(unread()), "", "it looks like a comment. " + advice);
+  }
+
+  Outcome read_record(void* record) {
+    auto mistake = columns_->check_length(row_);
+    const bool is_broken = mistake || row_.has_text_after_quote;
+    if (is_broken && take_later_header(true)) return Outcome::kSkipped;
+    check_comment();
+    check_quotes();
+    if (mistake)
+      row_.line_breaks > 0 ? fail_line("a quote is not closed, or " + mistake->why, true) : fail_row(*mistake);
+    if (record != nullptr && !read_with_look_ahead(record, mistake)) return Outcome::kWaits;
+    if (record == nullptr || mistake || columns_->has_only_text() || row_.cells.size() < columns_->size()) {
+      const bool fails =
+          record != nullptr ? mistake.has_value() : columns_->may_be_header(row_) && !columns_->could_read(row_);
+      if (take_later_header(fails)) return Outcome::kSkipped;
     }
-    auto mistake = record != nullptr ? columns_->read(row_, record) : std::nullopt;
-    if (mistake && mistake->is_ambiguous && text_.position() >= looked_to_) {
-      if (may_wait() && text_.unread().size() < kLookAheadBytes) return Outcome::kWaits;
-      look_ahead();
-      mistake = columns_->read(row_, record);
-    }
-    // Programs that write decimal commas separate cells with semicolons, and sometimes with tabs.
-    if (mistake && mistake->may_be_fraction && dialect_.separator != ';' && columns_->expect_points()) {
+    if (mistake && mistake->is_ambiguous) warn_once("ambiguous", "rows fail: " + mistake->why);
+    if (mistake) fail_row(*mistake);
+    consume_row();
+    return Outcome::kRead;
+  }
+
+  // Returns false if it needs more text.
+  bool read_with_look_ahead(void* record, std::optional<CsvColumns::Mistake>& mistake) {
+    while ((mistake = columns_->read(row_, record)) && mistake->is_ambiguous) {
+      if (!mistake->is_searched || text_.position() >= looked_to_) {
+        if (may_wait() && text_.unread().size() < kLookAheadBytes) return false;
+        look_ahead();
+        columns_->end_search(mistake->index);
+        continue;
+      }
+      // Programs that write decimal commas separate cells with semicolons, and sometimes with tabs.
+      if (!mistake->may_be_fraction || dialect_.separator == ';' || !columns_->expect_points()) break;
       if (dialect_.separator != ',') {
         warn("numbers such as 1.234 in column " + quoted_start(mistake->column) +
              " are read as fractions. Set the option decimal to confirm or change that");
       }
-      mistake = columns_->read(row_, record);
     }
-    if (mistake && !columns_->is_header(row_)) {
-      if (mistake->is_ambiguous && !std::exchange(has_warned_, true)) warn("rows fail: " + mistake->why);
-      fail_row(*mistake);
-    }
-    consume_row();
-    return mistake ? Outcome::kSkipped : Outcome::kRead;
+    return true;
   }
 
+  // The rows after another header belong to another file.
   void look_ahead() {
     std::string_view text = text_.unread().substr(0, kLookAheadBytes);
     const bool is_last = text_.is_at_end() && text.size() == text_.unread().size();
-    looked_to_ = text_.position() + text.size();
+    const std::uint64_t end = text_.position() + text.size();
+    if (std::exchange(looked_to_, end) == end) return;
     for (CsvRow row; !text.empty();) {
       const bool is_whole = row.split(text, dialect_, is_last) == CsvRow::End::kWhole;
-      if (is_whole && !columns_->check_length(row)) columns_->learn_from(row);
+      const bool fits = is_whole && !columns_->check_length(row);
+      if (is_whole && (!fits || columns_->may_be_header(row)) && !row.text.empty() &&
+          later_header(*settings_, *columns_, row, !columns_->could_read(row)).begins_part())
+        break;
+      if (fits) columns_->learn_from(row);
       text.remove_prefix(is_whole ? row.size : std::min(size_of_line(text), text.size()));
     }
   }
@@ -360,44 +458,32 @@ class CsvParser final : public FileParser {
   const FromCsvOptions& options_;
   RecordText text_;
   CsvDialect dialect_;  // its separator is 0 until it is known
+  const bool has_plain_rows_;
   CsvRow row_;
   std::uint64_t line_ = 1;
   std::size_t tried_bytes_ = 0;  // of a row that was incomplete
   bool follows_return_ = false;
   bool is_overlong_ = false;
   bool is_paused_ = false;
+  bool has_long_rows_ = false;  // with line breaks in their cells
 
   bool has_layout_ = false;
   bool skips_header_;
   std::optional<CsvColumns> best_;  // the row that resembles a header most
   std::size_t candidates_ = 0;
+  bool has_open_quote_ = false;  // in a line that may have been the header
 
   std::string header_;
+  std::uint64_t headers_ = 0;
   std::optional<CsvColumns> columns_;
   std::uint64_t looked_to_ = 0;
-  bool has_warned_ = false;
+  std::set<std::string_view> warned_;
 };
 
 }  // namespace
 
-FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
-                    const FromCsvOptions& options) {
-  FileSetup setup{"from_csv", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
-  const std::string subject = setup.subject();
-  options.skip_rows.at_least(0, subject + ": skip_rows");
-  options.max_record_bytes.at_least(1, subject + ": max_record_bytes");
-  if (options.separator != '\0') check_separator(subject, options.separator);
-  if (options.decimal != '\0') check_decimal(subject, options.decimal);
-  for (const CsvMember& member : unlisted) {
-    if (std::ranges::find(members, member.offset, &CsvMember::offset) == members.end()) members.push_back(member);
-  }
-  const RecordOrigin origin{subject, path, "column"};  // g++ 12 would destroy nested braces twice if Spelling throws
-  const auto settings =
-      std::make_shared<CsvSettings>(CsvSettings{origin, std::move(members), Spelling(subject, options), options});
-  settings->spelling.decimal = options.decimal;
-  settings->options.loop = {};  // the graph must not keep it alive
-  setup.make_parser = [settings] { return std::make_unique<CsvParser>(settings); };
-  return setup;
+std::unique_ptr<FileParser> make_csv_parser(std::shared_ptr<const CsvSettings> settings) {
+  return std::make_unique<CsvParser>(std::move(settings));
 }
 
 }  // namespace penstock::detail

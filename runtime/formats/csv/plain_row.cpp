@@ -18,7 +18,9 @@ const char* plain_text(const char* first, char separator) {
   const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
   const char* at = first;
   while (*at != separator && (static_cast<unsigned char>(*at) > '\r' || *at == '\t')) ++at;
-  return at != first && (*first == '"' || *first == '\'' || is_blank(*first) || is_blank(at[-1])) ? nullptr : at;
+  return at != first && (*first == '"' || *first == '\'' || *first == '=' || is_blank(*first) || is_blank(at[-1]))
+             ? nullptr
+             : at;
 }
 
 const char* plain_integer(const char* at, const Shape& shape, void* to) {
@@ -45,23 +47,28 @@ const char* plain_double(const char* at, const char* end, void* to) {
 
 }  // namespace
 
+CsvColumns::Shortcut CsvColumns::shortcut_for(const Bound& bound) {
+  const Shape& shape = *bound.shape;
+  if (bound.optional != nullptr || shape.names != nullptr) return Shortcut::kNone;
+  if (shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned) return Shortcut::kInteger;
+  const bool has_points =
+      bound.spelling->decimal == '.' ||
+      (bound.spelling->decimal == '\0' && (bound.habits.shown & bound.habits.assumed & Habits::kPoint) != 0);
+  if (has_points && shape.kind == Shape::Kind::kFloat && shape.size == sizeof(double)) return Shortcut::kDouble;
+  return shape.kind == Shape::Kind::kString ? Shortcut::kString : Shortcut::kNone;
+}
+
 inline const char* CsvColumns::read_plain_cell(Bound& bound, const char* at, const char* end, char separator,
                                                char* to) {
-  const Shape& shape = *bound.shape;
-  const bool is_plain = bound.optional == nullptr;
-  if (is_plain && (shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned))
-    return plain_integer(at, shape, to);
-  const bool has_points =
-      spelling_->decimal == '.' ||
-      (spelling_->decimal == '\0' && (bound.habits.shown & bound.habits.assumed & Habits::kPoint) != 0);
-  if (is_plain && has_points && shape.kind == Shape::Kind::kFloat && shape.size == sizeof(double))
-    return plain_double(at, end, to);
+  if (bound.shortcut == Shortcut::kInteger) return plain_integer(at, *bound.shape, to);
+  if (bound.shortcut == Shortcut::kDouble) return plain_double(at, end, to);
   const char* const after = plain_text(at, separator);
   if (after == nullptr) return nullptr;
-  if (is_plain && shape.kind == Shape::Kind::kString) {
+  if (bound.shortcut == Shortcut::kString) {
     static_cast<std::string*>(static_cast<void*>(to))->assign(at, static_cast<std::size_t>(after - at));
     return after;
   }
+  if (after == end) return nullptr;  // the cell may be incomplete, and must not cause a warning
   // Only a complete row of the right length may show how the file spells its values.
   const Habits before = bound.habits;
   const bool is_read = read_member(bound, {.text = {at, after}}, to) == nullptr;
@@ -71,17 +78,19 @@ inline const char* CsvColumns::read_plain_cell(Bound& bound, const char* at, con
 std::size_t CsvColumns::read_plain(std::string_view text, char separator, void* record) {
   const char* const end = text.data() + text.size();
   const std::size_t columns = names_.size();
+  const bool has_only_text = has_only_text_;
   auto bound = bound_.begin();
   const char* at = text.data();
   for (std::size_t column = 0; column < columns; ++column) {
     if (column > 0 && *at++ != separator) return 0;
+    const char* const cell = at;
     if (bound != bound_.end() && bound->column == column) {
       at = read_plain_cell(*bound, at, end, separator, static_cast<char*>(record) + bound->member->offset);
       ++bound;
     } else {
       at = plain_text(at, separator);
     }
-    if (at == nullptr) return 0;
+    if (at == nullptr || (has_only_text && is_key_name({cell, at}))) return 0;
   }
   const auto size = static_cast<std::size_t>(at - text.data());
   const bool is_empty = size < columns;

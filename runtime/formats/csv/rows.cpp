@@ -14,18 +14,35 @@ std::size_t count_line_breaks(std::string_view text) {
 }
 
 // Returns the closing quote, or `end`.
-const char* closing_quote(const char* at, const char* end, bool& has_quotes) {
-  for (at = std::find(at, end, '"'); end - at > 1 && at[1] == '"'; at = std::find(at + 2, end, '"')) has_quotes = true;
+const char* closing_quote(const char* at, const char* end, const CsvDialect& dialect, bool& has_quotes) {
+  const auto is_special = [&dialect](char c) { return c == dialect.quote || c == dialect.escape; };
+  while ((at = std::find_if(at, end, is_special)) != end) {
+    const bool is_pair = *at == dialect.quote ? end - at > 1 && at[1] == *at : dialect.escapes(at, end);
+    if (!is_pair && *at == dialect.quote) break;
+    has_quotes = has_quotes || is_pair;
+    at += is_pair ? 2 : 1;
+  }
   return at;
+}
+
+std::string_view without_file_marks(std::string_view text, bool is_last) {
+  while (text.starts_with(kCtrlZ)) text.remove_prefix(1);
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  while (is_last && text.ends_with(kCtrlZ)) text.remove_suffix(1);
+  return text;
 }
 
 }  // namespace
 
-std::string_view CsvCell::unquoted(std::string& scratch) const {
+std::string_view CsvCell::unquoted(const CsvDialect& dialect, std::string& scratch) const {
   scratch.clear();
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '"' && text.substr(++i, 1) != "\"") return scratch.append(text.substr(i));
-    scratch += text[i];
+  for (const char* at = text.begin(); at != text.end(); ++at) {
+    if (dialect.escapes(at, text.end())) {
+      ++at;
+    } else if (is_quoted && *at == dialect.quote && (++at == text.end() || *at != dialect.quote)) {
+      return scratch.append(at, text.end());
+    }
+    scratch += *at;
   }
   return scratch;
 }
@@ -35,23 +52,30 @@ CsvRow::End CsvRow::split(std::string_view all, const CsvDialect& dialect, bool 
   const bool trims = dialect.trims;
   const auto is_space = [=](char c) { return trims && (c == ' ' || c == '\t') && c != separator; };
   const auto ends_cell = [=](char c) { return static_cast<unsigned char>(c) == separator || c == '\n' || c == '\r'; };
-  const char* const end = all.data() + all.size();
+  std::string_view inner = without_file_marks(all, is_last);
+  if (!inner.empty() && inner.front() == dialect.comment)
+    inner.remove_prefix(std::min(size_of_line(inner) - 1, inner.size()));
+  const char* const end = inner.data() + inner.size();
   cells.clear();
   line_breaks = 0;
   has_text_after_quote = false;
-  for (const char* at = all.data();; ++at) {
+  for (const char* at = inner.data();; ++at) {
     CsvCell& cell = cells.emplace_back();
     while (at != end && is_space(*at)) ++at;
     const char* first = at;
     const char* quote = nullptr;
-    if (at != end && *at == '"') {
+    if (at != end && *at == dialect.quote) {
       cell.is_quoted = true;
-      quote = closing_quote(++first, end, cell.has_quotes);
+      quote = closing_quote(++first, end, dialect, cell.has_quotes);
       if (quote == end) return is_last ? End::kOpenQuote : End::kIncomplete;
       line_breaks += count_line_breaks({first, quote});
       at = quote + 1;
     }
-    while (at != end && !ends_cell(*at)) ++at;
+    for (; at != end && !ends_cell(*at); ++at) {
+      if (!dialect.escapes(at, end)) continue;
+      cell.has_quotes = true;
+      if (*++at == '\n') ++line_breaks;
+    }
     const char* last = at;
     while (last != first && is_space(last[-1])) --last;
     if (quote != nullptr && last != quote + 1) {
@@ -63,8 +87,8 @@ CsvRow::End CsvRow::split(std::string_view all, const CsvDialect& dialect, bool 
     cell.text = {first, last};
     if (at != end && *at != '\n' && *at != '\r') continue;
     if (at == end && !is_last) return End::kIncomplete;
-    text = {all.data(), at};
-    size = text.size() + (at != end ? 1 : 0);
+    text = {inner.data(), at};
+    size = at != end ? static_cast<std::size_t>(at - all.data()) + 1 : all.size();
     return End::kWhole;
   }
 }

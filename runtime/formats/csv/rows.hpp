@@ -9,23 +9,38 @@
 
 namespace penstock::detail {
 
-struct CsvCell {
-  std::string_view text;  // without the quotes around it
-  bool is_quoted = false;
-  bool has_quotes = false;  // `text` contains "" for each quote, or continues after the closing quote
-
-  // Returns the text. It may be in `scratch`.
-  std::string_view plain(std::string& scratch) const { return has_quotes ? unquoted(scratch) : text; }
-
- private:
-  std::string_view unquoted(std::string& scratch) const;
-};
+inline constexpr char kCtrlZ = '\x1A';  // ends a file of DOS
 
 struct CsvDialect {
-  static constexpr int kOneColumn = -1;
+  static constexpr int kOneColumn = -1;  // equals no unsigned char
+  static constexpr int kNone = 256;      // equals no char
 
   int separator = ',';
   bool trims = true;  // removes spaces around cells and their quotes
+  int quote = '"';
+  int escape = kNone;
+  int comment = kNone;  // such a line is an empty row
+
+  CsvDialect with_separator(int other) const { return {other, trims, quote, escape, comment}; }
+  // Whether the text begins with the escape character and a character that needs it.
+  bool escapes(const char* at, const char* end) const {
+    return *at == escape && end - at > 1 &&
+           (at[1] == quote || at[1] == '\n' || at[1] == escape || static_cast<unsigned char>(at[1]) == separator);
+  }
+};
+
+struct CsvCell {
+  std::string_view text;  // without the quotes around it
+  bool is_quoted = false;
+  bool has_quotes = false;  // `text` contains "" for each quote or has escapes, or continues after the closing quote
+
+  // Returns the text. It may be in `scratch`.
+  std::string_view plain(const CsvDialect& dialect, std::string& scratch) const {
+    return has_quotes ? unquoted(dialect, scratch) : text;
+  }
+
+ private:
+  std::string_view unquoted(const CsvDialect& dialect, std::string& scratch) const;
 };
 
 struct CsvRow {
@@ -35,7 +50,8 @@ struct CsvRow {
     kOpenQuote,   // the text ends in quotes, or a quote in a later line does not end the cell
   };
 
-  // Splits the first row of the text. With `is_last`, the end of the text ends the row.
+  // Splits the first row of the text. With `is_last`, the end of the text ends the row. It drops the marks that begin
+  // or end a file, because files may have been joined.
   End split(std::string_view all, const CsvDialect& dialect, bool is_last);
 
   // These are valid after kWhole.

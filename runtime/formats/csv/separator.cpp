@@ -5,7 +5,6 @@
 #include <map>
 
 #include "penstock/error.hpp"
-#include "runtime/formats/csv/rows.hpp"
 #include "runtime/formats/names.hpp"
 
 namespace penstock::detail {
@@ -14,28 +13,28 @@ namespace {
 constexpr std::size_t kSampledRows = 200;
 
 // The largest number of rows that have the same number of cells, if that is more than one.
-std::size_t agreeing_rows(std::string_view sample, char separator, bool is_last) {
+std::size_t agreeing_rows(std::string_view sample, const CsvDialect& dialect, bool is_last) {
   std::map<std::size_t, std::size_t> rows_by_cells;
   std::size_t most = 0;
   std::size_t rows = 0;
   for (CsvRow row; rows < kSampledRows && !sample.empty();) {
-    const bool is_whole = row.split(sample, {separator}, is_last) == CsvRow::End::kWhole;
+    const bool is_whole = row.split(sample, dialect, is_last) == CsvRow::End::kWhole;
     if (!is_whole || !row.text.empty()) ++rows;
     if (is_whole && !row.has_text_after_quote && row.cells.size() > 1)
       most = std::max(most, ++rows_by_cells[row.cells.size()]);
     sample.remove_prefix(is_whole ? row.size : std::min(size_of_line(sample), sample.size()));
   }
   // Few semicolons, tabs or bars are more likely a part of the text of a single column.
-  return separator == ',' || 3 * most > rows ? most : 0;
+  return dialect.separator == ',' || 3 * most > rows ? most : 0;
 }
 
 }  // namespace
 
-SeparatorGuess guess_separator(std::string_view sample, bool is_last) {
+SeparatorGuess guess_separator(std::string_view sample, const CsvDialect& dialect, bool is_last) {
   SeparatorGuess guess;
   std::size_t best = 0;
   for (const char separator : kSeparators) {
-    const std::size_t rows = agreeing_rows(sample, separator, is_last);
+    const std::size_t rows = agreeing_rows(sample, dialect.with_separator(separator), is_last);
     if (rows > 0 && rows == best) guess.is_doubtful = true;
     if (rows <= best) continue;
     best = rows;
@@ -51,9 +50,20 @@ void check_separator(const std::string& subject, char separator) {
               quoted_start({&separator, 1}));
 }
 
-void check_decimal(const std::string& subject, char decimal) {
-  if (decimal != '.' && decimal != ',')
-    throw Error(subject + ": decimal must be '.' or ',', not " + quoted_start({&decimal, 1}));
+CsvDialect dialect_of(const std::string& subject, const FromCsvOptions& options) {
+  if (options.separator != '\0') check_separator(subject, options.separator);
+  std::string taken{options.separator};
+  const auto checked = [&](const std::string& name, char mark) -> int {
+    if (mark == '\0') return CsvDialect::kNone;
+    if (mark > ' ' && mark < '\x7F' && taken.find(mark) == std::string::npos) return (taken += mark).back();
+    throw Error(subject + ": " + name + " must be a visible ASCII character that no other option has, not " +
+                quoted_start({&mark, 1}));
+  };
+  const char quote = options.quote.value_or('"');
+  return {.separator = options.separator,
+          .quote = checked("quote", quote),
+          .escape = checked("escape", options.escape == quote ? '\0' : options.escape),
+          .comment = checked("comment", options.comment.value_or('\0'))};
 }
 
 }  // namespace penstock::detail

@@ -4,6 +4,9 @@
 #include <string>
 #include <string_view>
 
+#include "penstock/formats/from_csv.hpp"
+#include "runtime/formats/csv/rows.hpp"
+
 namespace penstock::detail {
 
 // In the order in which they are preferred. A comma is also a decimal mark, so the others say more.
@@ -15,10 +18,12 @@ struct SeparatorGuess {
 };
 
 // Chooses the separator that gives most rows the same number of cells. With `is_last`, the sample is the whole file.
-SeparatorGuess guess_separator(std::string_view sample, bool is_last);
+SeparatorGuess guess_separator(std::string_view sample, const CsvDialect& dialect, bool is_last);
 
-// These throw Error. `subject` begins the message.
+// Throws Error. `subject` begins the message.
 void check_separator(const std::string& subject, char separator);
-void check_decimal(const std::string& subject, char decimal);
+
+// Returns the dialect that the options name. Throws Error if they conflict.
+CsvDialect dialect_of(const std::string& subject, const FromCsvOptions& options);
 
 }  // namespace penstock::detail

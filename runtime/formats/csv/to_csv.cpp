@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "penstock/detail/utf8.hpp"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/csv/separator.hpp"
@@ -12,15 +13,42 @@
 namespace penstock::detail {
 namespace {
 
+constexpr std::size_t kExactDigits = 15;        // of a spreadsheet
+constexpr std::size_t kLongestInFormula = 255;  // of Excel
+
+bool has_digit(std::string_view text) { return text.find_first_of("0123456789") != std::string_view::npos; }
+
+bool looks_like_number(std::string_view text) {
+  return has_digit(text) && text.find_first_not_of("0123456789.,eE+-%$() ") == std::string_view::npos &&
+         text.find_first_of("eE") != 0 &&
+         (text.find('-') == std::string_view::npos || text.find_first_of("eE") == text.rfind('-') - 1 ||
+          text.rfind('-') == 0);
+}
+
+// Rows of cells have their numbers as text too. Those need no quotes if a spreadsheet shows them as they are.
+bool is_plain_number(std::string_view text) {
+  if (text.starts_with('-')) text.remove_prefix(1);
+  return text.size() <= kExactDigits && text.find_first_not_of("0123456789.") == std::string_view::npos &&
+         (!text.starts_with('0') || text.size() == 1 || text[1] == '.');
+}
+
+// Spreadsheets also convert texts such as 3/4, MAR1 and true.
+bool may_be_converted(std::string_view text) {
+  const absl::string_view word(text.data(), text.size());
+  return (has_digit(text) || absl::EqualsIgnoreCase(word, "true") || absl::EqualsIgnoreCase(word, "false")) &&
+         text.size() <= kLongestInFormula && text.find_first_of("\"\r\n") == std::string_view::npos;
+}
+
 class CsvWriter {
  public:
   CsvWriter(CsvMembers members, ToCsvOptions options) : members_(std::move(members)), options_(std::move(options)) {}
 
   std::string header() const {
-    std::vector<std::string> names;
-    for (const CsvMember& member : members_) names.push_back(member.name);
     std::string line;
-    write_cells(names, line);
+    for (const CsvMember& member : members_) {
+      if (&member != &members_.front()) line += options_.separator;
+      write_text(member.name, members_.size() == 1 && member.name.empty(), line);
+    }
     return line;
   }
 
@@ -43,14 +71,16 @@ class CsvWriter {
   void write_cells(const std::vector<std::string>& cells, std::string& line) const {
     for (const std::string& cell : cells) {
       if (&cell != &cells.front()) line += options_.separator;
-      write_text(cell, cells.size() == 1, line);
+      write_string(cell, cells.size() == 1, line);
     }
   }
 
   void write_value(const Shape& shape, const void* value, bool is_optional, std::string& line) const {
     std::string text;
     write_cell(shape, value, text);
-    if (is_text(shape)) return write_text(text, is_optional, line);
+    if (is_text(shape)) return write_string(text, is_optional, line);
+    const bool is_integer = shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
+    if (options_.keep_text && is_integer && !is_plain_number(text)) return write_formula(text, line);
     if (shape.kind == Shape::Kind::kFloat) {
       if ((options_.separator != ',' || options_.decimal == ',') && is_ambiguous_number(text)) text += '0';
       std::ranges::replace(text, '.', options_.decimal);
@@ -58,15 +88,31 @@ class CsvWriter {
     line += text.find(options_.separator) == std::string::npos ? text : '"' + text + '"';
   }
 
+  static void write_formula(std::string_view text, std::string& line) {
+    line.append(R"("="")").append(text).append(R"(""")");
+  }
+
+  // A reader could take a # for a comment, and Ctrl-Z for the end of the file.
+  void write_string(std::string_view text, bool quotes_empty, std::string& line) const {
+    if (!is_utf8(text)) return write_string(valid_utf8(text), quotes_empty, line);
+    if (options_.keep_text && may_be_converted(text)) return write_formula(text, line);
+    const bool needs_quotes =
+        text.empty() ? quotes_empty
+                     : (looks_like_number(text) && !(members_.empty() && is_plain_number(text))) ||
+                           (line.empty() && text.front() == '#') || text.find(kCtrlZ) != std::string_view::npos;
+    write_text(text, needs_quotes, line);
+  }
+
   // All usual separators get quotes, because a spreadsheet may split the row at another one.
-  void write_text(std::string_view text, bool quotes_empty, std::string& line) const {
-    if (!is_utf8(text)) return write_text(valid_utf8(text), quotes_empty, line);
+  void write_text(std::string_view text, bool needs_quotes, std::string& line) const {
+    if (!is_utf8(text)) return write_text(valid_utf8(text), needs_quotes, line);
     const bool has_guard = options_.guard_formulas && needs_guard(text);
-    const bool has_quotes = text.empty() ? quotes_empty
-                                         : has_guard || text.find_first_of("\",;|\t\r\n") != std::string_view::npos ||
-                                               text.find(options_.separator) != std::string_view::npos ||
-                                               text.front() == ' ' || text.back() == ' ' ||
-                                               text.starts_with("\xEF\xBB\xBF") || text.starts_with("sep=");
+    const bool has_quotes = text.empty() || needs_quotes
+                                ? needs_quotes
+                                : has_guard || text.find_first_of("\",;|\t\r\n") != std::string_view::npos ||
+                                      text.find(options_.separator) != std::string_view::npos || text.front() == ' ' ||
+                                      text.back() == ' ' || text.starts_with("\xEF\xBB\xBF") ||
+                                      text.starts_with("sep=");
     if (!has_quotes) return static_cast<void>(line += text);
     line += has_guard ? "\"'" : "\"";
     for (const char c : text) line.append(c == '"' ? 2 : 1, c);
@@ -92,6 +138,8 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
   check_decimal("to_csv()", options.decimal);
   if (options.end_of_line != "\n" && options.end_of_line != "\r\n")
     throw Error(R"(to_csv(): end_of_line must be "\n" or "\r\n")");
+  if (const auto own = std::ranges::find_if(members, has_own_spelling); own != members.end())
+    throw Error("to_csv(): the column " + quoted_start(own->name) + " has options, which are only for reading");
   const CsvWriter writer(std::move(members), options);
   return {"to_csv",
           path,

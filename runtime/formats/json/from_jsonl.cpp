@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "penstock/detail/codec/encoding.hpp"
+#include "runtime/formats/json/array_items.hpp"
 #include "runtime/formats/json/reader.hpp"
 #include "runtime/formats/record_text.hpp"
+#include "runtime/formats/sent_settings.hpp"
 #include "runtime/sources/file_parser.hpp"
 
 namespace penstock::detail {
@@ -17,7 +19,7 @@ namespace {
 struct JsonlSettings {
   RecordOrigin origin;
   const Shape& shape;
-  Spelling spelling;
+  std::shared_ptr<const JsonKeys> keys;
   std::string encoding;
   std::size_t max_bytes;
 };
@@ -31,33 +33,108 @@ class JsonlParser final : public FileParser {
   void end() override { text_.end(); }
 
   bool next(void* element) override {
-    while (auto line = next_line()) {
-      if (line->starts_with("\xEF\xBB\xBF")) line->remove_prefix(3);  // of a file that was appended to another one
-      if (line->find_first_not_of(" \t\r") == std::string_view::npos) continue;
-      if (element != nullptr)
-        reader_.read({*line, true, settings_->origin, line_}, settings_->shape, element, settings_->spelling);
+    if (line_end_ == '\0' && line_ == 0 && !items_ && !choose_form()) return false;
+    while (auto record = items_ ? next_item() : next_line()) {
+      // Ctrl-Z ends a file of DOS, and another file may have been appended.
+      while (record->starts_with('\x1A')) record->remove_prefix(1);
+      while (record->ends_with('\x1A')) record->remove_suffix(1);
+      if (record->starts_with("\xEF\xBB\xBF")) record->remove_prefix(3);
+      if (record->find_first_not_of(" \t\r") == std::string_view::npos) continue;
+      if (element == nullptr) return true;
+      const bool is_watching = missing_.is_watching();
+      reader_.read({*record, true, settings_->origin, items_ ? item_line_ : line_}, settings_->shape, element,
+                   *settings_->keys, is_watching ? &missing_ : nullptr);
+      if (is_watching && !missing_.is_watching()) warn_of_missing_keys();
       return true;
     }
+    if (text_.is_at_end()) warn_of_missing_keys();
     return false;
   }
 
   std::optional<Place> place() const override {
     const auto unused = text_.unused_bytes();
-    if (!unused) return std::nullopt;
+    if (!unused || (items_ && is_overlong_)) return std::nullopt;
+    const char form = !items_ ? line_end_ : items_->is_open() ? kInArray : kAfterArray;
     Place place{*unused, ""};
-    encode(Notes(line_, static_cast<std::uint8_t>(line_end_), is_overlong_), place.notes);
+    encode(Notes(line_, static_cast<std::uint8_t>(form), is_overlong_), place.notes);
     return place;
   }
 
-  void resume(FollowedFile& /*file*/, std::string_view notes) override {
+  std::optional<BlockStart> block_start() override {
+    const bool looks_at_keys = missing_.is_watching() && line_ < MissingKeys::kWatchedRecords;
+    if (items_ || line_end_ != '\n' || is_overlong_ || looks_at_keys || text_.unused_bytes() != 0U) return std::nullopt;
+    return BlockStart();
+  }
+  void pass_over(std::uint64_t /*bytes*/, std::uint64_t lines) override { line_ += lines; }
+
+  void begin_block(std::string_view /*notes*/) override {
+    line_end_ = '\n';
+    missing_.finish({});
+    text_.resume(false);
+  }
+  Progress progress() override { return {text_.unread().size(), line_, 0}; }
+
+  void resume(std::string_view notes) override {
     Notes read;
     if (!decode_error(notes, read).empty()) throw Error("its position cannot be decoded");
     std::tie(line_, line_end_, is_overlong_) = read;
+    if (line_end_ == kInArray || line_end_ == kAfterArray) items_.emplace(line_end_ == kInArray);
     text_.resume(false);
   }
 
  private:
   using Notes = std::tuple<std::uint64_t, std::uint8_t, bool>;
+  // In the notes, these stand for the line end.
+  static constexpr char kInArray = '[';
+  static constexpr char kAfterArray = ']';
+
+  // Returns false if more text is needed. For other types, an array is a record.
+  bool choose_form() {
+    const Shape::Kind kind = settings_->shape.kind;
+    if (kind != Shape::Kind::kStruct && kind != Shape::Kind::kMap) return true;
+    const std::optional<bool> is_array = begins_with_array(text_.unread(), text_.is_at_end());
+    if (is_array == true) items_.emplace(false);
+    return is_array.has_value();
+  }
+
+  void warn_of_missing_keys() {
+    if (settings_->shape.kind != Shape::Kind::kStruct) return;
+    const std::string warning = missing_.finish(settings_->keys->members(settings_->shape));
+    if (!warning.empty()) warn_of_input(settings_->origin.subject + ": " + warning);
+  }
+
+  [[noreturn]] void fail_overlong(std::uint64_t line, std::string_view record) const {
+    throw settings_->origin.error(
+        line, record.substr(0, settings_->max_bytes), "",
+        "it has more than max_record_bytes (" + std::to_string(settings_->max_bytes) + ") bytes");
+  }
+
+  void consume_counting_lines(std::string_view text) {
+    line_ += static_cast<std::uint64_t>(std::ranges::count(text, '\n'));
+    text_.consume(text.size());
+  }
+
+  std::optional<std::string_view> next_item() {
+    for (;;) {
+      consume_counting_lines(text_.unread().substr(0, items_->skip_gap(text_.unread())));
+      const std::string_view text = text_.unread();
+      if (items_->is_in_item()) searched_ += items_->scan(text.substr(searched_));
+      const bool is_whole = !items_->is_in_item() || (text_.is_at_end() && !items_->is_open());
+      if (text.empty() || (!is_whole && !is_overlong_ && searched_ <= settings_->max_bytes)) break;
+      const std::string_view item = text.substr(0, std::exchange(searched_, 0));
+      item_line_ = line_ + 1;
+      consume_counting_lines(item);
+      if (std::exchange(is_overlong_, !is_whole)) continue;
+      if (item.size() > settings_->max_bytes) fail_overlong(item_line_, item);
+      return item;
+    }
+    if (text_.is_at_end() && items_->is_open()) {
+      throw UnreadableFile(settings_->origin.subject +
+                           ": the array has no end, so the file is incomplete or a bracket is missing after line " +
+                           std::to_string(item_line_));
+    }
+    return std::nullopt;
+  }
 
   // A \r is white space in JSON. So it ends lines only in a file whose first line it ends.
   std::size_t find_end(std::string_view text) {
@@ -85,31 +162,49 @@ class JsonlParser final : public FileParser {
       if (std::exchange(is_overlong_, !is_whole)) continue;
       ++line_;
       if (line.size() <= settings_->max_bytes) return line;
-      throw settings_->origin.error(
-          line_, line.substr(0, settings_->max_bytes), "",
-          "it has more than max_record_bytes (" + std::to_string(settings_->max_bytes) + ") bytes");
+      fail_overlong(line_, line);
     }
   }
 
   const std::shared_ptr<const JsonlSettings> settings_;
   RecordText text_;
   JsonReader reader_;
+  MissingKeys missing_;
+  std::optional<ArrayItems> items_;  // if the file begins with an array
+  std::uint64_t item_line_ = 1;
   std::uint64_t line_ = 0;
-  std::size_t searched_ = 0;  // no line ends before this position of the unread text
+  std::size_t searched_ = 0;  // no record ends before this position of the unread text
   char line_end_ = '\0';
   bool is_overlong_ = false;  // the rest of a line is being skipped
 };
 
+std::unique_ptr<FileParser> jsonl_parser_from(Decoder& in) {
+  std::string path;
+  ShapeOf shape_of_type = nullptr;
+  FromJsonlOptions options;
+  CsvMembers keys;
+  if (!SentSettings(in).all(path, shape_of_type, options, keys)) return nullptr;
+  return jsonl_setup(path, shape_of_type, options, keys).make_parser();
+}
+
 }  // namespace
 
-FileSetup jsonl_setup(const std::string& path, const Shape& shape, const FromJsonlOptions& options) {
+FileSetup jsonl_setup(const std::string& path, ShapeOf shape_of_type, const FromJsonlOptions& options,
+                      const CsvMembers& keys) {
   FileSetup setup{"from_jsonl", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
   const std::string subject = setup.subject();
+  const Shape& shape = shape_of_type();
   const RecordOrigin origin{subject, path, "key"};  // g++ 12 would destroy nested braces twice if a later member throws
   const auto settings = std::make_shared<const JsonlSettings>(
-      JsonlSettings{origin, shape, Spelling(subject, options), options.encoding,
-                    options.max_record_bytes.at_least(1, subject + ": max_record_bytes")});
+      JsonlSettings{origin, shape, std::make_shared<const JsonKeys>(subject, shape, keys, options, true),
+                    options.encoding, options.max_record_bytes.at_least(1, subject + ": max_record_bytes")});
   setup.make_parser = [settings] { return std::make_unique<JsonlParser>(settings); };
+  FromJsonlOptions sent = options;
+  sent.loop = {};  // the graph must not keep it alive
+  setup.describe = [name = path, shape_of_type, sent, listed = keys](std::string& out) mutable {
+    SentSettings(out).all(name, shape_of_type, sent, listed);
+  };
+  setup.parser_from = &jsonl_parser_from;
   return setup;
 }
 

@@ -8,8 +8,10 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/str_replace.h"
 #include "penstock/formats/json.hpp"
 #include "runtime/formats/cells.hpp"
+#include "runtime/formats/json/mending.hpp"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/record_text.hpp"
 
@@ -32,41 +34,79 @@ struct Mismatch {
 [[noreturn]] void refuse(dom::element value, Refusal why) {
   std::string_view text;
   const bool is_string = value.get(text) == simdjson::SUCCESS;
+  if (text.starts_with(kNotFiniteMark)) text.remove_prefix(kNotFiniteMark.size());
   throw Mismatch{quoted_start(is_string ? std::string(text) : simdjson::minify(value)) + " " + why};
+}
+
+bool has_member(std::span<const MemberShape> members, std::string_view key, Likeness likeness) {
+  return std::ranges::any_of(members, [&](const MemberShape& each) { return is_same_name(key, each.name, likeness); });
 }
 
 class ValueReader {
  public:
-  explicit ValueReader(const Spelling& spelling) : spelling_(spelling) {}
+  // With `has_nan`, the text has been mended.
+  ValueReader(const Spelling& spelling, bool has_nan) : spelling_(spelling), has_nan_(has_nan) {}
+
+  void read_root(dom::element value, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing) const {
+    dom::object object;
+    if (shape.kind != Shape::Kind::kStruct || value.get(object) != simdjson::SUCCESS) return read(value, shape, to);
+    const std::span<const MemberShape> members = keys.members(shape);
+    const std::uint64_t found = read_struct(object, members, static_cast<char*>(to), &keys);
+    if (missing == nullptr) return;
+    missing->add_record(found);
+    for (const dom::key_value_pair entry : object) {
+      if (!has_member(members, entry.key, Likeness::kBare)) missing->add_unused(entry.key);
+    }
+  }
 
   void read(dom::element value, const Shape& shape, void* to) const {
     using Is = Shape::Kind;
-    if (shape.kind == Is::kJson) return shape.parse(to, simdjson::minify(value));
+    if (shape.kind == Is::kJson) return shape.parse(to, whole_text_of(value));
     if (shape.clear != nullptr) shape.clear(to);
     if (shape.kind == Is::kOptional) {
       if (!is_nothing(value, shape.item())) shape.add(to, [&](void*, void* item) { read(value, shape.item(), item); });
-    } else if (value.is_null()) {
+    } else if (const std::string_view word = word_for_nan(value); !word.empty() && shape.kind == Is::kFloat) {
+      read_text(word, shape, to);
+    } else if (!word.empty() && word != "NaN") {
+      refuse(value, "fits only into a float or double");
+    } else if (value.is_null() || !word.empty()) {
       refuse(value, "is not allowed. To allow it, make the member a std::optional");
     } else if (shape.kind < Is::kOptional) {
       if (const Refusal why = read_scalar(value, shape, to)) refuse(value, why);
     } else if (dom::object object; shape.kind == Is::kStruct || shape.kind == Is::kMap) {
       if (value.get(object) != simdjson::SUCCESS) refuse(value, "is not an object");
-      shape.kind == Is::kMap ? read_map(object, shape, to)
-                             : read_struct(object, shape.members(), static_cast<char*>(to));
+      if (shape.kind == Is::kMap) return read_map(object, shape, to);
+      read_struct(object, shape.members(), static_cast<char*>(to), nullptr);
     } else {
       read_array(value, shape, static_cast<char*>(to));
     }
   }
 
  private:
-  static bool is_nothing(dom::element value, const Shape& item) {
+  std::string_view word_for_nan(dom::element value) const {
+    std::string_view text;
+    const bool is_marked = has_nan_ && value.get(text) == simdjson::SUCCESS && text.starts_with(kNotFiniteMark);
+    return is_marked ? text.substr(kNotFiniteMark.size()) : std::string_view();
+  }
+
+  std::string whole_text_of(dom::element value) const {
+    std::string text = simdjson::minify(value);
+    if (!has_nan_) return text;
+    const std::string start = '"' + std::string(kNotFiniteMark);
+    return absl::StrReplaceAll(
+        text, {{start + "NaN\"", "null"}, {start + "Infinity\"", "null"}, {start + "-Infinity\"", "null"}});
+  }
+
+  // pandas writes NaN for a missing value of any type.
+  bool is_nothing(dom::element value, const Shape& item) const {
+    if (item.kind != Shape::Kind::kFloat && word_for_nan(value) == "NaN") return true;
     std::string_view text;
     return value.is_null() || (item.kind < Shape::Kind::kOptional && !is_text(item) &&
-                               value.get(text) == simdjson::SUCCESS && means_nothing(text));
+                               value.get(text) == simdjson::SUCCESS && means_nothing(text, item));
   }
 
   Refusal read_text(std::string_view text, const Shape& shape, void* to) const {
-    Habits habits{.assumed = Habits::kLikelyPoint};
+    Habits habits{.assumed = shape.kind == Shape::Kind::kFloat ? Habits::kPoint : 0};
     const Refusal why = read_cell(text, shape, to, spelling_, habits);
     return why == kAmbiguousNumber
                ? "is ambiguous, because it may be a fraction or have a thousands separator. Write it as a JSON number"
@@ -129,7 +169,12 @@ class ValueReader {
     }
   }
 
-  void read_struct(dom::object object, std::span<const MemberShape> members, char* to) const {
+  // Returns a bit for each member that it has found. Only the outermost struct has `keys`.
+  std::uint64_t read_struct(dom::object object, std::span<const MemberShape> members, char* to,
+                            const JsonKeys* keys) const {
+    const auto reader_of = [&](std::size_t member) {
+      return ValueReader(keys != nullptr ? keys->spelling(member) : spelling_, has_nan_);
+    };
     std::uint64_t found = 0;
     bool has_other_keys = false;
     std::size_t next = 0;  // keys are usually in the order of the members
@@ -139,35 +184,42 @@ class ValueReader {
         has_other_keys = has_other_keys || next == members.size();
         if (next == members.size()) continue;
       }
-      read_member(key, value, members[next].shape(), to + members[next].offset);
+      reader_of(next).read_member(key, value, members[next].shape(), to + members[next].offset);
       found |= std::uint64_t{1} << next++;
     }
     for (std::size_t i = 0; i < members.size(); ++i) {
-      if ((found >> i & 1U) != 0 || (has_other_keys && read_loosely(object, members, members[i], to))) continue;
+      if ((found >> i & 1U) != 0) continue;
       const Shape& shape = members[i].shape();
-      if (shape.kind != Shape::Kind::kOptional) {
+      if (const auto entry = has_other_keys ? similar_entry(object, members, members[i].name) : std::nullopt) {
+        reader_of(i).read_member(entry->key, entry->value, shape, to + members[i].offset);
+        found |= std::uint64_t{1} << i;
+      } else if (shape.kind == Shape::Kind::kOptional) {
+        shape.clear(to + members[i].offset);
+      } else {
         throw Mismatch{"the key is missing. To allow that, make the member a std::optional",
                        std::string(members[i].name)};
       }
-      shape.clear(to + members[i].offset);
     }
+    return found;
   }
 
-  // Returns false if no other key resembles the name.
-  bool read_loosely(dom::object object, std::span<const MemberShape> members, const MemberShape& member,
-                    char* to) const {
-    const std::string name = loose_name(member.name);
-    std::optional<std::string_view> used;
-    for (const auto [key, value] : object) {
-      if (loose_name(key) != name || std::ranges::find(members, key, &MemberShape::name) != members.end()) continue;
-      if (used && *used != key) {
-        throw Mismatch{"it is ambiguous, because the object has " + quoted_start(*used) + " and " + quoted_start(key),
-                       std::string(member.name)};
+  // Finds the key that is closest to the name, unless it is closer to another member.
+  static std::optional<dom::key_value_pair> similar_entry(dom::object object, std::span<const MemberShape> members,
+                                                          std::string_view name) {
+    std::optional<dom::key_value_pair> found;
+    for (std::size_t step = 1; step < kLikenesses.size() && !found; ++step) {
+      for (const dom::key_value_pair entry : object) {
+        if (!is_same_name(entry.key, name, kLikenesses[step]) || has_member(members, entry.key, kLikenesses[step - 1]))
+          continue;
+        if (found && found->key != entry.key) {
+          throw Mismatch{
+              "it is ambiguous, because the object has " + quoted_start(found->key) + " and " + quoted_start(entry.key),
+              std::string(name)};
+        }
+        found = entry;
       }
-      used = key;
-      read_member(key, value, member.shape(), to + member.offset);
     }
-    return used.has_value();
+    return found;
   }
 
   void read_map(dom::object object, const Shape& shape, void* to) const {
@@ -203,6 +255,7 @@ class ValueReader {
   }
 
   const Spelling& spelling_;
+  const bool has_nan_;
 };
 
 std::string why_invalid(simdjson::error_code error, const JsonReader::Text& text) {
@@ -224,31 +277,40 @@ struct JsonReader::Parser : dom::parser {};
 JsonReader::JsonReader() : parser_(std::make_unique<Parser>()) {}
 JsonReader::~JsonReader() = default;
 
-void JsonReader::read(const Text& text, const Shape& shape, void* to, const Spelling& spelling) {
+void JsonReader::read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing) {
   dom::element root;
+  bool has_nan = false;
   if (const auto error = parser_->parse(text.json.data(), text.json.size(), !text.is_padded).get(root)) {
-    throw text.origin.error(text.line, text.json, "", why_invalid(error, text));
+    const MendedJson mended = mend_json(text.json);
+    if (mended.text == text.json || parser_->parse(mended.text).get(root) != simdjson::SUCCESS)
+      throw text.origin.error(text.line, text.json, "", why_invalid(error, text));
+    has_nan = mended.has_nan;
+    if (has_nan && !keys.usual().allow_nan) {
+      throw text.origin.error(text.line, text.json, "",
+                              "NaN is not valid JSON, and neither is Infinity. To read them, set the option allow_nan");
+    }
   }
   if (text.line > 0 && root.is_array() && shape.kind == Shape::Kind::kStruct) {
     throw text.origin.error(text.line, text.json, "",
                             "it is an array, but JSON Lines has one object on each line. `jq -c .[]` converts it");
   }
   try {
-    ValueReader(spelling).read(root, shape, to);
+    ValueReader(keys.usual(), has_nan).read_root(root, shape, to, keys, missing);
   } catch (const Mismatch& mismatch) {
     throw text.origin.error(text.line, text.json, mismatch.path, mismatch.why);
   }
 }
 
-void read_json(std::string_view text, const Shape& shape, void* value, const ParseJsonOptions* options) {
+void read_json(std::string_view text, const Shape& shape, void* value, const ParseJsonOptions* options,
+               const CsvMembers& keys) {
   static const auto& origin = *new RecordOrigin{"parse_json()", "", "key"};
-  static const auto& usual = *new Spelling;
+  static const auto& usual = *new JsonKeys;
   static thread_local JsonReader kept;
   std::optional<JsonReader> own;
   JsonReader& reader = text.size() <= kLargestKeptText ? kept : own.emplace();
   const JsonReader::Text given{text.empty() ? "" : text, false, origin, 0};
   if (options == nullptr) return reader.read(given, shape, value, usual);
-  reader.read(given, shape, value, Spelling(origin.subject, *options));
+  reader.read(given, shape, value, JsonKeys(origin.subject, shape, keys, *options, false));
 }
 
 }  // namespace penstock::detail

@@ -5,9 +5,8 @@
 #include <memory>
 #include <string_view>
 
-#include "penstock/detail/formats/shape.hpp"
+#include "runtime/formats/json/keys.hpp"
 #include "runtime/formats/record_origin.hpp"
-#include "runtime/formats/spelling.hpp"
 
 namespace penstock::detail {
 
@@ -25,7 +24,7 @@ class JsonReader {
   ~JsonReader();
 
   // Throws RecordError.
-  void read(const Text& text, const Shape& shape, void* to, const Spelling& spelling);
+  void read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing = nullptr);
 
  private:
   struct Parser;

@@ -30,6 +30,11 @@ void write_string(std::string_view text, std::string& out) {
 
 void write_as_string(const Shape& shape, const void* value, std::string& out) {
   if (shape.kind == Shape::Kind::kString) return write_string(*static_cast<const std::string*>(value), out);
+  if (shape.kind == Shape::Kind::kTime) {
+    write_cell(shape, value, out += '"');
+    out += '"';
+    return;
+  }
   std::string text;
   write_cell(shape, value, text);
   write_string(text, out);

@@ -10,8 +10,19 @@
 //
 // combine(part, of(x)) must equal the partial result of the part with x added. Partial results are sometimes copied.
 //
+// Windows in event time also use these members, if the aggregate has them. They pay for large partial results, such as sets:
+//
+// - void add(partial&, x): adds an element in place. If it throws, its changes stay.
+// - void merge(older&, newer): adds a partial result in place.
+// - static constexpr bool is_commutative = true: says that the order does not matter. Overlapping windows then share their work.
+//
+// Without add(), a window combines new elements with each other before it adds them to a partial result with 128 entries or
+// more. It does so for standard containers without floating-point numbers, unless its policy needs the failed element. If
+// combine() throws, the result lacks only that element, but the error comes later.
+//
 // If a window contains a NaN, its sum, mean, minimum, maximum, variance and quantiles are NaN. They recover when the
-// NaN has left the window. count() counts NaNs. To ignore NaNs, use filter() before the window.
+// NaN has left the window. count() counts NaNs, and count_distinct() counts them as one value. For top(), min_by() and
+// max_by(), a NaN beats all numbers. To ignore NaNs, use filter() before the window.
 //
 // Errors: quantile(q) throws Error if q is not between 0 and 1. If an aggregate throws, the ErrorPolicy of the window
 // decides what happens.
@@ -37,7 +48,9 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
+#include "penstock/detail/invoke.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 
@@ -109,6 +122,26 @@ struct IntegerSum {
 
   friend IntegerSum operator+(IntegerSum a, IntegerSum b) { return {a.bits + b.bits}; }
 };
+
+// Whether the score of `a` beats that of `b`.
+template <bool kHighest, class P, class T>
+bool beats(const P& score, const T& a, const T& b) {
+  const auto& own = detail::invoke(score, a);
+  const auto& other = detail::invoke(score, b);
+  if (is_nan(own) || is_nan(other)) return !is_nan(other);
+  return kHighest ? other < own : own < other;
+}
+
+// Calls the function, so that an element without a score fails before it is stored.
+template <class P, class T>
+const T& scored(const P& score, const T& element) {
+  static_assert(
+      requires { detail::invoke(score, element) < detail::invoke(score, element); },
+      "top(), min_by() and max_by() need a score with operator<: select a member of the element, as in "
+      "max_by(&Order::price)");
+  static_cast<void>(detail::invoke(score, element));
+  return element;
+}
 
 }  // namespace detail
 
@@ -274,6 +307,63 @@ struct Quantile {
   template <class V>
   auto of(const V& value) const {
     return detail::number(value);
+  }
+};
+
+// The element with the highest or the lowest score(element). Of equal ones, the first.
+template <class P, bool kHighest>
+struct Best {
+  P score;
+
+  template <class T>
+  T of(const T& element) const {
+    return detail::scored(score, element);
+  }
+  template <class T>
+  void add(T& best, const T& element) const {
+    if (detail::beats<kHighest>(score, element, best)) best = element;
+  }
+  template <class T>
+  T combine(const T& older, const T& newer) const {
+    return detail::beats<kHighest>(score, newer, older) ? newer : older;
+  }
+  template <class T>
+  T result(const T& best) const {
+    return best;
+  }
+};
+
+// The n elements with the highest score(element), as a vector that begins with the highest. Of equal ones, the first.
+template <class P>
+struct Top {
+  std::size_t n;
+  P score;
+
+  template <class T>
+  std::vector<T> of(const T& element) const {
+    return std::vector<T>(1, detail::scored(score, element));
+  }
+  template <class T>
+  void add(std::vector<T>& top, const T& element) const {
+    std::size_t position = top.size();
+    while (position > 0 && detail::beats<true, P, T>(score, element, top[position - 1])) --position;
+    if (position >= n) return;
+    top.insert(top.begin() + static_cast<std::ptrdiff_t>(position), element);
+    if (top.size() > n) top.pop_back();
+  }
+  template <class T>
+  std::vector<T> combine(const std::vector<T>& older, const std::vector<T>& newer) const {
+    std::vector<T> top;
+    for (std::size_t a = 0, b = 0; top.size() < n && a + b < older.size() + newer.size();) {
+      const bool is_newer =
+          a == older.size() || (b < newer.size() && detail::beats<true, P, T>(score, newer[b], older[a]));
+      top.push_back(is_newer ? newer[b++] : older[a++]);
+    }
+    return top;
+  }
+  template <class T>
+  std::vector<T> result(const std::vector<T>& top) const {
+    return top;
   }
 };
 

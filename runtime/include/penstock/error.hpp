@@ -11,8 +11,7 @@ class Error : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
 
-  // Whether the element that failed is not at fault: see Unavailable. Do not override it: of your own exceptions, a
-  // worker reports only Unavailable as an outage.
+  // Whether the element that failed is not at fault: see Unavailable.
   virtual bool is_outage() const { return false; }
 };
 
@@ -43,6 +42,8 @@ class TimeoutError : public Error {
 // An element could not be delivered, and that is not the fault of the element: for example, a broker is unreachable or
 // a disk is full. The policies skip() and dead_letter() raise this error instead of dropping the element, and
 // from_kafka() does not commit the element. Your own functions can throw it too.
+//
+// A node that has reached a limit fails with it too. Without persist(), skip() and dead_letter() apply to that case.
 class Unavailable final : public Error {
  public:
   using Error::Error;

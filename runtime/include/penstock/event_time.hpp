@@ -21,7 +21,10 @@
 // clock minus max_delay after that much silence, in steps of 100 ms. This happens only if the newest element was at most
 // max_delay old when it arrived, so never for old data. A Kafka partition stops counting if it is read to its end and has been
 // silent for between one and two times idle_after.
-// Time in which back-pressure or a blocked loop holds the source up does not count as silence.
+//
+// Only a source that has nothing to give is silent. Time does not count while elements are in flight to this node, while the
+// source is stopped or its server is away, or while the loop is blocked. The backlog of a live file or topic is not old
+// data. Before its first element, a silent input follows the other inputs of its joins and unions, so that it does not hold them back.
 //
 // Parameters:
 // - time_of: a function of the element or a pointer to a member. It returns a time point of std::chrono::system_clock.
@@ -74,14 +77,14 @@ class EventTimeNode : public WatermarkMaker, public Receiver<EventTimeNode<T, F>
     this->end_down(delivery);
   }
 
- private:
+ protected:
   const F time_of_;
 };
 
 // Implements the members of Stream<T> for event time.
 template <class T>
 struct TimeDoor {
-  template <class F>
+  template <class F, class Node = EventTimeNode<T, F>>
   static Stream<T> event_time(const Stream<T>& stream, F time_of, const EventTimeOptions& options) {
     constexpr bool kGivesTime =
         requires(const F& function, const T& element) { nanos_of(detail::invoke(function, element)); };
@@ -90,7 +93,7 @@ struct TimeDoor {
         "event_time() needs a function or a member that gives a time point of std::chrono::system_clock. For a "
         "number, return penstock::EventTime(std::chrono::milliseconds(number))");
     if constexpr (kGivesTime) {
-      auto& node = stream.template attach<EventTimeNode<T, F>>(std::move(time_of), options);
+      auto& node = stream.template attach<Node>(std::move(time_of), options);
       node.find_partitions();
       return stream.handle(node);
     } else {

@@ -3,6 +3,9 @@
 // The longest Interval is 100 years. Longer durations, such as seconds::max() or infinity, become 100 years. So adding
 // an Interval to the current time never overflows.
 //
+// An Interval remembers whether it was made from std::chrono::months or years. tumbling() and hopping() then follow the
+// calendar. Everywhere else, a month is the average month of 30.436875 days.
+//
 // Errors: NaN throws Error. A number without a unit does not compile.
 //
 // Example:
@@ -35,7 +38,8 @@ class Interval : public Duration {
   // Any std::chrono duration. Throws Error for NaN.
   template <class Rep, class Period>
   constexpr Interval(const std::chrono::duration<Rep, Period>& time)  // NOLINT: implicit by design
-      : Duration(limited(time)) {}
+      : Duration(limited(time)),
+        is_in_months_(Period::den == 1 && Period::num % std::chrono::months::period::num == 0) {}
   // Does not compile: a number needs a unit, such as 10ms.
   template <class Number>
     requires std::is_arithmetic_v<Number>
@@ -49,6 +53,10 @@ class Interval : public Duration {
   constexpr operator Milliseconds() const {  // NOLINT: implicit by design
     return std::chrono::ceil<Milliseconds>(Duration(count()));
   }
+
+  // Whether it was made from months, years or another unit of whole months. The result of arithmetic, such as
+  // 2 * interval, is a plain Duration.
+  constexpr bool is_in_months() const { return is_in_months_; }
 
   // Returns the duration, or throws Error if it is zero or negative. `what` begins the message: "rate_limit(): the
   // interval". For functions that take an Interval.
@@ -70,6 +78,8 @@ class Interval : public Duration {
       return std::chrono::duration_cast<Duration>(time);
     }
   }
+
+  bool is_in_months_ = false;
 };
 
 }  // namespace penstock

@@ -16,10 +16,12 @@
 // token).
 //
 // Event time: times and watermarks (event_time.hpp) pass through a node that stores no elements. Otherwise store
-// delivery.stamp() instead of the token, and give it to deliver(). Watermarks overtake the elements that a node stores, so
-// these may become late.
+// delivery.stamp() instead of the token, and give it to deliver() or WithStamp. Override on_watermark() too, or watermarks
+// overtake the stored elements, which may then be late.
 //
-// End of stream: flush(delivery) is called when all streams upstream have ended, before the streams downstream end.
+// End of stream: flush(delivery) is called when all streams upstream have ended, before the streams downstream end. A
+// node that stores elements until then should count them in unflushed_elements(). Then it is flushed in time inside a cycle,
+// and elements that are left after the end cause an error.
 //
 // Snapshots: a node of a graph with persist() must say which members are saved: see saved_state.hpp. A SendingSink
 // saves nothing by default.
@@ -73,6 +75,8 @@ using Place = NodeContext;  // the old name
 //   template <class U> void receive(U&& value, Delivery& delivery);   // U is const In& or In
 //   void flush(Delivery& delivery);                                   // optional; called at the end of the stream
 //   void saves(SavedState& saved) override;                           // for persist(): see saved_state.hpp
+//   std::size_t unflushed_elements() const override;                  // optional; how many flush() would emit
+//   EventNanos on_watermark(EventNanos watermark, Delivery&) override;   // optional; returns the watermark to pass on
 // and can call these:
 //   this->push_down(value, delivery)   emits a value. The last node downstream may move from an rvalue.
 //   this->end_down(delivery)           ends the streams downstream. Called for you after flush().
@@ -90,6 +94,13 @@ using detail::Delivery;
 // WithToken(delivery, token): replaces the token of `delivery` while this object exists. For a window, combine the
 // tokens of its elements with Token::join().
 using detail::WithToken;
+
+// The token and the event time of an element: delivery.stamp(). add(other) gives it the tokens of both and the later time.
+using detail::Stamp;
+// WithStamp(delivery, stamp): like WithToken, for the whole stamp.
+using detail::WithStamp;
+// An event time or a watermark, in nanoseconds since 1970.
+using detail::EventNanos;
 
 // call_user(node, delivery, function, use): calls use(function()). An exception of `function`, which belongs to the
 // user, goes to the node's ErrorPolicy. `use` usually emits the result.
@@ -140,6 +151,9 @@ using detail::Nothing;
 //   void send(const T& value, typename MySink::Sent sent);    // `value` stays valid until `sent` was called
 // It must call sent(nullptr) or sent(exception_ptr) once, on any thread. If `sent` is destroyed without a call, the
 // element counts as failed. If send() threw, its exception is the error.
+//
+// With persist(), a snapshot waits until the elements before it have arrived. If saves() keeps anything, later elements wait
+// meanwhile. So it sees exactly the elements before the snapshot.
 using detail::SendingSink;
 
 }  // namespace penstock

@@ -20,7 +20,10 @@
 //   ones as a Broadcast (broadcast.hpp).
 //
 // Errors: if the constructor throws, the task fails with Unavailable (error.hpp), which no error policy skips. The next
-// task tries again. The time of the constructor counts towards TaskOptions::timeout.
+// task tries again. If the constructor crashes or exits in three workers, the task fails with WorkerLost, which is an
+// outage too. After repeated failures that are this costly or slow, the other tasks of the function fail without running.
+// The time of the constructor does not count towards TaskOptions::timeout. In a task with a timeout, the constructor may
+// take 10 minutes, or the timeout if that is longer.
 //
 // Thread safety: all threads of a worker use the object of per_worker() at the same time. The destructor can run on any
 // thread. It must not wait for tasks, and should return within a second.

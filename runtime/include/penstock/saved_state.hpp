@@ -71,6 +71,9 @@ class SavedState {
   // An argument of the node that gives the state its meaning. It must not change between runs.
   void setting(std::string_view name, std::string_view text);
   void setting(std::string_view name, std::int64_t number) { setting(name, std::to_string(number)); }
+  // The same for a setting that earlier releases did not save. A file that lacks it gets it, so declare it always.
+  void added_setting(std::string_view name, std::string_view text);
+  void added_setting(std::string_view name, std::int64_t number) { added_setting(name, std::to_string(number)); }
 
   template <class... Integer>
   void numbers(Integer&... each) {
@@ -81,6 +84,8 @@ class SavedState {
   // The same for the number of entries that follow, each of at least one byte.
   std::size_t count(std::size_t now);
   bool flag(bool now);
+  // A number that the clock can move. If nothing else has changed, no snapshot is written for it.
+  void watermark(detail::EventNanos& watermark);
   // A number that is also the position of a source.
   void index(std::uint64_t& index);
   void text(std::string& text);
@@ -94,10 +99,9 @@ class SavedState {
   // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
   std::string upgraded(std::size_t slot, std::string value) const;
 
-  // Saves the changed entries with write(entry, owner), or calls read() for each entry of the file. read() must add it
-  // to the node and touch() it. `size` is the number of entries that the node has.
-  void rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(void*, const void*)> write,
-            absl::FunctionRef<void()> read);
+  // See SavedTable.
+  void rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
+            absl::FunctionRef<void()> read, detail::EqualKeys equal);
 
   detail::StateWork& work() const { return work_; }
   // For the elements that a snapshot records.

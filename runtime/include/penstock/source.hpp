@@ -5,7 +5,7 @@
 //
 // A source stops by itself when all streams downstream have ended. For example, a source before slice(0, 5) never
 // reads a sixth element. To continue, connect another stream and call start() again. A source whose elements enter a
-// cycle does not stop by itself, because a cycle never ends. Call stop().
+// cycle does not stop by itself, because the cycle always listens. Call stop().
 //
 // Errors: if the source itself fails, its ErrorPolicy decides what happens (failure.hpp). By default, the graph's error
 // handler and the next drain() get the exception. They also get the exceptions of nodes downstream, because no emit()

@@ -44,6 +44,7 @@
 #include "penstock/nodes/frequencies.hpp"
 #include "penstock/nodes/keyed_accumulate.hpp"
 #include "penstock/nodes/latest.hpp"
+#include "penstock/nodes/look_up.hpp"
 #include "penstock/nodes/map.hpp"
 #include "penstock/nodes/map_async.hpp"
 #include "penstock/nodes/map_batches.hpp"

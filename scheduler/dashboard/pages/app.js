@@ -1,7 +1,7 @@
 // Shows the page that the address names, and asks for its data once a second while it is visible.
 //
 //   #/              all streams
-//   #/streams/3-17  one stream; a node can follow: #/streams/3-17/8
+//   #/streams/3-17  one stream, also after its end or a restart; a node can follow: #/streams/3-17/8
 //   #/workers       all workers; the name of one can follow: #/workers/mill-1
 //   #/errors        failed tasks; the id of one can follow: #/errors/12
 
@@ -26,7 +26,7 @@ let turn = 0;
 async function ask(path) {
   const answer = await fetch("api" + path, {cache: "no-store"});
   if (answer.status === 404) return null;
-  if (!answer.ok) throw new Error(answer.statusText);
+  if (!answer.ok) throw Object.assign(new Error(answer.statusText), {status: answer.status});
   return answer.json();
 }
 
@@ -43,8 +43,17 @@ function route() {
   return [kPages[name] ? name : "overview", rest];
 }
 
-function show_connection(is_live) {
-  set_text(at_id("connection"), is_live ? "live" : "scheduler not reachable, retrying");
+// A proxy answers with 502 to 504 if it cannot reach the scheduler.
+function problem_text({status}) {
+  if (status === 401) return "login ended";
+  if (status === 403) return "access refused";
+  return status === undefined || status >= 502 ? "scheduler not reachable, retrying" : `error ${status}, retrying`;
+}
+
+function show_connection(error) {
+  const is_live = !error;
+  set_text(at_id("connection"), is_live ? "live" : problem_text(error));
+  at_id("login").hidden = error?.status !== 401;
   set(at_id("connection"), "class", is_live ? "pill live" : "pill lost");
   at_id("main").classList.toggle("stale", !is_live);
 }
@@ -53,10 +62,10 @@ async function poll() {
   clearTimeout(timer);
   if (document.hidden) return;
   const mine = ++turn;
-  const data = await Promise.all(page.paths().map(ask)).catch(() => undefined);
+  const {data, error} = await Promise.all(page.paths().map(ask)).then((data) => ({data}), (error) => ({error}));
   if (mine !== turn) return;  // another page was opened meanwhile
   timer = setTimeout(poll, kPeriod);
-  show_connection(data !== undefined);
+  show_connection(error);
   if (data) {
     if (data[0]) {
       set_text(at_id("uptime"), age(data[0].at));

@@ -181,7 +181,7 @@ export class Graph {
 
   group_box(group) {
     const out = make("div", "together " + group.place + (group.below ? " below" : ""), ...group.nodes.map((one) => this.buttons.get(one.id)));
-    const caption = make("span", "caption", this.mode === "row" ? kKinds[group.place] : kShort);
+    const caption = make("span", "caption", this.mode === "row" && (group.place === "here" || group.nodes.length > 1) ? kKinds[group.place] : kShort);
     if (this.mode === "row" ? !group.below : group.place === "workers") out.prepend(caption);
     Object.assign(out.style, {left: group.x + "px", top: group.y + "px", width: group.w + "px", height: group.h + "px"});
     return out;

@@ -1,5 +1,7 @@
 // All streams and workers. Streams that are held up come first, in words.
 
+import {EndedCard, dismiss_button, level_of} from "./ended.js";
+import {short_lag} from "./progress.js";
 import {bar, card, hint, keep_list, link, make, set, set_text, spark} from "./dom.js";
 import {age, ago, by_name, bytes, count, counted, duration, in_flight_text, rate, share, tasks_text} from "./words.js";
 
@@ -12,10 +14,12 @@ function news_line() {
   const mark = make("span", "mark");
   const text = make("a", "text");
   const when = make("span", "when");
-  const out = make("li", "", mark, text, when);
+  const dismiss = dismiss_button("Dismiss");
+  const out = make("li", "", mark, text, when, dismiss);
   out.update = (item) => {
+    dismiss.update(item?.dismiss);
     set(out, "class", item ? item.level : "none");
-    set(mark, "aria-label", {bad: "stands still", warn: "slow", past: "over"}[item?.level]);
+    set(mark, "aria-label", {bad: "problem", warn: "warning", past: "over"}[item?.level]);
     set(text, "href", item?.href);
     set_text(text, item?.text ?? "");
     set_text(when, item?.when ?? "");
@@ -61,13 +65,19 @@ function cell(row, name = "", label = "") {
   return out;
 }
 
+// A stream that has died keeps its row until its program is back.
+function row_of_dead(stream) {
+  return {...stream, is_dead: true, level: level_of(stream), words: stream.state, history: [], sources: [], oldest: 0};
+}
+
 function stream_row(stream) {
   const row = make("tr");
-  const name = make("b", "", stream.name);
-  const client = make("span", "", stream.client.name);
-  const anchor = link("#/streams/" + stream.id, name);
+  const name = make("b");
+  const client = make("span");
+  const restarts = make("span");
+  const anchor = link("#/streams/" + stream.row, name);
   anchor.className = "row";
-  cell(row, "two-lines").append(anchor, client);
+  cell(row, "two-lines").append(anchor, client, restarts);
   const pill = make("span", "pill");
   cell(row, "state").append(pill);
   const taken = cell(row, "r", "In / s");
@@ -78,20 +88,26 @@ function stream_row(stream) {
   const window = bar();
   const meter = make("div", "meter", window, used);
   cell(row, "window", "In flight").append(meter);
+  const unread = cell(row, "r unread", "Unread");
   const oldest = cell(row, "r", "Oldest");
   const failed = cell(row, "r", "Errors");
   row.update = (now) => {
+    set_text(name, now.name);
+    set_text(client, now.client.name);
+    set_text(restarts, now.restarts ? ", " + counted(now.restarts, "restart") : "");
     set(pill, "class", "pill " + now.level);
     set_text(pill, now.words);
-    set_text(taken, rate(now.in));
-    set_text(done, rate(now.done));
+    set_text(taken, now.is_dead ? "–" : rate(now.in));
+    set_text(done, now.is_dead ? "–" : rate(now.done));
+    set_text(unread, short_lag(now.sources));
+    unread.classList.toggle("bad-text", now.sources.some((one) => one.trend === "grows"));
     line.update(now.history.map((one) => one[2]));
     const part = now.in_flight ? now.in_flight.used / now.in_flight.limit : 0;
     window.hidden = !now.in_flight;
     window.update([[part > 0.95 ? "waits" : "fill", part]]);
-    set_text(used, now.in_flight ? in_flight_text(now.in_flight) : "no workers used");
+    set_text(used, now.in_flight ? in_flight_text(now.in_flight) : now.is_dead ? "" : "no workers used");
     set_text(oldest, now.oldest >= 60000 ? age(now.oldest) : duration(now.oldest));
-    oldest.classList.toggle("bad-text", now.level === "bad");
+    oldest.classList.toggle("bad-text", now.level === "bad" && !now.is_dead);
     set_text(failed, count(now.failed));
     failed.classList.toggle("bad-text", now.failed > 0);
   };
@@ -130,8 +146,9 @@ export class OverviewPage {
     const head = make("tr");
     for (const [text, name, title] of [
       ["Stream"], ["State"], ["In / s", "r", "Elements that its sources emitted"],
-      ["Done / s", "r", "Elements that have left the stream"], ["Last 5 min", "history"],
+      ["Done / s", "r", "Elements that no longer wait in the stream: delivered, filtered out, added to a window or failed"], ["Last 5 min", "history"],
       ["In flight", "window", "Elements between scatter() and gather(). While the limit is reached, emit() waits"],
+      ["Unread", "r unread", "Kafka messages or bytes of files that wait for its sources. An arrow shows the trend of the last minute"],
       ["Oldest", "r", "The age of the oldest element in flight"], ["Errors", "r"]]) {
       const th = make("th", name, text);
       if (title) th.title = title;
@@ -148,7 +165,8 @@ export class OverviewPage {
     this.workers = make("div", "tiles");
     this.no_worker = hint("No worker is connected. Start one:", "penstock-worker --scheduler HOST:8786 --app ./YOUR_PROGRAM");
     this.worker_card = card("Workers", "", this.workers, this.no_worker);
-    this.element = make("div", "", this.news_card, this.stream_card, this.worker_card);
+    this.ended = new EndedCard();
+    this.element = make("div", "", this.news_card, this.stream_card, this.worker_card, this.ended.element);
   }
 
   accepts() { return true; }
@@ -156,13 +174,13 @@ export class OverviewPage {
   paths() { return ["/v2/overview"]; }
 
   update(data) {
-    const {streams, workers, exits, at} = data;
+    const {streams, workers, exits, ended, certificates, at} = data;
     workers.sort(by_name);
     const held_up = streams.filter((one) => one.level !== "good")
         .sort((a, b) => (a.level === b.level ? b.since - a.since : a.level === "bad" ? -1 : 1))
-        .map((one) => ({level: one.level, text: one.text, href: "#/streams/" + one.id, when: "for " + age(one.since)}));
+        .map((one) => ({level: one.level, text: one.text, href: "#/streams/" + one.row, when: "for " + age(one.since)}));
     const unsaved = streams.filter((one) => one.snapshot?.problem)
-        .map(({id, snapshot}) => ({level: "bad", text: snapshot.problem, href: "#/streams/" + id, when: "for " + age(snapshot.age)}));
+        .map(({row, snapshot}) => ({level: "bad", text: snapshot.problem, href: "#/streams/" + row, when: "for " + age(snapshot.age)}));
     // A stream that is held up says so itself.
     const says_so = ({stream_id}) => streams.some((one) => one.id === stream_id && one.level !== "good");
     const stuck = workers.filter(({longest}) => longest?.stuck && !says_so(longest)).map(({name, longest}) => ({
@@ -172,17 +190,22 @@ export class OverviewPage {
     const lost = lost_workers(data);
     const often = lost.filter((one) => one.level === "warn");
     const past = lost.filter((one) => one.level === "past");
-    const alerts = [...held_up, ...unsaved, ...stuck, ...often].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
-    const lines = [...alerts, ...(held_up.length ? [] : good_news(data)), ...past].slice(0, kNews);
-    this.news_card.hidden = streams.length + workers.length + exits.length === 0;
+    const dead = ended.filter((one) => one.needs_attention);
+    const died = dead.map((one) => ({level: level_of(one), text: one.text, href: "#/streams/" + one.row, when: ago(at - one.at), dismiss: one.id}));
+    const expiring = certificates.map(({text}) => ({level: "warn", text}));
+    const alerts = [...died, ...held_up, ...unsaved, ...stuck, ...often, ...expiring].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
+    const lines = [...alerts, ...(held_up.length + dead.length ? [] : good_news(data)), ...past].slice(0, kNews);
+    this.news_card.hidden = streams.length + workers.length + exits.length + alerts.length === 0;
     [...this.news.children].forEach((line, i) => line.update(lines[i]));
     set_text(this.news_card.note, alerts.length > kNews ? `and ${alerts.length - kNews} more` : "");
-    this.all = streams;
+    this.all = [...streams, ...dead.map(row_of_dead)].sort((a, b) => a.row.localeCompare(b.row, "en", {numeric: true}));
+    this.data = data;
+    this.table.classList.toggle("no-lag", streams.every((one) => one.sources.length === 0));
     this.worker_card.hidden = data.is_local;
-    this.table.hidden = streams.length === 0;
-    this.no_stream.hidden = streams.length > 0;
+    this.table.hidden = this.all.length === 0;
+    this.no_stream.hidden = this.all.length > 0;
     this.no_worker.hidden = workers.length > 0;
-    this.filter.hidden = streams.length < kFilterFrom;
+    this.filter.hidden = streams.length + ended.length < kFilterFrom;
     this.show_streams();
     const programs = new Set(streams.map((one) => one.client.id)).size;
     const left_out = data.streams_left_out ? `; ${count(data.streams_left_out)} of them are not shown` : "";
@@ -198,6 +221,7 @@ export class OverviewPage {
   show_streams() {
     const wanted = this.filter.value.toLowerCase();
     const fits = (one) => (one.name + " " + one.client.name).toLowerCase().includes(wanted);
-    keep_list(this.streams, this.all.filter(fits), (one) => one.id, stream_row);
+    keep_list(this.streams, this.all.filter(fits), (one) => one.row, stream_row);
+    this.ended.update(this.data.ended, this.data.at, fits);
   }
 }

@@ -4,7 +4,9 @@
 import {LatencyPlot, RatesPlot, TimePlot} from "./plots.js";
 import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
 import {age, ago, bytes, count, counted, duration, in_flight_text, rate, share} from "./words.js";
+import {dismiss_button, level_of} from "./ended.js";
 import {Graph} from "./graph.js";
+import {ProgressCards} from "./progress.js";
 
 // The elements in flight, by what they wait for.
 const kParts = [
@@ -159,10 +161,13 @@ class NodePanel {
 export class StreamPage {
   constructor() {
     this.title = "Stream";
+    this.seen = [];
     this.name = make("h1");
     this.client = make("span", "quiet");
     this.pill = make("span", "pill");
     this.verdict = make("p", "verdict");
+    this.dismiss = dismiss_button("Dismiss");
+    this.progress = new ProgressCards();
     this.figures = {in: figure("In", "/s"), done: figure("Done", "/s"), oldest: figure("Oldest"), failed: figure("Errors")};
     this.times = {watermark: figure("Watermark"), behind: figure("Behind"), open: figure("Open windows"), late: figure("Late")};
     this.event_time = make("dl", "figures event-time", ...Object.values(this.times));
@@ -179,15 +184,15 @@ export class StreamPage {
     this.window = make("div", "window-box", this.window_title, this.places, this.parts, this.over_limit);
     const back = link("#/", "Streams");
     const head = make("section", "card stream-head",
-                      make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client), this.verdict,
+                      make("div", "about", make("div", "crumbs", back, " / "), make("div", "title", this.name, this.pill, this.client, this.dismiss), this.verdict,
                            this.snapshot_problem),
                       make("div", "", make("dl", "figures", ...Object.values(this.figures)), this.event_time, this.snapshot, this.window),
                       make("div", "rates", make("h3", "", "Elements per second ", make("span", "key in", "in"), make("span", "key done", "done")), this.rates));
     this.graph = new Graph((id) => this.choose(id));
     this.graph_card = card("Where the time goes", "", this.graph.element, legend());
     this.panel = new NodePanel();
-    this.content = make("div", "", head, this.graph_card, this.panel.element);
-    this.missing = make("p", "message", "This stream has ended, or its program has disconnected. ", link("#/", "Show all streams"));
+    this.content = make("div", "", head, this.progress.element, this.graph_card, this.panel.element);
+    this.missing = make("p", "message", "The scheduler does not know this stream. It has ended long ago, or the scheduler has restarted. ", link("#/", "Show all streams"));
     this.missing.hidden = true;
     this.element = make("div", "", this.content, this.missing);
   }
@@ -202,7 +207,7 @@ export class StreamPage {
   // The slowest one is known with the first answer.
   paths() {
     const node = this.node ?? (this.slowest || undefined);
-    return ["/v2/streams/" + this.id, ...(node ? [`/v2/streams/${this.id}/nodes/${node}`] : [])];
+    return ["/v2/rows/" + this.id, ...(node ? [`/v2/rows/${this.id}/nodes/${node}`] : [])];
   }
 
   choose(id) {
@@ -215,34 +220,38 @@ export class StreamPage {
     this.missing.hidden = !!stream;
     this.content.hidden = !stream;
     if (!stream) return;
-    this.remember(stream);
+    const {end} = stream;
+    const last = end?.at ?? stream.at;
+    if (!end) this.remember(stream);
+    this.content.classList.toggle("has-ended", !!end);
+    this.dismiss.update(end?.needs_attention ? end.id : undefined);
     const is_first = this.slowest === undefined;
     this.slowest = stream.slowest || this.slowest || 0;
     this.title = stream.name;
     set_text(this.name, stream.name);
-    set_text(this.client, stream.client.name);
-    set(this.pill, "class", "pill " + stream.level);
-    set_text(this.pill, stream.words);
-    set_text(this.verdict, stream.text);
-    this.figures.in.show(rate(stream.in));
-    this.figures.done.show(rate(stream.done));
+    set_text(this.client, stream.client.name + (stream.restarts ? ", " + counted(stream.restarts, "restart") : ""));
+    set(this.pill, "class", "pill " + (end ? level_of(end) : stream.level));
+    set_text(this.pill, end?.state ?? stream.words);
+    set_text(this.verdict, end ? `${end.text} That was ${ago(stream.at - end.at)}, and these are its last figures.` : stream.text);
+    end ? this.figures.in.show(count(end.total_in), "in all") : this.figures.in.show(rate(stream.in));
+    end ? this.figures.done.show(count(end.total_done), "in all") : this.figures.done.show(rate(stream.done));
     this.figures.oldest.show(duration(stream.oldest));
     this.figures.failed.show(count(stream.failed));
     this.show_event_time(stream.event_time);
     this.show_snapshot(stream.snapshot);
     this.show_window(stream);
-    this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - stream.at) / 1000, taken, done]));
-    set_text(this.graph_card.note, counted(stream.nodes, "node") + (stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
+    this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - last) / 1000, taken, done]));
+    this.progress.update(stream, last);
+    set_text(this.graph_card.note, counted(stream.nodes, "node") + (end || stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
     // Where nothing is slow, nothing is filled.
-    this.graph.update(stream.graph, stream.level === "good" ? undefined : stream.slowest, this.node ?? stream.slowest);
+    this.graph.update(stream.graph, end || stream.level === "good" ? undefined : stream.slowest, this.node ?? stream.slowest);
     this.panel.element.hidden = !node;
-    if (node) this.panel.update(node, stream, this.history_of(node.id, stream.at));
+    if (node) this.panel.update(node, stream, this.history_of(node.id, last));
     else if (is_first) dispatchEvent(new HashChangeEvent("hashchange"));
   }
 
   // How each node has spent its time since the page was opened.
   remember({at, graph}) {
-    this.seen ??= [];
     this.seen.push([at, new Map(graph.nodes.map((one) => [one.id, one]))]);
     while (this.seen.length > kHistory) this.seen.shift();
   }
@@ -300,6 +309,7 @@ export class StreamPage {
 
   recolor() {
     this.rates.plot.recolor();
+    this.progress.delay.recolor();
     this.panel.recolor();
   }
 }

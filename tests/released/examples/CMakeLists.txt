@@ -22,6 +22,8 @@ function(penstock_compile_quickly)
 endfunction()
 function(penstock_sanitized_test)
 endfunction()
+function(penstock_thorough)
+endfunction()
 function(penstock_test)
 endfunction()
 

@@ -3,7 +3,8 @@ if(NOT PENSTOCK_BUILD_CONNECTORS)
   return()
 endif()
 
-penstock_test(kafka_tracker_test LABEL unit SOURCES offset_tracker_test.cpp LIBRARIES penstock::kafka)
+penstock_test(kafka_tracker_test LABEL unit SOURCES kafka_knowledge_test.cpp offset_tracker_test.cpp
+  LIBRARIES penstock::kafka)
 
 set(c11_threads)
 if(PENSTOCK_SANITIZE STREQUAL "thread")
@@ -19,8 +20,8 @@ penstock_test(connectors_test LABEL integration SHARDS 4 COST 100
     from_http_server_test.cpp from_tcp_test.cpp from_websocket_test.cpp to_websocket_test.cpp
     from_mqtt_stop_test.cpp from_mqtt_test.cpp mqtt_broker.cpp to_mqtt_test.cpp
     from_kafka_batched_test.cpp from_kafka_test.cpp kafka_group_test.cpp kafka_process_test.cpp mock_kafka.cpp
-    kafka_commit_test.cpp kafka_time_test.cpp to_kafka_test.cpp
-    certificates.cpp mqtt_tls_test.cpp secrets_test.cpp tls_test.cpp ${c11_threads}
+    kafka_change_test.cpp kafka_commit_test.cpp kafka_lag_test.cpp kafka_time_test.cpp to_kafka_test.cpp
+    certificates.cpp mqtt_tls_test.cpp secrets_test.cpp tls_renewal_test.cpp tls_test.cpp ${c11_threads}
   LIBRARIES penstock::net penstock::mqtt penstock::kafka PkgConfig::rdkafka OpenSSL::Crypto)
 target_compile_definitions(connectors_test PRIVATE
   PYTHON="${Python3_EXECUTABLE}"

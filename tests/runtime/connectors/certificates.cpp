@@ -16,17 +16,19 @@ void need_success(bool success) {
   if (!success) throw std::runtime_error("OpenSSL cannot make a certificate for the test");
 }
 
-std::shared_ptr<EVP_PKEY> make_key() { return {EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free}; }
+std::shared_ptr<EVP_PKEY> make_key(const char* curve = "P-256") {
+  return {EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", curve), EVP_PKEY_free};
+}
 
-std::shared_ptr<X509> unsigned_certificate(const std::string& name, EVP_PKEY* key, int last_day) {
+std::shared_ptr<X509> unsigned_certificate(const std::string& name, EVP_PKEY* key, int last_day, long shift = 0) {
   static std::atomic<long> serial = 0;
   constexpr long kDay = 24L * 60 * 60;
   std::shared_ptr<X509> certificate(X509_new(), X509_free);
   X509* const raw = certificate.get();
   X509_set_version(raw, X509_VERSION_3);
   ASN1_INTEGER_set(X509_get_serialNumber(raw), ++serial);
-  X509_gmtime_adj(X509_getm_notBefore(raw), -10 * kDay);
-  X509_gmtime_adj(X509_getm_notAfter(raw), last_day * kDay);
+  X509_gmtime_adj(X509_getm_notBefore(raw), -10 * kDay + shift);
+  X509_gmtime_adj(X509_getm_notAfter(raw), last_day * kDay + shift);
   X509_NAME_add_entry_by_txt(X509_get_subject_name(raw), "CN", MBSTRING_ASC,
                              reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
   need_success(X509_set_pubkey(raw, key) == 1);
@@ -51,25 +53,28 @@ void write_pem(const std::string& path, const std::function<int(BIO*)>& write) {
   BIO* const file = BIO_new_file((path + ".new").c_str(), "w");
   need_success(file != nullptr && write(file) == 1);
   BIO_free(file);
+  std::filesystem::permissions(path + ".new", std::filesystem::perms(0600));
   std::filesystem::rename(path + ".new", path);
 }
 
 }  // namespace
 
-TestAuthority::TestAuthority()
+TestAuthority::TestAuthority(const TestAuthority* parent)
     : key_(make_key()),
       certificate_(unsigned_certificate(std::filesystem::path(folder_.string()).filename(), key_.get(), 1)) {
   X509* const own = certificate_.get();
   extend(own, own, NID_basic_constraints, "critical,CA:TRUE");
   extend(own, own, NID_key_usage, "critical,keyCertSign");
   extend(own, own, NID_subject_key_identifier, "hash");
-  sign(own, own, key_.get());
+  const TestAuthority& issuer = parent != nullptr ? *parent : *this;
+  sign(own, issuer.certificate_.get(), issuer.key_.get());
   write_pem(file(), [own](BIO* out) { return PEM_write_bio_X509(out, own); });
 }
 
 CertificateFiles TestAuthority::issue(const std::string& name, const CertificateOptions& options) const {
-  const auto key = make_key();
-  const auto certificate = unsigned_certificate(name, key.get(), options.last_day);
+  const auto key = make_key(options.curve.c_str());
+  const auto certificate = unsigned_certificate(name, key.get(), options.last_day, options.shift.count());
+  if (!options.usage.empty()) extend(certificate.get(), certificate_.get(), NID_ext_key_usage, options.usage);
   extend(certificate.get(), certificate_.get(), NID_subject_alt_name, options.names);
   extend(certificate.get(), certificate_.get(), NID_authority_key_identifier, "keyid");
   sign(certificate.get(), certificate_.get(), key_.get());

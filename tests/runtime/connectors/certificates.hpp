@@ -3,6 +3,7 @@
 
 #include <openssl/types.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -13,8 +14,11 @@ namespace penstock::testing {
 
 struct CertificateOptions {
   std::string names = "DNS:localhost,IP:127.0.0.1";
-  int last_day = 1;      // counted from today; a negative number makes an expired certificate
-  std::string password;  // encrypts the key
+  int last_day = 1;               // counted from today; a negative number makes an expired certificate
+  std::string password;           // encrypts the key
+  std::chrono::seconds shift{0};  // moves both dates
+  std::string usage = {};         // the extended key usage, such as "clientAuth"
+  std::string curve = "P-256";
 };
 
 struct CertificateFiles {
@@ -26,7 +30,9 @@ struct CertificateFiles {
 
 class TestAuthority {
  public:
-  TestAuthority();
+  // With a parent, it is an intermediate authority. Its certificates lack the chain.
+  explicit TestAuthority(const TestAuthority* parent);
+  TestAuthority() : TestAuthority(nullptr) {}
 
   std::string file() const { return folder_ / "authority.pem"; }
   // Writes NAME.pem and NAME.key. It replaces earlier files of that name.

@@ -60,7 +60,7 @@ TEST_F(FromKafkaBatched, CommitsOfEachPartitionTheBatchesThatAreDone) {
     for (int partition = 0; partition < kPartitions; ++partition) kafka.fill("t", partition, 20, x);
   }
   auto small = options();
-  small.max_batch = 50;
+  small.max_batch = 70;  // no divisor of 200, because a real broker sends each partition in one piece
   const auto source = from_kafka_batched({"t"}, small);
   Inbox<std::vector<KafkaMessage>> batches;
   source.sink([&](const std::vector<KafkaMessage>& batch) -> asio::awaitable<void> {

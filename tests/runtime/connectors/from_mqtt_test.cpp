@@ -332,6 +332,25 @@ TEST_F(FromMqtt, ReconnectsToAKilledBrokerThatHasLostTheSession) {
   source.stop();
 }
 
+TEST_F(FromMqtt, HasNothingToGiveOnlyWhileItIsConnected) {
+  const auto source = from_mqtt({"ready"}, options());
+  source.sink(inbox.note());
+  const auto is_silent = [&] {
+    std::promise<bool> answer;
+    auto future = answer.get_future();
+    thread.loop()->post(
+        [&] { answer.set_value(dynamic_cast<detail::SourceControl&>(*source.pin()).has_nothing_to_give()); });
+    return future.get();
+  };
+  start(source);
+  source.drain();
+  EXPECT_TRUE(is_silent());
+  broker.kill();
+  ASSERT_TRUE(notices.has(1));
+  EXPECT_FALSE(is_silent());
+  source.stop();
+}
+
 TEST_F(FromMqtt, WaitsForABrokerThatIsNotThereYet) {
   broker.stop();
   const auto source = from_mqtt({"ready"}, options());

@@ -93,8 +93,11 @@ TEST_F(KafkaGroup, TwoMembersShareThePartitionsAndLoseNothing) {
   constexpr int kPartitions = 4;
   kafka.create("t", kPartitions);
   Inbox<std::pair<int, std::int64_t>> both;
+  Inbox<std::string> notices;
   const auto member = [&](std::atomic<int>& count, const LoopRef& loop) {
-    auto source = from_kafka({"t"}, group_options(kafka, loop));
+    auto given = group_options(kafka, loop);
+    given.reconnect.on_notice = [&](std::string_view text) { notices.add(std::string(text)); };
+    auto source = from_kafka({"t"}, given);
     source.sink([&](const KafkaMessage& message) {
       both.add({message.partition, message.offset});
       ++count;
@@ -137,6 +140,7 @@ TEST_F(KafkaGroup, TwoMembersShareThePartitionsAndLoseNothing) {
   }
   first.stop();
   first.drain();
+  EXPECT_THAT(notices.values(), IsEmpty()) << "without event time, several members are no problem";
 }
 
 TEST_F(KafkaGroup, AMissingBrokerIsReportedOnceAndStopDoesNotWaitForIt) {

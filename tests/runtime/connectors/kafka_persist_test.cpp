@@ -5,8 +5,10 @@
 #include <optional>
 #include <set>
 
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/event_time.hpp"
 #include "penstock/persist.hpp"
+#include "penstock/sources/from_coroutine.hpp"
 #include "tests/runtime/connectors/mock_kafka.hpp"
 #include "tests/runtime/connectors/process.hpp"
 #include "tests/runtime/temp_folder.hpp"
@@ -61,6 +63,22 @@ struct KafkaPersist : KafkaCase {
   std::optional<NodeHandle> running;
 };
 
+TEST_F(KafkaPersist, HasNoLagAtItsSavedPositionWhateverTheGroupHasCommitted) {
+  kafka.fill("t", 0, 5);
+  start_reading();
+  EXPECT_EQ(seen.next(5), numbers(0, 5));
+  stop();
+  save();
+  kafka.commit("g", "t", 0, 1);
+  const auto source = from_kafka({"t"}, given).named("in");
+  source.sink([](const KafkaMessage&) {});
+  start(source);
+  EXPECT_TRUE(eventually([&] {
+    const auto lag = detail::report(*source.pin()->graph()).nodes.front().lag;
+    return lag && lag->amount == 0;
+  }));
+}
+
 TEST_F(KafkaPersist, ABillingProgramCountsEachOrderOnceAlthoughItIsKilled) {
   constexpr int kPartitions = 3;
   constexpr int kEach = 100;
@@ -106,6 +124,7 @@ TEST_F(KafkaPersist, StartsAtTheCommitOfTheGroupAndThenTrustsOnlyTheSnapshot) {
   kafka.commit("g", "t", 0, 7);
   start_reading();
   EXPECT_EQ(seen.next(3), numbers(7, 10));
+  EXPECT_THAT(notices.next(), HasSubstr("starts at the commits of the group g. The state does not include earlier"));
   save();
   kafka.fill("t", 0, 5, 10);
   EXPECT_EQ(seen.next(5), numbers(10, 15));
@@ -213,7 +232,7 @@ TEST_F(KafkaPersist, ASinkThatHasNotConfirmedHoldsTheSnapshotAndTheCommitBack) {
 TEST_F(KafkaPersist, KeepsTheOffsetsOfAnOmittedTopicAndReadsAnAddedPartitionFromItsBeginning) {
   NEEDS_MOCK_KAFKA();
   kafka.create("other", 1);
-  kafka.fill("t", 0, 2);
+  kafka.fill("t", 0, 2, 0, 1000);
   kafka.fill("other", 0, 1, 50);
   start_reading();
   seen.next(2);
@@ -226,7 +245,7 @@ TEST_F(KafkaPersist, KeepsTheOffsetsOfAnOmittedTopicAndReadsAnAddedPartitionFrom
 
   MockKafka grown;
   grown.create("t", 2);
-  grown.fill("t", 0, 3);
+  grown.fill("t", 0, 3, 0, 1000);
   grown.fill("t", 1, 1, 100);
   given.brokers = grown.addresses();
   given.auto_offset_reset = "latest";
@@ -287,6 +306,7 @@ TEST_F(KafkaPersist, ReportsMessagesThatWereDeletedWhileTheProgramWasDown) {
   large.pipe(to_kafka("t", {.brokers = kafka.addresses()}));
   for (int i = 0; i < 8; ++i) large.emit(std::string(900'000, 'x'));
   large.drain();
+  given.auto_offset_reset = "latest";
   start_reading();
   EXPECT_THAT(notices.next(), HasSubstr("messages were deleted before the group read them (offsets 3 to "));
   EXPECT_EQ(seen.next().size(), 900'000U);
@@ -310,6 +330,124 @@ TEST_F(KafkaPersist, GivesEachPartitionAWatermark) {
   kafka.fill("two", 1, 201);
   EXPECT_EQ(counts.next(2), std::vector<std::size_t>(2, 200));
   stop();
+}
+
+TEST_F(KafkaPersist, StartsAgainWithoutItsStateFile) {
+  kafka.fill("t", 0, 10);
+  start_reading();
+  seen.next(10);
+  stop();
+  save();
+  ASSERT_TRUE(eventually([&] { return committed() == 10; }));
+  ++files;
+  start_reading();
+  EXPECT_EQ(seen.next(10), numbers(0, 10));
+  EXPECT_THAT(notices.next(), HasSubstr("the state file has no offsets for the topic t, so the source reads it from"));
+}
+
+TEST_F(KafkaPersist, WarnsOfASecondCopyButNotOfItsOwnCommits) {
+  given.config["topic.metadata.refresh.interval.ms"] = "50";
+  start_reading();
+  int written = 0;
+  const auto write = [&] { kafka.fill("t", 0, 1, written++); };
+  EXPECT_TRUE(stays([&] {
+    write();
+    save();
+    return notices.size() == 0;
+  }));
+  given.reconnect.on_notice = [](std::string_view) {};
+  const auto second = from_kafka({"t"}, given).named("in");
+  second.sink([](const KafkaMessage&) {});
+  second.persist(folder / "second", {.every = 20ms});
+  second.start();
+  EXPECT_TRUE(eventually([&] {
+    write();
+    return notices.size() > 0;
+  }));
+  EXPECT_THAT(notices.next(), ::testing::AllOf(HasSubstr("another program with persist()"), HasSubstr("shards")));
+  second.stop();
+  second.drain();
+}
+
+// Each further mock stands for the cluster after the topic was created again.
+TEST_F(KafkaPersist, ReadsATopicThatWasCreatedAgainFromItsBeginningUnlessAutoOffsetResetIsError) {
+  NEEDS_MOCK_KAFKA();
+  kafka.fill("t", 0, 10, 0, 1000);
+  start_reading();
+  seen.next(10);
+  save();
+  stop();
+  for (const int size : {30, 29, 5}) {
+    MockKafka other;
+    other.create("t", 1);
+    other.fill("t", 0, size, 0, 1000 + size);
+    given.brokers = other.addresses();
+    given.auto_offset_reset = "error";
+    start_reading();
+    EXPECT_THAT(errors.next(), HasSubstr("t [0] no longer has the messages that the source has read"));
+    EXPECT_THROW(running->drain(), Error);
+    save();
+    given.auto_offset_reset = "latest";
+    start_reading();
+    EXPECT_EQ(seen.next(static_cast<std::size_t>(size)), numbers(0, size));
+    EXPECT_THAT(notices.next(), HasSubstr("created again. The source reads it from its beginning"));
+    stop();
+    save();
+  }
+}
+
+TEST_F(KafkaPersist, DoesNotContinueSilentlyInATopicThatIsCreatedAgainWhileItRuns) {
+  NEEDS_REAL_KAFKA();
+  given.config["fetch.error.backoff.ms"] = "5000";  // so the next fetch finds the new topic filled
+  kafka.fill("t", 0, 10);
+  start_reading();
+  seen.next(10);
+  kafka.remove("t");
+  kafka.create("t", 1);
+  kafka.fill("t", 0, 30, 100);
+  const auto has_stopped = [this] {
+    return std::ranges::any_of(errors.values(),
+                               [](const std::string& text) { return text.find("stopping") != text.npos; });
+  };
+  EXPECT_TRUE(eventually([&] { return has_stopped() || seen.size() == 30; }));
+  running->stop();
+  try {
+    running->drain();
+  } catch (const Error&) {  // the source may also have seen that the topic was missing
+  }
+  running->start();
+  EXPECT_TRUE(seen.is([](const auto& all) { return std::ranges::count(all, "100") == 1; }));
+}
+
+TEST_F(KafkaPersist, ContinuesFromAStateWithoutFingerprints) {
+  kafka.fill("t", 0, 10);
+  const auto saves_only_offsets = [](SavedState& saved) {
+    std::string topic = "t";
+    std::int32_t partition = 0;
+    std::int64_t offset = 7;
+    saved.count(1);
+    saved.text(topic);
+    saved.numbers(partition, offset);
+  };
+  const auto old = detail::make_coroutine_source<KafkaMessage>(
+      "from_kafka", [](const Emitter<KafkaMessage>&) -> asio::awaitable<void> { co_return; },
+      {.loop = thread, .saves = saves_only_offsets});
+  old.named("in").sink([](const KafkaMessage&) {});
+  state = old.persist(file(), {.every = 1h});
+  save();
+  start_reading();
+  EXPECT_EQ(seen.next(3), numbers(7, 10));
+  EXPECT_THAT(notices.values(), IsEmpty());
+}
+
+TEST_F(KafkaPersist, FindsAnAddedPartitionWithinSeconds) {
+  NEEDS_REAL_KAFKA();
+  kafka.fill("t", 0, 1);
+  start_reading();
+  seen.next();
+  kafka.grow("t", 2);
+  kafka.fill("t", 1, 1, 100);
+  EXPECT_EQ(seen.next(), "100");
 }
 
 TEST_F(KafkaPersist, RefusesAPatternAndASourceWithoutAName) {

@@ -83,29 +83,40 @@ MockKafka::MockKafka()
       cluster_(real_.empty() ? rd_kafka_mock_cluster_new(client_, 1) : nullptr) {}
 
 MockKafka::~MockKafka() {
-  for (const std::string& name : created_) {
-    rd_kafka_DeleteTopic_t* topic = rd_kafka_DeleteTopic_new(name.c_str());
-    const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_DeleteTopics(client_, &topic, 1, nullptr, queue); };
-    EXPECT_EQ(administer(client_, send, rd_kafka_DeleteTopics_result_topics), "") << name;
-    rd_kafka_DeleteTopic_destroy(topic);
-  }
+  while (!created_.empty()) remove(std::string(created_.back()));
   if (!is_real()) destroy_quickly(cluster_);
   rd_kafka_destroy(client_);
 }
 
 std::string MockKafka::addresses() const { return is_real() ? real_ : rd_kafka_mock_cluster_bootstraps(cluster_); }
 
-void MockKafka::create(const std::string& topic, int partitions) {
+void MockKafka::create(const std::string& topic, int partitions, const std::map<std::string, std::string>& config) {
   if (!is_real()) {
     rd_kafka_mock_topic_create(cluster_, topic.c_str(), partitions, 1);
     return;
   }
   rd_kafka_NewTopic_t* made = rd_kafka_NewTopic_new(topic.c_str(), partitions, 1, nullptr, 0);
+  for (const auto& [key, value] : config) rd_kafka_NewTopic_set_config(made, key.c_str(), value.c_str());
   const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_CreateTopics(client_, &made, 1, nullptr, queue); };
   const std::string error = administer(client_, send, rd_kafka_CreateTopics_result_topics);
   rd_kafka_NewTopic_destroy(made);
   if (!error.empty()) throw std::runtime_error("cannot create the topic " + topic + ": " + error);
   created_.push_back(topic);
+}
+
+void MockKafka::remove(const std::string& topic) {
+  rd_kafka_DeleteTopic_t* request = rd_kafka_DeleteTopic_new(topic.c_str());
+  const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_DeleteTopics(client_, &request, 1, nullptr, queue); };
+  EXPECT_EQ(administer(client_, send, rd_kafka_DeleteTopics_result_topics), "") << topic;
+  rd_kafka_DeleteTopic_destroy(request);
+  std::erase(created_, topic);
+}
+
+void MockKafka::grow(const std::string& topic, int partitions) {
+  auto* request = rd_kafka_NewPartitions_new(topic.c_str(), static_cast<std::size_t>(partitions), nullptr, 0);
+  const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_CreatePartitions(client_, &request, 1, nullptr, queue); };
+  EXPECT_EQ(administer(client_, send, rd_kafka_CreatePartitions_result_topics), "") << topic;
+  rd_kafka_NewPartitions_destroy(request);
 }
 
 // No client library sends a marker, so this writes the produce request itself.
@@ -137,6 +148,10 @@ void MockKafka::write_marker(const std::string& topic, int partition) {
 }
 
 void MockKafka::down() { rd_kafka_mock_broker_set_down(cluster_, -1); }
+void MockKafka::remove_leader(const std::string& topic, int partition) {
+  rd_kafka_mock_partition_set_leader(cluster_, topic.c_str(), partition, -1);
+}
+
 void MockKafka::up() { rd_kafka_mock_broker_set_up(cluster_, -1); }
 void MockKafka::answer_after(std::chrono::milliseconds time) {
   rd_kafka_mock_broker_set_rtt(cluster_, -1, static_cast<int>(time.count()));
@@ -147,13 +162,14 @@ void MockKafka::deny(const std::string& topic, rd_kafka_resp_err_t error) {
 void MockKafka::refuse_to_produce(const std::vector<rd_kafka_resp_err_t>& errors) {
   rd_kafka_mock_push_request_errors_array(cluster_, kProduce, errors.size(), errors.data());
 }
+void MockKafka::accept_to_produce() { rd_kafka_mock_clear_request_errors(cluster_, kProduce); }
 
-void MockKafka::fill(const std::string& topic, int partition, int n, int from) {
+void MockKafka::fill(const std::string& topic, int partition, int n, int from, std::int64_t timestamp) {
   rd_kafka_t* producer = client(RD_KAFKA_PRODUCER, {{"bootstrap.servers", addresses()}});
   for (int x = from; x < from + n; ++x) {
     const std::string value = std::to_string(x);
     rd_kafka_producev(producer, RD_KAFKA_V_TOPIC(topic.c_str()), RD_KAFKA_V_PARTITION(partition),
-                      RD_KAFKA_V_VALUE(const_cast<char*>(value.data()), value.size()),
+                      RD_KAFKA_V_VALUE(const_cast<char*>(value.data()), value.size()), RD_KAFKA_V_TIMESTAMP(timestamp),
                       RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_END);
   }
   EXPECT_EQ(rd_kafka_flush(producer, kTimeout), RD_KAFKA_RESP_ERR_NO_ERROR);

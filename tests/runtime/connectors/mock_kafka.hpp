@@ -9,6 +9,7 @@
 #include <librdkafka/rdkafka_mock.h>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -28,23 +29,30 @@ class MockKafka {
   std::string addresses() const;
   bool is_real() const { return cluster_ == nullptr; }
   // On a real broker, throws if the topic exists. The destructor deletes the topics that were created.
-  void create(const std::string& topic, int partitions);
+  // The mock ignores `config`.
+  void create(const std::string& topic, int partitions, const std::map<std::string, std::string>& config = {});
+
+  // ---- these need a real broker: begin the test with NEEDS_REAL_KAFKA() ----
+  void remove(const std::string& topic);
+  void grow(const std::string& topic, int partitions);
 
   // ---- these need the mock: begin the test with NEEDS_MOCK_KAFKA() ----
   void down();
   void up();
+  void remove_leader(const std::string& topic, int partition);
   // Delays all answers by this time. Requests take effect at once.
   void answer_after(std::chrono::milliseconds time);
   // Answers requests for the topic with this error. Otherwise, the mock would create a missing topic.
   void deny(const std::string& topic, rd_kafka_resp_err_t error);
   // Answers the next produce requests with these errors.
   void refuse_to_produce(const std::vector<rd_kafka_resp_err_t>& errors);
+  void accept_to_produce();
   // Appends the marker that ends a transaction, as a real broker does.
   void write_marker(const std::string& topic, int partition);
 
   // ---- for both ----
-  // Writes "0", "1", ... "n - 1" into a partition, or n numbers beginning with `from`.
-  void fill(const std::string& topic, int partition, int n, int from = 0);
+  // Writes "0", "1", ... "n - 1" into a partition, or n numbers beginning with `from`. A timestamp of 0 means now.
+  void fill(const std::string& topic, int partition, int n, int from = 0, std::int64_t timestamp = 0);
   // Returns the first n messages of a partition in order, or fewer after the deadline.
   std::vector<KafkaMessage> read(const std::string& topic, int partition, std::size_t n);
   // Returns -1 if there is none.
@@ -63,6 +71,8 @@ class MockKafka {
 
 #define NEEDS_MOCK_KAFKA() \
   if (kafka.is_real()) GTEST_SKIP() << "this test injects faults into the mock"
+#define NEEDS_REAL_KAFKA() \
+  if (!kafka.is_real()) GTEST_SKIP() << "the mock cannot change a topic"
 
 // Options for a group on a loop of the test. Offsets are committed soon, and dead members are removed soon.
 inline KafkaSourceOptions group_options(const MockKafka& kafka, const LoopRef& loop) {

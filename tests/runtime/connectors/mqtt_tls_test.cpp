@@ -1,4 +1,5 @@
 // Tests TLS for from_mqtt() and to_mqtt() with a real broker.
+#include <csignal>
 #include <optional>
 #include <set>
 
@@ -121,6 +122,29 @@ TEST_F(MqttTls, ANoticeNamesTlsAgainstPlainText) {
   const SilentServer silent(options.port);
   options.connect_timeout = 300ms;
   EXPECT_THAT(first_notice(options), HasSubstr("did not finish the TLS handshake in time"));
+}
+
+TEST_F(MqttTls, TheProtocolOfAlpnIsOffered) {
+  auto server = python_server("name_protocol");
+  port = port_of(server);
+  first_notice(source_options({.authority_file = authority.file(), .alpn = "x-amzn-mqtt-ca"}));
+  EXPECT_EQ(server.line(), "x-amzn-mqtt-ca");
+}
+
+TEST_F(MqttTls, OnlyAPermanentHandlerOfSigpipeIsKept) {
+  start_broker(good);
+  const auto handler_after = [this](void (*handler)(int), int flags) {
+    struct sigaction action = {};
+    action.sa_handler = handler;
+    action.sa_flags = flags;
+    sigaction(SIGPIPE, &action, nullptr);
+    first_notice(source_options({}));
+    return std::signal(SIGPIPE, SIG_IGN);
+  };
+  void (*const own)(int) = [](int) {};
+  EXPECT_EQ(handler_after(own, 0), own);
+  EXPECT_EQ(handler_after(own, SA_RESETHAND), SIG_IGN);
+  EXPECT_EQ(handler_after(SIG_DFL, 0), SIG_IGN);
 }
 
 TEST_F(MqttTls, InvalidFilesAreRefusedAtOnce) {

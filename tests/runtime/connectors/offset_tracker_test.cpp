@@ -22,6 +22,83 @@ struct Tracker : testing::Test {
   OffsetTracker tracker{100};
 };
 
+// A partition with the messages 0 to 2, of which the first is committed, and which a rebalance has taken away.
+struct SuspendedTracker : Tracker {
+  SuspendedTracker() {
+    for (const int offset : {0, 1, 2}) tracker.emitted(held.emplace_back(add(offset)));
+    tracker.done(held[0]);
+    tracker.committed(tracker.take_commits().at(0));
+    tracker.suspend("t", 0);
+  }
+  bool is_repeated(std::int64_t offset) { return tracker.is_repeated("t", 0, offset, 0); }
+
+  std::vector<OffsetTracker::Position> held;
+};
+
+TEST_F(SuspendedTracker, SkipsTheMessagesThatItHasButCommitsThemOnlyWhenTheyAreDone) {
+  EXPECT_EQ(tracker.outstanding(), 0U);
+  tracker.assign("t", 0);
+  EXPECT_TRUE(is_repeated(1));
+  EXPECT_TRUE(is_repeated(2));
+  EXPECT_FALSE(is_repeated(3));
+  tracker.done(add(3));
+  EXPECT_THAT(tracker.take_commits(), IsEmpty());
+  tracker.done(held[1]);
+  tracker.done(held[2]);
+  EXPECT_THAT(tracker.take_commits(), ElementsAre(Commit{"t", 0, 4}));
+  EXPECT_EQ(tracker.outstanding(), 0U);
+}
+
+TEST_F(SuspendedTracker, SkipsMessagesThatWereDoneTooLateForACommit) {
+  tracker.done(held[1]);
+  tracker.done(held[2]);
+  EXPECT_THAT(tracker.take_all_commits(), IsEmpty());
+  tracker.assign("t", 0);
+  EXPECT_TRUE(is_repeated(1));
+  EXPECT_THAT(tracker.take_commits(), ElementsAre(Commit{"t", 0, 3}));
+}
+
+TEST_F(SuspendedTracker, DoesNotUndoTheCommitOfAnotherMember) {
+  tracker.assign("t", 0);
+  tracker.done(held[1]);
+  EXPECT_THAT(tracker.take_commits(), IsEmpty());
+  EXPECT_FALSE(is_repeated(50));
+  const auto next = add(50);
+  tracker.done(held[2]);
+  EXPECT_THAT(tracker.take_commits(), IsEmpty());
+  tracker.done(next);
+  EXPECT_THAT(tracker.take_commits(), ElementsAre(Commit{"t", 0, 51}));
+}
+
+TEST_F(SuspendedTracker, SkipsNothingAfterAnOutage) {
+  tracker.failed(held[2]);
+  tracker.assign("t", 0);
+  EXPECT_FALSE(is_repeated(1));
+}
+
+TEST_F(SuspendedTracker, SkipsNothingIfTheOffsetsOfTheGroupWereReset) {
+  tracker.assign("t", 0);
+  EXPECT_FALSE(is_repeated(0));
+  EXPECT_FALSE(is_repeated(1));
+}
+
+TEST_F(Tracker, SkipsNothingInATopicThatWasCreatedAgain) {
+  tracker.add("t", 0, 0, 70);
+  tracker.suspend("t", 0);
+  tracker.assign("t", 0);
+  EXPECT_FALSE(tracker.is_repeated("t", 0, 0, 71));
+}
+
+TEST_F(Tracker, DoesNotSkipAMessageThatTheLastRunHasNotEmitted) {
+  tracker.emitted(add(0));
+  add(1);
+  tracker.restart(100);
+  tracker.assign("t", 0);
+  EXPECT_TRUE(tracker.is_repeated("t", 0, 0, 0));
+  EXPECT_FALSE(tracker.is_repeated("t", 0, 1, 0));
+  EXPECT_EQ(tracker.outstanding(), 1U);
+}
+
 TEST_F(Tracker, HasNothingToCommitAtFirst) {
   const auto first = add(0);
   EXPECT_THAT(tracker.take_commits(), IsEmpty());

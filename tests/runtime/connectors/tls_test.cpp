@@ -47,6 +47,7 @@ TEST_F(TlsFiles, IncompleteOptionsNeverMeanPlainText) {
   };
   EXPECT_THAT(of_client({.certificate_file = good.certificate}), HasSubstr("set both"));
   EXPECT_THAT(of_client({.authority_file = authority.file(), .skip_verification = true}), HasSubstr("only one"));
+  EXPECT_THAT(of_client({.alpn = std::string(256, 'x')}), HasSubstr("tls.alpn"));
   EXPECT_THAT(of_client({.host_name = std::string(256, 'x')}), HasSubstr("255 bytes"));
   EXPECT_THAT(error_of([&] { to_websocket("ws://localhost", {.tls = trusting()}); }), HasSubstr("use wss://"));
 }
@@ -146,6 +147,11 @@ TEST_F(TlsSinks, VerifyHostNamesAndIpAddresses) {
                      {.tls = {.authority_file = authority.file(), .host_name = "collector.example"}}));
   stream.emit("arrives");
   EXPECT_EQ(server.elements->next(), "arrives");
+}
+
+TEST_F(TlsSinks, NameTheSubjectAltNameIfAnAddressIsOnlyInTheCommonName) {
+  auto server = run_tcp({.tls = authority.issue("127.0.0.1", {.names = "email:a@example.org"}).server()});
+  EXPECT_THAT(notice_of_tcp("127.0.0.1", server.port, trusting()), HasSubstr("its subjectAltName lacks IP:127.0.0.1"));
 }
 
 TEST_F(TlsSinks, SkipVerificationAcceptsAnyCertificate) {

@@ -28,5 +28,23 @@ TEST_F(IntervalJoin, ForgetsElementsThatNothingCanMatch) {
   EXPECT_THAT(error_of([&] { left.interval_join(other, 0s, 1s); }), HasSubstr("have no event time"));
 }
 
+TEST_F(IntervalJoin, LogsTheInputThatHoldsItBack) {
+  with_time(source.named("orders")).interval_join(with_time(other), 0s, 3s).by(&Event::key, &Event::key);
+  after({{1}});
+  after(other, {{2}, {50}});
+  loop.advance(10s);
+  EXPECT_THAT(logged, ElementsAre(HasSubstr("'interval_join' has been waiting for 10 s for its left input 'orders', "
+                                            "whose watermark stays at 1970-01-01T00:00:01Z. The join stores 2 right")));
+}
+
+TEST_F(IntervalJoin, DoesNotLogWhenItsOnlyOpenInputIsSilent) {
+  with_time(source).interval_join(with_time(other), 0s, 3s).by(&Event::key, &Event::key);
+  after({{50}});
+  after(other, {{1}});
+  after_end();
+  loop.advance(1h);
+  EXPECT_THAT(logged, IsEmpty());
+}
+
 }  // namespace
 }  // namespace penstock::testing

@@ -23,7 +23,7 @@ class Files : public FormatsCase {
 };
 
 TEST_F(Files, AreDecompressed) {
-  for (const std::string program : {"gzip", "zstd -q"}) {
+  for (const std::string program : {"gzip", "zstd -q", "zstd -q --long=30"}) {
     const std::string start = compressed(program, "id,item\n" + rows(20'000) + "7,ri");
     EXPECT_EQ(csv(start + compressed(program, "ce")).size(), 20'001U);
     EXPECT_THAT(records.back(), HasSubstr("rice"));

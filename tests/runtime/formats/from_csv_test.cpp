@@ -37,7 +37,10 @@ TEST_F(FromCsv, GivesTheSameRecordsIfTheFileGrowsByteByByte) {
   }
   source.close();
   EXPECT_EQ(records, kOrders);
-  EXPECT_THAT(bad, ElementsAre("line 4, column 'unit_price': 'z' is not a number"));
+  EXPECT_THAT(
+      bad,
+      ElementsAre(
+          "line 4, column 'unit_price': 'z' is not a number. If it means no value, add it to the option null_marks"));
 }
 
 TEST_F(FromCsv, FailsABadRowAlone) {
@@ -46,15 +49,16 @@ TEST_F(FromCsv, FailsABadRowAlone) {
           "a,1\n7,\"end");
   EXPECT_THAT(good,
               ElementsAre(R"({"id":1,"item":"two\nlines","unit_price":1})", R"({"id":5,"item":"a","unit_price":1})"));
+  const std::string advice = ". If the file has no quoting, set the option quote to '\\0'";
   EXPECT_THAT(
-      bad,
-      ElementsAre("line 2, column 'id': 'x' is not a number",
-                  "line 5, column 'id': the cell is empty. To allow that, make the member a std::optional",
-                  "line 6: it has 1 cell instead of 3: '2'", "line 7: it has 4 cells instead of 3: '3,a,1,9'",
-                  "line 8: a quote is not closed: '4,\"open,1'",
-                  "line 10: text follows the closing quote of a cell. Write a quote in a cell as \"\": '6,\"a\"b,1'",
-                  "line 11, column 'id': '99999999999' is out of the range of its member",
-                  "line 12: a quote is not closed: '7,\"end'"));
+      bad, ElementsAre("line 2, column 'id': 'x' is not a number",
+                       "line 5, column 'id': the cell is empty. To allow that, make the member a std::optional",
+                       "line 6: it has 1 cell instead of 3: '2'", "line 7: it has 4 cells instead of 3: '3,a,1,9'",
+                       "line 8: a quote is not closed" + advice + ": '4,\"open,1'",
+                       "line 10: text follows the closing quote of a cell. Write a quote in a cell as \"\"" + advice +
+                           ": '6,\"a\"b,1'",
+                       "line 11, column 'id': '99999999999' is out of the range of its member",
+                       "line 12: a quote is not closed" + advice + ": '7,\"end'"));
   EXPECT_EQ(texts.front(), "x,a,1");
 }
 
@@ -134,6 +138,11 @@ TEST_F(FromCsv, RefusesInvalidOptions) {
   for (const FromCsvOptions& options : std::vector<FromCsvOptions>{{.skip_rows = -1},
                                                                    {.separator = '"'},
                                                                    {.decimal = ';'},
+                                                                   {.time_format = "%G-W%V-%u"},
+                                                                   {.separator = ';', .quote = ';'},
+                                                                   {.comment = '"'},
+                                                                   {.escape = '\n'},
+                                                                   {.units = {""}},
                                                                    {.encoding = "klingon"},
                                                                    {.time_zone = "Mars/Olympus"},
                                                                    {.max_record_bytes = 0}}) {

@@ -82,7 +82,7 @@ TEST_F(Json, LinesFailAlone) {
 }
 
 TEST_F(Json, TheRecordAfterALongFirstLineIsReadIfAReturnEndsThatLineAndAChunk) {
-  const auto& shape = detail::shape_of<int, detail::ShapeUse::kRead>();
+  const auto shape = &detail::shape_of<int, detail::ShapeUse::kRead>;
   const auto parser = detail::jsonl_setup("file", shape, {.max_record_bytes = 4}).make_parser();
   int number = 0;
   parser->append("1234567\r");

@@ -37,7 +37,7 @@ TEST_F(Spellings, OfNumbers) {
   for (const char* text : {"1234567", "+1234567", "1,234,567", "1.234.567", "12,34,567", "1234567.00", "1.234567e6"}) {
     EXPECT_EQ(whole({text}), "1234567") << text;
   }
-  for (const char* text : {"12 kg", "$5", "1,2,3", "1.23.45", "1_000", "--1", "1e", ".", "0x10", "1,5.5"}) {
+  for (const char* text : {"1,2,3", "1.23.45", "1_000", "--1", "1e", ".", "0x10", "1,5.5"}) {
     EXPECT_EQ(real({text}), "is not a number") << text;
   }
   EXPECT_EQ(real({"0,123"}), "0.123");
@@ -97,8 +97,8 @@ TEST_F(Spellings, OfDatesAndTimes) {
         "2026-11-25 13:20:00.0004 UTC", "Nov 25, 2026 3:20\u202Fpm GMT+2"}) {
     EXPECT_EQ(time({text}), "2026-11-25T13:20:00Z") << text;
   }
-  for (const char* text : {"2026-02-30", "2026-13-01", "2026-03-04 24:00", "2026-03-04 10:20 CET", "26-03-04",
-                           "2026-03", "10:20", "2026-03-04x", "13/13/2026", "Mar  3 10:20:30"}) {
+  for (const char* text : {"2026-02-30", "2026-13-01", "2026-03-04 24:00", "2026-03-04 10:20 CET", "2026-03", "10:20",
+                           "2026-03-04x", "13/13/2026", "Mar  3 10:20:30"}) {
     EXPECT_THAT(time({text}),
                 HasSubstr("is not a valid date or time. For another spelling, set the option time_format"))
         << text;
@@ -126,6 +126,150 @@ TEST_F(Spellings, OfAmbiguousTimesAreDecidedByTheFileOrAnOption) {
             "2026-10-25T03:30:00Z");
   EXPECT_EQ(time({"2026-10-25 02h30+0000"}, {.time_format = "%F %Hh%M%z", .time_zone = "Europe/Berlin"}),
             "2026-10-25T02:30:00Z");
+}
+
+TEST_F(Spellings, OfAColumnDecideBeforeThoseOfOthers) {
+  EXPECT_THAT(csv<TwoReals>("a;b\n3,50;48.137\n4,00;48.1372\n"),
+              ElementsAre(R"({"a":3.5,"b":48.137})", R"({"a":4,"b":48.1372})"));
+  EXPECT_THAT(csv<TwoReals>("a\tb\n3.5\t1.250\n4\t2,5\n"), ElementsAre(R"({"a":3.5,"b":1250})", R"({"a":4,"b":2.5})"));
+  EXPECT_THAT(csv<TwoReals>("a;b\n3,50;48.137\n4;0\n"), ElementsAre(R"({"a":4,"b":0})"));
+  EXPECT_THAT(csv<TwoReals>("a;b\n3,50;1,200\n"), ElementsAre(R"({"a":3.5,"b":1.2})"));
+  EXPECT_THAT(csv<TwoReals>("a,b\n3.5,\"1,200\"\n"), ElementsAre(R"({"a":3.5,"b":1200})"));
+  EXPECT_THAT(csv<TwoReals>("a;b\n3,50;48.137\n"), IsEmpty());
+  EXPECT_THAT(bad, ElementsAre(HasSubstr("'48.137' is ambiguous")));
+  EXPECT_THAT(read(from_csv<TwoReals>(path, {{"b", &TwoReals::b, {.decimal = '.'}}}, {.loop = loop})),
+              ElementsAre(R"({"a":3.5,"b":48.137})"));
+}
+
+struct TwoDays {
+  std::chrono::sys_days a;
+  std::chrono::sys_days b;
+};
+
+TEST_F(Spellings, OfDatesMayDifferBetweenColumns) {
+  EXPECT_EQ(csv<TwoDays>("a,b\n25/11/2026,03/04/2026\n25/11/2026,03/25/2026\n").at(0),
+            R"({"a":"2026-11-25","b":"2026-03-04"})");
+  EXPECT_EQ(csv<TwoDays>("a,b\n25/11/2026,03/04/2026\n").at(0), R"({"a":"2026-11-25","b":"2026-04-03"})");
+  const std::string joined = "a,b\n12/25/2026,2026-01-01\na,b\n03/04/2026,2026-01-01\n";
+  EXPECT_THAT(csv<TwoDays>(joined).at(1), HasSubstr("2026-03-04"));
+  EXPECT_THAT(csv<TwoDays>(joined + "25/04/2026,2026-01-01\n").at(1), HasSubstr("2026-04-03"));
+  folder.write("file", "a,b\n1772619630,20260305\n");
+  EXPECT_THAT(
+      read(from_csv<TwoDays>(path, {{"b", &TwoDays::b, {.time_format = "%Y%m%d"}}}, {.time_unit = 1s, .loop = loop})),
+      ElementsAre(R"({"a":"2026-03-04","b":"2026-03-05"})"));
+}
+
+TEST_F(Spellings, OfIntegersHaveThousandsUnlessTheFileSuggestsFractions) {
+  EXPECT_EQ(whole({"12,426"}), "12426");
+  EXPECT_EQ(whole({"1,000", "1.5"}), "1000");
+  EXPECT_EQ(first_of<int>({"1.000", "12.426"}, {}, ';'), "1000");
+  EXPECT_EQ(first_of<int>({"-12,426"}, {}, '\t'), "-12426");
+  for (const char separator : {',', '\t'})
+    EXPECT_THAT(first_of<int>({"12.426"}, {}, separator), HasSubstr("is ambiguous"));
+  EXPECT_THAT(first_of<int>({"12,426"}, {}, ';'), HasSubstr("is ambiguous"));
+  EXPECT_THAT(first_of<int>({"12.426", "0.512"}, {}, ';'), HasSubstr("is ambiguous"));
+}
+
+TEST_F(Spellings, OfAmountsHaveOneCurrencyOrListedUnits) {
+  for (const char* text : {"-$1,234.50", "$-1,234.50", "($1,234.50)", "-1.234,50 €", "£ 1234.5-", "(1234.5)\u00A0€"})
+    EXPECT_EQ(real({text}), "-1234.5") << text;
+  EXPECT_EQ(real({"$5", "€6", "7", "$8"}), "5");
+  EXPECT_THAT(bad, ElementsAre(HasSubstr("'€6' has another currency than earlier cells of its column")));
+  for (const char* text : {"12.5%", "12,5 kg", "EUR 12.5"}) {
+    EXPECT_THAT(real({text}), HasSubstr("add that to the option units")) << text;
+    EXPECT_EQ(real({text}, {.units = {"g", "%", "kg", "EUR"}}), "12.5") << text;
+  }
+}
+
+TEST_F(Spellings, WithAShortYearNeedASignOfItsPlace) {
+  const auto day = [this](const Cells& cells, const FromCsvOptions& options = {}) {
+    return first_of<std::chrono::sys_days>(cells, options);
+  };
+  for (const Cells& cells : std::vector<Cells>{{"17/06/09"},
+                                               {"17/06/09", "17/06/20"},
+                                               {"17/12/31", "18/01/01"},
+                                               {"17/12/01", "18/01/01", "19/01/01"},
+                                               {"26/01/01", "25/12/01", "25/11/01"},
+                                               {"26-03-04"},
+                                               {"99/06/09"}}) {
+    EXPECT_THAT(day(cells), HasSubstr("is ambiguous, because the year may come first. Set the option date_order"))
+        << cells[0];
+    EXPECT_THAT(records, IsEmpty());
+  }
+  EXPECT_EQ(day({"17/06/09", "20/06/09"}), "2009-06-17");
+  EXPECT_EQ(day({"15/11/25", "15/12/25", "15/01/26"}), "2025-11-15");
+  logged.clear();
+  EXPECT_EQ(day({"01.11.25", "01.12.25", "01.01.26"}), "2025-11-01");
+  EXPECT_EQ(logged, "");
+  EXPECT_EQ(day({"31.12.23", "31.12.24"}), "2023-12-31");
+  EXPECT_THAT(logged, HasSubstr("the dates in column 'value' may begin with the year. Set the option date_order"));
+  EXPECT_EQ(day({"03/06/09", "17/06/85"}), "2009-06-03");
+  EXPECT_EQ(day({"06/03/09", "06/17/09"}), "2009-06-03");
+  EXPECT_EQ(day({"17.06.09", "17.06.85", "17.06.20"}), "2009-06-17");
+  EXPECT_EQ(day({"17-06-09"}, {.date_order = DateOrder::kDayFirst}), "2009-06-17");
+  EXPECT_EQ(time({"17/06/09 20:10:40"}, {.date_order = DateOrder::kYearFirst}), "2017-06-09T20:10:40Z");
+}
+
+TEST_F(Spellings, InATimeFormatApplyEveryField) {
+  const auto as = [this](const std::string& format, const std::string& text, const std::string& zone = "") {
+    return time({text}, {.time_format = format, .time_zone = zone});
+  };
+  EXPECT_EQ(as("%Y-%j %H:%M:%S.%f", "2026-063 10:20:30.25"), "2026-03-04T10:20:30.250Z");
+  EXPECT_EQ(as("%j/%y", "366/24"), "2024-12-31T00:00:00Z");
+  EXPECT_EQ(as("%Y %U %w", "2026 09 3"), "2026-03-04T00:00:00Z");
+  EXPECT_EQ(as("%Y%m%d %H:%M %p", "20260304 01:20 PM"), "2026-03-04T13:20:00Z");
+  EXPECT_EQ(as("%-d.%-m.%Y 100%%", "4.3.2026 100%"), "2026-03-04T00:00:00Z");
+  EXPECT_EQ(as("%F %T %p", "2026-03-04 03:20:00 PM"), "2026-03-04T15:20:00Z");
+  EXPECT_EQ(as("%F %R %Z", "2026-03-04 10:20 +03", "Europe/Istanbul"), "2026-03-04T07:20:00Z");
+  for (const char* format : {"%Y-%M-%d %H:%M", "%F %I:%M", "%Y-%U"}) EXPECT_THROW(as(format, ""), Error) << format;
+  EXPECT_EQ(as("%s", "1772619630", "Europe/Berlin"), "2026-03-04T10:20:30Z");
+  EXPECT_EQ(as("%a %b %d %T %Z %Y", "Wed Mar 04 10:20:00 UTC 2026", "Europe/Berlin"), "2026-03-04T10:20:00Z");
+  EXPECT_EQ(as("%F %R (%Z)", "2026-03-04 10:20 (EST)", "America/New_York"), "2026-03-04T15:20:00Z");
+  EXPECT_EQ(as("%F %R %Z", "2026-10-25 02:30 CEST", "Europe/Berlin"), "2026-10-25T00:30:00Z");
+  EXPECT_EQ(as("%F %R %Z", "2026-10-25 02:30 CET", "Europe/Berlin"), "2026-10-25T01:30:00Z");
+  EXPECT_EQ(as("%F %R %z %Z", "2026-03-04 10:20 -0500 EST"), "2026-03-04T15:20:00Z");
+  EXPECT_THAT(as("%F %R %Z", "2026-03-04 10:20 EST"), HasSubstr("Set the option time_zone"));
+  EXPECT_THAT(as("%s", "1772619630000"), HasSubstr("a year after 9999"));
+  for (const auto& [format, text] :
+       {std::pair("%d/%m/%Y", "04/03/26"), {"%F", "26-03-04"}, {"%Y-%j", "2026-366"}, {"%F", "infinite-future"}})
+    EXPECT_THAT(as(format, text), HasSubstr("does not match the option time_format")) << text;
+  EXPECT_EQ(first_of<std::chrono::sys_days>({"2026-03-04 00:30+01:00"}, {.time_format = "%F %R%Ez"}), "2026-03-04");
+  EXPECT_EQ(logged, "");
+  EXPECT_EQ(as("%b %d", "Mar 04"), "1970-03-04T00:00:00Z");
+  EXPECT_THAT(logged, HasSubstr("time_format has no year"));
+}
+
+TEST_F(Spellings, OfTimesInAnotherUnitAreNoticed) {
+  EXPECT_THAT(time({"1772619630000"}, {.time_unit = 1s}), HasSubstr("Set the option time_unit to its unit"));
+  EXPECT_EQ(time({"5000"}, {.time_unit = 1ms}), "1970-01-01T00:00:05Z");
+  EXPECT_EQ(logged, "");
+  EXPECT_EQ(time({"1772619630"}, {.time_unit = 1ms}), "1970-01-21T12:23:39.630Z");
+  EXPECT_THAT(logged, HasSubstr("set the option time_unit to a larger unit"));
+}
+
+TEST_F(Spellings, OfATimeThatAReadHasCutCauseNoWarning) {
+  std::string rows;
+  for (int row = 0; row < 20'000; ++row) rows += "1772619630000\n";
+  for (std::string start = "value\n"; start.size() < 20; start += '\n') {
+    csv<OneColumn<std::chrono::sys_time<std::chrono::milliseconds>>>(start + rows, {.time_unit = 1ms});
+    EXPECT_EQ(records.size(), 20'000U);
+  }
+  EXPECT_EQ(logged, "");
+}
+
+enum class Payment : std::int8_t { kUnknown = -1, kNone, kPartlyPaid, kPaid = 100 };
+enum PlainColour { red, dark_green };
+
+TEST_F(Spellings, OfEnumsAreNumbersOrNames) {
+  for (const char* text : {"1", "kPartlyPaid", "partly paid", "PARTLY_PAID"})
+    EXPECT_EQ(first_of<Payment>({text}), "1") << text;
+  EXPECT_EQ(first_of<Payment>({"unknown"}), "-1");
+  EXPECT_EQ(first_of<PlainColour>({"Dark-Green"}), "1");
+  EXPECT_EQ(first_of<std::optional<Payment>>({"None"}), "0");
+  EXPECT_EQ(first_of<std::optional<Payment>>({"NULL"}), "null");
+  for (const char* text : {"late", "paid-"})
+    EXPECT_THAT(first_of<Payment>({text}), HasSubstr("is neither a number nor the name of a value"));
+  EXPECT_EQ(parse_json<Payment>(R"("paid")"), Payment::kPaid);
 }
 
 TEST_F(Spellings, OfBool) {

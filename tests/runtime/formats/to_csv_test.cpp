@@ -28,6 +28,32 @@ TEST_F(ToCsv, KeepsTextAsText) {
   EXPECT_EQ(content(), "-1,=1+2,-0.5\n");
 }
 
+struct Ticket {
+  std::string code;
+  std::int64_t id = 0;
+};
+
+TEST_F(ToCsv, KeepsTextsThatLookLikeNumbers) {
+  const std::vector<Ticket> tickets{
+      {"00501", 7}, {"1e-5", 1234567890123456789}, {"2026-03-04", 1}, {"# a", 1}, {"tea", 1}};
+  write(tickets, to_csv(path));
+  EXPECT_EQ(content(), "code,id\n\"00501\",7\n\"1e-5\",1234567890123456789\n2026-03-04,1\n\"# a\",1\ntea,1\n");
+  const Cells expected = csv<Ticket>(content());
+  EXPECT_EQ(expected.size(), tickets.size());
+  write(tickets, to_csv(path, {.truncate = true, .keep_text = true}));
+  EXPECT_EQ(content(), R"(code,id
+"=""00501""",7
+"=""1e-5""","=""1234567890123456789"""
+"=""2026-03-04""",1
+"# a",1
+tea,1
+)");
+  EXPECT_EQ(csv<Ticket>(content()), expected);
+  write<Cells>({{"12", "0.5", "007", "1234567890123456"}}, to_csv(path, {.truncate = true}));
+  EXPECT_EQ(content(), "12,0.5,\"007\",\"1234567890123456\"\n");
+  EXPECT_THROW(to_csv<Ticket>(path, {{"id", &Ticket::id, {.decimal = ','}}}), Error);
+}
+
 TEST_F(ToCsv, WritesTheListedColumnsForASpreadsheet) {
   write<Order>({{1, "tea", 1.234}},
                to_csv<Order>(path, {{"Betrag (EUR)", &Order::unit_price}, {"=Nr", &Order::id}},
@@ -70,8 +96,8 @@ struct Blank {
 
 Everything random_record(std::mt19937_64& random) {
   const auto text = [&] {
-    const Cells pieces{"a", "é", "漢", " ",  ",",  ";",  "\t", "|",  "\"",           "'",
-                       "=", "-", "@",  "\n", "\r", "\\", "1",  "NA", "\xEF\xBB\xBF", {'\0'}};
+    const Cells pieces{"a",  "é",  "漢", " ", ",",  ";", "\t",   "|", "\"",           "'",   "=", "-", "@",
+                       "\n", "\r", "\\", "1", "NA", "#", "\x1A", "0", "\xEF\xBB\xBF", {'\0'}};
     std::string made;
     for (auto length = random() % 5; length > 0; --length) made += pieces[random() % pieces.size()];
     return made;
@@ -109,7 +135,8 @@ TEST_F(ToCsv, AndToJsonlWriteWhatIsReadBackAsTheSameValues) {
                                  .decimal = ".,."[seed % 3],
                                  .byte_order_mark = seed % 5 == 0,
                                  .end_of_line = seed % 7 == 0 ? "\r\n" : "\n",
-                                 .buffer_bytes = seed}));
+                                 .buffer_bytes = seed,
+                                 .keep_text = seed % 11 < 4}));
     ASSERT_TRUE(values_of(from_csv<Everything>(path, {.loop = loop})) == written) << "seed " << seed << "\n"
                                                                                   << content();
     write(written, to_jsonl(path, {.truncate = true}));

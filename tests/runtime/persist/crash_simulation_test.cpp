@@ -152,11 +152,6 @@ Outcome simulate(std::uint64_t seed, int crashes) {
   return outcome;
 }
 
-std::uint64_t from_environment(const char* name, std::uint64_t usual) {
-  const char* const text = std::getenv(name);
-  return text != nullptr ? std::stoull(text) : usual;
-}
-
 TEST(CrashSimulation, OutputsAreThoseOfAnUndisturbedRun) {
   const std::uint64_t first = from_environment("PENSTOCK_CRASH_FIRST", 0);
   const std::uint64_t seeds = from_environment("PENSTOCK_CRASH_SEEDS", 500);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Removes each rule of the snapshots once, to show that the tests notice it: faults.py [BUILD_FOLDER]
+"""Removes each rule of the snapshots and the blocks once, to show that the tests notice it: faults.py [BUILD_FOLDER]
 
 Build the preset dev first. The script compiles a changed copy of one source file, and links it before the libraries. So it
 changes no file of the project. It takes five minutes.
@@ -13,10 +13,14 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-SIMULATION = ("persist_test", "CrashSimulation.*")
+SIMULATION = ("persist_test", "CrashSimulation.*-*Fate*")
+FATES = ("persist_test", "CrashSimulation.*Fate*")
+SILENCE = ("event_time_test", "Silence.*")  # the simulations stop no source in the middle of a run
 WORKERS = ("distributed_persist_test", "EachNode/*")
+BLOCKS = ("blocks_test", "Blocks.Random*:Blocks.AWorker*:FoldedWindows.Random*:FoldedWindows.AState*")
 
 
 @dataclasses.dataclass
@@ -66,17 +70,35 @@ FAULTS = [
     Fault("a file sink writes its buffer at the cut", "runtime/nodes/text_file.cpp",
           "  try {\n    flush();", "  try {\n    if (work.cut == 0) flush();"),
     Fault("persist() takes a snapshot before the first element", "runtime/persist/state_file.cpp",
-          "  for (const NodeChanges& node : snapshot.nodes) {", "if (snapshot.cut == 0 && is_new_) return;\n"
-          "  for (const NodeChanges& node : snapshot.nodes) {"),
+          "  check_sizes(header, snapshot);", "if (snapshot.cut == 0 && is_new_) return true;\ncheck_sizes(header, snapshot);"),
     Fault("recorded elements are replayed from the last node to the first", "runtime/persist/snapshots.cpp",
           "auto node = replay.rbegin(); node != replay.rend();", "auto node = replay.begin(); node != replay.end();"),
     Fault("keys are loaded in the order of their use", "runtime/state/saved_rows.cpp", "std::ranges::sort(in_turn);", ""),
+    Fault("the end of a cycle waits for the elements that go round", "runtime/graph/cycle_end.cpp",
+          "if (returns() != returns_before_)", "if (false)", FATES),
+    Fault("a full node stops the snapshots", "runtime/graph/shortage.cpp", "node.saving() != nullptr ||", "", FATES),
+    Fault("a source that is stopped is not idle", "runtime/time/silence.cpp",
+          "look->is_behind = true;", "look->is_behind = false;", SILENCE),
+    Fault("a queue with elements is not idle", "runtime/graph/probe.cpp",
+          "inlet->take_probe(probe.mark, delivery);", "static_cast<void>(inlet);", FATES),
+    Fault("added settings are compared", "runtime/persist/restore.cpp",
+          "if (slot.signature == old[i] ||", "if (slot.may_be_missing || slot.signature == old[i] ||", FATES),
     Fault("nothing overtakes a cut in gather()", "client/streams/ordered_queue.cpp",
           "if (item.mark.is_cut() && order_ != Order::kArrival)", "if (false)", WORKERS),
     Fault("a cut ends the batch of a distributed accumulate", "client/streams/remote_accumulate.cpp",
           "if (batch_.back().mark.is_cut()) break;", "", WORKERS),
-    Fault("a snapshot waits for the state of a busy key", "client/streams/remote_accumulate.cpp",
-          "if (!chain.busy) return saved.text(chain.state);", "return saved.text(chain.state);", WORKERS),
+    Fault("a snapshot waits for the state of a busy key", "client/streams/remote_keyed_accumulate.cpp",
+          "if (key.unfinished == 0) return saved.text(key.state);", "return saved.text(key.state);", WORKERS),
+    Fault("a position lacks the blocks that are read ahead", "runtime/sources/file_content.cpp",
+          "- ahead_.bytes() - place->unused_bytes", "- place->unused_bytes", BLOCKS),
+    Fault("a block counts only in the state that it has assumed", "runtime/sources/read_ahead.cpp",
+          "start->notes == block.notes &&", "", BLOCKS),
+    Fault("a worker reads offsets only in the same file", "runtime/sources/block.cpp",
+          "return status.id.second == inode && (", "return true || (", BLOCKS),
+    Fault("an epoch ends when results are due", "client/blocks/epochs.cpp",
+          "if (!is_alone && watermark_ < due_) return;", "if (!is_alone) return;", BLOCKS),
+    Fault("elements behind the watermark are not folded", "client/blocks/fold_target.cpp",
+          "if (has_elements && !is_plain)", "if (false)", BLOCKS),
 ]
 
 
@@ -96,7 +118,7 @@ def link_command(build, program, patched, output):
     return [words[0], str(patched), "-Wl,--allow-multiple-definition", *words[1:]]
 
 
-def is_noticed(build, fault, work):
+def is_noticed(build, fault, work, timeout):
     source = ROOT / fault.file
     text = source.read_text()
     if text.count(fault.old) != 1:
@@ -105,7 +127,7 @@ def is_noticed(build, fault, work):
     subprocess.run([*compile_command(build, source), "-c", "patched.cpp"], cwd=work, check=True)
     subprocess.run(link_command(build, fault.test[0], work / "patched.o", work / "test"), cwd=build, check=True)
     try:
-        return subprocess.run([work / "test", f"--gtest_filter={fault.test[1]}", "--gtest_fail_fast"], timeout=120,
+        return subprocess.run([work / "test", f"--gtest_filter={fault.test[1]}", "--gtest_fail_fast"], timeout=timeout,
                               env={**os.environ, "TMPDIR": str(work)}, capture_output=True, check=False).returncode != 0
     except subprocess.TimeoutExpired:
         return True
@@ -114,14 +136,18 @@ def is_noticed(build, fault, work):
 def main():
     build = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else ROOT / "build/dev").resolve()
     only = os.environ.get("PENSTOCK_FAULT", "")
-    controls = [Fault("no fault", FAULTS[0].file, FAULTS[0].old, FAULTS[0].old, test) for test in (SIMULATION, WORKERS)]
-    wrong = 0
+    one_of_each = {fault.test: fault for fault in FAULTS}.values()
+    controls = [dataclasses.replace(fault, rule="no fault", new=fault.old) for fault in one_of_each]
+    wrong, timeout = 0, 120
     with tempfile.TemporaryDirectory(dir="/dev/shm" if os.access("/dev/shm", os.W_OK) and not os.statvfs(
             "/dev/shm").f_flag & os.ST_NOEXEC else None) as work:
         for fault in controls + FAULTS:
             if only not in fault.rule:
                 continue
-            noticed = is_noticed(build, fault, pathlib.Path(work))
+            began = time.monotonic()
+            noticed = is_noticed(build, fault, pathlib.Path(work), None if fault in controls else timeout)
+            if fault in controls:  # a fault may make its test hang, which a busy machine must not imitate
+                timeout = max(timeout, 3 * (time.monotonic() - began))
             wrong += noticed == (fault in controls)
             print(f"{'fails ' if noticed else 'passes'}  {fault.rule}", flush=True)
     return 1 if wrong else 0

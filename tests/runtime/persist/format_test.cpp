@@ -1,5 +1,6 @@
 // Opens the state files of all formats. They are never written again: PENSTOCK_WRITE_SAMPLE=PATH is for the next format.
 #include <cstdlib>
+#include <set>
 
 #include "penstock/formats.hpp"
 #include "tests/runtime/persist/steps.hpp"
@@ -66,11 +67,9 @@ struct SampleGraph {
   std::vector<NodeHandle> sources;
 };
 
-// A sink after a cycle writes its buffer only when it is destroyed.
 std::vector<std::string> finish(std::unique_ptr<SampleGraph> graph) {
   EXPECT_EQ(detail::run_sources(graph->sources), 0);
-  const auto outputs = graph->bench.outputs;
-  graph.reset();
+  const auto& outputs = graph->bench.outputs;
   std::vector<std::string> all;
   for (const auto& [path, agreement] : outputs) {
     std::string text = content_of(path);
@@ -109,6 +108,91 @@ TEST_P(Format, ContinuesFromTheSampleOfFormat1) {
   EXPECT_EQ(finish(std::move(graph)), expected);
 }
 INSTANTIATE_TEST_SUITE_P(WithAndWithoutQueues, Format, ::testing::Bool());
+
+// It has the settings and appended parts that the first files of format 1 lack.
+TEST(FormatWithAdditions, ContinuesFromItsSampleAndComparesThem) {
+  const InFolder folder;
+  const auto run_with = [](std::int64_t first, std::int64_t count, Duration lateness) {
+    std::vector<Event> all;
+    for (std::int64_t i = 0; i < count; ++i) all.push_back({i * 400, first + i});
+    const auto in = from_iterable(all).named("in");
+    with_times(in)
+        .tumbling(1s, {.allowed_lateness = lateness})
+        .sum(&Event::value)
+        .named("sums")
+        .map([](const auto& window) { return window.value; })
+        .sink_to_textfile("out")
+        .named("out");
+    in.persist("state.db");
+    EXPECT_EQ(run(in), 0);
+  };
+  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE")) {
+    run_with(1, 7, 0s);
+    std::filesystem::copy_file("state.db", std::string(to) + "/format_1_additions.db");
+    GTEST_SKIP() << "wrote the sample";
+  }
+  std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_additions.db", "state.db");
+  folder.write("out", "6\n9\n13\n");
+  EXPECT_THAT(refusal_of([&] { run_with(2, 9, 0s); }), ::testing::HasSubstr("are not the ones"));
+  EXPECT_THAT(refusal_of([&] { run_with(1, 9, 1s); }), ::testing::HasSubstr("allowed_lateness"));
+  run_with(1, 9, 0s);
+  EXPECT_EQ(content_of("out"), "6\n9\n21\n9\n");
+}
+
+TEST(FormatWithSlices, ContinuesFromItsSample) {
+  const InFolder folder;
+  const auto run_with = [](std::int64_t count) {
+    std::vector<Event> all;
+    for (std::int64_t i = 0; i < count; ++i) all.push_back({i * 100, 1});
+    const auto in = from_iterable(all).named("in");
+    const auto sums = with_times(in, 0).hopping(2s, 1s, {.early_every = 500ms}).sum(&Event::value).named("sums");
+    const auto rows =
+        sums.map([](const auto& window) { return std::pair(window.value, window.revision); }).sink_to_vector();
+    in.persist("state.db");
+    EXPECT_EQ(run(in), 0);
+    return rows.values();
+  };
+  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE")) {
+    run_with(9);
+    std::filesystem::copy_file("state.db", std::string(to) + "/format_1_slices.db");
+    GTEST_SKIP() << "wrote the sample";
+  }
+  std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_slices.db", "state.db");
+  EXPECT_EQ(run_with(10), (std::vector<std::pair<std::int64_t, std::size_t>>{{10, 2}, {10, 2}}));
+}
+
+struct DistinctValues {
+  using Set = std::set<std::int64_t>;
+  static constexpr bool is_commutative = true;
+
+  static Set of(std::int64_t value) { return {value}; }
+  static Set combine(Set older, const Set& newer) {
+    older.insert(newer.begin(), newer.end());
+    return older;
+  }
+  static std::size_t result(const Set& all) { return all.size(); }
+};
+
+TEST(FormatOfWindows, HasTheElementsThatWaitForALargeSet) {
+  const InFolder folder;
+  for (const std::size_t count : {500, 501, 777}) {
+    std::vector<Event> all;
+    while (all.size() < count) all.push_back({0, std::ssize(all)});
+    const auto in = from_iterable(all).named("in");
+    const auto timed = with_times(in, 0);
+    const auto sizes =
+        timed.tumbling(1s)
+            .aggregate(DistinctValues(), &Event::value)
+            .named("tumbling")
+            .union_with(timed.hopping(2s, 1s).aggregate(DistinctValues(), &Event::value).named("hopping"))
+            .named("both")
+            .map(&WindowResult<std::size_t>::value)
+            .sink_to_vector();
+    in.persist("state.db");
+    EXPECT_EQ(run(in), 0);
+    EXPECT_EQ(sizes.values(), std::vector<std::size_t>(3, count));
+  }
+}
 
 TEST(FormatOfSignatures, DoesNotDependOnTheCompilerOrOnNames) {
   using namespace std::chrono;

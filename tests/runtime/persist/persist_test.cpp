@@ -231,6 +231,25 @@ TEST_F(Persist, OnlyChangedKeysAreWritten) {
   EXPECT_EQ(figures_of(words).bytes, 2 * 16);
 }
 
+TEST_F(Persist, ReportsTheLastTenSnapshotsAlsoIfTheyFail) {
+  VirtualLoop loop;
+  const Stream<std::string> words(loop);
+  words.set_error_handler([](const std::exception_ptr&) {});
+  words.sink_to_textfile("out").named("out");
+  const Persistence state = words.persist("state.db", {.every = 1h});
+  for (int i = 0; i < 12; ++i) state.save();
+  words.emit("a");
+  {
+    const FullDisk full;
+    EXPECT_THAT(refusal_of([&] { state.save(); }), HasSubstr("cannot write"));
+  }
+  const auto recent = figures_of(words).recent;
+  ASSERT_EQ(recent.size(), 10u);
+  EXPECT_EQ(recent[8].problem, "");
+  EXPECT_THAT(recent[9].problem, HasSubstr("cannot write"));
+  EXPECT_LT(recent[8].began, recent[9].began);
+}
+
 TEST_F(Persist, AFullDiskLosesNothingAndTheStreamGoesOn) {
   for (int run = 0; run < 2; ++run) {
     VirtualLoop loop;

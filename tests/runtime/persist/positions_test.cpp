@@ -224,6 +224,44 @@ TEST_F(Positions, CsvKeepsItsHeaderItsSpellingAndItsLineNumbers) {
   }
 }
 
+TEST_F(Positions, CsvKeepsItsLatestHeaderAndJsonItsPlaceInAnArray) {
+  std::string csv;
+  std::string json = "[";
+  for (int i = 0; i < 24; ++i) {
+    const std::string amount = std::to_string(i);
+    if (i % 4 == 0) csv += i % 8 == 0 ? "day,text,amount\n" : "amount,text,day\n";
+    csv += i % 8 < 4 ? "2026-01-02,t," + amount + "\n" : amount + ",t,2026-01-02\n";
+    json += R"({"day":"2026-01-02","text":"t","amount":)" + amount + (i == 23 ? "}]" : i == 11 ? "}]\n[" : "},\n");
+  }
+  folder.write("in.csv", csv);
+  folder.write("in.json", json);
+  ASSERT_EQ(std::system("gzip -k in.csv in.json"), 0);
+  for (const std::string path : {"in.csv", "in.csv.gz", "in.json", "in.json.gz"}) {
+    const auto [pieces, whole] = in_pieces_and_whole([&](VirtualLoop& loop) {
+      const auto rows = path.starts_with("in.csv") ? from_csv<Booking>(path, {.loop = loop})
+                                                   : from_jsonl<Booking>(path, {.loop = loop});
+      return rows.named("in").map([](const Booking& row) { return to_json(row); });
+    });
+    EXPECT_EQ(pieces, whole) << path;
+    EXPECT_EQ(std::ranges::count(whole, '\n'), 24) << path;
+  }
+}
+
+TEST_F(Positions, ACountOfRecordsIsRefusedIfOtherLinesAreRecordsNow) {
+  folder.write("in.csv",
+               "day,text,amount\n# a comment\n2026-01-02,a,1\n2026-01-02,b,2\n2026-01-02,c,3\n2026-01-02,d,4\n");
+  ASSERT_EQ(std::system("gzip in.csv"), 0);
+  const auto read = [](std::optional<char> comment) {
+    read_for(1500ms, [&](VirtualLoop& loop) {
+      const auto rows =
+          from_csv<Booking>("in.csv.gz", {.loop = loop, .comment = comment}).named("in").on_error(ErrorPolicy::skip());
+      return rows.map([](const Booking& row) { return to_json(row); });
+    });
+  };
+  read(std::nullopt);
+  EXPECT_THAT(refusal_of([&] { read('#'); }), HasSubstr("by counting records, so its options must stay"));
+}
+
 TEST_F(Positions, RecordFilesAndDeadLettersHaveEachLineOnce) {
   for (int i = 0; i < 12; ++i)
     folder.append("in.jsonl",

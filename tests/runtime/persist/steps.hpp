@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "examples/run_lengths.hpp"
 #include "penstock/event_time.hpp"
 #include "penstock/own_node.hpp"
 #include "tests/runtime/persist/support.hpp"
@@ -111,6 +112,7 @@ inline Event unless_seventh(const Event& event) {
   if (event.value % 7 == 0) throw std::runtime_error("bad " + line_of(event));
   return event;
 }
+inline Event next_value(const Event& event) { return {event.time, event.value + 1}; }
 inline std::string message_of(const Failure& failure) { return failure.message(); }
 // Otherwise a later slice() stops the sources, and the timing decides how many more elements fail.
 inline Events read_to_the_end(const Events& events) {
@@ -243,6 +245,31 @@ inline const std::vector<Step> kSteps = {
     b.write(errors.map(message_of), Agreement::kAnyOrder);
     in.attach_sink<SlowServer>(&b.sent).on_error(ErrorPolicy::dead_letter(errors));
     return in; }},
+  STEP("example node before a window", 0) {
+    const auto runs = with_times(in, 0).map([](const Event& e) { return e.value % 2; }).pipe(example::run_lengths).named(b.name());
+    return summed(runs.map([](const example::Run<std::int64_t>& run) { return Event{0, run.value + 2L * run.length}; }).tumbling(20ms), b); }},
+  STEP("batches in any order", Step::kAnyOrder) { return in.partition(7).named(b.name()).flatten(); }},
+  STEP("timed batches in any order", Step::kQueues | Step::kAnyOrder) { return in.timed_window(b.pause(45), {.emit_empty = false}).named(b.name()).flatten(); }},
+  STEP("windows in any order", Step::kAnyOrder) { return summed(with_times(in, 2'000'000).hopping(60ms, 30ms), b); }},
+  STEP("dead letters come back", Step::kQueues | Step::kMixes | Step::kAnyOrder) {
+    const Events all = Events().named(b.name());
+    const Stream<Failure> errors;
+    in.connect(all);
+    const Events good = all.map(unless_seventh).on_error(ErrorPolicy::dead_letter(errors));
+    errors.map([](const Failure& failure) { return next_value(std::any_cast<Event>(failure.element)); }).delay(b.pause(15)).named(b.name()).connect(all);
+    return good; }},
+  STEP("batches in a cycle", Step::kQueues | Step::kMixes | Step::kAnyOrder) {
+    const Events back;
+    Events all = in.union_with(back).named(b.name());
+    all.filter([](const Event& e) { return e.value % 3 != 0; }).partition(4, key_of).named(b.name()).flatten().map(next_value).buffer(2).connect(back);
+    return all; }},
+  STEP("slices with early results", 0) { return summed(with_times(in).hopping(300ms, 100ms, {.allowed_lateness = 10ms, .early_every = 170ms}), b); }},
+  STEP("top and distinct", 0) {
+    const auto both = with_times(in).tumbling(90ms).aggregate_all(of_window.top(2, &Event::value), of_window.count_distinct(key_of)).named(b.name());
+    return both.map([](const auto& w) { return mixed(std::get<0>(w.value).back(), Event{0, static_cast<std::int64_t>(std::get<1>(w.value))}); }); }},
+  STEP("look_up", Step::kClock | Step::kJoins) {
+    return in.look_up(other).by(key_of, key_of).named(b.name())
+        .map([](const std::pair<Event, std::optional<Event>>& pair) { return mixed(pair.second.value_or(Event()), pair.first); }); }},
 };
 #undef STEP
 // clang-format on

@@ -3,10 +3,12 @@
 
 #include <gmock/gmock.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <functional>
 #include <iterator>
+#include <mutex>
 #include <string>
 
 #include "penstock/persist.hpp"
@@ -31,6 +33,30 @@ inline std::string refusal_of(const std::function<void()>& call) {
   }
   return "nothing was refused";
 }
+
+inline std::uint64_t from_environment(const char* name, std::uint64_t usual) {
+  const char* const text = std::getenv(name);
+  return text != nullptr ? std::stoull(text) : usual;
+}
+
+// Collects the warnings and errors of the log while it exists. Read it when no other thread logs.
+class LoggedProblems {
+ public:
+  LoggedProblems() {
+    set_log_handler([this](LogLevel level, std::string_view line) {
+      const std::lock_guard lock(mutex_);
+      if (level != LogLevel::kInfo) text.append(line).append("\n");
+    });
+  }
+  ~LoggedProblems() { set_log_handler(nullptr); }
+  LoggedProblems(const LoggedProblems&) = delete;
+  LoggedProblems& operator=(const LoggedProblems&) = delete;
+
+  std::string text;
+
+ private:
+  std::mutex mutex_;
+};
 
 // The working folder of the process, while it exists.
 class InFolder : public TempFolder {

@@ -92,6 +92,7 @@ StreamSpec draw_stream(Random& random, std::uint64_t number, Duration fault_time
   if (random.chance(20)) spec.slow_sink_percent = 20;
   if (spec.shape == Shape::kTask && spec.terms.batch != 1 && random.chance(70))
     spec.longest_run = random.between(2, 30);
+  if (spec.longest_run > 1 && length < 3) spec.block_percent = random.chance(50) ? 0 : 50;
   return spec;
 }
 

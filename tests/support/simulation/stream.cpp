@@ -13,7 +13,7 @@ Stream::Stream(Environment& environment, ClientProcess& client, StreamSpec spec)
       spec_(std::move(spec)),
       function_(spec_.function),
       second_(spec_.second),
-      in_flight_(std::make_shared<client::InFlight>(spec_.window)),
+      scatter_(std::make_shared<Scatter>(environment, spec_.window, spec_.longest_run > 1, calls_of_scatter())),
       next_emit_(environment.queue.now() + spec_.begin) {
   renew_plans();
   queue_ = std::make_shared<detail::OrderedQueue>([this] { after(Duration(1'000), [this] { pump(); }); });
@@ -21,6 +21,7 @@ Stream::Stream(Environment& environment, ClientProcess& client, StreamSpec spec)
 
 Stream::~Stream() {
   life_->alive = false;
+  scatter_->forget_stream();
   queue_->abandon();
   // Breaks the reference cycle between cells that never settle and the callbacks that wait for them.
   for (auto& emitted : emitted_) forget_what_it_is_on(*emitted.last);
@@ -46,7 +47,21 @@ void Stream::after(Duration delay, Callback callback) {
 
 // ---- scatter ------------------------------------------------------------------------------------
 
+Scatter::Stream Stream::calls_of_scatter() {
+  return {[this](detail::Ticket ticket, Scatter::Inputs inputs) {
+            if (spec_.longest_run > 1) return submit_run(std::move(ticket), std::move(inputs));
+            submit_one(std::move(ticket), std::move(inputs.front()));
+          },
+          [this] { queue_->push_mark(detail::kEndMark, {}); },
+          [this] { schedule_emit(); },
+          [this](Duration delay, std::function<void()> callback) { after(delay, std::move(callback)); },
+          [this] { return client_.threads(); },
+          [this](const std::string& problem) { fail(problem); }};
+}
+
 void Stream::start() {
+  // A real stream has long been measured when most of its elements come.
+  if (spec_.block_percent < 100) scatter_->observe(function_.mean_run, 1, 1);
   schedule_emit();
   if (spec_.abandon_after > Duration{0}) after(spec_.abandon_after, [this] { abandon(); });
 }
@@ -54,7 +69,7 @@ void Stream::start() {
 void Stream::abandon() {
   if (next_ == spec_.elements) return;
   spec_.elements = next_;
-  queue_->push_mark(detail::kEndMark, {});
+  scatter_->enter_mark(true);
   for (Emitted& element : emitted_) cancel(element);
 }
 
@@ -68,13 +83,28 @@ void Stream::schedule_emit() {
 }
 
 void Stream::emit() {
-  while (next_ < spec_.elements) {
+  while (next_ < spec_.elements && !scatter_->is_blocked()) {
     if (environment_.queue.now() < next_emit_) return schedule_emit();
-    std::string input = input_of(next_);
-    if (!in_flight_->has_room(input.size())) return;  // continues when a slot is free
     const std::uint64_t before = next_;
-    spec_.longest_run > 1 ? emit_run() : emit_one(std::move(input));
+    emit_some();
+    if (next_ == spec_.elements || environment_.random.chance(5)) scatter_->enter_mark(next_ == spec_.elements);
     next_emit_ = environment_.queue.now() + environment_.random.between(Duration{0}, spec_.period) * (next_ - before);
+  }
+}
+
+// In runs, an earlier filter has dropped some of the elements.
+void Stream::emit_some() {
+  Random& random = environment_.random;
+  const bool has_runs = spec_.longest_run > 1;
+  std::vector<std::string> inputs(std::min(random.between(1, spec_.longest_run), spec_.elements - next_));
+  for (std::string& input : inputs) {
+    if (!has_runs || !random.chance(10)) input = input_of(next_);
+    ++next_;
+  }
+  if (has_runs && random.chance(spec_.block_percent)) return scatter_->enter_results(std::move(inputs));
+  for (std::string& input : inputs) {
+    scatter_->enter(std::move(input));
+    if (random.chance(20)) scatter_->enter_watermark();
   }
 }
 
@@ -84,28 +114,20 @@ std::string Stream::input_of(std::uint64_t index) const {
   return input;
 }
 
-// An earlier filter has dropped some of the elements.
-void Stream::emit_run() {
-  std::vector<std::string> inputs(std::min(environment_.random.between(1, spec_.longest_run), spec_.elements - next_));
-  for (std::size_t i = 0; i < inputs.size(); ++i) {
-    if (!environment_.random.chance(10)) inputs[i] = input_of(next_ + i);
-  }
-  detail::Ticket ticket = take_place(inputs);
+void Stream::submit_run(detail::Ticket ticket, std::vector<std::string> inputs) {
   const detail::CellPtr cell = client_.submit_run(plan_, std::vector<std::string_view>(inputs.begin(), inputs.end()));
   for (std::string& input : inputs) {
-    emitted_.push_back({next_++, std::make_shared<Link>(Link{{}, std::move(input), function_}), false, cell});
+    emitted_.push_back({submitted_++, std::make_shared<Link>(Link{{}, std::move(input), function_}), false, cell});
   }
   queue_->push(std::move(ticket), cell);
-  if (next_ == spec_.elements) queue_->push_mark(detail::kEndMark, {});
 }
 
-void Stream::emit_one(std::string input) {
+void Stream::submit_one(detail::Ticket ticket, std::string input) {
   if (environment_.random.chance(spec_.renew_percent)) {
     if (environment_.random.chance(50)) ++function_.salt;
     renew_plans();
   }
   if (environment_.random.chance(2)) client_.burst(4 * function_.mean_run);
-  auto place = take_place({input});
   auto last = first_link(std::move(input));
   const LinkPtr before = std::exchange(before_, last);
   if (spec_.shape == Shape::kLong) last = follow({last}, 'm', detail::Want::kAnywhere);
@@ -114,12 +136,11 @@ void Stream::emit_one(std::string input) {
     if (spec_.shape == Shape::kPairs && before) on.push_back(before);
     last = follow(std::move(on), 'b', detail::Want::kHere);
   }
-  emitted_.push_back({next_++, last});
-  queue_->push(std::move(place), last->result);
+  emitted_.push_back({submitted_++, last});
+  queue_->push(std::move(ticket), last->result);
   if (environment_.random.chance(spec_.cancel_percent)) {
     after(environment_.random.between(Duration{0}, 4 * function_.mean_run), [this] { cancel_one(); });
   }
-  if (next_ == spec_.elements) queue_->push_mark(detail::kEndMark, {});
 }
 
 Stream::LinkPtr Stream::first_link(std::string input) {
@@ -135,14 +156,14 @@ Stream::LinkPtr Stream::first_link(std::string input) {
 
 Stream::LinkPtr Stream::follow(std::vector<LinkPtr> on, char kind, detail::Want want) {
   auto link = std::make_shared<Link>();
-  link->input = kind + std::to_string(spec_.number) + '/' + std::to_string(next_) + '|';
+  link->input = kind + std::to_string(spec_.number) + '/' + std::to_string(submitted_) + '|';
   link->function = second_;
   link->result = std::make_shared<detail::Cell>();
   link->on = on;
   std::vector<detail::CellPtr> needed;
   for (const auto& each : on) needed.push_back(each->result);
   if (spec_.shape == Shape::kAccumulate) {
-    link->key = next_ % spec_.keys;
+    link->key = submitted_ % spec_.keys;
     if (auto previous = std::exchange(keys_[link->key].last, link->result)) needed.push_back(std::move(previous));
   }
   link->missing = needed.size();
@@ -172,26 +193,6 @@ void Stream::submit(const LinkPtr& link, detail::Want want) {
 
 bool Stream::drops(const std::string& value) const {
   return spec_.shape == Shape::kFilter && hash_of(value, 9) % 2 == 0;
-}
-
-detail::Ticket Stream::take_place(const std::vector<std::string>& inputs) {
-  struct Owner final : detail::SlotOwner {
-    explicit Owner(std::function<void(std::size_t, std::size_t)> with) : release(std::move(with)) {}
-    void free_slots(std::size_t count, std::size_t size) override { release(size, count); }
-    void leave() override {}
-    void observe(Duration, std::size_t, std::size_t) override {}
-    const std::function<void(std::size_t, std::size_t)> release;
-  };
-  std::vector<detail::Ticket::Element> elements;
-  for (const std::string& input : inputs) {
-    in_flight_->take(input.size());
-    elements.push_back({.stamp = {}, .bytes = static_cast<std::uint32_t>(input.size())});
-  }
-  auto owner = std::make_shared<Owner>([this, window = in_flight_, life = life_](std::size_t size, std::size_t count) {
-    window->release(size, count);
-    if (life->alive) schedule_emit();
-  });
-  return {std::move(owner), std::move(elements)};
 }
 
 void Stream::cancel_one() {
@@ -243,7 +244,7 @@ void Stream::deliver(const detail::OrderedQueue::Item& item) {
   emitted_.pop_front();
   ++delivered_;
   environment_.report.note("deliver (stream, index)", spec_.number, emitted.index);
-  in_flight_->observe(item.cell->outcome().run, item.cell->outcome().size(), client_.threads());
+  scatter_->observe(item.cell->outcome().run, item.cell->outcome().size(), 1);
   check(emitted, item.cell->outcome());
 }
 
@@ -253,7 +254,7 @@ void Stream::deliver_of_run(const detail::Outcome& outcome) {
   emitted_.pop_front();
   ++delivered_;
   environment_.report.note("deliver (stream, index)", spec_.number, emitted.index);
-  in_flight_->observe(outcome.run, outcome.size(), client_.threads());
+  scatter_->observe(outcome.run, outcome.size(), 1);
   if (emitted.run_cancelled && outcome.error) return;
   if (!emitted.last->input.empty()) return check(emitted, outcome);
   if (outcome.error || !outcome.value.empty()) fail("a dropped element has a value or an error");
@@ -336,8 +337,8 @@ void Stream::fail(const std::string& problem) { environment_.report.fail(progres
 std::string Stream::progress() const {
   return "stream " + std::to_string(spec_.number) + " of client " + std::to_string(client_.number()) + " (" +
          std::to_string(next_) + " of " + std::to_string(spec_.elements) + " emitted, " + std::to_string(delivered_) +
-         " delivered, " + std::to_string(in_flight_->elements()) + " in the window of " +
-         std::to_string(in_flight_->capacity()) + ")";
+         " delivered, " + std::to_string(scatter_->in_flight().elements()) + " in the window of " +
+         std::to_string(scatter_->in_flight().capacity()) + ")";
 }
 
 }  // namespace penstock::simulation

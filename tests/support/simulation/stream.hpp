@@ -1,4 +1,4 @@
-// A stream of scatter, map and an ordered gather. It uses the real in-flight limit and the real queue. Its sink knows
+// A stream of scatter, map and an ordered gather. It uses the real core of the gate and the real queue. Its sink knows
 // the correct results.
 #pragma once
 
@@ -12,6 +12,7 @@
 #include "client/core/in_flight.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "tests/support/simulation/client_process.hpp"
+#include "tests/support/simulation/scatter.hpp"
 
 namespace penstock::simulation {
 
@@ -44,7 +45,8 @@ struct StreamSpec {
   unsigned cancel_percent = 0;
   unsigned renew_percent = 0;  // elements that begin a new plan
   unsigned slow_sink_percent = 0;
-  std::size_t longest_run = 1;  // of elements that enter together; only for Shape::kTask
+  std::size_t longest_run = 1;   // of elements that enter together; only for Shape::kTask
+  unsigned block_percent = 100;  // of those, which enter as the results of a block. The gate forms runs of the others.
 };
 
 class Stream {
@@ -57,7 +59,9 @@ class Stream {
   void start();
   bool is_done() const { return ended_; }
   std::uint64_t delivered() const { return delivered_; }
-  std::size_t in_flight() const { return in_flight_->elements() + in_flight_->bytes(); }
+  std::size_t in_flight() const {
+    return scatter_->in_flight().elements() + scatter_->in_flight().bytes() + (scatter_->is_busy() ? 1 : 0);
+  }
   void forget_plan() {
     plan_.reset();
     second_plan_.reset();
@@ -103,10 +107,12 @@ class Stream {
     std::vector<std::string> asked;   // own parts of the inputs of tasks that they submit
   };
 
+  Scatter::Stream calls_of_scatter();
   void schedule_emit();
   void emit();
-  void emit_one(std::string input);
-  void emit_run();
+  void emit_some();
+  void submit_one(detail::Ticket ticket, std::string input);
+  void submit_run(detail::Ticket ticket, std::vector<std::string> inputs);
   std::string input_of(std::uint64_t index) const;
   void deliver_of_run(const detail::Outcome& outcome);
   void renew_plans();
@@ -116,7 +122,6 @@ class Stream {
   static void forget_what_it_is_on(Link& link);
   std::string run(const Link& link, Expected& expected);
   bool drops(const std::string& value) const;
-  detail::Ticket take_place(const std::vector<std::string>& inputs);
   void cancel_one();
   void cancel(Emitted& chosen);
   void abandon();
@@ -138,11 +143,12 @@ class Stream {
   ClientProcess::PlanPtr second_plan_;
   Function function_;
   Function second_;
-  LinkPtr before_;                                     // the first task of the previous element
-  const std::shared_ptr<client::InFlight> in_flight_;  // shared, because slots may outlive the stream
+  LinkPtr before_;  // the first task of the previous element
+  const std::shared_ptr<Scatter> scatter_;
   std::shared_ptr<detail::OrderedQueue> queue_;
   std::deque<Emitted> emitted_;  // elements that were emitted but not delivered, in order
   std::uint64_t next_ = 0;
+  std::uint64_t submitted_ = 0;
   std::uint64_t delivered_ = 0;
   TimePoint next_emit_;
   bool emit_scheduled_ = false;

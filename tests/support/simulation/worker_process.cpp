@@ -242,13 +242,17 @@ Duration WorkerProcess::run_time(const Job& job) const {
 }
 
 std::vector<std::string> WorkerProcess::inputs_of(const Job& job) {
-  if (!job.function.runs) return job.function.batched ? unpack(job.input) : std::vector<std::string>{job.input};
+  if (!job.function.batched) return {job.input};
   std::vector<std::string> inputs;
-  proto_batch::Reader reader(job.input);
-  for (std::string_view input; reader.next(input);) {
-    inputs.emplace_back(input);
-    if (hash_of(inputs.back(), job.attempt) % 16 == 0) break;  // the run has taken too long
+  if (job.function.runs) {
+    proto_batch::Reader reader(job.input);
+    for (std::string_view input; reader.next(input);) inputs.emplace_back(input);
+  } else {
+    inputs = unpack(job.input);
   }
+  const auto takes_too_long = [&](const std::string& input) { return hash_of(input, job.attempt) % 16 == 0; };
+  if (const auto last = std::ranges::find_if(inputs, takes_too_long); last != inputs.end())
+    inputs.erase(last + 1, inputs.end());
   return inputs;
 }
 

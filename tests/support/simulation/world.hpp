@@ -45,6 +45,7 @@ class World {
   const ValueCounts& values() const { return environment_.values; }
   std::uint64_t asked() const { return environment_.asked; }  // tasks that were submitted by other tasks
   std::uint64_t runs() const { return environment_.runs; }
+  std::uint64_t formed_runs() const { return environment_.formed_runs; }
   std::uint64_t batches() const { return environment_.batches; }                  // of tasks
   std::uint64_t launched() const { return launcher_ ? launcher_->starts() : 0; }  // workers
   std::uint64_t stuck() const { return environment_.stuck; }

@@ -11,8 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/block_task.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/remote_join.hpp"
+#include "penstock/detail/tasks/keyed_batch.hpp"
 #include "penstock/distributed_stream.hpp"
 
 namespace penstock {
@@ -141,7 +143,7 @@ auto DistributedStream<T>::keyed_accumulate(const K& key, const F& function, con
   using Out = std::pair<detail::key_result_t<K, T>, Value>;
   return DistributedStream<Out>(this->add_keyed_accumulate(
       key_stage(key),
-      detail::with_saved_type<Kept>(detail::accumulate_stage<Kept, T, kReturnsState, Form::kWithState>(bound)),
+      detail::with_saved_type<Kept>(detail::keyed_batch_stage<Kept, T, kReturnsState, Form::kWithState>(bound)),
       detail::encoded(Kept(start)), options));
 }
 
@@ -182,7 +184,7 @@ template <class T, class Key>
 class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
  public:
   ScatterNode(NodeContext context, const Client& client, const ScatterOptions& options, Key key)
-      : Scatter(std::move(context), client, options), key_(std::move(key)) {}
+      : Scatter(context, client, options), key_(std::move(key)) {}
   ~ScatterNode() override { pass_open_run(); }
   NodeBase& node() override { return *this; }
 
@@ -203,6 +205,11 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
   void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
 
  private:
+  const TaskEntry* entry_for_blocks() const override {
+    if constexpr (std::is_same_v<Key, NoKey>) return block_entry<T>();
+    return nullptr;
+  }
+
   [[no_unique_address]] const Key key_;
 };
 
@@ -231,10 +238,49 @@ class GatherNode : public Gather, public Outlet<T> {
   }
 };
 
+// The gather() of elements that are in the client already.
+template <class T>
+class PassingGather : public Operator<PassingGather<T>, T, T> {
+ public:
+  explicit PassingGather(const NodeContext& context) : Operator<PassingGather, T, T>(context, Stateless{"gather"}) {
+    this->life()->set_names_upstream();
+  }
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) noexcept {
+    this->push_down(std::forward<U>(value), delivery);
+  }
+  const char* why_no_retry() const override { return Gather::kWhyNoRetry; }
+  std::vector<NodePtr> hidden_nodes() override { return local_nodes_before(*this); }
+};
+
 }  // namespace detail
 
 template <class T>
+Stream<T> DistributedStream<T>::in_client() const {
+  if (detail::OutletBase* const local = this->local_outlet())
+    return Stream<T>(this->hold_, static_cast<detail::Outlet<T>*>(local));
+  Stream<T> gathered = gather();
+  static_cast<detail::Gather&>(*gathered.pin()).set_inner();
+  return gathered;
+}
+
+template <class T>
+template <class U>
+DistributedStream<U> DistributedStream<T>::continued(const Stream<U>& local) const {
+  const auto scatter = [](const detail::GraphHold& hold, detail::OutletBase& outlet, const Client& client,
+                          const ScatterOptions& options) {
+    return Stream<U>(hold, static_cast<detail::Outlet<U>*>(&outlet)).scatter(client, options).pin();
+  };
+  return DistributedStream<U>(this->after_local(local.outlet(), scatter));
+}
+
+template <class T>
 Stream<T> DistributedStream<T>::gather(GatherOptions options) const {
+  if (detail::OutletBase* const local = this->local_outlet()) {
+    const Stream<T> here(this->hold_, static_cast<detail::Outlet<T>*>(local));
+    return here.handle(here.template attach<detail::PassingGather<T>>());
+  }
   auto& gathered = detail::make_node<detail::GatherNode<T>>(this->local_context(), this->port(), options.order);
   this->connect_to(gathered);
   if (options.order != Order::kArrival) gathered.keep_runs_short();

@@ -1,10 +1,12 @@
 // The base classes of nodes that handle the results of tasks, such as gather().
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/inner_watermarks.hpp"
@@ -61,7 +63,13 @@ class Gather : public InOrder {
   Gather(NodeContext context, PortPtr port, Order order);
   // Logs a warning if elements are still in flight.
   ~Gather() override;
-  const char* why_no_retry() const override;
+  static constexpr const char* kWhyNoRetry =
+      "has only the results and cannot run tasks again: use with({.retries = n}) directly after the map that fails";
+  const char* why_no_retry() const override { return kWhyNoRetry; }
+  std::vector<NodePtr> hidden_nodes() override;
+  // Whether it feeds local nodes of a distributed stream, so that the program has not asked for it.
+  bool is_inner() const { return is_inner_; }
+  void set_inner() { is_inner_ = true; }
   void wants_elements() override;
   // Call it after connecting a node whose results may overtake each other.
   void keep_runs_short();
@@ -69,6 +77,12 @@ class Gather : public InOrder {
  protected:
   // Applies the error policy to an element. Call it in a catch block.
   void fail(const Ticket& ticket, Delivery& delivery);
+
+ private:
+  std::atomic<bool> is_inner_{false};
 };
+
+// Returns the local nodes of a distributed stream that lead to this node, and the inner Gather before them.
+std::vector<NodePtr> local_nodes_before(NodeBase& node);
 
 }  // namespace penstock::detail

@@ -80,22 +80,6 @@ class NotOnFutures : public RemoteStream {
                   "these elements are already on the workers: call gather() before you scatter() them again");
     return this_stream();
   }
-  template <class F>
-  auto event_time(F time_of, const EventTimeOptions& options = {}) const {
-    return here<F>().event_time(time_of, options);
-  }
-  template <class U = T>
-  auto tumbling(Interval size, const EventWindowOptions& options = {}) const {
-    return here<U>().tumbling(size, options);
-  }
-  template <class U = T>
-  auto hopping(Interval size, Interval step, const EventWindowOptions& options = {}) const {
-    return here<U>().hopping(size, step, options);
-  }
-  template <class U = T>
-  auto session(Interval gap, const SessionOptions& options = {}) const {
-    return here<U>().session(gap, options);
-  }
   template <class B>
   auto as_of(const B& right, Interval tolerance, const EventJoinOptions& options = {}) const {
     return here<B>().as_of(right.gather(), tolerance, options);
@@ -103,6 +87,10 @@ class NotOnFutures : public RemoteStream {
   template <class B>
   auto interval_join(const B& right, Interval lower, Interval upper, const EventJoinOptions& options = {}) const {
     return here<B>().interval_join(right.gather(), lower, upper, options);
+  }
+  template <class Row>
+  auto look_up(const Row& table, const LookUpOptions& options = {}) const {
+    return here<Row>().look_up(table.gather(), options);
   }
   template <class Out, class... Arguments>
   auto keyed_process(const Arguments&... arguments) const {
@@ -113,7 +101,8 @@ class NotOnFutures : public RemoteStream {
   template <class U>
   auto here() const {
     static_assert(kNever<U>,
-                  "the nodes for event time run in this process: use them before scatter() or after gather()");
+                  "joins in event time, look_up() and keyed_process() run in this process: use them before scatter() "
+                  "or after gather()");
     return this_stream().gather();
   }
   const DistributedStream<T>& this_stream() const { return static_cast<const DistributedStream<T>&>(*this); }

@@ -11,13 +11,16 @@
 #include <vector>
 
 #include "penstock/detail/in_order.hpp"
+#include "penstock/detail/sources/block_taker.hpp"
 #include "penstock/nodes/options.hpp"
+#include "penstock/scatter_options.hpp"
 #include "penstock/stream.hpp"
 #include "penstock/task.hpp"
 
 namespace penstock::detail {
 
 class BeforeLocal;
+class BlockResults;
 class RemoteAssemble;
 struct ElementForm;
 
@@ -28,19 +31,29 @@ StageSpec with_saved_type(StageSpec stage) {
 }
 
 // The part of scatter() that does not depend on the element type.
-class Scatter : public NodeBase, public RemoteOutlet {
+class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
  public:
   static NodeContext context_for(const Client& client, const Shared<Graph>& graph);
-  Scatter(NodeContext context, const Client& client, const ScatterOptions& options);
+  Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options);
   Holdup holdup() const override;
   void report(NodeReport& report) const override;
 
   const std::shared_ptr<ScatterGate>& gate() const { return gate_; }
+  const ScatterOptions& first_options() const { return first_options_; }
   // Keeps elements until they are delivered, for a dead-letter stream. Thread-safe.
   void keep_elements() { keeps_elements_ = true; }
+  bool keeps_elements() const { return keeps_elements_.load(std::memory_order_relaxed); }
+  // Whether it follows local nodes of a distributed stream, so that the program has not asked for it.
+  bool is_inner() const { return is_inner_; }
+  void set_inner() { is_inner_ = true; }
+
+  std::shared_ptr<BlockRoute> block_route(NodeBase& source, const FileSetup& setup) override;
+  // Null unless blocks may stand for its elements.
+  virtual const TaskEntry* entry_for_blocks() const = 0;
+  // Passes the results of a block on, after the elements that have entered. They count as so many slots and bytes.
+  void enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery);
 
  protected:
-  bool keeps_elements() const { return keeps_elements_.load(std::memory_order_relaxed); }
   // For an Origin.
   static std::uint64_t hash_of(const std::string& key);
   static std::shared_ptr<const std::any> kept(std::any element);
@@ -51,8 +64,15 @@ class Scatter : public NodeBase, public RemoteOutlet {
   void pass_open_run();
 
  private:
+  void keep_pace();
+
+  const PortPtr port_;
+  const ScatterOptions first_options_;
   std::shared_ptr<ScatterGate> gate_;
+  std::weak_ptr<BlockRoute> route_;
+  std::atomic<bool> is_inner_{false};
   std::atomic<bool> keeps_elements_{false};
+  std::atomic<bool> keeps_pace_{false};
   std::atomic<EventNanos> watermark_{kUntimed};
   std::atomic<bool> spare_is_taken_{false};
   std::string spare_;
@@ -108,6 +128,12 @@ class RemoteStream : public NodeHandle {
   // A local stream of the futures, into which other nodes can be attached.
   Futures futures() const;
   RemoteStream after(RemoteOutlet& outlet) const;
+  // The stream after a local node. Its elements stay in the client, until a node needs the Scatter that this function makes.
+  using MakeScatter = NodePtr (*)(const GraphHold& hold, OutletBase& local, const Client& client,
+                                  const ScatterOptions& options);
+  RemoteStream after_local(OutletBase& local, MakeScatter scatter) const;
+  // Null for other streams.
+  OutletBase* local_outlet() const;
 
   // An input of a join.
   struct Input {
@@ -129,7 +155,7 @@ class RemoteStream : public NodeHandle {
   NodeContext local_context() const;
   const Client& used_client() const { return *client_; }
   const PortPtr& port() const { return port_; }
-  const std::shared_ptr<ScatterGate>& gate() const { return gate_; }
+  const std::shared_ptr<ScatterGate>& gate() const;
   void connect_to(InOrder& node) const { futures().outlet().connect(&node); }
 
  private:
@@ -144,9 +170,15 @@ class RemoteStream : public NodeHandle {
   Futures singles() const;
   ElementForm form(bool holds_slots) const;
 
+  RemoteOutlet& outlet() const;
+
+  struct Gates;
+  std::shared_ptr<Gates> gates_;
+  struct InClient;
+  std::shared_ptr<InClient> in_client_;  // if it is set, use outlet() and gate() instead of the next two
   RemoteOutlet* outlet_;
-  PortPtr port_;
   std::shared_ptr<ScatterGate> gate_;
+  PortPtr port_;
   Shared<LoopDomain> local_;
   std::shared_ptr<const Client> client_;  // with the options for its maps
   std::string (*element_signature_)() = nullptr;

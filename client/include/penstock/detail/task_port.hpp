@@ -107,6 +107,9 @@ class TaskPort {
   // The number of threads of all workers, as last reported.
   virtual unsigned threads() const = 0;
 
+  // The number of tasks without an outcome that belong to these nodes. The ids are as in Stage::node, and sorted.
+  virtual std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const = 0;
+
   // The loop for timers, and for results of streams that have no loop.
   virtual const std::shared_ptr<Loop>& loop() const = 0;
 };

@@ -20,6 +20,8 @@ struct Origin {
   EventNanos watermark = kUntimed;               // the last one before the element. So a watermark need not end a run.
 };
 
+class BlockResults;
+
 // Gives out slots. Thread-safe.
 class SlotOwner {
  public:
@@ -30,6 +32,7 @@ class SlotOwner {
   virtual void leave() = 0;
   // The run time and the size of the result, for each of the elements.
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
+  virtual BlockResults* block_results() { return nullptr; }
 };
 
 // Refers to the slot of one element, or to those of a run. Everything that was made of an element has a copy. The last
@@ -67,6 +70,9 @@ class Ticket {
   const Stamp& stamp(std::size_t index = 0) const { return element(index).stamp; }
   bool has_token() const;
   const Origin& origin(std::size_t index = 0) const { return element(index).origin; }
+
+  // Null unless a worker has computed the elements from a block of a file.
+  BlockResults* block_results() const;
 
   // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. After an outage,
   // it marks the token, because a node may drop the failed element before it reaches gather().

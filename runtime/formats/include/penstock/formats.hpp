@@ -6,7 +6,9 @@
 // A record is a struct with up to 32 public members, no base class, no constructor, and no C array, bit-field or union.
 // Its members can have these types:
 //
-// - bool, char, integers, float, double and std::string. Enums and durations are numbers.
+// - bool, char, integers, float, double and std::string. Durations are numbers.
+// - Enums are written as numbers, and read as numbers or by name: kPartlyPaid is also "partly paid" or "PARTLY_PAID". Only
+//   the values from -1 to 126 have names.
 // - Time points of std::chrono::system_clock, such as sys_seconds and sys_days, and year_month_day: see formats/times.hpp.
 // - std::optional of these.
 // - In JSON also: containers, std::array, maps whose keys are strings or integers, pairs, tuples, nested structs and

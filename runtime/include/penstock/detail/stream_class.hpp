@@ -409,6 +409,9 @@ class Stream : public NodeHandle {
   // Emits each element in a tuple with the latest elements of the other streams. See nodes/zip_latest.hpp.
   template <class... Others>
   auto zip_latest(const Others&... others) const;
+  // Pairs each element with the latest row of a table that has its key. Call by() next. See nodes/look_up.hpp.
+  template <class Row>
+  auto look_up(const Stream<Row>& table, const LookUpOptions& options = {}) const;
   // Emits the latest elements of all streams whenever one of them emits. See nodes/combine_latest.hpp.
   template <class... Others>
   auto combine_latest(const Others&... others) const;

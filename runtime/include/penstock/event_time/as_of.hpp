@@ -13,7 +13,7 @@
 // Both streams need event_time() before them: see event_time.hpp. An element is late if it is behind the watermark of its
 // own stream. It then joins nothing, and goes to late_left() or late_right() of the results. Without these, late elements are
 // counted and logged. So the pairs do not depend on which stream is read faster. The node stores the elements of the faster
-// stream until the slower one has caught up.
+// stream until the slower one has caught up. If both streams come from files, it pauses the file that is ahead.
 //
 // Parameters:
 // - tolerance: how much older the right element may be. At least 0.
@@ -21,7 +21,7 @@
 // - the keys of by(): functions of the elements, or pointers to members. Their results need std::hash and ==, or <.
 //
 // Errors: throws Error for invalid arguments, or if the elements have no event time. The node's error policy (failure.hpp)
-// applies if a key function throws, and to an element that would exceed max_elements.
+// applies if a key function throws. An element that would exceed max_elements fails with an outage (error.hpp).
 //
 // Thread safety: the key functions run on the graph's loop. Without a loop, they run on the thread that calls emit(), and
 // only one thread at a time may emit into the two streams.
@@ -58,24 +58,29 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
   }
 
   template <std::size_t kSide, class T>
-  void take(K key, T value, Delivery& delivery) {
-    std::get<kSide>(waiting_).add(delivery.event_time(), {std::move(key), std::move(value), delivery.token()});
+  void take(K key, T&& value, Delivery& delivery) {
+    std::get<kSide>(waiting_).add(delivery.event_time(), {std::move(key), std::forward<T>(value), delivery.token()});
   }
 
   void close_until(EventNanos watermark, Delivery& delivery) {
     auto& lefts = std::get<0>(waiting_);
     while (lefts.has_before(watermark)) {
       auto left = lefts.take_first();
-      take_rights_before(left.key() + 1);
-      const WithStamp own(delivery, {std::move(left.mapped().token), left.key()});
-      guarded(*this, delivery, [&] { emit(left.mapped(), delivery); });
+      take_rights_before(left.time + 1);
+      const WithStamp own(delivery, {std::move(left.item.token), left.time});
+      guarded(*this, delivery, [&] { emit(left.item, delivery); });
     }
     take_rights_before(watermark);
     while (latest_.size() > 0 && (watermark == kEndOfTime || is_too_old(latest_.oldest(), watermark)))
       latest_.drop_oldest();
   }
 
+  std::size_t unflushed_elements() const override { return std::get<0>(waiting_).size(); }
+  bool has_final_flush() const override { return true; }
+  void flush_in_cycle(Delivery& delivery) override { this->on_watermark(kEndOfTime, delivery); }
+
   void saves(SavedState& saved) override {
+    saved.added_setting("tolerance in ns", -this->setup_.lower);
     this->saves_watermark(saved);
     const auto keys = saved.type<K>();
     const auto lefts = saved.type<A>();
@@ -83,15 +88,14 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     saves_waiting(std::get<0>(waiting_), saved, keys, lefts);
     saves_waiting(std::get<1>(waiting_), saved, keys, rights);
     const auto write = [&](Right& right) {
-      saved.numbers(right.key());
-      rights.write(right.mapped().value);
+      saved.numbers(right->time);
+      rights.write(right->item.value);
     };
-    latest_.saves(saved, keys, write, [&](const K& key) {
-      ByEventTime<Item<B>> one;
+    const auto read = [&](const K& key) {
       const auto time = static_cast<EventNanos>(saved.number(0));
-      one.add(time, {key, rights.read(), {}});
-      set_latest(one.take_first());
-    });
+      set_latest({time, {key, rights.read(), {}}});
+    };
+    latest_.saves(saved, keys, write, read, EqualKeys::kMerge);
   }
 
  private:
@@ -100,9 +104,8 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     K key;
     T value;
     Token token;
-    SavedRow row = {};
   };
-  using Right = typename ByEventTime<Item<B>>::Taken;
+  using Right = std::optional<Timed<Item<B>>>;  // never empty; it lets set_latest() replace any B
 
   template <class T>
   static void saves_waiting(ByEventTime<Item<T>>& waiting, SavedState& saved, const SavedValues<K>& keys,
@@ -114,12 +117,15 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     waiting.saves(saved, write, [&] { return Item<T>{keys.read(), values.read(), {}}; });
   }
 
-  void set_latest(Right right) {
-    latest_.use(right.mapped().key, [] { return Right(); }).swap(right);
+  // The token of the replaced element is released last, because its callback may emit.
+  void set_latest(Timed<Item<B>> right) {
+    Right& latest = latest_.use(right.item.key, [] { return Right(); });
+    const Token replaced = latest ? std::move(latest->item.token) : Token();
+    latest.emplace(std::move(right));
   }
 
   bool is_too_old(const Right& right, EventNanos time) const {
-    return right.key() < time_plus(time, this->setup_.lower);
+    return right->time < time_plus(time, this->setup_.lower);
   }
 
   void take_rights_before(EventNanos time) {
@@ -131,8 +137,8 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
     const Right* const right = latest_.find(left.key);
     if (right == nullptr || is_too_old(*right, delivery.event_time()))
       return this->push_down(typename Base::Out(std::move(left.value), std::nullopt), delivery);
-    const WithToken both(delivery, Token::join(delivery.token(), right->mapped().token));
-    this->push_down(typename Base::Out(std::move(left.value), right->mapped().value), delivery);
+    const WithToken both(delivery, Token::join(delivery.token(), (*right)->item.token));
+    this->push_down(typename Base::Out(std::move(left.value), (*right)->item.value), delivery);
   }
 
   std::tuple<ByEventTime<Item<A>>, ByEventTime<Item<B>>> waiting_;

@@ -10,7 +10,7 @@
 // Both streams need event_time() before them: see event_time.hpp. An element is late if it is behind the watermark of its
 // own stream. It then joins nothing, and goes to late_left() or late_right() of the results. Without these, late elements are
 // counted and logged. So the pairs do not depend on which stream is read faster. The node stores the elements of the faster
-// stream until the slower one has caught up.
+// stream until the slower one has caught up. If both streams come from files, it pauses the file that is ahead.
 //
 // Parameters:
 // - lower, upper: the bounds of the difference. They may be negative.
@@ -18,7 +18,7 @@
 // - the keys of by(): functions of the elements, or pointers to members. Their results need std::hash and ==, or <.
 //
 // Errors: throws Error for invalid arguments, or if the elements have no event time. The node's error policy (failure.hpp)
-// applies if a key function throws, and to an element that would exceed max_elements.
+// applies if a key function throws. An element that would exceed max_elements fails with an outage (error.hpp).
 //
 // Thread safety: the key functions run on the graph's loop. Without a loop, they run on the thread that calls emit(), and
 // only one thread at a time may emit into the two streams.
@@ -28,74 +28,15 @@
 //   orders.event_time(&Order::time).interval_join(payments.event_time(&Payment::time), 0s, 1h).by(&Order::id, &Payment::order);
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
-#include <map>
 #include <tuple>
 #include <utility>
+#include <vector>
 
+#include "penstock/detail/time/join_buffer.hpp"
 #include "penstock/detail/time/join_node.hpp"
 
 namespace penstock::detail {
-
-// The elements of one input, by key and time.
-template <class K, class T>
-class JoinBuffer {
- public:
-  std::size_t size() const { return by_time_.size(); }
-
-  void add(K key, T value, EventNanos time, const Token& token) {
-    auto& [own_key, items] = *by_key_.try_emplace(std::move(key)).first;
-    auto& entry = *items.emplace_hint(items.end(), time, Item{std::move(value), token});
-    by_time_.emplace_hint(by_time_.end(), time, &own_key);
-    rows_.touch(entry.second.row, &entry, &own_key);
-  }
-
-  // Calls visit(value, stamp) for the times from `first` to `last`.
-  template <class Visit>
-  void each(const K& key, EventNanos first, EventNanos last, Visit visit) const {
-    const auto found = by_key_.find(key);
-    if (found == by_key_.end()) return;
-    for (auto item = found->second.lower_bound(first); item != found->second.end() && item->first <= last; ++item)
-      visit(item->second.value, Stamp(item->second.token, item->first));
-  }
-
-  void drop_before(EventNanos time) {
-    while (!by_time_.empty() && by_time_.begin()->first < time) {
-      const auto owner = by_key_.find(*by_time_.begin()->second);
-      by_time_.erase(by_time_.begin());
-      rows_.erase(owner->second.begin()->second.row);
-      const auto dropped = owner->second.extract(owner->second.begin());  // the callback of its token may emit
-      if (owner->second.empty()) by_key_.erase(owner);
-    }
-  }
-
-  void saves(SavedState& saved, const SavedValues<K>& keys) {
-    const auto values = saved.type<T>();
-    const auto write = [&](void* entry, const void* key) {
-      const auto& [time, item] = *static_cast<std::pair<const EventNanos, Item>*>(entry);
-      keys.write(*static_cast<const K*>(key));
-      values.write(item.value);
-      saved.number(static_cast<std::uint64_t>(time));
-    };
-    saved.rows(rows_, size(), write, [&] {
-      K key = keys.read();
-      T value = values.read();
-      add(std::move(key), std::move(value), static_cast<EventNanos>(saved.number(0)), {});
-    });
-  }
-
- private:
-  struct Item {
-    T value;
-    Token token;
-    SavedRow row = {};
-  };
-
-  KeyMap<K, std::multimap<EventNanos, Item>> by_key_;
-  std::multimap<EventNanos, const K*> by_time_;
-  SavedRows rows_;
-};
 
 template <class A, class B, class KeyA, class KeyB>
 class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>, std::pair<A, B>, A, B, KeyA, KeyB> {
@@ -112,21 +53,31 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     return std::get<kSide>(buffers_).size();
   }
 
+  // The node finishes its changes before it pushes the pairs, because a function downstream may emit into it again.
   template <std::size_t kSide, class T>
-  void take(K key, T value, Delivery& delivery) {
-    const EventNanos first = time_plus(delivery.event_time(), kSide == 0 ? this->setup_.lower : -this->setup_.upper);
-    const EventNanos last = time_plus(delivery.event_time(), kSide == 0 ? this->setup_.upper : -this->setup_.lower);
-    DueResults<std::pair<A, B>> pairs;
+  void take(K key, T&& value, Delivery& delivery) {
+    const EventNanos time = delivery.event_time();
+    const EventNanos first = time_plus(time, kSide == 0 ? this->setup_.lower : -this->setup_.upper);
+    const EventNanos last = time_plus(time, kSide == 0 ? this->setup_.upper : -this->setup_.lower);
+    std::vector<Match> matches;
+    std::size_t count = 0;
     std::get<1 - kSide>(buffers_).each(key, first, last, [&](const auto& other, Stamp stamp) {
-      stamp.add({delivery.token(), delivery.event_time()});
+      if (count == 0) matches.swap(spare_);
+      stamp.add({delivery.token(), time});
       if constexpr (kSide == 0) {
-        pairs.add({value, other}, std::move(stamp));
+        set_match(matches, count++, value, other).stamp = std::move(stamp);
       } else {
-        pairs.add({other, value}, std::move(stamp));
+        set_match(matches, count++, other, value).stamp = std::move(stamp);
       }
     });
-    std::get<kSide>(buffers_).add(std::move(key), std::move(value), delivery.event_time(), delivery.token());
-    pairs.push(*this, delivery);
+    std::get<kSide>(buffers_).add(std::move(key), std::forward<T>(value), time, delivery.token());
+    if (count == 0) return;
+    for (std::size_t i = 0; i < count; ++i) {
+      const WithStamp own(delivery, std::move(matches[i].stamp));
+      this->push_down(std::move(matches[i].pair), delivery);
+    }
+    if (!kArePlain) matches.clear();
+    if (matches.size() <= kMostSpare && count <= kMostSpare) spare_.swap(matches);
   }
 
   void close_until(EventNanos watermark, Delivery& /*delivery*/) {
@@ -136,6 +87,8 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   }
 
   void saves(SavedState& saved) override {
+    saved.added_setting("lower bound in ns", this->setup_.lower);
+    saved.added_setting("upper bound in ns", this->setup_.upper);
     this->saves_watermark(saved);
     const auto keys = saved.type<K>();
     std::get<0>(buffers_).saves(saved, keys);
@@ -143,7 +96,28 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   }
 
  private:
+  struct Match {
+    Match(const A& left, const B& right) : pair(left, right) {}
+    std::pair<A, B> pair;
+    Stamp stamp;
+  };
+  // Old pairs of such elements keep nothing alive, and their strings have room for the next ones.
+  static constexpr bool kArePlain = insight_into<std::pair<A, B>>() != Insight::kNone;
+  static constexpr std::size_t kMostSpare = 16;
+
+  static Match& set_match(std::vector<Match>& matches, std::size_t index, const A& left, const B& right) {
+    if constexpr (kArePlain) {
+      if (index < matches.size()) {
+        matches[index].pair.first = left;
+        matches[index].pair.second = right;
+        return matches[index];
+      }
+    }
+    return matches.emplace_back(left, right);
+  }
+
   std::tuple<JoinBuffer<K, A>, JoinBuffer<K, B>> buffers_;
+  std::vector<Match> spare_;
 };
 
 }  // namespace penstock::detail

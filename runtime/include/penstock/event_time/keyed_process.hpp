@@ -21,8 +21,8 @@
 // - options: see KeyedProcessOptions.
 //
 // Errors: throws Error for invalid options, or if the elements have no event time. The node's error policy (failure.hpp)
-// applies if a function throws or would exceed a limit. The elements that this call has emitted are dropped, but its changes
-// of the state and the timers stay. retry() is not possible.
+// applies if a function throws. The elements that this call has emitted are dropped, but its changes of the state and the
+// timers stay. retry() is not possible. A reached limit is an outage (error.hpp).
 //
 // Thread safety: the functions run on the graph's loop or, without a loop, on the thread that calls emit().
 //
@@ -125,7 +125,7 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
     for (;;) {
       const bool has_element = waiting_.has_before(watermark);
       if (const auto timer = timers_.take_until(has_element ? waiting_.first_time() : watermark)) {
-        wake(static_cast<Slot&>(*timer->own), timer->time, !has_element && watermark == kEndOfTime, delivery);
+        wake(*static_cast<Slot&>(*timer->own).row, timer->time, !has_element && watermark == kEndOfTime, delivery);
       } else if (has_element) {
         process_first(delivery);
       } else {
@@ -137,6 +137,9 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
     on_watermark(kEndOfTime, delivery);
     late_.finish(*this);
   }
+
+  std::size_t unflushed_elements() const override { return waiting_.size() + timers_.size(); }
+  bool has_final_flush() const override { return true; }
 
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
   void report(NodeReport& report) const override { figures_.report(report, late_.count()); }
@@ -152,18 +155,14 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
         [&] {
           return Item{elements.read(), {}};
         });
-    const auto write = [&](void* entry, const void*) {
-      Slot& slot = *static_cast<Slot*>(entry);
+    const auto write = [&](Slot& slot) {
       keys.write(*slot.key);
       states.write(slot.state);
       timers_.saves(saved, slot);
     };
-    saved.rows(rows_, slots_.size(), write, [&] {
+    rows_.saves(saved, slots_.size(), write, [&] {
       const K key = keys.read();
-      if (slots_.contains(key)) throw Error("the upgrade gives two states the same key");
-      Slot& slot = add_slot(key, states.read());
-      timers_.saves(saved, slot);
-      rows_.touch(slot.row, &slot);
+      if (!slots_.contains(key)) timers_.saves(saved, add_slot(key, states.read()).change());
     });
   }
 
@@ -171,19 +170,20 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   struct Item {
     T value;
     Token token;
-    SavedRow row = {};
   };
+  struct Slot;
+  using Row = typename SavedTable<Slot>::Row;
   struct Slot : KeyTimers::Own {
     explicit Slot(const State& start) : state(start) {}
     State state;
     const K* key = nullptr;
-    SavedRow row;
+    Row* row = nullptr;  // for its timers
   };
 
   void process_first(Delivery& delivery) {
     auto first = waiting_.take_first();
-    T& value = first.mapped().value;
-    const WithStamp own(delivery, {std::move(first.mapped().token), first.key()});
+    T& value = first.item.value;
+    const WithStamp own(delivery, {std::move(first.item.token), first.time});
     try {
       call(slot_of(detail::invoke(key_, std::as_const(value))), false, delivery,
            [&](State& state, Context& context) { detail::invoke(on_element_, state, std::as_const(value), context); });
@@ -194,32 +194,32 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
     }
   }
 
-  void wake(Slot& slot, EventNanos time, bool has_ended, Delivery& delivery) {
+  void wake(Row& slot, EventNanos time, bool has_ended, Delivery& delivery) {
     const WithStamp own(delivery, {{}, time});
     guarded(*this, delivery, [&] { call(slot, has_ended, delivery, on_timer_); });
   }
 
-  Slot& slot_of(const K& key) {
+  Row& slot_of(const K& key) {
     if (const auto found = slots_.find(checked_key(key)); found != slots_.end()) return found->second;
     if (slots_.size() >= max_keys_) refuse_more(*this, "keys", "max_keys, call context.forget()", max_keys_);
     return add_slot(key, start_);
   }
 
-  Slot& add_slot(const K& key, const State& state) {
-    auto& [own_key, slot] = *slots_.try_emplace(key, state).first;
-    slot.key = &own_key;
+  Row& add_slot(const K& key, const State& state) {
+    auto& [own_key, row] = *slots_.try_emplace(key, rows_, state).first;
+    row.change().key = &own_key;
+    row.change().row = &row;
     figures_.set_open(slots_.size());
-    return slot;
+    return row;
   }
 
   template <class F>
-  void call(Slot& slot, bool has_ended, Delivery& delivery, const F& function) {
-    rows_.touch(slot.row, &slot);
+  void call(Row& row, bool has_ended, Delivery& delivery, const F& function) {
+    Slot& slot = row.change();
     Context context(*slot.key, timers_, slot, delivery.stamp(), has_ended);
     detail::invoke(function, slot.state, context);
     if (context.forgets_) {
       timers_.cancel(slot);
-      rows_.erase(slot.row);
       slots_.erase(slots_.find(*slot.key));
       figures_.set_open(slots_.size());
     }
@@ -233,8 +233,8 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   const std::size_t max_keys_;
   const std::size_t max_elements_;
   ByEventTime<Item> waiting_;
-  KeyMap<K, Slot> slots_;
-  SavedRows rows_;
+  SavedTable<Slot> rows_;
+  KeyMap<K, Row> slots_;
   KeyTimers timers_;
   TimeFigures figures_;
   LateElements late_{"late()"};

@@ -2,7 +2,10 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "penstock/interval.hpp"
 #include "penstock/size.hpp"
@@ -11,6 +14,32 @@ namespace penstock {
 
 // The time at which something happened. It covers the years 1678 to 2261.
 using EventTime = std::chrono::sys_time<std::chrono::nanoseconds>;
+
+// The name of a time zone in the IANA database, such as "Europe/Berlin". Every string converts to it, and is copied.
+class ZoneName {
+ public:
+  // The empty name, which means UTC.
+  constexpr ZoneName() = default;
+  // Throws Error if the name has more than 64 bytes. The longest name in the database has about half as many.
+  constexpr ZoneName(std::string_view text) : size_(text.size()) {  // NOLINT: implicit by design
+    if (size_ > sizeof text_) refuse(text.data(), size_);
+    for (std::size_t i = 0; i < size_; ++i) text_[i] = text[i];
+  }
+  // The same for a std::string.
+  ZoneName(const std::string& text) : ZoneName(std::string_view(text)) {}  // NOLINT
+  // The same for a C string. Throws Error for a null pointer.
+  constexpr ZoneName(const char* text)  // NOLINT
+      : ZoneName(text != nullptr ? std::string_view(text) : (refuse(text, 0), std::string_view())) {}
+
+  // The name. It is valid as long as this object.
+  constexpr std::string_view name() const { return {text_, size_}; }
+
+ private:
+  [[noreturn]] static void refuse(const char* text, std::size_t size);
+
+  char text_[64] = {};  // no std::string, so that options can be constexpr
+  std::size_t size_ = 0;
+};
 
 // The options of event_time().
 struct EventTimeOptions {
@@ -31,10 +60,15 @@ struct EventTimeOptions {
 struct EventWindowOptions {
   // How long after its end a window still takes elements, and emits its result again for each. Default: 0.
   Interval allowed_lateness = {};
-  // Moves the starts of all windows. Default: 0, so that a window starts on 1970-01-01 at midnight UTC.
+  // Moves the starts of all windows on the clock of the zone. Default: 0, so that a window starts on Thursday,
+  // 1970-01-01 at midnight.
   Interval offset = {};
   // The number of windows that can be open, for all keys together. Default: 10 million.
   Size max_windows = 10'000'000;
+  // The time zone whose hours, days and months the windows follow, such as "Europe/Berlin". Default: UTC.
+  ZoneName zone = {};
+  // Whenever the watermark passes a multiple of it, each open window that has changed emits its result so far. Default: never.
+  std::optional<Interval> early_every = {};
 };
 
 // The options of session().

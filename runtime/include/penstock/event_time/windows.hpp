@@ -12,11 +12,11 @@
 // one of these, which returns a stream of WindowResult or KeyedWindowResult (window_result.hpp):
 //
 //   .count() .sum() .mean() .min() .max() .variance() .standard_deviation() .quantile(q)
-//   .aggregate(a) .collect() .aggregate_all(several...)
+//   .count_distinct() .top(n, score) .min_by(score) .max_by(score) .aggregate(a) .collect() .aggregate_all(several...)
 //
 // They work as in window.hpp. collect() gives the elements in the order of arrival; for sessions, in the order of their
 // times. aggregate_all() takes several aggregates of penstock::of_window, and gives a tuple. Only collect() and quantile()
-// store something for each element.
+// store something for each element, and count_distinct() for each distinct value.
 //
 // A window contains the times from `start` to before `end`. It is emitted when the watermark reaches its end, or at the end
 // of the stream. Results are ordered by end, and then by key. Their event time is 1 ns before the end. Empty windows are not
@@ -25,18 +25,30 @@
 // With options.allowed_lateness, a window stays for that long after its end. Each element that still comes gives the whole
 // result again, with the next revision. A merged session replaces all results of its key that it covers.
 //
+// With options.early_every, an open window also emits its result so far, if that has changed. It does so at the first watermark,
+// and whenever the watermark passes a multiple of this time. Each result has the next revision, and the final one comes as usual.
+//
 // An element is late if all of its windows have been dropped. For sessions, it is late if it is more than allowed_lateness
 // behind the watermark. late() of the results is the stream of these elements. Without it, they are counted and logged.
 //
+// A size and a step in std::chrono::months or years are calendar months and years, up to 99 years. Their offset can be
+// whole months, less than 28 days, or a sum of fewer than 50 months and quarters of an hour: months(3) + days(5).
+//
+// With options.zone, windows start and end by the clock of that time zone, so a day can have 23 or 25 hours. A local time
+// that is repeated counts when it first occurs, and one that is skipped counts when the clock jumps over it. If the step
+// is an hour or less, the zone only aligns the windows. They keep their length, and a repeated hour has its own windows.
+// The gap and allowed_lateness are always fixed lengths.
+//
 // Parameters:
-// - size, step, gap: more than 0. Size, step, offset and allowed_lateness must be multiples of the resolution of
-//   event_time().
+// - size, step, gap: more than 0. Size and step are either both in months or years, or both in other units. Size, step,
+//   offset, allowed_lateness and the zone's difference to UTC must be multiples of the resolution of event_time(). For
+//   months, a day must be such a multiple.
 // - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <.
 // - options: see EventWindowOptions and SessionOptions.
 //
-// Errors: throws Error for invalid arguments, if the elements have no event time, or after a window with allowed_lateness.
-// The node's error policy (failure.hpp) applies if one of your functions throws, and to an element that would exceed
-// max_windows.
+// Errors: throws Error for invalid arguments, for a zone that is unknown or not installed (tzdata), if the elements have no
+// event time, or after a window with revisions. The node's error policy (failure.hpp) applies if one of your functions
+// throws. An element that would exceed max_windows fails with an outage: see Unavailable in error.hpp.
 //
 // Thread safety: your functions run on the graph's loop or, without a loop, on the thread that calls emit(). The emit()
 // that advances the watermark blocks until the results have been delivered, unless a queue is in between.
@@ -46,6 +58,7 @@
 //   using penstock::of_window;
 //   hits.event_time(&Hit::time, {.max_delay = 5s}).tumbling(1min).by(&Hit::url)
 //       .aggregate_all(of_window.count(), of_window.mean(&Hit::seconds), of_window.quantile(0.95, &Hit::seconds));
+//   hits.event_time(&Hit::time).tumbling(std::chrono::months(1), {.zone = "Europe/Berlin"}).count();
 #pragma once
 
 #include <functional>
@@ -71,18 +84,31 @@ struct OfWindow : detail::WindowAggregates<OfWindow> {
 };
 inline constexpr OfWindow of_window{};
 
+namespace detail {
+
+// Adds the node of a window to a local stream.
+struct InThisProcess {
+  template <class Node, class T, class Bounds, class Key, class Measure>
+  auto add(const Stream<T>& stream, const Bounds& bounds, const Key& key, Measure measure) const {
+    auto& node = stream.template attach<Node>(bounds, key, typename Node::Fold{std::move(measure)});
+    return EventResults<typename Node::Out, T>(stream.handle(node), &node.late());
+  }
+};
+
+}  // namespace detail
+
 // The result of tumbling(), hopping() and session(). It is not a node yet: each of its aggregates creates one.
-template <class T, class Bounds, class Key = detail::Unkeyed>
-class EventWindows : public detail::WindowAggregates<EventWindows<T, Bounds, Key>> {
+template <class T, class Bounds, class Key = detail::Unkeyed, class Where = detail::InThisProcess>
+class EventWindows : public detail::WindowAggregates<EventWindows<T, Bounds, Key, Where>> {
  public:
-  EventWindows(const Stream<T>& stream, const Bounds& bounds, Key key = {})
-      : stream_(stream), bounds_(bounds), key_(std::move(key)) {}
+  EventWindows(const Stream<T>& stream, const Bounds& bounds, Key key = {}, Where where = {})
+      : stream_(stream), bounds_(bounds), key_(std::move(key)), where_(std::move(where)) {}
 
   // Keeps separate windows for each key(x). `key` is a function of the element or a pointer to a member.
   template <class K = detail::OverloadedFunctionNeedsALambda>
     requires std::is_same_v<Key, detail::Unkeyed>
   auto by(K key) const {
-    return EventWindows<T, Bounds, K>(stream_, bounds_, std::move(key));
+    return EventWindows<T, Bounds, K, Where>(stream_, bounds_, std::move(key), where_);
   }
 
   // Emits the result of a custom aggregate: see aggregates.hpp. `projection` selects its input from an element.
@@ -103,6 +129,12 @@ class EventWindows : public detail::WindowAggregates<EventWindows<T, Bounds, Key
     return make_node(std::tuple<Several...>(std::move(several)...));
   }
 
+  // ---- for the library ----
+  template <class Other>
+  auto placed(Other where) const {
+    return EventWindows<T, Bounds, Key, Other>(stream_, bounds_, key_, std::move(where));
+  }
+
  private:
   template <class Measure>
   auto make_node(Measure measure) const {
@@ -110,8 +142,7 @@ class EventWindows : public detail::WindowAggregates<EventWindows<T, Bounds, Key
       constexpr bool kMerges = std::is_same_v<Bounds, detail::Gap>;
       using Fold = detail::Fold<T, Measure, kMerges>;
       using Node = std::conditional_t<kMerges, detail::SessionNode<T, Key, Fold>, detail::GridNode<T, Key, Fold>>;
-      auto& node = stream_.template attach<Node>(bounds_, key_, Fold{std::move(measure)});
-      return EventResults<typename Node::Out, T>(stream_.handle(node), &node.late());
+      return where_.template add<Node>(stream_, bounds_, key_, std::move(measure));
     } else {
       return detail::refused_stream();
     }
@@ -120,6 +151,7 @@ class EventWindows : public detail::WindowAggregates<EventWindows<T, Bounds, Key
   Stream<T> stream_;
   Bounds bounds_;
   Key key_;
+  [[no_unique_address]] Where where_;
 };
 
 }  // namespace penstock

@@ -53,6 +53,9 @@ class CollectNode : public Operator<CollectNode<T>, T, std::vector<T>> {
     if (!ended_ || elements_.size() > 0) flush_now(delivery);
   }
 
+  std::size_t unflushed_elements() const override { return elements_.size(); }
+  void hold_until_emitted(Delivery& probe) override { elements_.hold(probe); }
+
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return elements_.limit(watermark); }
 
   void saves(SavedState& saved) override { elements_.saves(saved, *this); }

@@ -19,13 +19,17 @@
 //   words.frequencies().sink([](const auto& counts) { std::cout << counts.size() << " different words\n"; });
 #pragma once
 
+#include <map>
+#include <unordered_map>
+
 #include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/nodes/accumulate.hpp"
 
 namespace penstock {
 
 template <class T>
-using Frequencies = detail::KeyMap<T, std::size_t>;
+using Frequencies =
+    std::conditional_t<detail::Hashable<T>, std::unordered_map<T, std::size_t>, std::map<T, std::size_t>>;
 
 template <class T>
 auto Stream<T>::frequencies() const {

@@ -40,6 +40,10 @@
 namespace penstock {
 namespace detail {
 
+inline bool needs_order(const NodeBase& node, std::size_t max_keys) {
+  return max_keys != std::numeric_limits<std::size_t>::max() || node.saving() != nullptr;
+}
+
 template <class K, class F, class T, class Key, class State>
 class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, State>, T, std::pair<Key, State>> {
   using Item = std::pair<Key, State>;
@@ -87,7 +91,8 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
  private:
   // In a cycle, nodes downstream may still read a state. Then no key is evicted until they have finished.
   RunningState<Item>& item_of(const Key& key) {
-    auto& item = items_.use(key, [&] { return RunningState<Item>(Item(key, start_)); });
+    auto& item = items_.use(
+        key, [&] { return RunningState<Item>(Item(key, start_)); }, needs_order(*this, max_keys_));
     while (emitting_ == 0 && items_.size() > max_keys_) items_.drop_oldest();
     return item;
   }
@@ -133,7 +138,8 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
  private:
   Emitted step(const T& value) {
     KeyOf<K, T> key = detail::invoke(key_, value);
-    State& state = states_.use(key, [&] { return start_; });
+    State& state = states_.use(
+        key, [&] { return start_; }, needs_order(*this, max_keys_));
     while (states_.size() > max_keys_) states_.drop_oldest();
     auto out = Step::run(function_, state, value);
     return Emitted(std::move(key), std::move(out));

@@ -95,6 +95,16 @@ struct CombineLatestOptions {
   std::vector<std::size_t> emit_on = {};
 };
 
+// The options of look_up().
+struct LookUpOptions {
+  // The number of keys that the table can have. At least 1.
+  Size max_rows = 10'000'000;
+  // The number of elements that can wait until the table is loaded. At least 1.
+  Size max_waiting = 10'000'000;
+  // If false, elements do not wait until the table is loaded.
+  bool wait_for_table = true;
+};
+
 // The options of window(interval).
 struct WindowOptions {
   // The event loop of the graph.

@@ -77,10 +77,14 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
     send(delivery);
   }
 
+  std::size_t unflushed_elements() const override { return batch_.size(); }
+  void hold_until_emitted(Delivery& probe) override { tokens_.hold(probe); }
+
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return tokens_.limit(watermark); }
 
   void saves(SavedState& saved) override {
     saved.elements<T>(*this).all(batch_);
+    if (saved.is_loading()) check_restored_batch(batch_.size(), n_);
     tokens_.saves(saved);
     saved.due_time(due_at_, options_.timeout.has_value());
   }

@@ -58,7 +58,13 @@ class PartitionUniqueNode : public Operator<PartitionUniqueNode<T, Key>, T, std:
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return elements_.limit(watermark); }
 
-  void saves(SavedState& saved) override { elements_.saves(saved, *this); }
+  std::size_t unflushed_elements() const override { return elements_.size(); }
+  void hold_until_emitted(Delivery& probe) override { elements_.hold(probe); }
+
+  void saves(SavedState& saved) override {
+    elements_.saves(saved, *this);
+    if (saved.is_loading()) check_restored_batch(elements_.size(), n_);
+  }
 
  private:
   const std::size_t n_;

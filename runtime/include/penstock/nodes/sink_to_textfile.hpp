@@ -9,6 +9,9 @@
 // When emit() returns, the operating system has the line, unless options.buffer_bytes is set. The data is not
 // synchronised to the disk.
 //
+// If the file is deleted or replaced, the sink logs a warning and continues in the file that the path leads to then. A
+// fast stream may repeat a few lines of a deleted file there. With persist(), elements and snapshots fail instead.
+//
 // Parameters:
 // - path: the file. It is opened at once and created if it does not exist.
 // - options.truncate: removes the previous content of the file. Default: false, which appends to it.
@@ -47,7 +50,7 @@ class SinkToTextfileNode : public Operator<SinkToTextfileNode<T>, T, Nothing> {
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     with_text(std::as_const(value), [&](std::string_view text) {
-      file_.append(text, options_.end_of_line, delivery.token(), options_.buffer_bytes);
+      file_.append(text, options_.end_of_line, delivery.token(), options_.buffer_bytes, this->loop());
     });
   }
 

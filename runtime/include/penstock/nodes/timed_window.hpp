@@ -150,7 +150,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
 
   // The end of the stream does not wait for the timer.
   void send_before_end() {
-    Delivery* const end = ended_ ? backlog_.waiting_end() : nullptr;
+    Delivery* const end = backlog_.waiting_end();
     if (end != nullptr && window_.size() > 0) send_now(*end);
   }
 

@@ -48,7 +48,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
     if constexpr (kIsEncodedElement<T>) saved.elements<T>(*this);  // for the type of the keys
     known_.saves(
         saved, saved.type<KeyOf<Key, T>>(), [](Nothing&) {},
-        [&](const KeyOf<Key, T>& key) { known_.use(key, [] { return Nothing{}; }); });
+        [&](const KeyOf<Key, T>& key) { known_.use(key, [] { return Nothing{}; }); }, EqualKeys::kMerge);
   }
 
  private:

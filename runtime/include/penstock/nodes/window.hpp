@@ -8,11 +8,11 @@
 // for every element:
 //
 //   .count() .sum() .mean() .min() .max() .variance() .standard_deviation() .quantile(q)
-//   .aggregate(a)
+//   .count_distinct() .top(n, score) .min_by(score) .max_by(score) .aggregate(a)
 //
 // All but count() take a projection, which selects a number of the element: .mean(&Order::price), .quantile(0.9, f).
-// aggregates.hpp describes the results, NaN, and custom aggregates. An element costs O(1) amortised time, or O(log n)
-// for quantiles.
+// top(), min_by() and max_by() emit whole elements. aggregates.hpp describes the results, NaN, and custom aggregates. An
+// element costs O(1) amortised time, or O(log n) for quantiles.
 //
 // window(...).by(key, options) has a separate window for each key, and emits pairs of key and result.
 //

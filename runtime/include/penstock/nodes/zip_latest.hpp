@@ -158,6 +158,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
         detail::apply([](const auto&... latest) { return ((latest.ended && !latest.value) || ...); }, latest_);
     if (!hopeless && (!lossless_.is_over() || this->template port<0>().open() || emitting_)) return;
     if (std::exchange(over_, true)) return;
+    if (!lossless_.empty()) warn_of_unpaired(*this);
     this->end_down(delivery);
     lossless_.drop();
   }

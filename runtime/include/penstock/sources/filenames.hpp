@@ -12,6 +12,10 @@
 // The source runs until stop() or close(). After a stop(), start() continues with the files that have appeared in the
 // meantime. If you only need the files that exist now, use from_iterable() with a vector of paths.
 //
+// To clear the folder, use persist() and the option move_to or remove. A file then leaves when a snapshot with its element
+// is on the disk, or at the next start after a crash. Read the file before any node that stores elements, such as
+// partition(). Do not remove it yourself: a restart takes back its results, and can then only log that they are lost.
+//
 // Parameters:
 // - pattern: a folder, or a path with the wildcards * and ? in any part: "/data/*/in/*.csv". A folder that does not
 //   exist yet counts as empty.
@@ -20,9 +24,17 @@
 //   changes through inotify, and are searched only once. Default: 100 ms.
 // - options.max_names: deprecated, and has no effect.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
+// - options.move_to: a folder on the same file system, which is created if needed. A file keeps its path below the last
+//   folder before the wildcards. Default: none.
+// - options.remove: removes the files instead. Default: false.
 //
 // Errors: throws Error if the pattern is empty or contains **, if poll_interval is not positive, or if max_names is 0.
 // If a folder cannot be read, the source logs a warning and tries again.
+//
+// With move_to or remove, start() throws Error if the graph is not persisted. A file stays, and the graph's error handler
+// gets an Error, if it cannot be moved or removed, if its target exists, or if it was written after it was emitted.
+// It also stays if its element has failed before it reached a queue such as buffer(), and no policy has handled that, or if
+// stop() has interrupted its emit().
 //
 // Thread safety: filenames() may be called from any thread. The source blocks its loop while it reads a folder.
 //
@@ -48,6 +60,10 @@ struct FilenamesOptions {
   LoopRef loop = {};
   // Deprecated, and has no effect: the source remembers exactly the files that exist. At least 1. Default: 1,000,000.
   Size max_names = 1'000'000;
+  // Moves each file into this folder when a snapshot of persist() has it. Default: none.
+  std::string move_to = {};
+  // Removes each file when a snapshot of persist() has it. Default: false.
+  bool remove = false;
 };
 
 // Returns a source that emits the path of each file that matches, including files that appear later.

@@ -4,6 +4,11 @@
 //
 // stop() takes effect before the next element, and start() continues there.
 //
+// With persist(), a restart continues at the saved position. persist() refuses a range whose earlier elements have changed,
+// if they are strings or have an encoding (codec.hpp). For that, it reads the range up to the position. Of a view that
+// computes its elements, such as iota or transform, it compares only the first 16 and those at powers of two. Except for
+// iota, it only logs a difference, because a function may use the clock or a server.
+//
 // Parameters:
 // - range: moved into the source. The elements of a container are moved out of it. The elements of a view are copied,
 //   because others may use them too. String literals in braces become a stream of std::string.
@@ -23,6 +28,7 @@
 //   numbers.start();
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <exception>
 #include <initializer_list>
@@ -35,6 +41,9 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/detail/sources/range_digest.hpp"
+#include "penstock/detail/sources/source_pace.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/saved_state.hpp"
@@ -58,6 +67,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
 
   void start_source() override {
     running_ = true;
+    pace_->set_run(SourcePace::Run::kRunning);
     if (!this->downstreams().anybody_listens()) return stop_source();
     if (loop() == nullptr) return emit_inline();
     need_loop({}).post(while_alive([this, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
@@ -67,18 +77,48 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       pump();
     }));
   }
-  void stop_source() override { running_ = false; }
+  void stop_source() override {
+    running_ = false;
+    pace_->set_run(SourcePace::Run::kStopped);
+    graph()->announce(Graph::Change::kSources);
+  }
   bool is_running() const override { return running_ && !this->life()->refuses(); }
   bool is_finite() const override { return true; }
+  std::shared_ptr<SourcePace> pace() const override { return pace_; }
 
   void saves(SavedState& saved) override {
     saved.index(index_);
     if constexpr (std::ranges::sized_range<Range>) {
       if (saved.is_loading()) check_index(index_, static_cast<std::uint64_t>(std::ranges::size(range_)));
     }
+    if (saved.is_loading() && index_ > 0) read_to_position();
+    digest_.saves(saved, RangeDigest::kind_of<T>(kComputes), index_, kComputes && !kIsIota<Range>);
   }
 
  private:
+  // Such elements may be costly, and there may be very many.
+  static constexpr bool kComputes =
+      std::ranges::view<Range> && !std::is_reference_v<std::ranges::range_reference_t<Range>>;
+
+  static std::uint64_t next_to_compare(std::uint64_t index) { return kComputes ? next_sample(index) : index; }
+
+  // Ends at the last element that was emitted. A range that can be read only once continues there.
+  void read_to_position() {
+    auto at = std::ranges::begin(range_);
+    for (std::uint64_t index = 0;;) {
+      if (at == std::ranges::end(range_)) return check_index(index_, index);
+      if (next_to_compare(index) == index) digest_.add_from<T>(at);
+      if (index + 1 == index_) break;
+      const bool jumps = std::ranges::random_access_range<Range> &&
+                         (std::ranges::sized_range<Range> ||
+                          std::is_same_v<std::ranges::sentinel_t<Range>, std::unreachable_sentinel_t>);
+      const std::uint64_t step = jumps ? std::min(next_to_compare(index + 1), index_ - 1) - index : 1;
+      std::ranges::advance(at, static_cast<std::ranges::range_difference_t<Range>>(step));
+      index += step;
+    }
+    if constexpr (!std::ranges::forward_range<Range>) next_.emplace(std::move(at));
+  }
+
   bool goes_on() const { return running_ && !exhausted_ && !this->life()->closed(); }
 
   // start() throws the first error, as emit() would. The graph reports the others.
@@ -93,7 +133,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       if (!first) first = std::move(error);
       if (saving() != nullptr) saving()->between_elements();
     }
-    running_ = false;
+    stop_source();
     if (first) std::rethrow_exception(first);
   }
 
@@ -113,9 +153,13 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   void pump() {
     constexpr unsigned kInARow = 32;
     for (unsigned turn = 1; goes_on(); ++turn) {
-      if (turn > kInARow && saving() != nullptr) return loop()->post(while_alive(method<&IterableNode::pump>(this)));
-      const bool delivered = deliver(
-          *this, {}, [this](Delivery& d) { step(d); }, method<&IterableNode::pump>(this));
+      if (saving() != nullptr && turn > 1 && (turn > kInARow || is_time_to_yield(*loop())))
+        return loop()->post(while_alive(method<&IterableNode::pump>(this)));
+      const auto push = [this](Delivery& d) {
+        step(d);
+        if (!exhausted_) pace_->after_element(d);
+      };
+      const bool delivered = deliver(*this, {}, push, method<&IterableNode::pump>(this));
       if (!delivered) return;
     }
     pumping_ = false;
@@ -125,11 +169,15 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   // Emits the next element, or the end.
   void step(Delivery& delivery) {
     if (at_element(delivery)) {
-      ++index_;
-      return this->push_down(take(), delivery);
+      const std::uint64_t index = index_++;
+      T element = take();
+      if (saving() != nullptr && next_to_compare(index) == index) digest_.add(element);
+      return this->push_down(std::move(element), delivery);
     }
     exhausted_ = true;
+    pace_->catch_up();
     this->close();
+    graph()->announce(Graph::Change::kSources);
     this->end_down(delivery);
   }
 
@@ -160,6 +208,8 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   Range range_;
   std::optional<std::ranges::iterator_t<Range>> next_;
   std::uint64_t index_ = 0;  // of the next element
+  RangeDigest digest_;       // of the elements before it
+  const std::shared_ptr<SourcePace> pace_ = std::make_shared<SourcePace>(SourcePace::Kind::kRange);
   std::atomic<bool> running_{false};
   bool exhausted_ = false;
   bool pumping_ = false;

@@ -22,7 +22,8 @@
 // Errors: throws Error before it changes a file, if the graph does not fit the state file or its input and output files.
 // Afterwards, the graph cannot change: connect(), disconnect(), destroy() and new nodes throw Error. If a snapshot cannot
 // be written, the graph's error handler gets Unavailable, the stream goes on, and the changes join the next snapshot. If
-// an element fails because of an outage (error.hpp), the sources stop, so that the next run can deliver it.
+// an element fails because of an outage (error.hpp), a full node or a lack of memory, the sources stop, so that the next run
+// can deliver it. To explain an end for lack of memory, it installs a std::terminate_handler that calls the earlier one.
 //
 // Thread safety: persist() blocks its caller and the graph's loops while it loads. For a snapshot, a node's thread only
 // encodes the changed state. Another thread writes it.
@@ -81,7 +82,8 @@ Upgrade upgrade(std::string from, std::string to, F convert) {
           std::make_shared<detail::Conversion>(detail::Conversion{signature_of<Old>(), signature_of<New>(), one})};
 }
 
-// For PersistOptions::upgrades: converts the values of type Old that this node has saved, such as the state of each key.
+// For PersistOptions::upgrades: converts the values of type Old that this node has saved, such as the state of each key or
+// the elements that a window has collected.
 // `convert` returns the new type. It does nothing once the file has that type.
 template <class Old, class F>
 Upgrade upgrade(const std::string& name, F convert) {

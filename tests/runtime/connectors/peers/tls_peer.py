@@ -58,6 +58,27 @@ def receive_lines():
             print('ended')
 
 
+def name_protocol():
+    """Prints the protocol that the client and this server have agreed on."""
+    tls = context(ssl.PROTOCOL_TLS_SERVER)
+    tls.set_alpn_protocols(['h2', 'x-amzn-mqtt-ca'])
+    with socket.create_server(('127.0.0.1', 0)) as server:
+        print(server.getsockname()[1])
+        with tls.wrap_socket(server.accept()[0], server_side=True) as client:
+            print(client.selected_alpn_protocol())
+
+
+def resume():
+    """Connects twice. Prints whether the server has sent a ticket, and whether it has resumed the session."""
+    tls, session = context(ssl.PROTOCOL_TLS_CLIENT), None
+    for _ in range(2):
+        with tls.wrap_socket(socket.create_connection(('127.0.0.1', options.port)), server_hostname='localhost', session=session) as server:
+            server.sendall(b'POST / HTTP/1.1\r\nContent-Length: 0\r\n\r\n')
+            server.recv(1000)
+            session = server.session
+            print(session.has_ticket, server.session_reused)
+
+
 def send_lines():
     """Sends three lines and half of one, and closes the connection without reading."""
     try:

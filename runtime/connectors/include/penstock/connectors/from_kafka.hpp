@@ -10,7 +10,8 @@
 // A message is done when nothing references its element any more: the element has left the last sink, including
 // to_kafka(), also through windows, buffers and scatter().gather(). The source commits every commit_interval, when the
 // group reassigns partitions, and after stop(). So each message is processed at least once: after a crash or a
-// rebalance, uncommitted messages are read again.
+// rebalance, uncommitted messages are read again. If a rebalance brings a partition back, the source skips the messages
+// that it has emitted already. So no window or total of one process counts a message twice.
 //
 // A message also counts as done if a node dropped it (filter(), unique(), destroy()), or if it failed for a reason of
 // its own and has no retries left. With ErrorPolicy::dead_letter(errors), it is done when the stream `errors` has
@@ -29,26 +30,38 @@
 //
 // If an event_time() (event_time.hpp) follows the source, each partition has its own watermark. The default of max_outstanding is
 // then 10 million, because windows hold their messages. And each vector of from_kafka_batched() is from one partition.
+// A partition becomes idle only while its leader confirms that it has no further message. The source looks for added
+// partitions twice a second. Their messages can be late if max_delay is less than a second, and so can those of a new
+// topic that matches a pattern. Windows cannot move to another member of the group, so the source warns if there is one.
 //
 // Before your program exits, call source.stop() and then source.drain() or source.close(). After stop(), the source
 // waits for the elements in flight, commits them, and leaves the group. drain() and close() wait for that. Messages in
 // an incomplete window are committed only by close(), which emits the window. Without either call, the source leaves
-// the group when no message has become done for close_timeout. start() continues after the last commit.
+// the group when no message has become done for close_timeout. start() continues after the last commit. With
+// event time, it skips the messages that the windows have already, unless an element has failed because of an outage.
 //
 // With persist() (persist.hpp), the snapshots have the offsets, so the state counts each message exactly once. The
-// source then reads all partitions itself and does not join the group: run only one such program for each group. It
-// ignores max_outstanding, and persist() refuses patterns such as "^orders". A topic that is new to the state file
-// starts at the group's commit, or else as auto_offset_reset says. A partition that is added later starts at its
-// beginning. The offsets of each snapshot are also committed to the group, for tools that show the lag. After stop(), a
-// snapshot waits up to close_timeout for that commit, and start() continues after the last emitted message.
+// source then reads all partitions itself and does not join the group. Run only one such program for each group; the
+// source warns of a second one. It ignores max_outstanding, and persist() refuses patterns such as "^orders". A
+// partition that is added later is found within 2 s, and starts at its beginning. The offsets of each snapshot are also
+// committed to the group, for tools that show the lag. After stop(), a snapshot waits up to close_timeout for that
+// commit, and start() continues after the last emitted message.
+//
+// A topic that is new to the state file starts at the group's commit, with a warning, or else as auto_offset_reset
+// says. With "earliest", the commits of snapshots do not count. So after you have removed the state file, the source
+// starts again at the beginning.
+//
+// The source notices a topic that was deleted and created again, because it compares some messages with those that it
+// has read. At a start with persist(), it warns and reads the new topic from its beginning, or stops if
+// auto_offset_reset is "error". If it has already continued in the middle of the new topic, it stops within seconds.
 //
 // Parameters:
 // - topics: the names of the topics.
 // - options.brokers: the addresses of some brokers: "host:9092,other:9092".
 // - options.group: the consumer group, under which offsets are committed.
-// - options.auto_offset_reset: where to start if the group has no commit, or if the topic's retention has deleted the
-//   next message: "earliest", "latest" or "error". reconnect.on_notice is told about deleted messages. Default:
-//   "earliest".
+// - options.auto_offset_reset: where to start if the group has no commit: "earliest", "latest" or "error". If the
+//   topic's retention has deleted the next message, "error" stops the source. With the other two, it warns and continues
+//   with the first message that is left. Default: "earliest".
 // - options.config: further settings of librdkafka, such as {{"security.protocol", "ssl"}}.
 // - options.commit_interval: the time between commits. Default: 1 s.
 // - options.max_outstanding: the number of messages that have been read but cannot be committed yet. Default: 65,536.
@@ -60,11 +73,13 @@
 // Errors: from_kafka() throws Error for invalid options, and names an unknown key of config. If no broker is available,
 // librdkafka reconnects; reconnect.on_notice is called when the connection is lost and when it works again. The
 // source's ErrorPolicy handles permanent errors, such as a missing topic. A refused login or permission is Unavailable. After a fatal error,
-// the source stops until the next start(). A commit that failed is repeated with the next one.
+// the source stops until the next start(). A commit that failed is repeated with the next one. All warnings go to
+// reconnect.on_notice.
 //
 // Thread safety: from_kafka() may be called from any thread. The source runs on its loop; librdkafka has its own
-// threads for the network. stop() blocks the loop for some milliseconds, or up to close_timeout and 6 s more if the
-// broker does not answer. The commit before a reassignment of partitions blocks the loop for up to close_timeout.
+// threads for the network. The source has up to two more threads, and separate connections, for its questions to the
+// brokers. stop() blocks the loop for some milliseconds, or up to close_timeout and 6 s more if the broker does not
+// answer. The commit before a reassignment of partitions blocks the loop for up to close_timeout.
 //
 // Example:
 //
@@ -90,9 +105,9 @@ struct KafkaSourceOptions {
   std::string brokers;
   // The consumer group, under which offsets are committed.
   std::string group;
-  // Where to start if the group has no commit, or if its next message was deleted: "earliest", "latest" or "error".
-  // "latest" skips messages that were written before the group got the partition, which happens some seconds after
-  // start(). Default: "earliest".
+  // Where to start if the group has no commit: "earliest", "latest" or "error". "latest" skips messages that were
+  // written before the group got the partition, which happens some seconds after start(). "error" also stops the source
+  // if its next message was deleted. Default: "earliest".
   std::string auto_offset_reset = "earliest";
   // Further settings of librdkafka, such as {{"security.protocol", "ssl"}, {"fetch.min.bytes", "1000"}}. Settings that
   // have an option here are refused. librdkafka logs nothing unless you set "debug" or "log_level".

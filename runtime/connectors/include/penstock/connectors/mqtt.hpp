@@ -2,7 +2,7 @@
 // messages.
 //
 // Link penstock::mqtt. The protocol is MQTT 3.1.1 over TCP. The option tls encrypts it (tls.hpp). Without it, the
-// password travels as plain text. With it, the program ignores SIGPIPE, unless it has a handler.
+// password travels as plain text. The program ignores SIGPIPE from then on, unless it has a permanent handler.
 //
 //   broker  -a-b-c---------------d-      from_mqtt: between c and d the connection is lost and found again
 //   out     -a-b-c-------------c-d-      at QoS 1 a message may come twice

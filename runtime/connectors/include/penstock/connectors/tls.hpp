@@ -6,7 +6,11 @@
 //
 // Each of these connectors has an option `tls`. Connections use TLS 1.2 or later. All files are in PEM format, and keys
 // must not be encrypted. A connector reads its files again before a new connection if they have changed. So you can
-// renew a certificate without a restart. If the new files are invalid, it logs a warning and keeps the old ones.
+// renew a certificate without a restart. If the new files cannot be read, or would not work where the old ones do, it
+// logs a warning, keeps the old ones, and tries again later. It also warns if other users can read the key.
+//
+// A source with client_authority_file checks its clients again each second. It closes a connection whose certificate has
+// expired, or whose authority is no longer in the file. It resumes no TLS sessions.
 //
 // Errors: the function that takes the options throws Error if it cannot read a file, or if the key does not match the
 // certificate. A failed handshake fails no element, and its message names the cause:
@@ -43,6 +47,8 @@ struct TlsClientOptions {
   std::string host_name = {};
   // Accepts any certificate. Anyone between client and server can then read and change the data. Default: false.
   bool skip_verification = false;
+  // The protocol that the client names in the handshake (ALPN). AWS IoT needs "x-amzn-mqtt-ca" on port 443. Default: none.
+  std::string alpn = {};
 };
 
 // TLS for from_http_server(), from_tcp() and from_websocket(). The source accepts only TLS if any file is set.

@@ -28,7 +28,8 @@
 //
 // Elements wait while no broker is available; reconnect.on_notice is called when the connection is lost and when it
 // works again. They also wait while the brokers refuse the login, which the graph's error handler and the next drain()
-// get as Unavailable. An element fails in these cases:
+// get as Unavailable. If the brokers answer but do not store an element within 5 s, on_notice is told why, for example
+// that the topic has fewer replicas in sync than min.insync.replicas. An element fails in these cases:
 // - With Error, if it is too large or the broker refuses its contents. The sink's ErrorPolicy decides what happens.
 // - With Unavailable (error.hpp), if the topic is missing for 30 s or may not be written, if the login is still refused
 //   at close(), or if you set message.timeout.ms and that time has passed. No policy skips such an element, and
@@ -41,7 +42,8 @@
 // ErrorPolicy::retry() writes the element again, after the elements that followed it.
 //
 // Thread safety: emit() blocks while max_in_flight elements are in flight. The sink runs on the graph's loop.
-// librdkafka has its own threads for the network.
+// librdkafka has its own threads for the network. The notice about an element that is not stored blocks the loop for up
+// to a second.
 //
 // Example:
 //

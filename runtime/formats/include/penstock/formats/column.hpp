@@ -1,4 +1,6 @@
-// Column<T>: gives a member of T another name in a CSV file, such as {"Betrag (EUR)", &Booking::amount}.
+// Column<T> and Key<T>: give a member of T another name in a CSV file or in JSON, and its own spelling.
+//
+// Write them as {"Betrag (EUR)", &Booking::amount}, or as {"booked", &Booking::day, {.time_format = "%Y-%j"}}.
 #pragma once
 
 #include <bit>
@@ -11,8 +13,25 @@
 #include <vector>
 
 #include "penstock/detail/formats/shape.hpp"
+#include "penstock/formats/times.hpp"
+#include "penstock/interval.hpp"
 
 namespace penstock {
+
+// The spelling of one column or key, for reading. Each default is the option of the source.
+struct ColumnOptions {
+  // The decimal mark, '.' or ','.
+  char decimal = '\0';
+  // The order of the parts of a date. These four options are described in times.hpp.
+  DateOrder date_order = DateOrder::kDetect;
+  // The spelling of times, in the notation of strptime().
+  std::string time_format = {};
+  // The zone of times without an offset.
+  std::string time_zone = {};
+  // The unit of times that are numbers.
+  Interval time_unit = {};
+};
+
 namespace detail {
 
 struct CsvMember {
@@ -20,6 +39,7 @@ struct CsvMember {
   ShapeOf shape;
   std::ptrdiff_t offset;
   bool is_expected = true;  // whether the file should have a column for it
+  ColumnOptions options = {};
 };
 using CsvMembers = std::vector<CsvMember>;
 
@@ -33,17 +53,26 @@ consteval bool check_cell() {
 
 }  // namespace detail
 
-// A name and a pointer to a member.
+// The name of a key in JSON, and a pointer to a member.
 template <class T>
-struct Column {
+struct Key {
   template <class M, class Owner>
-    requires(std::is_base_of_v<Owner, T> && detail::check_cell<M>())
-  Column(std::string name, M Owner::*pointer)
+    requires std::is_base_of_v<Owner, T>
+  Key(std::string name, M Owner::*pointer, ColumnOptions options = {})
       // A pointer to a data member is its offset: see the Itanium C++ ABI, section 2.3.1.
       : member{std::move(name), &detail::shape_of<M, detail::ShapeUse::kRead>,
-               std::bit_cast<std::ptrdiff_t>(static_cast<M T::*>(pointer))} {}
+               std::bit_cast<std::ptrdiff_t>(static_cast<M T::*>(pointer)), true, std::move(options)} {}
 
   detail::CsvMember member;
+};
+
+// The name of a column, and a pointer to a member that fits into a cell.
+template <class T>
+struct Column : Key<T> {
+  template <class M, class Owner>
+    requires(std::is_base_of_v<Owner, T> && detail::check_cell<M>())
+  Column(std::string name, M Owner::*pointer, ColumnOptions options = {})
+      : Key<T>(std::move(name), pointer, std::move(options)) {}
 };
 
 namespace detail {
@@ -75,10 +104,10 @@ CsvMembers csv_members_of() {
   return members;
 }
 
-template <class T>
-CsvMembers csv_members_of(std::initializer_list<Column<T>> columns) {
+template <class Named>
+CsvMembers csv_members_of(std::initializer_list<Named> columns) {
   CsvMembers members;
-  for (const Column<T>& column : columns) members.push_back(column.member);
+  for (const Named& column : columns) members.push_back(column.member);
   return members;
 }
 

@@ -3,7 +3,7 @@
 //   file  -[id,name]-[1,tea]--[2,rice]-|
 //   out   -----------{1,tea}--{2,rice}-|
 //
-// Columns match members by name, in any order. Letter case, spaces, hyphens and underscores do not matter. Other columns
+// Columns match members by name, in any order. Letter case, spaces and punctuation do not matter. Other columns
 // are ignored. formats.hpp lists the types of members. from_csv<std::vector<std::string>>() emits the cells instead,
 // unchanged and however many a row has.
 //
@@ -12,14 +12,23 @@
 // - Commas, semicolons, tabs or | between cells, any line end, and quoted cells with line breaks.
 // - UTF-8 and UTF-16. It reads other Western text as Windows-1252, which includes Latin-1, and logs a warning.
 // - Up to 100 lines above the header, and empty rows. It removes spaces around unquoted cells.
-// - Repeated headers, as in files that were joined. But if all members are strings, such a row is a record.
+// - Further headers in any order, as in files that were joined. If such a row could be a record, as with only strings, the
+//   source logs a warning, or stops if the order differs. The option further_headers decides that.
 // - Numbers such as 1234.5, 1234,5, 1,234.5, 1.234,5, 1 234,5, 1.2E+03, (7) and 7-. An integer may be written 12.0.
+// - Amounts such as $1,234.50 or 3,50 €, if the column has only one currency sign.
 // - true, yes, y, t, on and 1, and their opposites. For dates, see times.hpp.
-// - An empty cell is an empty optional. So are NA, N/A, #N/A, null and None, except for strings.
+// - An empty cell is an empty optional. So are NA, N/A, #N/A, \N, null, None and the like, except for strings.
 //
-// To decide what 1,234 or 03/04/2026 means, the source looks at the other cells of the column, and then at the other
-// columns, up to 4 MiB ahead. If that does not decide it, the row fails. The exception is 1.234 for a float or double:
-// it is a fraction if commas separate the cells. With tabs, | or only one column, it is too, and the source logs a warning.
+// To decide what 1,234 or 03/04/2026 means, the source looks at the other cells of the column, up to 4 MiB ahead. A pipe or tail
+// looks only at the rows that have arrived. If that decides nothing, these rules apply, or else the row fails:
+//
+// - A column takes the order of dates and the decimal mark from the other columns.
+// - For a float or double, 48.137 never becomes 48137 because of other columns. It is a fraction if commas separate the cells.
+//   With tabs, | or only one column, it is a fraction too, and the source logs a warning.
+// - For an integer, 12,426 has thousands unless semicolons separate the cells. If they do, 12.426 has thousands.
+//
+// A row also fails if it looks like a comment, or if its quotes seem to be a part of the text and would merge rows. Set the
+// option comment or quote to decide that.
 //
 // It reads the file like from_textfile.hpp: with a tail, from standard input ("-"), and compressed with gzip or zstd.
 // Each rotated file begins with its own header.
@@ -27,12 +36,12 @@
 // Parameters:
 // - path: the file or pipe. start() opens it.
 // - columns: other names for members, such as {{"Betrag (EUR)", &Booking::amount}}. A member that is not listed is read
-//   if the file has a column with its name.
+//   if the file has a column with its name. A column can have its own spelling: see column.hpp.
 // - options: see FromCsvOptions.
 //
 // Errors: throws Error for invalid options. A bad row fails alone with a RecordError (record_error.hpp), and the source's
 // ErrorPolicy handles it. The element of its dead letter is the row as a std::string. After a quote that is not closed,
-// the source continues with the next line. If the file cannot be read or lacks a column, the source stops and raises
+// the source continues with the next line. If the file cannot be read or a header lacks a column, the source stops and raises
 // the error, whatever its policy. A missing column of an optional member is only logged.
 //
 // Thread safety: from_csv() may be called from any thread. The source reads and parses the file on its loop.
@@ -45,8 +54,10 @@
 
 #include <chrono>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "penstock/formats/column.hpp"
 #include "penstock/formats/record_error.hpp"
@@ -66,7 +77,7 @@ struct FromCsvOptions {
   char decimal = '\0';
   // The name of the file's encoding, such as "latin1" or "cp1250". `iconv -l` lists them. Default: detected.
   std::string encoding = {};
-  // The order of day and month in 03/04/2026. These four options are described in times.hpp.
+  // The order of the parts of 03/04/2026. These four options are described in times.hpp.
   DateOrder date_order = DateOrder::kDetect;
   // The spelling of times, in the notation of strptime(). Default: any usual spelling.
   std::string time_format = {};
@@ -74,7 +85,7 @@ struct FromCsvOptions {
   std::string time_zone = {};
   // The unit of times that are numbers, such as 1ms. Default: times cannot be numbers.
   Interval time_unit = {};
-  // Removes the apostrophe with which to_csv() guards a text such as =1+2. Default: true.
+  // Removes the apostrophe with which to_csv() guards a text such as =1+2, and reads ="007" as 007. Default: true.
   bool guard_formulas = true;
   // Waits for more records at the end of the file, and follows its rotation. Default: false.
   bool tail = false;
@@ -86,6 +97,18 @@ struct FromCsvOptions {
   Size max_record_bytes = 1 << 20;
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // The character around cells, or '\0' for a file without quoting. Default: '"', unless that seems to merge rows.
+  std::optional<char> quote = {};
+  // Makes the next quote, separator, line feed or escape character a part of the text, such as '\\'. Default: none.
+  char escape = '\0';
+  // Skips the lines that begin with this character, or none for '\0'. Default: rows that look like comments fail.
+  std::optional<char> comment = {};
+  // Further texts that mean an empty cell, also for strings, such as {"-", "-999"}. Default: none.
+  std::vector<std::string> null_marks = {};
+  // Texts before or after a number that are dropped, such as {"%", "EUR"}. So 12% is 12. Default: none.
+  std::vector<std::string> units = {};
+  // Whether a row with the names of the columns is a header. Default: it is, if it cannot be a record.
+  std::optional<bool> further_headers = {};
 };
 
 namespace detail {

@@ -6,13 +6,17 @@
 // Each line is read like parse_json() of json.hpp. Empty lines are skipped. The source reads the file like
 // from_textfile.hpp: with a tail, from standard input ("-"), as UTF-8 or UTF-16, and compressed with gzip or zstd.
 //
+// The file may also be a JSON array of objects, of any size. Then each item is a record. The source logs a warning if it has not
+// found an optional member in the first 1,000 records, although they have other keys.
+//
 // Parameters:
 // - path: the file or pipe. start() opens it.
+// - keys: other names for members of T, such as {{"@t", &Entry::time}}. A key can have its own spelling: see column.hpp.
 // - options: see FromJsonlOptions.
 //
 // Errors: throws Error for invalid options. A bad line fails alone with a RecordError (record_error.hpp), and the source's
-// ErrorPolicy handles it. The element of its dead letter is the line as a std::string. If the file cannot be read, the
-// source stops and raises the error, whatever its policy.
+// ErrorPolicy handles it. The element of its dead letter is the line as a std::string. If the file cannot be read, or
+// its array has no end, the source stops and raises the error, whatever its policy.
 //
 // Thread safety: from_jsonl() may be called from any thread. The source reads and parses the file on its loop.
 //
@@ -22,9 +26,10 @@
 #pragma once
 
 #include <chrono>
+#include <initializer_list>
 #include <string>
 
-#include "penstock/detail/formats/shape.hpp"
+#include "penstock/formats/column.hpp"
 #include "penstock/formats/record_error.hpp"
 #include "penstock/formats/times.hpp"
 
@@ -34,7 +39,7 @@ namespace penstock {
 struct FromJsonlOptions {
   // The name of the file's encoding, such as "latin1". `iconv -l` lists them. Default: UTF-8 or UTF-16.
   std::string encoding = {};
-  // The order of day and month in 03/04/2026. These four options are described in times.hpp.
+  // The order of the parts of 03/04/2026. These four options are described in times.hpp.
   DateOrder date_order = DateOrder::kDetect;
   // The spelling of times, in the notation of strptime(). Default: any usual spelling.
   std::string time_format = {};
@@ -52,18 +57,28 @@ struct FromJsonlOptions {
   Size max_record_bytes = 1 << 20;
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // Accepts NaN, Infinity and -Infinity without quotes, as Python writes them. Default: false.
+  bool allow_nan = false;
 };
 
 namespace detail {
 // Throws Error for invalid options.
-FileSetup jsonl_setup(const std::string& path, const Shape& shape, const FromJsonlOptions& options);
+FileSetup jsonl_setup(const std::string& path, ShapeOf shape_of_type, const FromJsonlOptions& options,
+                      const CsvMembers& keys = {});
 }  // namespace detail
 
 // Returns a source that emits the lines of a JSON Lines file. start() opens the file.
 template <class T>
 Source<T> from_jsonl(const std::string& path, const FromJsonlOptions& options = {}) {
+  return detail::make_file_source<T>(detail::jsonl_setup(path, &detail::shape_of<T, detail::ShapeUse::kRead>, options));
+}
+
+// The same with other names for some members. It also takes a list of columns.
+template <class T, class Named = Key<T>>
+  requires std::is_base_of_v<Key<T>, Named>
+Source<T> from_jsonl(const std::string& path, std::initializer_list<Named> keys, const FromJsonlOptions& options = {}) {
   return detail::make_file_source<T>(
-      detail::jsonl_setup(path, detail::shape_of<T, detail::ShapeUse::kRead>(), options));
+      detail::jsonl_setup(path, &detail::shape_of<T, detail::ShapeUse::kRead>, options, detail::csv_members_of(keys)));
 }
 
 }  // namespace penstock

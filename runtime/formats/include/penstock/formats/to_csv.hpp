@@ -7,7 +7,8 @@
 // written without a header. Like sink_to_textfile(), the sink appends to an existing file, unless options.truncate is set.
 //
 // A spreadsheet would run a text that begins with =, +, - or @ as a formula. So the sink writes an apostrophe before it,
-// which from_csv() removes again.
+// which from_csv() removes again. Texts that look like numbers, such as 00501 or 1e5, get quotes. Spreadsheets ignore these
+// by default, so set options.keep_text if the file is only for them.
 //
 // from_csv() reads the same values back, with two exceptions. Invalid UTF-8 becomes U+FFFD. And if all members are of
 // type std::optional<std::string> and empty, the row is empty and is skipped.
@@ -17,8 +18,8 @@
 // - columns: the names and members to write, such as to_csv<Booking>(path, {{"Betrag (EUR)", &Booking::amount}}).
 // - options: see ToCsvOptions.
 //
-// Errors: throws Error if the file cannot be opened, or begins with another header. If a record cannot be written, it fails with Unavailable
-// (error.hpp), as in sink_to_textfile.hpp.
+// Errors: throws Error if a column has options, or if the file cannot be opened or begins with another header. If a record
+// cannot be written, it fails with Unavailable (error.hpp), as in sink_to_textfile.hpp.
 //
 // Thread safety: writing blocks the thread that calls emit(), or the graph's loop.
 //
@@ -54,6 +55,9 @@ struct ToCsvOptions {
   std::string end_of_line = "\n";
   // Collects rows until they are larger than this number of bytes. Default: 0, which writes each row at once.
   Size buffer_bytes = 0;
+  // Writes ="00501" for texts that a spreadsheet could read as a number, date or truth value, and for integers with more than
+  // 15 digits. Such a text has at most 255 bytes and no quote. from_csv() reads that back, but other programs do not. Default: false.
+  bool keep_text = false;
 };
 
 namespace detail {

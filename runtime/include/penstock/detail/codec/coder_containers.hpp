@@ -3,6 +3,8 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
+#include <cstring>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -99,6 +101,7 @@ struct Coder<T, Kind::kSequence> {
       out.assign(first, first + count);
       return true;
     } else if constexpr (kRun) {
+      if (count * sizeof(Element) >= LargeRuns::kLeast) return decode_large(in, out, count);
       out.resize(count);
       return in.bytes(out.data(), count * sizeof(Element));
     } else {
@@ -118,6 +121,22 @@ struct Coder<T, Kind::kSequence> {
   }
 
  private:
+  // Does not zero the memory first if the numbers are aligned, as they are in shared memory.
+  static bool decode_large(Decoder& in, T& out, std::size_t count) {
+    std::string_view bytes;
+    if (!in.take(count * sizeof(Element), bytes)) return false;
+    if constexpr (requires(const Element* first) { out.assign(first, first); }) {
+      if (reinterpret_cast<std::uintptr_t>(bytes.data()) % alignof(Element) == 0) {
+        const auto* first = reinterpret_cast<const Element*>(bytes.data());
+        out.assign(first, first + count);
+        return true;
+      }
+    }
+    out.resize(count);
+    std::memcpy(out.data(), bytes.data(), bytes.size());
+    return true;
+  }
+
   static bool decode_elements(Decoder& in, T& out, std::size_t count) {
     out.clear();
     // The announced count may be wrong, so never reserve more than the remaining bytes could hold.

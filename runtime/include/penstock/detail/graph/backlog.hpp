@@ -56,7 +56,7 @@ class Backlog {
   // Saves or loads the watermarks that wait for such a node's `stored` elements. A loaded backlog has one more element at
   // its front, so on_restored() must call left().
   void saves(SavedState& saved, std::size_t stored);
-  // The delivery of the end while it waits, or null.
+  // The delivery of the end, or of a probe that hurries like it, while that waits. Otherwise null.
   Delivery* waiting_end();
 
   // Releases the marks and drain(), for a node that was destroyed.

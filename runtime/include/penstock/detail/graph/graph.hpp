@@ -94,6 +94,14 @@ Mutex& shape_mutex();
 std::uint64_t shape_version();
 void note_new_shape() PENSTOCK_REQUIRES(shape_mutex());
 
+// Waits for a change in a graph: see Graph::watch_for().
+class GraphWatcher {
+ public:
+  virtual ~GraphWatcher() = default;
+  // Runs on any thread, without shape_mutex(). It must not block.
+  virtual void wake() = 0;
+};
+
 // Joining two graphs makes one Graph object forward to the other, so several objects can stand for one graph. Each
 // object counts the holds and flights that were added through it. While that count is above zero, it adds one to the
 // count of the object that it forwards to. All functions are thread-safe.
@@ -132,6 +140,14 @@ class Graph : public Counted {
   };
   Activity activity();
 
+  enum class Change : std::uint8_t {
+    kSources,   // a source has started, stopped or ended
+    kActivity,  // the graph is no longer busy, or a drain() has begun to wait
+  };
+  // Wakes the watcher after each such change, as long as it exists.
+  void watch_for(Change change, std::weak_ptr<GraphWatcher> watcher);
+  void announce(Change change);
+
   // Passes an error that no emit() reports to the error handler and to the next drain(). Without a handler, logs it.
   void report(std::exception_ptr error);
   void set_error_handler(ErrorHandler handler);
@@ -150,11 +166,13 @@ class Graph : public Counted {
   friend class GraphHold;
   struct Nodes;
   struct Errors;
+  using Watchers = std::vector<std::weak_ptr<GraphWatcher>>;
 
   Graph();
   Graph& root() PENSTOCK_REQUIRES(shape_mutex());
   Errors& errors() PENSTOCK_REQUIRES(shape_mutex());  // of the root
   bool keeps_drain_waiting() PENSTOCK_REQUIRES(shape_mutex());
+  Watchers watchers_of(Change change) PENSTOCK_REQUIRES(shape_mutex());
   bool acquire(bool only_if_alive);
   void release();
   // take_up() returns true if the count of the whole graph is 0 now.

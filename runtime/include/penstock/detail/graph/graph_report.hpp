@@ -34,6 +34,12 @@ struct TimeReport {
   std::uint64_t ahead_ns = 0;  // how far the fastest partition is ahead of that one
 };
 
+// The input that waits for a source.
+struct LagReport {
+  std::uint64_t amount = 0;
+  bool is_in_bytes = false;  // otherwise in messages
+};
+
 struct NodeReport {
   Description::Node node;
   NodeMeter::Figures figures = {};
@@ -45,17 +51,28 @@ struct NodeReport {
   std::function<void(NodeReport&)> rest = nullptr;
   bool is_scatter = false;
   std::optional<TimeReport> time = {};
+  std::optional<LagReport> lag = {};
+  bool has_failed = false;  // of a source: an error has stopped it
 };
 
 // Of a persisted graph.
 struct SnapshotReport {
+  static constexpr std::size_t kMostRecent = 10;
+  struct Recent {
+    NodeMeter::Clock::time_point began;
+    std::uint64_t duration_ns = 0;  // until it was in the file, or had failed
+    std::uint64_t bytes = 0;        // that it has changed
+    std::string problem = {};       // why it was not saved
+  };
+
   std::uint64_t saved = 0;        // snapshots of this run
   std::uint64_t failed = 0;       // the same
   std::uint64_t age_ns = 0;       // of the last one that was saved, since it began
   std::uint64_t duration_ns = 0;  // of that one, until it was in the file
   std::uint64_t bytes = 0;        // that it has changed
   std::uint64_t file_bytes = 0;
-  std::string problem = {};  // why snapshots are stuck or fail, as a sentence without a full stop
+  std::string problem = {};         // why snapshots are stuck or fail, as a sentence without a full stop
+  std::vector<Recent> recent = {};  // oldest first
 };
 
 struct GraphReport {
@@ -64,6 +81,8 @@ struct GraphReport {
   std::vector<Description::Edge> edges;
   std::size_t left_out = 0;  // nodes beyond kMostNodes
   std::optional<SnapshotReport> snapshot = {};
+  // Why the stream has failed if it ends now, without a full stop. Errors that a policy has handled do not count.
+  std::string failure = {};
 };
 
 // Larger graphs are too large to look at, and describing them each second would take too long.
@@ -74,9 +93,9 @@ void watch(Graph& graph);
 // The same for one node.
 void watch(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 
-// The last reports of graphs that had errors and were destroyed. They lack the figures of NodeReport::rest.
+// The last reports of graphs that were destroyed. They lack the figures of NodeReport::rest.
 struct LastReports {
-  static constexpr std::size_t kMost = 200;  // further ones are dropped
+  static constexpr std::size_t kMost = 200;  // further ones are dropped; with errors, beyond twice as many
   std::vector<GraphReport> reports PENSTOCK_GUARDED_BY(shape_mutex());
 };
 

@@ -42,6 +42,10 @@ class Upstreams {
   void pass(Mark mark, NodeBase& from, Delivery& delivery);
   // An upstream or a dead-letter edge has ended, and no longer holds the watermark back.
   void stop_counting(NodeBase& from, Delivery& delivery);
+  // Lets a probe wait behind the elements in the node. Call it on the node's loop, if it has one.
+  void take_probe(Mark probe, Delivery& delivery);
+  // Gives the end to the node, although its upstreams in a cycle have not ended yet.
+  void end_early(Delivery& delivery);
   // Gives a mark to the node. No element waits before it any more.
   void arrive(Mark mark, Delivery& delivery);
   // The last watermark that has arrived. Call it on the node's thread.
@@ -56,7 +60,7 @@ class Upstreams {
   // The number of upstreams that had not ended when they were connected. Thread-safe.
   int upstreams() const { return upstreams_; }
   // Whether an upstream has not ended yet. Thread-safe.
-  bool open() const { return upstreams_ > ended_; }
+  bool open() const { return upstreams_ > ended_ && !has_ended_early_; }
 
   // Whether all upstreams were disconnected and none was connected since. Thread-safe.
   bool deserted() const { return deserted_; }
@@ -118,6 +122,7 @@ class Upstreams {
 
  private:
   struct More;
+  void upstream_ends(NodeBase& from, Delivery& delivery);
   void pass_after_retries(Mark mark, Delivery& delivery);
   More& more() PENSTOCK_REQUIRES(shape_mutex());
 
@@ -125,6 +130,7 @@ class Upstreams {
   std::atomic<int> ended_{0};
   std::atomic<bool> destroyed_{false};
   std::atomic<bool> deserted_{false};
+  std::atomic<bool> has_ended_early_{false};  // until all upstreams have ended too
   bool attempting_ = false;
   bool end_has_arrived_ = false;
   bool listens_ PENSTOCK_GUARDED_BY(shape_mutex()) = true;

@@ -7,6 +7,7 @@
 #include <concepts>
 #include <exception>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -60,6 +61,9 @@ class NodeBase {
   // the error.
   virtual const char* why_no_retry() const { return nullptr; }
 
+  // Nodes whose errors belong to this one. on_error() sets their policy too.
+  virtual std::vector<NodePtr> hidden_nodes() { return {}; }
+
   // Called when a dead-letter stream is connected, for nodes that normally do not see the elements.
   virtual void wants_elements() {}
   // Why elements, and therefore emits, are waiting in this node. Call it on the node's thread.
@@ -71,6 +75,16 @@ class NodeBase {
   // Called when waiting emits would wait forever, because no element can arrive at the other inputs. Makes them fail.
   // Returns false if none wait.
   virtual bool refuse_vain_waits() { return false; }
+
+  // The number of elements or open windows that only further elements or the end of the stream release. If it is not 0 when
+  // the stream has ended, that is an error. Call it on the node's thread.
+  virtual std::size_t unflushed_elements() const { return 0; }
+  // Emits these elements although the stream has not ended, because they may come back through a cycle.
+  virtual void flush_in_cycle(Delivery&) {}
+  // Whether all elements that come after such a flush are late.
+  virtual bool has_final_flush() const { return false; }
+  // For a node with an incomplete batch: makes the delivery wait until that has left.
+  virtual void hold_until_emitted(Delivery&) {}
 
   // Called when the smallest watermark of the inputs has advanced, and sometimes again with the same one. Returns the
   // watermark to pass on: an earlier one if the node holds elements back, or kUntimed.
@@ -344,13 +358,29 @@ class Operator : public NodeBase, public Receiver<Derived, In>, public Outlet<Ou
   // Called at the end of the stream, before the downstreams end.
   [[gnu::always_inline]] void flush(Delivery&) {}
 
-  void end_now(Delivery& delivery) override {
+  void flush_in_cycle(Delivery& delivery) override {
     auto& self = static_cast<Derived&>(*this);
     constexpr bool kFlushes = requires { self.flush(delivery); };
     static_assert(kFlushes, "flush() of a node must be public and take a penstock::Delivery&: see own_node.hpp");
     if constexpr (kFlushes) self.flush(delivery);
+  }
+  void end_now(Delivery& delivery) override {
+    Operator::flush_in_cycle(delivery);
     this->end_down(delivery);
   }
+};
+
+// Lets a function return its result in place. A std::optional would move it.
+template <class Result>
+union ResultPlace {
+  struct Filled {
+    ~Filled() { place.result.~Result(); }
+    ResultPlace& place;
+  };
+  ResultPlace() {}
+  ~ResultPlace() {}
+
+  Result result;
 };
 
 // Calls a user function. If it throws, the node's error policy applies. Otherwise calls use(result), or use() if there
@@ -376,14 +406,15 @@ void call_user(NodeBase& node, Delivery& delivery, Function&& function, Use&& us
     }
     use(std::move(result));
   } else {
-    std::optional<Result> result;
+    ResultPlace<Result> place;
     try {
-      result.emplace(function());
+      ::new (static_cast<void*>(std::addressof(place))) Result(function());
     } catch (...) {
       node.handle_error(std::current_exception(), delivery);
       return;
     }
-    use(std::move(*result));
+    const typename ResultPlace<Result>::Filled until_the_end{place};
+    use(std::move(place.result));
   }
 }
 

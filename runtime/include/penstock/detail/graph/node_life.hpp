@@ -83,8 +83,8 @@ class NodeLife : public Counted {
   [[gnu::always_inline]] bool refuses() const { return state() != 0; }
 
   // These belong to the node. They are stored here because there is room.
-  bool can_be_destroyed() const { return can_be_destroyed_; }
-  void cannot_be_destroyed() { can_be_destroyed_ = false; }  // called in the node's constructor
+  bool can_be_destroyed() const { return (notes_ & kCannotBeDestroyed) == 0; }
+  void cannot_be_destroyed() { notes_ |= kCannotBeDestroyed; }  // called in the node's constructor
   ErrorPolicy::Kind error_kind() const { return error_kind_; }
   void set_error_kind(ErrorPolicy::Kind kind) { error_kind_ = kind; }
 
@@ -94,10 +94,12 @@ class NodeLife : public Counted {
 
   // Records that an emit() has waited for a long time. Returns true on the first call for each reason, so that the log
   // mentions it once.
-  bool waits_long(unsigned reason) const {
-    const auto bit = static_cast<std::uint8_t>(1U << reason);
-    return (notes_.fetch_or(bit) & bit) == 0;
-  }
+  bool waits_long(unsigned reason) const { return tells_first(static_cast<std::uint16_t>(1U << reason)); }
+  // The same for other messages.
+  static constexpr std::uint16_t kSkipsInShortage = 512;
+  static constexpr std::uint16_t kIsUnflushed = 1024;
+  static constexpr std::uint16_t kFoldsInClient = 2048;
+  bool tells_first(std::uint16_t message) const { return (notes_.fetch_or(message) & message) == 0; }
 
   // Returns an owner of the node, or null if it was destroyed.
   NodePtr pin() const;
@@ -112,7 +114,8 @@ class NodeLife : public Counted {
  private:
   static constexpr std::uint8_t kClosed = 1;
   static constexpr std::uint8_t kDestroyed = 2;
-  static constexpr std::uint8_t kPassesLater = 128;  // bits of notes_
+  static constexpr std::uint16_t kCannotBeDestroyed = 256;  // bits of notes_
+  static constexpr std::uint8_t kPassesLater = 128;
   static constexpr std::uint8_t kIsNamed = 64;
   static constexpr std::uint8_t kNamesUpstream = 32;
   static constexpr std::uint8_t kIsStateless = 16;
@@ -125,8 +128,7 @@ class NodeLife : public Counted {
 
   std::atomic<std::uint8_t> state_{0};
   std::atomic<ErrorPolicy::Kind> error_kind_{ErrorPolicy::Kind::kRaise};
-  bool can_be_destroyed_ = true;
-  mutable std::atomic<std::uint8_t> notes_{0};  // bits in one byte, because there may be very many nodes
+  mutable std::atomic<std::uint16_t> notes_{0};  // bits, because there may be very many nodes
   const std::uint64_t id_ = next_id();
   const NodeContext context_;
   mutable std::atomic<std::uint32_t> node_owners_{0};

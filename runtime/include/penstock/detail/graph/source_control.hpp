@@ -7,6 +7,7 @@ namespace penstock::detail {
 
 class Delivery;
 class Partitions;
+class SourcePace;
 
 class SourceControl {
  public:
@@ -16,11 +17,17 @@ class SourceControl {
   // Stops the source because nobody needs its elements any more. Waits for an element that is being delivered.
   virtual void stop_unheard() { stop_source(); }
   // For run(). Thread-safe. A source runs from start() until it is stopped, fails, or has delivered its end.
+  // It announces Graph::Change::kSources when this or may_emit() becomes false.
   virtual bool is_running() const = 0;
   // Whether a source that was stopped may still emit an element.
   virtual bool may_emit() const { return false; }
+  // Whether the source only waits for input now, so that its silence may count for idle_after. Call it on its thread.
+  virtual bool has_nothing_to_give() const { return false; }
+  // Whether that answer is certain. Most sources cannot tell an empty input from a slow one.
+  virtual bool knows_its_backlog() const { return false; }
   virtual bool is_finite() const = 0;
   virtual bool has_failed() const { return false; }  // since the last start()
+  virtual std::shared_ptr<SourcePace> pace() const { return nullptr; }
   // Null unless the source has partitions.
   virtual std::shared_ptr<Partitions> partitions() const { return nullptr; }
   // Called by close(), on the thread where elements pass. Returns true if the source has more to do. It then holds the

@@ -44,5 +44,7 @@ asio::awaitable<void> wait_for(std::shared_ptr<Loop> loop, Duration time);
 
 // Lets the other callbacks of the loop run first.
 asio::awaitable<void> yield_to(Loop& loop);
+// For sources with slow elements. On each thread, it returns true about once in 10 ms, but never in virtual time.
+bool is_time_to_yield(const Loop& loop);
 
 }  // namespace penstock::detail

@@ -32,6 +32,7 @@ class AllElements {
   }
   std::size_t size() const { return elements_.size(); }
   EventNanos limit(EventNanos watermark) const { return tokens_.limit(watermark); }
+  void hold(Delivery& probe) { tokens_.hold(probe); }
   Batch<T> take() { return {std::exchange(elements_, {}), tokens_.take()}; }
 
   void saves(SavedState& saved, Upstreams& inlet) {
@@ -69,6 +70,7 @@ class DistinctElements {
   }
   std::size_t size() const { return items_.size(); }
   EventNanos limit(EventNanos watermark) const { return tokens_.limit(watermark); }
+  void hold(Delivery& probe) { tokens_.hold(probe); }
 
   Batch<T> take() {
     Items items = std::exchange(items_, {});
@@ -114,7 +116,7 @@ class DistinctElements {
     } else {
       K own(key);  // a copy, because the key may be part of the value
       added.push_back({keep<T>(std::forward<U>(value)), token});
-      by_key_.emplace(std::move(own), added.begin());
+      by_key_.try_emplace(std::move(own), added.begin());
     }
     items_.splice(items_.end(), added);
     return true;

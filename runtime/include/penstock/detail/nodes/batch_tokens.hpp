@@ -19,6 +19,8 @@ class BatchTokens {
     if (token || time != kUntimed) append(token, time);
   }
   void add(const Delivery& delivery) { add(delivery.token(), delivery.event_time()); }
+  // Makes the delivery of a probe wait until take().
+  void hold(Delivery& probe);
   // Removes all tokens. The result holds them, and has the latest time.
   Stamp take();
   // Returns the watermark that may pass the batch without making it late.
@@ -32,5 +34,8 @@ class BatchTokens {
 
   Owned<Parts> parts_;
 };
+
+// Throws Error if a loaded batch is complete already, because the next element would make it longer than n.
+void check_restored_batch(std::size_t elements, std::size_t n);
 
 }  // namespace penstock::detail

@@ -36,7 +36,7 @@ using PartValueOf = typename PartValue<Part>::Type;
 
 template <class Owner>
 struct NoPort {
-  explicit NoPort(Owner&) {}
+  explicit NoPort(NodeBase&) {}
 };
 
 template <class Owner, std::size_t kIndex, class Part>
@@ -79,8 +79,8 @@ class Join : public NodeBase, public Outlet<Out> {
 
  private:
   template <class>
-  Derived& self() {
-    return static_cast<Derived&>(*this);
+  NodeBase& self() {
+    return *this;
   }
   template <std::size_t... kIndex>
   std::vector<Upstreams*> inlets(std::index_sequence<kIndex...>) {
@@ -163,6 +163,9 @@ auto join_streams(const std::tuple<const Args&...>& args, NodeArguments&&... nod
   joined.connect(made);
   return Stream<typename Node::Element>(std::move(hold), &made);
 }
+
+// Logs that the join drops waiting elements, because another input has ended without any.
+void warn_of_unpaired(const NodeBase& join);
 
 // Throws Error if an index is too large.
 void check_emit_on(const std::vector<std::size_t>& emit_on, std::size_t streams);

@@ -6,30 +6,31 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <type_traits>
-#include <unordered_map>
 #include <utility>
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/tables/flat_table.hpp"
+#include "penstock/detail/tables/indexed_map.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
 
+// A hash table groups keys as their std::hash and == do or, without these, as their < does.
 template <class K>
-concept Hashable = requires(const K& key) {
-  { std::hash<K>{}(key) } -> std::convertible_to<std::size_t>;
-  { key == key } -> std::convertible_to<bool>;
-};
-
+concept FlatKey = Hashable<K> || (insight_into<K>() == Insight::kFull);
 template <class K>
-concept Ordered = requires(const K& key) {
-  { key < key } -> std::convertible_to<bool>;
-};
+concept IndexedKey = !Hashable<K> && (insight_into<K>() == Insight::kParts);
 
-// A hash table if the key has a hash, otherwise a std::map.
+// Their entries never move. They have these functions of std::map and std::set: size, empty, begin, end, find, contains,
+// try_emplace or insert, erase(iterator) and clear.
 template <class K, class V>
-using KeyMap = std::conditional_t<Hashable<K>, std::unordered_map<K, V>, std::map<K, V>>;
+using KeyMap =
+    std::conditional_t<FlatKey<K>, FlatMap<K, V>, std::conditional_t<IndexedKey<K>, IndexedMap<K, V>, std::map<K, V>>>;
+template <class K>
+using KeySet = std::conditional_t<FlatKey<K>, FlatSet<K>, std::set<K>>;
 
 // Calls a key function, and explains at compile time which types cannot be keys.
 template <class Key, class T>

@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/batch_tokens.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/state/saved_table.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock::detail {
@@ -19,8 +20,7 @@ struct BatchOfKey {
   Loop::Timer timer = {};
   bool due = false;
   TimePoint due_at = {};
-  std::uint64_t number = 0;  // in the order of their first elements
-  SavedRow row = {};
+  std::uint64_t number = 0;         // in the order of their first elements
   EventNanos watermark = kUntimed;  // when it began
   Flight flight = {};               // set if there is a timeout; without one, drain() does not wait for batches
 };
@@ -50,15 +50,23 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   void flush(Delivery& delivery) {
     Batches rest = std::exchange(batches_, {});
     by_key_.clear();
-    for (Batch& batch : rest) {
-      rows_.erase(batch.row);
-      if (options_.timeout) this->loop()->cancel(batch.timer);
+    for (Row& batch : rest) {
+      batch.leave();
+      if (options_.timeout) this->loop()->cancel(batch->timer);
     }
-    for (Batch& batch : rest) send(std::move(batch), delivery);
+    for (Row& batch : rest) send(batch.take(), delivery);
+  }
+  std::size_t unflushed_elements() const override {
+    std::size_t count = 0;
+    for (const Row& batch : batches_) count += batch->elements.size();
+    return count;
+  }
+  void hold_until_emitted(Delivery& probe) override {
+    for (Row& batch : batches_) batch.change().tokens.hold(probe);
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override {
-    return batches_.empty() ? watermark : batches_.front().watermark;
+    return batches_.empty() ? watermark : batches_.front()->watermark;
   }
 
   // The key of a batch comes from its first element.
@@ -69,65 +77,65 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       saved.numbers(batch.number, batch.watermark);
       saved.due_time(batch.due_at, options_.timeout.has_value());
     };
-    const auto write = [&](void* batch, const void*) {
-      elements.all(static_cast<Batch*>(batch)->elements);
-      transfer(*static_cast<Batch*>(batch));
+    const auto write = [&](Batch& batch) {
+      elements.all(batch.elements);
+      transfer(batch);
     };
-    saved.rows(rows_, batches_.size(), write, [&] {
+    rows_.saves(saved, batches_.size(), write, [&] {
       std::vector<T> all;
       elements.all(all);
+      check_restored_batch(all.size(), n_);
       const K key = detail::invoke(key_, static_cast<const T&>(std::as_const(all).at(0)));
-      if (by_key_.contains(key))
-        throw Error("its key function has changed, so that two incomplete vectors have one key");
-      Batch& batch = *begin(key);
+      if (by_key_.contains(key)) return;
+      Batch& batch = begin(key)->change();
       batch.elements.swap(all);
       transfer(batch);
-      rows_.touch(batch.row, &batch);
     });
     saved.numbers(begun_);
   }
   void on_restored(Delivery&) override {
-    batches_.sort([](const Batch& a, const Batch& b) { return a.number < b.number; });
+    batches_.sort([](const Row& a, const Row& b) { return a->number < b->number; });
     for (auto batch = batches_.begin(); options_.timeout && batch != batches_.end(); ++batch)
-      start_clock(batch, batch->due_at);
+      start_clock(batch, (*batch)->due_at);
   }
 
  private:
   using Batch = BatchOfKey<T, K>;
-  using Batches = std::list<Batch>;
+  using Row = typename SavedTable<Batch>::Row;
+  using Batches = std::list<Row>;
 
   template <class U>
   void add(const K& key, U&& value, Delivery& delivery) {
-    const auto found = by_key_.find(key);
+    const auto found = by_key_.find(Hashable<K> ? checked_key(key) : key);
     const auto batch = found != by_key_.end() ? found->second : begin(key);
+    Batch& open = batch->change();
     try {
-      batch->elements.push_back(std::forward<U>(value));
+      open.elements.push_back(std::forward<U>(value));
     } catch (...) {
-      if (batch->elements.empty()) take(batch);
+      if (open.elements.empty()) take(batch);
       throw;
     }
-    batch->tokens.add(delivery);
-    rows_.touch(batch->row, &*batch);
-    if (batch->elements.size() >= n_) return send_one(batch, delivery);
-    if (batch->elements.size() == 1 && options_.timeout) start_clock(batch, this->loop()->now() + *options_.timeout);
+    open.tokens.add(delivery);
+    if (open.elements.size() >= n_) return send_one(batch, delivery);
+    if (open.elements.size() == 1 && options_.timeout) start_clock(batch, this->loop()->now() + *options_.timeout);
     if (options_.max_keys && by_key_.size() > *options_.max_keys) return send_one(batches_.begin(), delivery);
     due_batches_.wait_while_busy(delivery);
   }
 
   typename Batches::iterator begin(const K& key) {
-    Batches begun(1);
-    const auto batch = begun.begin();
-    batch->watermark = this->input_watermark();
-    batch->number = ++begun_;
-    batch->key = &by_key_.emplace(key, batch).first->first;
+    Batches begun;
+    const auto batch = begun.emplace(begun.end(), rows_);
+    Batch& made = batch->change();
+    made.watermark = this->input_watermark();
+    made.number = ++begun_;
+    made.key = &by_key_.try_emplace(key, batch).first->first;
     batches_.splice(batches_.end(), begun);
     return batch;
   }
 
   Batch take(typename Batches::iterator batch) {
-    if (options_.timeout) this->loop()->cancel(batch->timer);
-    rows_.erase(batch->row);
-    Batch taken = std::move(*batch);
+    if (options_.timeout) this->loop()->cancel((*batch)->timer);
+    Batch taken = batch->take();
     by_key_.erase(by_key_.find(*taken.key));
     batches_.erase(batch);
     return taken;
@@ -144,17 +152,18 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   }
 
   void start_clock(typename Batches::iterator batch, TimePoint due) {
-    batch->flight = Flight(this->graph());
-    batch->due_at = due;
-    batch->timer = this->loop()->call_at(due, this->while_alive([this, batch] {
-      batch->due = true;
+    Batch& open = batch->change();
+    open.flight = Flight(this->graph());
+    open.due_at = due;
+    open.timer = this->loop()->call_at(due, this->while_alive([this, batch] {
+      batch->change().due = true;
       send_due();
     }));
   }
 
   // Sends due batches one at a time. All have the same timeout, so they become due in the order in which they began.
   void send_due() {
-    while (!due_batches_.busy() && !batches_.empty() && batches_.front().due) {
+    while (!due_batches_.busy() && !batches_.empty() && batches_.front()->due) {
       Batch batch = take(batches_.begin());
       due_batches_.deliver(
           *this, batch.tokens.take(),
@@ -169,10 +178,10 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   const std::size_t n_;
   const Key key_;
   const PartitionOptions options_;
+  SavedTable<Batch> rows_;
   Batches batches_;  // in the order of their first elements
   KeyMap<K, typename Batches::iterator> by_key_;
   OneByOne due_batches_;
-  SavedRows rows_;
   std::uint64_t begun_ = 0;
 };
 

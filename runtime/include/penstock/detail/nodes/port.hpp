@@ -16,32 +16,35 @@ namespace penstock::detail {
 template <class Owner, std::size_t kIndex, class T>
 class Port final : public Receiver<Port<Owner, kIndex, T>, T> {
  public:
-  explicit Port(Owner& owner) : owner_(owner) {}
+  explicit Port(NodeBase& node) : node_(node) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    constexpr bool kReceives = requires { owner_.template receive<kIndex>(std::forward<U>(value), delivery); };
+    constexpr bool kReceives = requires { owner().template receive<kIndex>(std::forward<U>(value), delivery); };
     static_assert(kReceives,
                   "a node with several inputs needs a public function template <std::size_t kIndex, class U> void "
                   "receive(U&& value, penstock::Delivery& delivery): see own_node.hpp");
-    if constexpr (kReceives) owner_.template receive<kIndex>(std::forward<U>(value), delivery);
+    if constexpr (kReceives) owner().template receive<kIndex>(std::forward<U>(value), delivery);
   }
-  void handle_error(std::exception_ptr error, Delivery& delivery) { owner_.handle_error(std::move(error), delivery); }
-  NodeBase& node() override { return owner_; }
+  void handle_error(std::exception_ptr error, Delivery& delivery) { owner().handle_error(std::move(error), delivery); }
+  NodeBase& node() override { return node_; }
 
-  bool is_careful() const { return owner_.is_careful(); }
-  void end_now(Delivery& delivery) override { owner_.template input_ended<kIndex>(delivery); }
+  bool is_careful() const { return owner().is_careful(); }
+  void end_now(Delivery& delivery) override { owner().template input_ended<kIndex>(delivery); }
 
   void tell_deserted() override {
-    if constexpr (requires(Delivery& delivery) { owner_.template input_left<kIndex>(delivery); }) {
+    if constexpr (requires(Delivery& delivery) { owner().template input_left<kIndex>(delivery); }) {
       this->while_deserted([](Upstreams& port, Delivery& delivery) {
-        static_cast<Port&>(port).owner_.template input_left<kIndex>(delivery);
+        static_cast<Port&>(port).owner().template input_left<kIndex>(delivery);
       });
     }
   }
 
  private:
-  Owner& owner_;
+  // The owner does not exist yet when it constructs its ports.
+  Owner& owner() const { return static_cast<Owner&>(node_); }
+
+  NodeBase& node_;
 };
 
 }  // namespace penstock::detail

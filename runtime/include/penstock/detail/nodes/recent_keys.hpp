@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/nodes/keyed.hpp"
-#include "penstock/saved_state.hpp"
+#include "penstock/detail/state/saved_table.hpp"
 
 namespace penstock::detail {
 
@@ -19,61 +19,73 @@ class RecentKeys {
 
   std::size_t size() const { return table_.size(); }
 
-  // Returns the value of `key` and marks the key as the most recent. Calls make() for a new key.
+  // Returns the value of `key` and marks the key as the most recent. Calls make() for a new key. A map that
+  // is never saved and never drops keys need not keep the order.
   template <class Make>
-  Value& use(const Key& key, Make make) {
+  Value& use(const Key& key, Make make, bool keeps_order = true) {
     auto found = table_.find(checked_key(key));
     if (found == table_.end()) {
-      found = table_.try_emplace(key, make).first;
-      found->second.key = &found->first;
-    } else if (&found->second == newest_) {
-      rows_.touch(newest_->row, newest_);
-      return newest_->value;
-    } else {
-      unlink(found->second);
+      found = table_.try_emplace(key, rows_, make).first;
+      found->second.row.change().key = &found->first;
+      link(found->second);
     }
-    link(found->second);
-    rows_.touch(newest_->row, newest_);
-    return found->second.value;
+    Slot& slot = found->second;
+    Value& value = slot.row.change().value;
+    if (keeps_order && &slot != newest_) {
+      unlink(slot);
+      link(slot);
+    }
+    return value;
   }
 
   // Returns null for an unknown key. It does not count as a use.
   const Value* find(const Key& key) const {
     const auto found = table_.find(key);
-    return found != table_.end() ? &found->second.value : nullptr;
+    return found != table_.end() ? &found->second.row->value : nullptr;
   }
 
-  // Both require that the map is not empty.
-  Value& oldest() { return oldest_->value; }
-  void drop_oldest() {
+  // These require that the map is not empty.
+  const Value& oldest() const { return oldest_->row->value; }
+  template <class Last>
+  void drop_oldest(Last last_use) {
     Slot& slot = *oldest_;
+    slot.row.leave();
     unlink(slot);
-    rows_.erase(slot.row);
-    table_.erase(table_.find(*slot.key));
+    last_use(slot.row.change().value);
+    table_.erase(table_.find(*slot.row->key));
+  }
+  void drop_oldest() {
+    drop_oldest([](Value&) {});
   }
 
   // Saves the keys that were used since the last snapshot, which are the most recent ones, with write(value). Or loads
   // all keys: read(key) must use() the key.
   void saves(SavedState& saved, const SavedValues<Key>& keys, absl::FunctionRef<void(Value&)> write,
-             absl::FunctionRef<void(const Key&)> read) {
+             absl::FunctionRef<void(const Key&)> read, EqualKeys equal = EqualKeys::kRefuse) {
     rows_.reorder();
-    for (Slot* slot = newest_; slot != nullptr && slot->row.change != 0; slot = slot->older)
-      rows_.put_before(slot->row, slot);
-    const auto write_slot = [&](void* slot, const void*) {
-      keys.write(*static_cast<Slot*>(slot)->key);
-      write(static_cast<Slot*>(slot)->value);
+    for (Slot* slot = newest_; slot != nullptr && slot->row.has_changed(); slot = slot->older)
+      rows_.put_before(slot->row);
+    const auto write_entry = [&](Entry& entry) {
+      keys.write(*entry.key);
+      write(entry.value);
     };
-    saved.rows(rows_, size(), write_slot, [&] { read(keys.read()); });
+    rows_.saves(
+        saved, size(), write_entry, [&] { read(keys.read()); }, equal);
   }
 
  private:
-  struct Slot {
+  struct Entry {
     template <class Make>
-    explicit Slot(Make& make) : value(make()) {}
+    explicit Entry(Make& make) : value(make()) {}
 
     Value value;
-    SavedRow row;
     const Key* key = nullptr;
+  };
+  struct Slot {
+    template <class Make>
+    Slot(SavedTable<Entry>& rows, Make& make) : row(rows, make) {}
+
+    typename SavedTable<Entry>::Row row;
     Slot* older = nullptr;
     Slot* newer = nullptr;
   };
@@ -89,8 +101,8 @@ class RecentKeys {
     (slot.newer != nullptr ? slot.newer->older : newest_) = slot.older;
   }
 
+  SavedTable<Entry> rows_;
   KeyMap<Key, Slot> table_;
-  SavedRows rows_;
   Slot* oldest_ = nullptr;
   Slot* newest_ = nullptr;
 };

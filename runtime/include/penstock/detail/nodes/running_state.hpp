@@ -1,8 +1,7 @@
 // The state of a node that emits its state.
 #pragma once
 
-#include <iterator>
-#include <list>
+#include <forward_list>
 #include <optional>
 #include <utility>
 
@@ -19,36 +18,40 @@ namespace penstock::detail {
 template <class State, Passing = kPassing<State>>
 class RunningState {
  public:
-  explicit RunningState(std::optional<State> start) {
-    if (start) states_.push_back(std::move(*start));
-  }
-  bool empty() const { return states_.empty(); }
-  void set(State&& state) { states_.push_back(std::move(state)); }
+  explicit RunningState(std::optional<State> start) : first_(std::move(start)) {}
+  bool empty() const { return !first_ && copies_.empty(); }
+  // Requires empty().
+  void set(State&& state) { first_.emplace(std::move(state)); }
 
   // Returns the state for modification.
   State& get() {
     if constexpr (kCopyable<State>) {
-      if (emitting_ > 0) states_.push_back(std::as_const(states_.back()));
+      if (emitting_ > 0) copies_.push_front(std::as_const(current()));
     }
-    return states_.back();
+    return current();
   }
 
   void push_down(Outlet<State>& outlet, Delivery& delivery) {
     ++emitting_;
-    outlet.push_down(std::as_const(states_.back()), delivery);
-    if (--emitting_ == 0) states_.erase(states_.begin(), std::prev(states_.end()));
+    outlet.push_down(std::as_const(current()), delivery);
+    if (--emitting_ > 0 || copies_.empty()) return;
+    first_.reset();
+    copies_.erase_after(copies_.begin(), copies_.end());
   }
 
   void saves(SavedState& saved) {
     const auto state = saved.type<State>();
     if (!saved.flag(!empty())) return;
-    if (!saved.is_loading()) return state.write(states_.back());
-    states_.clear();
-    set(state.read());
+    if (!saved.is_loading()) return state.write(current());
+    copies_.clear();
+    first_.emplace(state.read());
   }
 
  private:
-  std::list<State> states_;  // the last one is the current state; empty before the first element
+  State& current() { return copies_.empty() ? *first_ : copies_.front(); }
+
+  std::optional<State> first_;
+  std::forward_list<State> copies_;  // the newest one first; usually empty
   int emitting_ = 0;
 };
 

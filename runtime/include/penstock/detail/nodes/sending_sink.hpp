@@ -13,6 +13,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/cut_confirmations.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/nodes/sink.hpp"
 
 namespace penstock::detail {
@@ -84,11 +85,12 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.stamp());
     backlog_.entered();
     item->cuts_before = cuts_.entered();
-    if (in_flight_ < max_in_flight_ && waiting_.empty()) return send_item(std::move(item));
+    if (waiting_.empty() && may_send(*item)) return send_item(std::move(item));
     waiting_.push_back({std::move(item), delivery.hold()});
   }
 
   void mark_now(Mark mark, Delivery& delivery) override {
+    if (mark.is_probe()) return backlog_.pass(*this, mark, delivery);
     mark.is_cut() ? cuts_.pass(*this, mark) : Upstreams::mark_now(mark, delivery);
   }
   void end_now(Delivery& delivery) override { backlog_.pass(*this, kEndMark, delivery); }
@@ -115,6 +117,11 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     std::unique_ptr<Item> over = {};
     std::exception_ptr error = {};
   };
+
+  // saves() runs when the elements before a cut have arrived, and must not see an effect of later ones.
+  bool may_send(const Item& item) const {
+    return in_flight_ < max_in_flight_ && !(cuts_.is_behind_cut(item.cuts_before) && this->saving()->has_state());
+  }
 
   void send_item(std::unique_ptr<Item> item) {
     ++in_flight_;
@@ -164,7 +171,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     cuts_.left(*this, item->cuts_before);
     item.reset();
     backlog_.left(*this);
-    while (in_flight_ < max_in_flight_ && !waiting_.empty()) {
+    while (!waiting_.empty() && may_send(*waiting_.front().item)) {
       auto next = std::move(waiting_.front());
       waiting_.pop_front();
       send_item(std::move(next.item));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "penstock/aggregates.hpp"
+#include "penstock/detail/nodes/count_distinct.hpp"
 #include "penstock/detail/nodes/fifo.hpp"
 #include "penstock/detail/nodes/sorted_window.hpp"
 #include "penstock/detail/nodes/two_stacks.hpp"
@@ -42,6 +43,10 @@ struct SummaryOf {
 template <class V>
 struct SummaryOf<aggregates::Quantile, V> {
   using Type = SortedWindow<Real<V>>;
+};
+template <class V>
+struct SummaryOf<CountDistinct, V> {
+  using Type = DistinctWindow<V>;
 };
 
 template <class A, class V>

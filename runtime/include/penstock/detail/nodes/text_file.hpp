@@ -1,6 +1,7 @@
 // Appends lines to a file. A line is written completely or not at all.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -12,8 +13,9 @@
 #include "penstock/token.hpp"
 
 namespace penstock {
+class Loop;
 class SavedState;
-}
+}  // namespace penstock
 
 namespace penstock::detail {
 
@@ -21,6 +23,8 @@ class OutputLedger;
 
 // A program that links persist() may have to keep the file as it is. There, truncation and the start text wait for the
 // first line, flush() or snapshot.
+//
+// If the file is deleted or replaced, the lines go to the file that the path leads to then. With persist(), they fail.
 //
 // Not thread-safe.
 class TextFile {
@@ -36,17 +40,24 @@ class TextFile {
   // Writes the result of `text` before the first line.
   void start_with(std::function<std::string()> text);
   // Buffers a line, and writes the buffer if it has more than `wait_bytes`. If writing fails, drops this line, keeps
-  // the earlier ones, and throws Unavailable. Holds the token until the line is written.
-  void append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes);
+  // the earlier ones, and throws Unavailable. Holds the token until the line is written. The line also waits for the end
+  // of a WriteBurst on the sink's `loop`.
+  void append(std::string_view text, std::string_view end_of_line, const Token& token, std::size_t wait_bytes,
+              const Loop* loop);
   // Writes the buffer. Throws Unavailable.
   void flush();
   // Saves the length of a regular file, or cuts it back to that length.
   void saves(SavedState& saved);
 
  private:
+  friend class WriteBurst;
   struct Truncation;
 
   void start();
+  // Call it before waiting_ is written. Returns false if it has skipped the check, because lines come fast.
+  bool check_file_sometimes();
+  // Opens the path again if the file was deleted or replaced. Throws Unavailable.
+  void check_file();
   void append_persisted(std::size_t before, const Token& token);
   // Returns the number of bytes written. If it is too small, errno has the reason.
   std::size_t write_waiting();
@@ -57,7 +68,11 @@ class TextFile {
 
   const char* const kind_;
   const std::string path_;
-  const int file_;
+  std::string checked_path_;  // absolute; empty unless it names a regular file
+  int file_;
+  std::chrono::steady_clock::time_point checks_renewed_;
+  unsigned checks_ = 0;    // since then
+  std::string unchecked_;  // the lines that were written since the last check
   std::string waiting_;
   std::vector<Token> tokens_;  // of the lines in waiting_
   bool has_started_ = false;

@@ -6,6 +6,7 @@
 
 #include "penstock/aggregates.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/count_distinct.hpp"
 
 namespace penstock::detail {
 
@@ -50,6 +51,30 @@ class WindowAggregates {
   template <class P = ElementItselfOrALambda>
   auto quantile(double q, P projection = {}) const {
     return make(aggregates::Quantile(q), std::move(projection));
+  }
+  // Emits the exact number of distinct values, as std::size_t. The window stores each of them.
+  template <class P = ElementItselfOrALambda>
+  auto count_distinct(P projection = {}) const {
+    return make(CountDistinct(), std::move(projection));
+  }
+  // Emits the element with the lowest score. Of equal ones, the first.
+  template <class P = OverloadedFunctionNeedsALambda>
+  auto min_by(P score) const {
+    return make(aggregates::Best<P, false>{std::move(score)}, std::identity());
+  }
+  // Emits the element with the highest score. Of equal ones, the first.
+  template <class P = OverloadedFunctionNeedsALambda>
+  auto max_by(P score) const {
+    return make(aggregates::Best<P, true>{std::move(score)}, std::identity());
+  }
+  // Emits a vector of the n elements with the highest scores, the highest first. Throws Error if n is less than 1.
+  template <class P = ElementItselfOrALambda>
+  auto top(Size n, P score = {}) const {
+    if constexpr (std::is_same_v<P, ElementItselfOrALambda>) {
+      return top(n, std::identity());
+    } else {
+      return make(aggregates::Top<P>{n.at_least(1, "top(): n"), std::move(score)}, std::identity());
+    }
   }
 
  private:

@@ -10,6 +10,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/aggregate_name.hpp"
 #include "penstock/detail/nodes/recent_keys.hpp"
 #include "penstock/detail/nodes/sliding_aggregate.hpp"
 
@@ -43,6 +44,7 @@ class OneWindow {
 
   void clear() { window_.clear(); }
   void saves(SavedState& saved) {
+    saved.added_setting("aggregate", aggregate_name(aggregate_));
     window_.saves(saved, saved.type<typename SlidingAggregate<A, V>::Partial>(), bounds_);
   }
 
@@ -109,12 +111,12 @@ class WindowOfEachKey {
   }
 
   void saves(SavedState& saved) {
+    saved.added_setting("aggregate", aggregate_name(aggregate_));
     const auto keys = saved.type<Key>();
     const auto parts = saved.type<typename SlidingAggregate<A, V>::Partial>();
     const auto transfer = [&](Window& window) { window.elements.saves(saved, parts, bounds_); };
     windows_.saves(saved, keys, transfer, [&](const Key& key) {
-      if (windows_.find(key) != nullptr) throw Error("the upgrade gives two windows the same key");
-      transfer(windows_.use(key, [] { return Window(); }));
+      if (windows_.find(key) == nullptr) transfer(windows_.use(key, [] { return Window(); }));
     });
   }
 
@@ -134,9 +136,10 @@ class WindowOfEachKey {
     while (windows_.size() > 0 && windows_.oldest().elements.is_over(then)) drop_oldest(tokens);
   }
   void drop_oldest(TokensOfStep& tokens) {
-    forget_time(windows_.oldest());
-    tokens.leave(windows_.oldest().elements.clear());
-    windows_.drop_oldest();
+    windows_.drop_oldest([&](Window& window) {
+      forget_time(window);
+      tokens.leave(window.elements.clear());
+    });
   }
 
   const WindowBounds bounds_;

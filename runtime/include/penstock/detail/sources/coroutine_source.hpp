@@ -13,6 +13,8 @@
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/sources/source_pace.hpp"
+#include "penstock/detail/sources/source_phase.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/emitter.hpp"
@@ -47,18 +49,30 @@ class CoroutineNode : public NodeBase, public SourceControl {
   CoroutineNode(NodeContext context, const char* kind, const Options& options);
   ~CoroutineNode() override;
 
-  Holdup holdup() const override { return {.why = nullptr, .from_outside = running_ && !delivering_}; }
+  Holdup holdup() const override { return {.why = nullptr, .from_outside = has_coroutine() && !delivering_}; }
   void start_source() override;
   void stop_source() override { stop(true); }
   void stop_unheard() override { stop(false); }
   bool is_running() const override { return wanted_ || *is_ending_; }
   bool is_finite() const override { return finite_; }
   bool has_failed() const override { return has_failed_; }
+  std::shared_ptr<SourcePace> pace() const override { return pace_; }
   std::shared_ptr<Partitions> partitions() const override { return partitions_; }
   bool ends_later(Delivery& delivery) override;
   void dismantle() override;
-  bool may_emit() const override { return running_; }
+  bool may_emit() const override { return has_coroutine(); }
+  // A source with partitions answers for each of them instead.
+  bool has_nothing_to_give() const override {
+    return has_coroutine() && (partitions_ || !(emitting_ || is_behind_.value_or(false)));
+  }
+  bool knows_its_backlog() const override { return has_coroutine() && (partitions_ || is_behind_.has_value()); }
+  // For a source that emits nothing although input may be waiting: its server is away, or it skips to its position.
+  void set_is_behind(bool is_behind);
   void saves(SavedState& saved) override;
+  void report(NodeReport& report) const override;
+  // The function sets NodeReport::lag. It runs on any thread, even while the stream blocks the loop, and must not refer
+  // to the node.
+  void set_lag(std::function<void(NodeReport&)> add_lag);
 
   // For a coroutine that commits its elements: call it after the last emit(), also if that was cancelled. Waits until
   // unreleased() is 0, or until a drain() or close() has delivered all that it can. If neither of them waits, it ends when
@@ -70,7 +84,6 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool has_delivered() const { return !delivering_; }
   const std::exception_ptr& failure() const { return failure_; }
   void report(std::exception_ptr error);
-  using NodeBase::report;
   // The id of the partition that the next elements are from.
   void set_partition(std::uint64_t id) { partition_ = id; }
   std::uint64_t partition() const { return partition_; }
@@ -88,6 +101,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void begin_emit();
   bool has_settled(Delivery& delivery) {
     ++in_a_row_;
+    pace_->after_element(delivery);
     if (delivery.immediate_success()) [[likely]]
       return in_a_row_ % kInARow != 0;
     report_failure(delivery);  // now, because a source that was cancelled does not get to settle()
@@ -95,7 +109,9 @@ class CoroutineNode : public NodeBase, public SourceControl {
   }
   asio::awaitable<void> settle(Delivery delivery);
   void end_emit();
-  bool is_cancelled() const { return stopped_; }
+  bool is_cancelled() const { return phase() == SourcePhase::kCancelled || phase() == SourcePhase::kWindingDown; }
+  // Returns a token that stands for this one, and tells wind_down() of its release.
+  Token watched(Token token) const { return alarm_ && token ? with_alarm(std::move(token)) : std::move(token); }
   [[noreturn]] static void throw_aborted();
 
   // Makes the coroutine end: calls on_stop, or cancels it.
@@ -105,7 +121,16 @@ class CoroutineNode : public NodeBase, public SourceControl {
   static constexpr unsigned kInARow = 32;  // elements before other work of the loop gets its turn
 
   struct OwnPosition;
+  class Alarm;
 
+  SourcePhase phase() const { return phase_.load(std::memory_order_acquire); }
+  bool has_coroutine() const { return phase() != SourcePhase::kIdle; }
+  // Enters the next phase, and returns what the caller must do.
+  SourceAction advance(SourceEvent event);
+  void stop_with(SourceEvent event, Flight flight);
+  void set_wanted(bool wanted);
+  void note_end_of_backlog();
+  Token with_alarm(Token token) const;
   bool awaits_own_position() const;
   virtual asio::awaitable<void> run_body() = 0;
   virtual OutletBase& outlet() = 0;
@@ -113,7 +138,6 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void stop(bool cuts_emit_short);
   void hurry();
   void begin(Flight flight);
-  void cancel(Flight flight);
   // Ends the stream at once, and makes the close() wait until the coroutine has ended too.
   void end_before_coroutine(Delivery& delivery);
   void report_failure(Delivery& delivery);
@@ -122,22 +146,23 @@ class CoroutineNode : public NodeBase, public SourceControl {
   asio::awaitable<void> over(Delivery delivery);
 
   const bool finite_;
-  const bool winds_down_;
+  const std::shared_ptr<SourcePace> pace_;
+  const std::shared_ptr<Alarm> alarm_;  // null unless it winds down
   const std::function<void()> on_start_;
   const std::function<void()> on_stop_;
   const std::shared_ptr<Partitions> partitions_;
   const std::function<void(SavedState&)> saves_;
   const Owned<OwnPosition> own_position_;
+  std::function<void(NodeReport&)> add_lag_;  // protected by shape_mutex()
   bool is_position_pending_ = false;
   std::uint64_t partition_ = 0;
   std::atomic<bool> wanted_{false};
   std::atomic<bool> has_failed_{false};
   const std::shared_ptr<std::atomic<bool>> is_ending_;  // until the end has been delivered, which may outlast the node
-  std::atomic<bool> running_{false};                    // the members below are used only on the loop's thread
-  bool stopped_ = false;
-  bool finishing_ = false;  // on_stop was called, and the coroutine has not ended yet
-  bool hurries_ = false;    // emit() does not wait for the delivery
+  std::atomic<SourcePhase> phase_{SourcePhase::kIdle};  // the members below are used only on the loop's thread
+  bool hurries_ = false;                                // emit() does not wait for the delivery
   bool emitting_ = false;
+  std::optional<bool> is_behind_;
   bool delivering_ = false;
   Flight stopping_;              // from stop() until the coroutine has ended
   std::optional<Delivery> end_;  // of the close() that waits for the coroutine
@@ -161,7 +186,7 @@ class CoroutineSource : public CoroutineNode, public Outlet<T> {
   // Called by the Emitter.
   asio::awaitable<void> emit(T value, Token token) {
     begin_emit();
-    Delivery delivery(Stamp(std::move(token), kUntimed, partition()));
+    Delivery delivery(Stamp(watched(std::move(token)), kUntimed, partition()));
     guarded(*this, delivery, [&] { this->push_down(std::move(value), delivery); });
     if (!has_settled(delivery)) co_await settle(std::move(delivery));
     end_emit();

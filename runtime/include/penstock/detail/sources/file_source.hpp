@@ -12,7 +12,9 @@
 
 namespace penstock::detail {
 
+class BlockRoute;
 class FileParser;
+struct Found;
 
 struct FileSetup {
   const char* kind;
@@ -26,6 +28,10 @@ struct FileSetup {
   bool has_records = false;
   bool may_stay_compressed = false;        // in a program that cannot decompress it
   void (*renew)(void* element) = nullptr;  // replaces it with a fresh one
+  // For a worker: describe() encodes the arguments, and parser_from() makes a parser of them or returns null.
+  std::function<void(std::string& out)> describe = {};
+  std::unique_ptr<FileParser> (*parser_from)(Decoder& in) = nullptr;
+  std::function<std::shared_ptr<BlockRoute>()> find_route = {};  // the source sets it: see BlockTaker
 
   // The start of error messages, such as "from_csv('a.csv')".
   std::string subject() const { return std::string(kind) + "('" + path + "')"; }
@@ -42,7 +48,7 @@ class FileSource : public CoroutineNode {
 
  private:
   class Input;
-  using Next = absl::FunctionRef<bool(void* element)>;
+  using Next = absl::FunctionRef<Found(void* element)>;
 
   // Returns the element for the parser to fill, and passes it on.
   virtual void* fresh_element() = 0;
@@ -50,8 +56,11 @@ class FileSource : public CoroutineNode {
 
   asio::awaitable<void> run_body() override;
   asio::awaitable<void> emit_all(Next next);
+  std::shared_ptr<BlockRoute> find_route(const FileSetup& setup);
 
   const std::shared_ptr<Input> input_;
+  std::optional<std::uint64_t> route_shape_;
+  std::shared_ptr<BlockRoute> route_;  // as of that shape_version()
 };
 
 template <class T>

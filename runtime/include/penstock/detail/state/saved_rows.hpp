@@ -1,7 +1,6 @@
-// Notes which entries of a node have changed since its last snapshot. It does nothing in a graph without persist().
+// The part of SavedTable that does not depend on the type of its values.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 
 #include "penstock/detail/owned.hpp"
@@ -12,10 +11,13 @@ class SavedState;
 
 namespace penstock::detail {
 
-// A member of each entry. The entry must not move after its first touch().
-struct SavedRow {
-  std::uint32_t id = 0;      // in the file; 0 until it is saved
-  std::uint32_t change = 0;  // its position among the changes, counted from 1
+class SavedRow;
+struct RowChanges;
+
+// An upgrade or another key function can give a loaded row the key of an earlier one.
+enum class EqualKeys : std::uint8_t {
+  kRefuse,
+  kMerge,  // only if no element is lost by that
 };
 
 class SavedRows {
@@ -25,29 +27,49 @@ class SavedRows {
   SavedRows(const SavedRows&) = delete;
   SavedRows& operator=(const SavedRows&) = delete;
 
-  // Call it for an entry that is new or changes. SavedState::rows() gets the two pointers back.
-  void touch(SavedRow& row, void* entry, const void* owner = nullptr) {
-    if (changes_ && row.change == 0) [[unlikely]]
-      note(row, entry, owner);
-  }
-  // Call it before an entry is destroyed.
-  void erase(SavedRow& row) {
-    if (changes_) [[unlikely]]
-      forget(row);
-  }
-  // Entries are loaded in the order of the touch() calls that made them change. To replace that order, call reorder()
-  // and then put_before() for all changed entries, from the last to the first.
+  // Rows are loaded in the order in which they first changed. To replace that order, call reorder() and then put_before()
+  // for all changed rows, from the last to the first.
   void reorder();
-  void put_before(SavedRow& row, void* entry);
-
-  struct Changes;
+  void put_before(SavedRow& row);
 
  private:
   friend class penstock::SavedState;
-  void note(SavedRow& row, void* entry, const void* owner);
-  void forget(SavedRow& row);
+  friend class SavedRow;
 
-  Owned<Changes> changes_;
+  Owned<RowChanges> changes_;  // null in a graph without persist()
+};
+
+class SavedRow {
+ public:
+  SavedRow(const SavedRow&) = delete;
+  SavedRow& operator=(const SavedRow&) = delete;
+
+  // Since the last snapshot.
+  bool has_changed() const { return change_ != 0; }
+  // Removes the row from later snapshots now, although it is destroyed later.
+  void leave() {
+    if (changes_ != nullptr) [[unlikely]]
+      forget();
+  }
+
+ protected:
+  explicit SavedRow(SavedRows& rows) : changes_(rows.changes_.get()) {}
+  ~SavedRow() { leave(); }
+
+  void touch() {
+    if (changes_ != nullptr && change_ == 0) [[unlikely]]
+      note();
+  }
+
+ private:
+  friend class SavedRows;
+  friend struct RowChanges;
+  void note();
+  void forget();
+
+  RowChanges* changes_;
+  std::uint32_t id_ = 0;      // in the file; 0 until it is saved
+  std::uint32_t change_ = 0;  // its position among the changes, counted from 1
 };
 
 }  // namespace penstock::detail

@@ -1,6 +1,7 @@
 // The interface between the nodes of a persisted graph and its snapshots. The component `persist` implements it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <exception>
 #include <string>
@@ -22,6 +23,8 @@ class GraphSaving {
   // Takes a snapshot after the sources have stopped, and blocks until it is in the file. Throws Error.
   virtual void save_before_exit() = 0;
   virtual SnapshotReport report() const = 0;
+  // PersistOptions::every.
+  virtual std::chrono::nanoseconds period() const = 0;
 
  protected:
   ~GraphSaving() = default;
@@ -39,6 +42,9 @@ class Saving {
 
   virtual ~Saving() = default;
   virtual GraphSaving& graph() = 0;
+
+  // Whether the node's saves() has anything to save.
+  virtual bool has_state() const = 0;
 
   // Returns true for the first copy of the cut, which goes on to the node.
   virtual bool cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) = 0;

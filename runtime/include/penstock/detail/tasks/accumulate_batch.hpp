@@ -66,6 +66,20 @@ struct AccumulateItem {
   std::string error_text;
   std::string worker;         // the worker on which it failed
   std::uint32_t attempt = 0;  // the attempt of the batch in which it failed
+  bool is_outage = false;
+
+  // For the exception that is being handled.
+  static AccumulateItem failed() {
+    const TaskContext& context = task_context();
+    try {
+      throw;
+    } catch (const BadInput& bad) {
+      return {false, "", "", bad.text(), context.worker, context.attempt};
+    } catch (...) {
+      ExceptionText what = describe_exception();
+      return {false, "", std::move(what.type), std::move(what.text), context.worker, context.attempt, what.is_outage};
+    }
+  }
 };
 
 struct AccumulateOutput {
@@ -121,10 +135,7 @@ struct [[gnu::visibility("hidden")]] AccumulateBatch {
 
   static AccumulateOutput run(const F& function, AccumulateInput<T>& input) {
     std::optional<S> state;
-    if (input.has_state) {
-      const std::string error = decode_error(input.state, state.emplace());
-      if (!error.empty()) throw BadInput("the state: " + error);
-    }
+    if (input.has_state) decode_state(input.state, state.emplace());
     AccumulateOutput output;
     output.items.reserve(input.elements.size());
     std::size_t failures = 0;
@@ -138,34 +149,14 @@ struct [[gnu::visibility("hidden")]] AccumulateBatch {
     return output;
   }
 
- private:
-  static AccumulateItem item(const F& function, std::optional<S>& state, AccumulateElement<T>& element) {
-    AccumulateItem item;
-    try {
-      T decoded{};
-      if (!element.value) {
-        const std::string error = decode_error(element.bytes, decoded);
-        if (!error.empty()) throw BadInput("bad arguments: " + error);
-      }
-      T& value = element.value ? *element.value : decoded;
-      if (state.has_value()) {
-        step(function, *state, value, item.value);
-      } else {
-        start(state, value, item.value);
-      }
-      item.ok = true;
-    } catch (const BadInput& bad) {
-      item = failed("", bad.text());
-    } catch (...) {
-      ExceptionText what = describe_exception();
-      item = failed(std::move(what.type), std::move(what.text));
-    }
-    return item;
+  static void decode_state(std::string_view bytes, S& state) {
+    const std::string error = decode_error(bytes, state);
+    if (!error.empty()) throw BadInput("the state: " + error);
   }
 
-  static AccumulateItem failed(std::string type, std::string text) {
-    const TaskContext& context = task_context();
-    return {false, "", std::move(type), std::move(text), context.worker, context.attempt};
+  static void decode_element(std::string_view bytes, T& element) {
+    const std::string error = decode_error(bytes, element);
+    if (!error.empty()) throw BadInput("bad arguments: " + error);
   }
 
   // Assigns the state last, after everything that may throw. A function that changes the state in place is the
@@ -183,6 +174,25 @@ struct [[gnu::visibility("hidden")]] AccumulateBatch {
       emit(next, next, out);
       state = std::move(next);
     }
+  }
+
+ private:
+  static AccumulateItem item(const F& function, std::optional<S>& state, AccumulateElement<T>& element) {
+    AccumulateItem item;
+    try {
+      T decoded{};
+      if (!element.value) decode_element(element.bytes, decoded);
+      T& value = element.value ? *element.value : decoded;
+      if (state.has_value()) {
+        step(function, *state, value, item.value);
+      } else {
+        start(state, value, item.value);
+      }
+      item.ok = true;
+    } catch (...) {
+      item = AccumulateItem::failed();
+    }
+    return item;
   }
 
   static void start(std::optional<S>& state, T& value, std::string& out) {

@@ -28,6 +28,7 @@ struct TaskFailure {
   std::string type;      // "std::out_of_range", demangled
   std::string text;      // the result of what(), or "unknown exception" if it is not a std::exception
   std::string function;  // name of the function that failed
+  bool is_outage = false;
 };
 
 class PENSTOCK_EXPORT BoundPlan {
@@ -45,15 +46,17 @@ class PENSTOCK_EXPORT BoundPlan {
   // The same. A large result is in shared memory. `output` is empty if a stage dropped the element.
   std::optional<TaskFailure> run(Decoder input, Payload& output, StageMeter* meter = nullptr) const;
 
- private:
-  std::optional<TaskFailure> run(Decoder input, StageMeter* meter,
-                                 absl::FunctionRef<void(const TaskEntry&, const Value&)> encode) const;
-
   struct Step {
     const TaskEntry* entry;
     std::shared_ptr<const void> bound;
     std::string function;
   };
+  const std::vector<Step>& steps() const { return steps_; }
+
+ private:
+  std::optional<TaskFailure> run(Decoder input, StageMeter* meter,
+                                 absl::FunctionRef<void(const TaskEntry&, const Value&)> encode) const;
+
   std::vector<Step> steps_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <typeinfo>
 #include <utility>
 
@@ -103,9 +104,12 @@ class PENSTOCK_EXPORT BadInput {
   std::string text_;
 };
 
+inline constexpr std::string_view kOutOfMemory = "std::bad_alloc";  // as in ExceptionText::type
+
 struct ExceptionText {
   std::string type;  // "std::out_of_range", demangled
   std::string text;  // the result of what(), or "unknown exception" if it is not a std::exception
+  bool is_outage = false;
 };
 
 // Describes the exception that is being handled.

@@ -99,6 +99,9 @@ class StageMeter {
     failures_ = failures;
   }
 
+  // Called by a function that does the work of another stage, or whose work another stage has done.
+  void took_longer(std::chrono::nanoseconds by) { last_ -= by; }
+
   // Call it before another plan runs.
   void restart() { left_ = stands_for_ = 1; }
 

@@ -23,6 +23,8 @@ struct TaskContext {
   TaskHost* host = nullptr;                // null on other threads
   StageMeter* meter = nullptr;             // of the running plan; null on other threads
   bool waits = false;                      // whether the task waits for other tasks
+  bool is_in_setup = false;                // whether a TaskSetup exists
+  bool has_setup_failed = false;           // whether an exception has left one
   // A TaskPort and a Cell for each task that this task has submitted.
   std::vector<std::pair<std::weak_ptr<void>, std::weak_ptr<void>>> submitted;
 };

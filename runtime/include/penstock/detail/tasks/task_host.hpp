@@ -3,6 +3,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <exception>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -36,7 +37,25 @@ class TaskHost {
   virtual void begin_wait() = 0;
   // Blocks until the task gets a slot again.
   virtual void end_wait() = 0;
+  // See TaskSetup.
+  virtual void begin_setup(const std::string& what) = 0;
+  virtual void end_setup() = 0;
   virtual TaskCluster& cluster() = 0;
+};
+
+// While it exists, the current task prepares something for all tasks of its plan. Then an exception or the death of the
+// process is an outage, and the task's timeout pauses. Has no effect outside of tasks or when nested.
+class PENSTOCK_EXPORT TaskSetup {
+ public:
+  // `what` is for messages: "the constructor of per_worker<Model>()".
+  explicit TaskSetup(const std::string& what);
+  ~TaskSetup();
+  TaskSetup(const TaskSetup&) = delete;
+  TaskSetup& operator=(const TaskSetup&) = delete;
+
+ private:
+  TaskHost* const host_;
+  const int exceptions_ = std::uncaught_exceptions();
 };
 
 // Marks the current task as waiting for other tasks while it exists. Has no effect outside of tasks or when nested.

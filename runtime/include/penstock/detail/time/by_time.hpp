@@ -2,50 +2,76 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <utility>
 
 #include "penstock/detail/graph/stamp.hpp"
-#include "penstock/saved_state.hpp"
+#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/tables/prefetch.hpp"
+#include "penstock/detail/tables/slabs.hpp"
+#include "penstock/detail/tables/sorted_runs.hpp"
 
 namespace penstock::detail {
 
-// Item has a member `SavedRow row`.
+// For SortedRuns: equal times are in the order of their arrival.
+struct TimedId {
+  bool operator<(const TimedId& other) const { return time < other.time; }
+
+  EventNanos time;
+  SlabId id;
+};
+
+template <class Item>
+struct Timed {
+  EventNanos time;
+  Item item;
+};
+
 template <class Item>
 class ByEventTime {
-  using Map = std::multimap<EventNanos, Item>;
-
  public:
-  using Taken = typename Map::node_type;
+  std::size_t size() const { return order_.size(); }
+  bool has_before(EventNanos time) const { return !order_.empty() && first_time() < time; }
+  EventNanos first_time() const { return order_.front().time; }
 
-  std::size_t size() const { return items_.size(); }
-  bool has_before(EventNanos time) const { return !items_.empty() && items_.begin()->first < time; }
-  EventNanos first_time() const { return items_.begin()->first; }
-
-  void add(EventNanos time, Item item) {
-    auto& entry = *items_.emplace_hint(items_.end(), time, std::move(item));
-    rows_.touch(entry.second.row, &entry);
+  void add(EventNanos time, Item&& item) {
+    const SlabId id = items_.emplace(rows_, time, std::move(item));
+    try {
+      order_.insert({time, id});
+    } catch (...) {
+      items_.erase(id);
+      throw;
+    }
   }
-  Taken take_first() {
-    rows_.erase(items_.begin()->second.row);
-    return items_.extract(items_.begin());
+  Timed<Item> take_first() {
+    const SlabId id = order_.front().id;
+    prefetch(items_[order_.near_front(16).id]);
+    order_.pop_front();
+    const Erases afterwards{items_, id};
+    return items_[id].take();
   }
 
   void saves(SavedState& saved, absl::FunctionRef<void(const Item&)> write, absl::FunctionRef<Item()> read) {
-    const auto write_entry = [&](void* entry, const void*) {
-      const auto& [time, item] = *static_cast<typename Map::value_type*>(entry);
-      saved.number(static_cast<std::uint64_t>(time));
-      write(item);
+    const auto write_entry = [&](Timed<Item>& entry) {
+      saved.numbers(entry.time);
+      write(entry.item);
     };
-    saved.rows(rows_, size(), write_entry, [&] {
+    rows_.saves(saved, size(), write_entry, [&] {
       const auto time = static_cast<EventNanos>(saved.number(0));
       add(time, read());
     });
   }
 
  private:
-  Map items_;
-  SavedRows rows_;
+  using Items = Slabs<typename SavedTable<Timed<Item>>::Row>;
+  struct Erases {
+    ~Erases() { items.erase(id); }
+    Items& items;
+    SlabId id;
+  };
+
+  SavedTable<Timed<Item>> rows_;
+  Items items_;
+  SortedRuns<TimedId> order_;
 };
 
 }  // namespace penstock::detail

@@ -3,17 +3,23 @@
 //   Input input(element, time)   everything that may fail because of the element; called once for all its windows
 //   State first(input)
 //   void add(state, input)
-//   void merge(older, newer)     for sessions; may move from `newer`
+//   void merge(older, newer)     for sessions, slices and the partial results of workers
 //   Result result(state, last)   may move from the state if it is the last result
+//   std::string name()           for the state file
+//   kCommutes                    whether the order of the elements changes nothing but roundings
+//   kCopies                      whether add() and merge() copy the state
+//   Calculated                   the part of the state that may have roundings
 #pragma once
 
 #include <algorithm>
+#include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "penstock/aggregates.hpp"
 #include "penstock/detail/graph/stamp.hpp"
+#include "penstock/detail/nodes/aggregate_name.hpp"
 #include "penstock/nodes/window.hpp"
 
 namespace penstock::detail {
@@ -32,9 +38,36 @@ double quantile_of(std::vector<double>& values, double q);
 long double quantile_of(std::vector<long double>& values, double q);
 
 template <class Item>
-void move_to_end(std::vector<Item>& older, std::vector<Item>& newer) {
-  for (auto&& item : newer) older.push_back(std::move(item));
+void copy_to_end(std::vector<Item>& older, const std::vector<Item>& newer) {
+  for (const auto& item : newer) older.push_back(item);
 }
+
+template <class A, class... Others>
+inline constexpr bool kIsOneOf = (std::is_same_v<A, Others> || ...);
+
+// Whether the aggregate only chooses among the values.
+template <class A>
+inline constexpr bool kSelects = kIsOneOf<A, aggregates::Min, aggregates::Max, CountDistinct>;
+template <class P, bool kHighest>
+inline constexpr bool kSelects<aggregates::Best<P, kHighest>> = true;
+template <class P>
+inline constexpr bool kSelects<aggregates::Top<P>> = true;
+
+template <class A, class V>
+concept Commutative =
+    kIsOneOf<A, aggregates::Count, aggregates::Mean, aggregates::Variance, aggregates::StandardDeviation> ||
+    (kIsOneOf<A, aggregates::Sum, aggregates::Min, aggregates::Max> && std::is_arithmetic_v<V>) ||
+    requires { requires A::is_commutative; };
+
+// An aggregate may have other members with these names.
+template <class A, class State, class V>
+concept AddsInPlace = requires(const A& aggregate, State& state, const V& value) {
+  { aggregate.add(state, value) } -> std::same_as<void>;
+};
+template <class A, class State>
+concept MergesInPlace = requires(const A& aggregate, State& older, const State& newer) {
+  { aggregate.merge(older, newer) } -> std::same_as<void>;
+};
 
 // kMerges says whether windows merge.
 template <class T, class M, bool kMerges>
@@ -42,17 +75,51 @@ struct Fold;
 
 template <class T, class A, class P, bool kMerges>
 struct Fold<T, Measure<A, P>, kMerges> {
-  using State = std::remove_cvref_t<decltype(std::declval<const A&>().of(std::declval<const ProjectionOf<P, T>&>()))>;
-  using Input = State;
+  using V = ProjectionOf<P, T>;
+  using State = std::remove_cvref_t<decltype(std::declval<const A&>().of(std::declval<const V&>()))>;
   using Result = std::remove_cvref_t<decltype(std::declval<const A&>().result(std::declval<const State&>()))>;
+  using Calculated = std::conditional_t<kSelects<A>, bool, State>;
+
+  static constexpr bool kAdds = AddsInPlace<A, State, V>;
+  static constexpr bool kCommutes = Commutative<A, V>;
+  static constexpr bool kCopies = !kAdds && !MergesInPlace<A, State> && !std::is_trivially_copyable_v<State>;
+
+  // A reference into the element, if the projection returns one.
+  struct Projected {
+    std::conditional_t<std::is_lvalue_reference_v<std::invoke_result_t<const P&, const T&>>, const V&, V> value;
+  };
+  using Input = std::conditional_t<kAdds, Projected, State>;
 
   Input input(const T& element, EventNanos /*time*/) const {
-    return of.aggregate.of(detail::invoke(of.projection, element));
+    if constexpr (kAdds) {
+      return {detail::invoke(of.projection, element)};
+    } else {
+      return of.aggregate.of(detail::invoke(of.projection, element));
+    }
   }
-  State first(const Input& input) const { return input; }
-  void add(State& state, const Input& input) const { state = of.aggregate.combine(state, input); }
-  void merge(State& older, State& newer) const { add(older, newer); }
+  State first(const Input& input) const {
+    if constexpr (kAdds) {
+      return of.aggregate.of(input.value);
+    } else {
+      return input;
+    }
+  }
+  void add(State& state, const Input& input) const {
+    if constexpr (kAdds) {
+      of.aggregate.add(state, input.value);
+    } else {
+      merge(state, input);
+    }
+  }
+  void merge(State& older, const State& newer) const {
+    if constexpr (MergesInPlace<A, State>) {
+      of.aggregate.merge(older, newer);
+    } else {
+      older = of.aggregate.combine(older, newer);
+    }
+  }
   Result result(State& state, bool /*last*/) const { return of.aggregate.result(state); }
+  std::string name() const { return aggregate_name(of.aggregate); }
 
   Measure<A, P> of;
 };
@@ -62,14 +129,18 @@ struct Fold<T, Measure<aggregates::Quantile, P>, kMerges> {
   using Input = Real<ProjectionOf<P, T>>;
   using State = std::vector<Input>;
   using Result = Input;
+  using Calculated = bool;
+  static constexpr bool kCommutes = true;
+  static constexpr bool kCopies = false;
 
   Input input(const T& element, EventNanos /*time*/) const {
     return of.aggregate.of(detail::invoke(of.projection, element));
   }
   State first(Input input) const { return {input}; }
   void add(State& state, Input input) const { state.push_back(input); }
-  void merge(State& older, State& newer) const { move_to_end(older, newer); }
+  void merge(State& older, const State& newer) const { copy_to_end(older, newer); }
   Result result(State& state, bool /*last*/) const { return quantile_of(state, of.aggregate.q); }
+  std::string name() const { return aggregate_name(of.aggregate); }
 
   Measure<aggregates::Quantile, P> of;
 };
@@ -84,6 +155,9 @@ struct Fold<T, CollectAll, kMerges> {
     std::vector<EventNanos> times;  // only with kMerges
   };
   using Result = std::vector<T>;
+  using Calculated = bool;
+  static constexpr bool kCommutes = false;
+  static constexpr bool kCopies = false;
 
   Input input(const T& element, EventNanos time) const { return {std::addressof(element), time}; }
   State first(const Input& input) const {
@@ -95,9 +169,9 @@ struct Fold<T, CollectAll, kMerges> {
     state.elements.push_back(*input.first);
     if constexpr (kMerges) state.times.push_back(input.second);
   }
-  void merge(State& older, State& newer) const {
-    move_to_end(older.elements, newer.elements);
-    move_to_end(older.times, newer.times);
+  void merge(State& older, const State& newer) const {
+    copy_to_end(older.elements, newer.elements);
+    copy_to_end(older.times, newer.times);
   }
   Result result(State& state, bool last) const {
     if (std::ranges::is_sorted(state.times)) return last ? std::move(state.elements) : Result(state.elements);
@@ -110,6 +184,7 @@ struct Fold<T, CollectAll, kMerges> {
     for (const auto& [time, index] : order) sorted.push_back(state.elements.at(index));  // may be from a file
     return sorted;
   }
+  static std::string name() { return "collect"; }
 
   CollectAll of;
 };
@@ -119,6 +194,9 @@ struct Fold<T, std::tuple<M...>, kMerges> {
   using Input = std::tuple<typename Fold<T, M, kMerges>::Input...>;
   using State = std::tuple<typename Fold<T, M, kMerges>::State...>;
   using Result = std::tuple<typename Fold<T, M, kMerges>::Result...>;
+  using Calculated = std::tuple<typename Fold<T, M, kMerges>::Calculated...>;
+  static constexpr bool kCommutes = (Fold<T, M, kMerges>::kCommutes && ...);
+  static constexpr bool kCopies = (Fold<T, M, kMerges>::kCopies || ...);
 
   explicit Fold(const std::tuple<M...>& measures)
       : folds(detail::apply([](const M&... each) { return std::tuple(Fold<T, M, kMerges>{each}...); }, measures)) {}
@@ -132,11 +210,16 @@ struct Fold<T, std::tuple<M...>, kMerges> {
   void add(State& state, const Input& input) const {
     each([&](const auto& fold, auto i) { fold.add(std::get<i>(state), std::get<i>(input)); });
   }
-  void merge(State& older, State& newer) const {
+  void merge(State& older, const State& newer) const {
     each([&](const auto& fold, auto i) { fold.merge(std::get<i>(older), std::get<i>(newer)); });
   }
   Result result(State& state, bool last) const {
     return each<Result>([&](const auto& fold, auto i) { return fold.result(std::get<i>(state), last); });
+  }
+  std::string name() const {
+    std::string all;
+    each([&](const auto& fold, auto) { all += (all.empty() ? "" : " and ") + fold.name(); });
+    return all;
   }
 
   template <class All = void, class F>

@@ -1,35 +1,60 @@
-// The bounds of tumbling and hopping windows. Window n starts at offset + n * step.
+// The bounds of tumbling and hopping windows. Window n starts at offset + n * step, unless a CalendarGrid decides.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "penstock/detail/time/timed_node.hpp"
 
 namespace penstock::detail {
 
+class CalendarGrid;
+
 class Grid {
  public:
   // Throws Error for invalid arguments, or if the elements of `upstream` have no times.
-  Grid(const char* its_kind, NodeBase& upstream, Interval size, Interval step, const EventWindowOptions& its_options);
+  Grid(const char* its_kind, NodeBase& upstream, Interval its_size, Interval its_step,
+       const EventWindowOptions& its_options);
+
+  // The same without the checks of a stream, for a worker.
+  Grid(const char* its_kind, Interval its_size, Interval its_step, const EventWindowOptions& its_options);
 
   // Empty if first > last.
   struct Numbers {
     std::int64_t first;
     std::int64_t last;
   };
-  Numbers windows_at(EventNanos time) const;
+  // The times from `from` to before `to` are in the same windows.
+  struct Slice {
+    bool contains(EventNanos time) const { return time >= from && time < to; }
+
+    Numbers windows = {0, -1};
+    EventNanos from = 0;
+    EventNanos to = 0;
+  };
+  Slice slice_at(EventNanos time) const;
+  // The first watermark after this one at which early results are due, or kEndOfTime.
+  EventNanos next_early(EventNanos watermark) const;
+  // The same for any results.
+  EventNanos next_due(EventNanos watermark) const;
   EventNanos start(std::int64_t window) const;
   EventNanos end(std::int64_t window) const;
-  bool overlaps() const { return size_ > step_; }
+  bool overlaps() const { return size > step; }
   void saves(SavedState& saved) const;
 
   const char* kind;
+  Interval size;
+  Interval step;
   EventWindowOptions options;
 
  private:
-  std::int64_t size_;
-  std::int64_t step_;
+  Numbers windows_at(EventNanos time) const;
+
+  std::shared_ptr<const CalendarGrid> calendar_;  // null for windows of a fixed size in UTC
 };
+
+// Throws Unavailable.
+[[noreturn]] void refuse_other_bounds(const NodeBase& node);
 
 // The arguments of session().
 struct Gap {

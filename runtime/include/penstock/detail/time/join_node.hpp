@@ -3,12 +3,15 @@
 
 #include <array>
 #include <cstddef>
+#include <optional>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 
 #include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/time/join_watch.hpp"
 #include "penstock/detail/time/timed_node.hpp"
+#include "penstock/detail/time/watermark_pause.hpp"
 
 namespace penstock {
 namespace detail {
@@ -23,9 +26,10 @@ struct JoinSetup {
   std::int64_t lower;
   std::int64_t upper;
   std::size_t max_elements;
+  bool right_is_table;  // right elements give no results themselves
 };
 
-// Derived has take<kSide>(key, value, delivery), stored<kSide>() and close_until(watermark, delivery).
+// Derived has take<kSide>(key, rvalue, delivery), stored<kSide>() and close_until(watermark, delivery).
 template <class Derived, class Result, class A, class B, class KeyA, class KeyB>
 class EventJoinNode : public Join<Derived, Result, A, B> {
  public:
@@ -47,20 +51,29 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
       refuse_more(*this, kSide == 0 ? "left elements" : "right elements", "max_elements", setup_.max_elements);
     K key = detail::invoke(std::get<kSide>(keys_), std::as_const(value));
     checked_key(key);
-    self.template take<kSide>(std::move(key), keep<T>(std::forward<U>(value)), delivery);
+    if constexpr (std::is_same_v<U, T>) {
+      self.template take<kSide>(std::move(key), std::forward<U>(value), delivery);
+    } else {
+      self.template take<kSide>(std::move(key), keep<T>(std::forward<U>(value)), delivery);
+    }
+    pause_.count(kSide);
+    look_for_stall(kSide);
   }
 
   template <std::size_t kSide>
   void input_ended(Delivery& delivery) {
     late_[kSide].finish(*this);
     has_ended_[kSide] = true;
-    if (!has_ended_[1 - kSide]) return;
+    pause_.resume_unless_needed();
+    if (!has_ended_[1 - kSide]) return look_for_stall();
     on_watermark(kEndOfTime, delivery);
     this->end_down(delivery);
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
     if (figures_.advance(watermark)) static_cast<Derived&>(*this).close_until(watermark, delivery);
+    pause_.resume_unless_needed();
+    look_for_stall();
     return watermark;
   }
   void report(NodeReport& report) const override { figures_.report(report, late_[0].count() + late_[1].count()); }
@@ -72,10 +85,17 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
   const JoinSetup setup_;
 
  private:
+  void look_for_stall(std::optional<std::size_t> side_of_element = {}) {
+    const auto& self = static_cast<const Derived&>(*this);
+    watch_.look({self.template stored<0>(), self.template stored<1>()}, side_of_element);
+  }
+
   const std::tuple<KeyA, KeyB> keys_;
   TimeFigures figures_;
   std::array<LateElements, 2> late_{LateElements("late_left()"), LateElements("late_right()")};
   std::array<bool, 2> has_ended_{};
+  JoinWatch watch_{*this, this->template port<0>(), this->template port<1>(), setup_.right_is_table};
+  WatermarkPause pause_{*this, this->template port<0>(), this->template port<1>()};
 };
 
 }  // namespace detail

@@ -3,11 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <utility>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/tables/sorted_runs.hpp"
 
 namespace penstock::detail {
 
@@ -18,18 +17,21 @@ class KeyedProcessNode;
 class KeyTimers {
  public:
   struct Own;
-  using ByTime = std::map<std::pair<EventNanos, std::uint64_t>, Own*>;  // and by the number of the timer
+  struct Timer {
+    bool operator<(const Timer& other) const { return time != other.time ? time < other.time : number < other.number; }
+
+    EventNanos time;
+    std::uint64_t number;
+    Own* own;
+  };
   // The timers of one key.
   struct Own {
-    std::map<EventNanos, ByTime::iterator> timers;
-  };
-  struct Timer {
-    EventNanos time;
-    Own* own;
+    SortedRuns<Timer> timers;
   };
 
   KeyTimers(const NodeBase& node, std::size_t limit) : node_(node), limit_(limit) {}
 
+  std::size_t size() const { return all_.size(); }
   // Throws Error if the time is not after `now`, or at the limit.
   void set(Own& own, EventNanos time, EventNanos now);
   void cancel(Own& own);
@@ -38,9 +40,11 @@ class KeyTimers {
   void saves(SavedState& saved, Own& own);
 
  private:
+  void add(const Timer& timer);
+
   const NodeBase& node_;
   const std::size_t limit_;
-  ByTime all_;
+  SortedRuns<Timer> all_;
   std::uint64_t last_number_ = 0;
 };
 

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <algorithm>
-#include <iterator>
-#include <map>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/tables/slabs.hpp"
+#include "penstock/detail/tables/sorted_runs.hpp"
 #include "penstock/detail/time/grid.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
@@ -29,121 +29,167 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     const EventNanos watermark = this->figures_.watermark();
     if (time_plus(time, this->lateness_) < watermark || watermark == kEndOfTime)
       return this->late_.template take<T>(*this, std::forward<U>(value), watermark, delivery);
-    Session& session =
-        add(detail::invoke(this->key_, std::as_const(value)), this->fold_.input(value, time), time, delivery);
+    Row& row =
+        add(detail::invoke(this->key_, std::as_const(value)), this->fold_.input(value, time), time, time, delivery);
+    if (row->end > watermark) return keep_open(row);
+    file(row, emitted_);
     DueResults<typename Base::Out> due;
-    const bool is_due = session.end <= watermark;
-    file(session, is_due ? emitted_ : open_);
-    if (is_due) this->add_result(due, session.start, session.end, *session.key, session.window, delivery);
+    this->add_result(due, row->start, row->end, row->key(), row.change().window, delivery);
     due.push(*this, delivery);
+  }
+
+  // None of its elements may be behind the watermark.
+  void merge(const typename Base::Folded& folded, Delivery& delivery) {
+    keep_open(add(folded.key, folded, folded.oldest, folded.newest, delivery));
   }
 
   void close_until(EventNanos watermark, Delivery& delivery) {
     std::vector<Session*> order;
-    while (!open_.empty() && open_.begin()->first <= watermark)
-      file(*order.emplace_back(open_.begin()->second), emitted_);
+    while (!open_.empty() && open_.front().time <= watermark) {
+      Row& row = sessions_[open_.front().id];
+      if (row->end <= watermark) order.push_back(&row.change());
+      file(row, row->end <= watermark ? emitted_ : open_);
+    }
     std::sort(order.begin(), order.end(), [](const Session* a, const Session* b) {
-      return a->end != b->end ? a->end < b->end : Base::comes_first(*a->key, a->window, *b->key, b->window);
+      return a->end != b->end ? a->end < b->end : Base::comes_first(a->key(), a->window, b->key(), b->window);
     });
     DueResults<typename Base::Out> due;
     for (Session* const session : order)
-      this->add_result(due, session->start, session->end, *session->key, session->window, delivery);
-    while (!emitted_.empty() && this->is_dropped(emitted_.begin()->first)) drop(*emitted_.begin()->second);
+      this->add_result(due, session->start, session->end, session->key(), session->window, delivery);
+    while (!emitted_.empty() && this->is_dropped(emitted_.front().time)) drop(sessions_[emitted_.front().id]);
     due.push(*this, delivery);
   }
+
+  std::size_t unflushed_elements() const override { return open_.size(); }
 
   void saves(SavedState& saved) override {
     saved.setting("gap in ns", gap_);
     const auto windows = this->begin_saving(saved);
-    const auto write = [&](void* entry, const void*) {
-      Session& session = *static_cast<Session*>(entry);
-      windows.write(*session.key, session.window);
+    const auto write = [&](Session& session) {
+      windows.write(session.key(), session.window);
       saved.numbers(session.start, session.end);
     };
-    saved.rows(this->rows_, this->figures_.open(), write, [&] {
-      auto& [key, sessions] = *keys_.try_emplace(windows.keys.read()).first;
-      Session loaded{&key, 0, 0, windows.read()};
+    rows_.saves(saved, this->figures_.open(), write, [&] {
+      Owner& owner = *keys_.try_emplace(windows.keys.read()).first;
+      Session loaded{&owner, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
       saved.require(loaded.start < loaded.end);
-      const auto [entry, is_new] = sessions.emplace(loaded.start, std::move(loaded));
-      if (!is_new) throw Error("the upgrade gives two sessions the same key");
-      this->figures_.set_open(this->figures_.open() + 1);
-      file(entry->second, entry->second.end <= this->figures_.watermark() ? emitted_ : open_);
+      if (first_overlapping(owner, loaded.start, loaded.end) != nullptr) return;
+      Row& row = store(std::move(loaded));
+      file(row, row->end <= this->figures_.watermark() ? emitted_ : open_);
     });
   }
 
  private:
-  struct Session;
-  using ByEnd = std::multimap<EventNanos, Session*>;
+  struct Entry {
+    bool operator<(const Entry& other) const { return time != other.time ? time < other.time : id < other.id; }
+
+    EventNanos time;
+    SlabId id;
+  };
+  using List = SortedRuns<Entry>;
+  using Owner = std::pair<const K, List>;  // by their starts
   struct Session {
-    const K* key;
+    const K& key() const { return owner->first; }
+
+    Owner* owner;
     EventNanos start;
     EventNanos end;
     typename Base::Window window;
-    ByEnd* list = nullptr;
-    typename ByEnd::iterator entry = {};
   };
-  using ByStart = std::map<EventNanos, Session>;
+  struct Row : SavedTable<Session>::Row {
+    Row(SavedTable<Session>& table, Session&& session) : SavedTable<Session>::Row(table, std::move(session)) {}
 
-  // Sessions are at least one gap long, so an element overlaps at most two.
-  Session& add(const K& key, const typename F::Input& input, EventNanos time, const Delivery& delivery) {
-    const EventNanos end = time_plus(time, gap_);
+    List* list = nullptr;
+    Entry entry = {};  // in that list
+  };
+
+  Entry* first_overlapping(Owner& owner, EventNanos start, EventNanos end) const {
+    Entry* const first = owner.second.find([&](const Entry& entry) { return sessions_[entry.id]->end <= start; });
+    return first != nullptr && first->time < end ? first : nullptr;
+  }
+
+  // The times of the piece are from `time` to `newest`, without a gap.
+  template <class Piece>
+  Row& add(const K& key, const Piece& piece, EventNanos time, EventNanos newest, const Delivery& delivery) {
+    const EventNanos end = time_plus(newest, gap_);
     const auto known = keys_.find(checked_key(key));
-    if (known == keys_.end()) return begin(key, input, time, delivery);
-    ByStart& sessions = known->second;
-    auto first = sessions.upper_bound(time);
-    if (first != sessions.begin() && std::prev(first)->second.end > time) --first;
-    if (first == sessions.end() || first->first >= end) return begin(key, input, time, delivery);
-    Session& session = first->second;
-    this->add_to(session.window, input, delivery);
-    if (const auto second = std::next(first); second != sessions.end() && second->first < end)
-      merge(session, second->second);
-    session.end = std::max(session.end, end);
-    if (time < session.start) {
-      auto moved = sessions.extract(first);
-      moved.key() = session.start = time;
-      sessions.insert(std::move(moved));
+    const Entry* const first = known != keys_.end() ? first_overlapping(*known, time, end) : nullptr;
+    if (first == nullptr) return begin(key, piece, time, end, delivery);
+    Row& row = sessions_[first->id];
+    Session& session = row.change();
+    this->add_to(session.window, piece, delivery.token());
+    List& own = session.owner->second;
+    while (end > session.end) {
+      const Entry* const next = own.find([&](const Entry& entry) { return entry.time <= session.start; });
+      next != nullptr && next->time < end ? absorb(session, sessions_[next->id]) : static_cast<void>(session.end = end);
     }
-    return session;
+    if (time < session.start) {
+      own.find([&](const Entry& entry) { return entry.time < session.start; })->time = time;
+      session.start = time;
+    }
+    return row;
   }
 
-  Session& begin(const K& key, const typename F::Input& input, EventNanos time, const Delivery& delivery) {
+  template <class Piece>
+  Row& begin(const K& key, const Piece& piece, EventNanos start, EventNanos end, const Delivery& delivery) {
     this->require_room(1);
-    auto window = this->new_window(input, delivery);
-    auto& [own_key, sessions] = *keys_.try_emplace(key).first;
+    auto window = this->new_window(piece, delivery);
+    return store({&*keys_.try_emplace(key).first, start, end, std::move(window)});
+  }
+
+  Row& store(Session&& session) {
+    const SlabId id = sessions_.emplace(rows_, std::move(session));
+    Row& row = sessions_[id];
+    row.entry.id = id;
+    try {
+      row->owner->second.insert({row->start, id});
+    } catch (...) {
+      sessions_.erase(id);
+      throw;
+    }
     this->figures_.set_open(this->figures_.open() + 1);
-    return sessions.emplace(time, Session{&own_key, time, time_plus(time, gap_), std::move(window)}).first->second;
+    return row;
   }
 
-  void merge(Session& older, Session& newer) {
-    this->fold_.merge(older.window.state, newer.window.state);
-    older.window.token = Token::join(std::move(older.window.token), std::move(newer.window.token));
-    older.window.results = std::max(older.window.results, newer.window.results);
+  void absorb(Session& older, Row& row) {
+    const Session& newer = *row;
+    this->merge_into(older.window, newer.window);
+    if (newer.window.results > older.window.results) older.window.results = newer.window.results;
     older.end = newer.end;
-    drop(newer);
+    drop(row);
   }
 
-  void file(Session& session, ByEnd& list) {
-    if (session.list != nullptr) session.list->erase(session.entry);
-    session.entry = list.emplace_hint(list.end(), session.end, &session);
-    session.list = &list;
-    this->rows_.touch(session.window.row, &session);
+  // An open session moves in its list only when the watermark reaches its entry, and not with each element.
+  void keep_open(Row& row) {
+    if (row.list != &open_) file(row, open_);
+  }
+
+  void file(Row& row, List& list) {
+    const Entry entry{row->end, row.entry.id};
+    list.insert(entry);
+    if (row.list != nullptr) row.list->erase(row.entry);
+    row.entry = entry;
+    row.list = &list;
   }
 
   // The tokens are released last, because their callbacks may emit.
-  void drop(Session& session) {
-    this->rows_.erase(session.window.row);
-    session.list->erase(session.entry);
-    const auto owner = keys_.find(*session.key);
-    const auto dropped = owner->second.extract(session.start);
-    if (owner->second.empty()) keys_.erase(owner);
+  void drop(Row& row) {
+    row.leave();
+    if (row.list != nullptr) row.list->erase(row.entry);
+    Owner& owner = *row->owner;
+    owner.second.erase({row->start, row.entry.id});
+    if (owner.second.empty()) keys_.erase(keys_.find(owner.first));
     this->figures_.set_open(this->figures_.open() - 1);
+    sessions_.erase(row.entry.id);
   }
 
   const std::int64_t gap_;
-  KeyMap<K, ByStart> keys_;
-  ByEnd open_;
-  ByEnd emitted_;  // kept for the allowed lateness
+  SavedTable<Session> rows_;
+  Slabs<Row> sessions_;
+  KeyMap<K, List> keys_;
+  List open_;     // by their ends, or earlier times
+  List emitted_;  // by their ends; kept for the allowed lateness
 };
 
 }  // namespace penstock::detail

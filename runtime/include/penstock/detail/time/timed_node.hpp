@@ -49,7 +49,7 @@ struct TimeFigures {
   void report(NodeReport& report, std::uint64_t late) const;
   // The end of the stream is not saved, so that the next run can continue.
   void saves(SavedState& saved) {
-    saved.numbers(before_end_);
+    saved.watermark(before_end_);
     advance(before_end_);
   }
 
@@ -90,6 +90,11 @@ class LateElements {
     dynamic_cast<Outlet<T>&>(*node).push_down(std::forward<U>(value), delivery);
   }
 
+  // For elements that have stayed on a worker. `time` is that of one of them.
+  void drop(const NodeBase& owner, std::uint64_t elements, EventNanos time, EventNanos watermark);
+  // Whether something takes their stream. Thread-safe.
+  bool are_wanted() const { return listener() != nullptr; }
+
   template <class T, class Result>
   Stream<T> stream(const Stream<Result>& results) {
     if (const NodePtr node = pin()) return results.handle(dynamic_cast<Outlet<T>&>(*node));
@@ -101,6 +106,7 @@ class LateElements {
  private:
   // Returns the node of the stream, if something takes its elements.
   NodePtr note(const NodeBase& owner, EventNanos time, EventNanos watermark);
+  NodePtr listener() const;
   NodePtr pin() const;
   void set(const NodeBase& node);
 

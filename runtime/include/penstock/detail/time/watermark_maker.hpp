@@ -4,6 +4,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/time/nanos.hpp"
@@ -11,6 +12,9 @@
 namespace penstock::detail {
 
 class PartitionTimes;
+
+// The watermark after an element with this time.
+EventNanos watermark_after(EventNanos newest, const EventTimeOptions& options);
 
 class WatermarkMaker : public NodeBase {
  public:
@@ -28,6 +32,8 @@ class WatermarkMaker : public NodeBase {
   void on_restored(Delivery& delivery) override;
 
  protected:
+  const EventTimeOptions& options() const { return options_; }
+  EventNanos watermark() const { return watermark_.load(std::memory_order_relaxed); }
   // Throws Error if the time is too far ahead.
   void check(EventNanos time) {
     if (time > checked_until_) [[unlikely]]
@@ -44,10 +50,19 @@ class WatermarkMaker : public NodeBase {
   void advance(EventNanos time, Delivery& delivery);
   void pass_watermark(EventNanos newest, Delivery& delivery);
   EventNanos wall_time() const;
+  // These are in silence.cpp.
+  struct Look;
+  void note_age(EventNanos time);
+  void count_time(bool was_held_up);
   void note_arrival(Delivery& delivery);
+  void watch();
   void look_later();
   void note_stall(TimePoint now);
   void look_for_silence();
+  void judge(const Look& look);
+  EventNanos time_in_silence(EventNanos wall) const;
+  void lead_silent_inputs();
+  void follow(const Shared<NodeLife>& leader);
 
   const EventTimeOptions options_;
   std::atomic<bool> sees_all_{false};  // advance() also needs the elements that are not the newest
@@ -62,10 +77,18 @@ class WatermarkMaker : public NodeBase {
   bool has_warned_of_age_ = false;
 
   // With idle_after:
-  bool is_live_ = false;  // the newest element was recent when it arrived
+  bool is_live_ = false;     // the newest element was recent when it arrived
+  bool is_backlog_ = false;  // it was not, but the stream had been live before it was held up
+  bool is_probing_ = false;
+  bool is_held_up_ = false;  // a probe is in flight, or the last one has found a source behind
   bool is_watching_ = false;
   bool are_partitions_idle_ = false;
   std::optional<std::weak_ptr<void>> waiting_;  // the last emit(), if it had to wait
+  std::optional<TimePoint> behind_since_;       // a source has had something to give at each look since then
+  std::vector<Shared<NodeLife>> leaders_;       // before its first element: the other event_time() nodes of its joins
+  std::uint64_t led_shape_ = 0;
+  Duration held_up_for_{};  // since the last recent element
+  TimePoint counted_until_;
   TimePoint last_arrival_;
   TimePoint silent_since_;
   TimePoint next_look_;

@@ -3,10 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
+#include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/time/folds.hpp"
+#include "penstock/detail/time/pending_parts.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "penstock/event_time/window_result.hpp"
 
@@ -24,11 +28,22 @@ template <class T, class Key, class F>
 using WindowResultOf = std::conditional_t<std::is_same_v<Key, Unkeyed>, WindowResult<typename F::Result>,
                                           KeyedWindowResult<KeyOf<Key, T>, typename F::Result>>;
 
-// F is a Fold. Derived has receive(), and close_until(watermark, delivery).
+// Consecutive elements of one key that a worker has folded. They are in the same windows, or in one session.
+template <class K, class State>
+struct Partial {
+  const K& key;
+  const State& state;
+  EventNanos oldest;
+  EventNanos newest;
+  std::uint64_t elements;
+};
+
+// F is a Fold. Derived has receive(), merge(partial, delivery) and close_until(watermark, delivery).
 template <class Derived, class T, class Key, class F>
 class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
  public:
   using Out = WindowResultOf<T, Key, F>;
+  using Fold = F;
 
   EventWindowNode(const NodeContext& context, const char* kind, Duration lateness, std::size_t max_windows, Key key,
                   F fold)
@@ -40,12 +55,16 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
 
   EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
     if (figures_.advance(watermark)) static_cast<Derived&>(*this).close_until(watermark, delivery);
+    if constexpr (DefersParts<F>) {
+      for (const std::exception_ptr& error : std::exchange(errors_of_parts_, {})) this->give_up(error, {}, delivery);
+    }
     return watermark;
   }
   void flush(Delivery& delivery) {
     on_watermark(kEndOfTime, delivery);
     late_.finish(*this);
   }
+  bool has_final_flush() const override { return true; }
   void change_timing(Timing& timing) const override {
     if (lateness_ > 0) note_revisions(timing);
   }
@@ -54,44 +73,79 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
 
  protected:
   using K = KeyOf<Key, T>;
-  struct Window {
-    typename F::State state;
+  using State = typename F::State;
+  using Input = typename F::Input;
+  using Folded = Partial<K, State>;
+
+  // The folded elements of a window or a slice.
+  struct Content {
+    mutable State state;  // read it with state_of()
     Token token;
+    [[no_unique_address]] mutable std::conditional_t<DefersParts<F>, PendingParts<F>, Nothing> pending = {};
+  };
+  struct Window : Content {
     std::uint64_t number;  // in the order of creation
-    std::size_t results = 0;
-    SavedRow row = {};
+    std::uint64_t results : 63 = 0;
+    std::uint64_t is_reported : 1 = 0;  // it has not changed since its last early result
   };
 
   // Saves and loads keys and windows.
   struct SavedWindows {
     void write(const K& key, Window& window) const {
       keys.write(key);
-      states.write(window.state);
-      saved.numbers(window.number, window.results);
+      write_state(window);
+      saved.number(window.number);
+      saved.number(std::uint64_t{window.results} | (window.is_reported != 0 ? kReported : 0));
     }
+    void write_state(const Content& content) const { states.write(node.state_of(content)); }
     // After the key.
-    Window read() const { return {states.read(), {}, saved.number(0), saved.number(0)}; }
+    Window read() const {
+      Window window{{states.read(), {}}, saved.number(0)};
+      const std::uint64_t results = saved.number(0);
+      window.results = results & (kReported - 1);
+      window.is_reported = results >= kReported;
+      return window;
+    }
 
+    static constexpr std::uint64_t kReported = std::uint64_t{1} << 63;
+
+    const EventWindowNode& node;
     SavedState& saved;
     SavedValues<K> keys;
     SavedValues<typename F::State> states;
   };
   SavedWindows begin_saving(SavedState& saved) {
+    saved.added_setting("aggregate", fold_.name());
+    saved.added_setting("allowed_lateness in ns", lateness_);
     figures_.saves(saved);
     saved.numbers(created_);
-    return {saved, saved.type<K>(), saved.type<typename F::State>()};
+    return {*this, saved, saved.type<K>(), saved.type<typename F::State>()};
   }
 
   void require_room(std::size_t windows) const {
     if (figures_.open() + windows > max_windows_) refuse_more(*this, "open windows", "max_windows", figures_.open());
   }
-  Window new_window(const typename F::Input& input, const Delivery& delivery) {
-    return {fold_.first(input), delivery.token(), ++created_};
+
+  // A piece is the Input of one element, or a Folded.
+  Content content_of(const Input& input, const Token& token) const { return {fold_.first(input), token}; }
+  Content content_of(const Folded& folded, const Token& token) const { return {folded.state, token}; }
+  template <class Piece>
+  Window new_window(const Piece& piece, const Delivery& delivery) {
+    return {content_of(piece, delivery.token()), ++created_};
   }
-  void add_to(Window& window, const typename F::Input& input, const Delivery& delivery) {
-    fold_.add(window.state, input);
-    if (delivery.token()) window.token = Token::join(std::move(window.token), delivery.token());
+  void add_to(Content& content, const Input& input, const Token& token) const {
+    if (!defer(content, [&] { return fold_.first(input); })) fold_.add(content.state, input);
+    if (token) content.token = Token::join(std::move(content.token), token);
   }
+  void add_to(Content& content, const Folded& folded, const Token& token) const {
+    if (!defer(content, [&] { return folded.state; })) fold_.merge(content.state, folded.state);
+    if (token) content.token = Token::join(std::move(content.token), token);
+  }
+  void merge_into(Content& content, const Content& newer) const {
+    fold_.merge(state_of(content), state_of(newer));
+    if (newer.token) content.token = Token::join(std::move(content.token), newer.token);
+  }
+
   bool is_dropped(EventNanos end) const { return time_plus(end, lateness_) <= figures_.watermark(); }
 
   // Keys without < are in the order of their first elements.
@@ -103,17 +157,18 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
     }
   }
 
-  // If the aggregate throws, the policy applies to this window only.
-  void add_result(DueResults<Out>& due, EventNanos start, EventNanos end, const K& key, Window& window,
-                  Delivery& delivery) {
+  // Gives the result to due.add(). If the aggregate throws, the policy applies to this window only.
+  template <class Due>
+  void add_result(Due& due, EventNanos start, EventNanos end, const K& key, Window& window, Delivery& delivery,
+                  bool may_be_last = true) {
     Stamp stamp(window.token, end - 1);
     try {
+      const std::size_t revision = window.results;
+      const bool is_last = may_be_last && is_dropped(end);
       if constexpr (std::is_same_v<Key, Unkeyed>) {
-        due.add({event_time_of(start), event_time_of(end), fold_.result(window.state, is_dropped(end)), window.results},
-                stamp);
+        due.add({event_time_of(start), event_time_of(end), fold_.result(state_of(window), is_last), revision}, stamp);
       } else {
-        due.add({event_time_of(start), event_time_of(end), key, fold_.result(window.state, is_dropped(end)),
-                 window.results},
+        due.add({event_time_of(start), event_time_of(end), key, fold_.result(state_of(window), is_last), revision},
                 stamp);
       }
       ++window.results;
@@ -127,10 +182,32 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
   const F fold_;
   const std::int64_t lateness_;
   TimeFigures figures_;
-  SavedRows rows_;
   LateElements late_{"late()"};
 
  private:
+  State& state_of(const Content& content) const {
+    if constexpr (DefersParts<F>) {
+      if (!content.pending.empty()) content.pending.merge_into(content.state, fold_, errors_of_parts_);
+      has_thrown_ = has_thrown_ || !errors_of_parts_.empty();
+    }
+    return content.state;
+  }
+
+  // Returns false if the part must be merged at once. A retry or a dead letter needs the error while it has the element.
+  template <class MakePart>
+  bool defer(Content& content, const MakePart& make_part) const {
+    if constexpr (DefersParts<F>) {
+      const bool may_wait = PendingParts<F>::is_large(content.state) && !has_thrown_ && !this->is_careful();
+      if (!may_wait || content.pending.is_full(content.state)) state_of(content);
+      if (may_wait) content.pending.add(make_part());
+      return may_wait;
+    } else {
+      return false;
+    }
+  }
+
+  mutable std::vector<std::exception_ptr> errors_of_parts_;  // until the next watermark
+  mutable bool has_thrown_ = false;
   const std::size_t max_windows_;
   std::uint64_t created_ = 0;
 };

@@ -50,14 +50,19 @@ consteval const char* signature_with() {
 // Takes the name out of the result of signature_with().
 std::string_view member_name_in(std::string_view signature);
 
+// Nothing calls the conversions. But clang wants a body if an optional converts to a type in an unnamed namespace.
 struct AnyMember {
   template <class M>
-  operator M() const&;  // NOLINT: implicit by design
+  operator M() const& {  // NOLINT: implicit by design
+    __builtin_trap();
+  }
 };
 struct AnyMemberButUnion {
   template <class M>
     requires(!std::is_union_v<M>)
-  operator M() const&;  // NOLINT
+  operator M() const& {  // NOLINT
+    __builtin_trap();
+  }
 
  private:
   // Not deleted, because clang would then initialise the first member of the union.

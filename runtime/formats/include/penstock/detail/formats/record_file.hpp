@@ -30,7 +30,7 @@ class RecordFile {
   explicit RecordFile(Setup setup);
 
   // These throw Unavailable.
-  void write(const void* record, const Token& token);
+  void write(const void* record, const Token& token, const Loop* loop);
   void flush() { file_->flush(); }
 
   void saves(SavedState& saved);
@@ -47,7 +47,9 @@ class RecordSink : public Operator<RecordSink<T>, T, Nothing> {
   RecordSink(NodeContext context, RecordFile::Setup setup)
       : Operator<RecordSink, T, Nothing>(std::move(context), setup.kind), file_(std::move(setup)) {}
 
-  void receive(const T& value, Delivery& delivery) { file_.write(std::addressof(value), delivery.token()); }
+  void receive(const T& value, Delivery& delivery) {
+    file_.write(std::addressof(value), delivery.token(), this->loop());
+  }
 
   void flush(Delivery& delivery) {
     call_user(

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/formats/enum_names.hpp"
 #include "penstock/detail/formats/member_names.hpp"
 
 namespace penstock::detail {
@@ -65,7 +66,8 @@ struct Shape {
   // For kJson and kText.
   std::string (*text)(const void* value) = nullptr;
   void (*parse)(void* value, std::string_view text) = nullptr;
-  const std::type_info* type = nullptr;  // for kOther
+  const std::type_info* type = nullptr;            // for kOther
+  std::span<const EnumName> (*names)() = nullptr;  // for an enum that is read
 };
 
 // kDescribe is for dead letters: it accepts every type.
@@ -201,7 +203,9 @@ consteval Shape make_shape() {
       "this type cannot be in a CSV or JSON record. Use numbers, bool, std::string, time points, optional, "
       "containers, and structs without a constructor, base class, C array or bit-field: see penstock/formats.hpp");
   Shape shape{kKind, sizeof(T)};
-  if constexpr (kKind == Is::kTime) {
+  if constexpr (std::is_enum_v<T> && kUse == ShapeUse::kRead) {
+    shape.names = &enum_names<T>;
+  } else if constexpr (kKind == Is::kTime) {
     shape.count = std::ratio_divide<typename T::period, std::nano>::num;
   } else if constexpr (kKind == Is::kArray) {
     shape = {kKind, sizeof(typename T::value_type), std::tuple_size_v<T>,

@@ -1,0 +1,280 @@
+// Runs the task of a block on a worker.
+#include <algorithm>
+#include <chrono>
+#include <cstring>
+#include <ctime>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "client/blocks/block_plan.hpp"
+#include "client/blocks/epochs.hpp"
+#include "penstock/detail/block_task.hpp"
+#include "penstock/detail/sources/file_source.hpp"
+#include "penstock/detail/tasks/bound_plan.hpp"
+#include "penstock/detail/tasks/task_context.hpp"
+#include "runtime/sources/file_parser.hpp"
+
+namespace penstock::detail {
+
+struct BlockStage::Input {
+  BlockHead head;
+  std::string_view bytes;
+};
+
+struct BlockStage::Output {
+  struct Work {
+    std::size_t calls = 0;
+    std::chrono::nanoseconds time{};
+  };
+
+  BlockReport report;
+  std::string results;
+  std::vector<Work> work;  // of each function
+  std::size_t tallied = 1;
+};
+
+namespace {
+
+// The source reads the rest of a block that exceeds these.
+constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::milliseconds{200};
+// A part enters the in-flight limit as a whole.
+constexpr std::size_t kMostValuesInPart = 1024;
+constexpr std::size_t kMostPartialsInPart = 4096;
+constexpr std::size_t kOneTimedOf = 64;
+
+// It is much quicker than steady_clock.
+std::chrono::nanoseconds coarse_time() {
+  timespec now{};
+  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
+}
+
+struct BoundBlock {
+  BlockPlan plan;
+  std::vector<BoundPlan::Step> steps;
+};
+
+class BlockRun {
+ public:
+  BlockRun(const BoundBlock& bound, BlockStage::Fresh fresh, BlockStage::Output& output)
+      : bound_(bound), fresh_(fresh), output_(output) {
+    Decoder in(bound.plan.parser);
+    const auto make = reinterpret_cast<decltype(FileSetup::parser_from)>(const_cast<void*>(decode_code(in)));
+    parser_ = make != nullptr ? make(in) : nullptr;
+    if (!parser_) throw BadInput("the parser of a block is invalid: " + in.error());
+    if (bound.plan.fold) epochs_.emplace(*bound.plan.fold, output.results);
+    output.work.resize(bound.steps.size());
+  }
+
+  void run(const BlockStage::Input& input) {
+    const auto begin = std::chrono::steady_clock::now();
+    const std::optional<FileRange>& range = input.head.range;
+    const std::shared_ptr<FollowedFile> file = range ? range->open() : nullptr;
+    output_.report.is_unseen = range && !file;
+    if (output_.report.is_unseen) return;
+    parser_->begin_block(input.head.notes);
+    last_ = parser_->progress();
+    try {
+      for (std::uint64_t left = range ? range->size : input.bytes.size(); left > 0;) {
+        const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, FollowedFile::kChunkBytes));
+        const std::string_view bytes = file ? file->read(most) : input.bytes.substr(input.bytes.size() - left, most);
+        left -= bytes.size();
+        if (bytes.empty() || !take(bytes, left == 0)) break;
+      }
+      end_part();
+    } catch (const BlockFolder::Spoiled&) {
+      output_.results.resize(results_before_);
+    }
+    output_.report.nanoseconds = std::chrono::nanoseconds(std::chrono::steady_clock::now() - begin).count();
+  }
+
+ private:
+  enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable };
+
+  // Returns false if the source must read the rest. No part may end between \r and \n.
+  bool take(std::string_view bytes, bool is_last) {
+    const bool had_return = std::exchange(has_return_, !is_last && bytes.ends_with('\r'));
+    if (has_return_) bytes.remove_suffix(1);
+    try {
+      const QuietParsing quiet(warnings_);
+      if (had_return) parser_->append("\r");
+      parser_->append(bytes);
+    } catch (const Error&) {
+      return false;
+    }
+    appended_ += bytes.size() + (had_return ? 1 : 0);
+    while (parser_->progress().changes == last_.changes) {
+      Value value;
+      const Record record = parse(value);
+      const FileParser::Progress now = parser_->progress();
+      if (record == Record::kUnreadable || now.changes != last_.changes) return false;
+      if (record == Record::kNone) return true;
+      const bool is_done = std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(value);
+      count(is_done, now);
+      if (coarse_time() > deadline_ || output_.results.size() > kMostResultBytesOfBlock) return false;
+    }
+    return false;
+  }
+
+  Record parse(Value& value) {
+    void* const record = fresh_(value);
+    try {
+      const QuietParsing quiet(warnings_);
+      return parser_->next(record) ? Record::kGood : Record::kNone;
+    } catch (const UnreadableFile&) {
+      return Record::kUnreadable;
+    } catch (const Error&) {
+      return Record::kBad;
+    }
+  }
+
+  // Returns false if a function has thrown.
+  bool apply(Value& value) {
+    const std::size_t steps = bound_.steps.size();
+    const bool is_timed = ++records_ % kOneTimedOf == 0;
+    const std::size_t before = output_.results.size();
+    try {
+      const std::size_t first = epochs_ ? std::min<std::size_t>(bound_.plan.fold->stages_before_clock, steps) : steps;
+      call(value, 0, first, is_timed);
+      if (!value.has_value()) return true;
+      if (!epochs_) return add_value(value), true;
+      epochs_->take_time(value);
+      call(value, first, steps, is_timed);
+      epochs_->add(value);
+      return true;
+    } catch (const BlockFolder::Spoiled&) {
+      throw;
+    } catch (const MissingSharedValue&) {
+      throw;
+    } catch (...) {
+      if (!epochs_) output_.results.resize(before);
+      return false;
+    }
+  }
+
+  void call(Value& value, std::size_t first, std::size_t end, bool is_timed) {
+    using Clock = std::chrono::steady_clock;
+    for (std::size_t i = first; i < end && value.has_value(); ++i) {
+      const Clock::time_point begin = is_timed ? Clock::now() : Clock::time_point();
+      bound_.steps[i].entry->call(bound_.steps[i].bound.get(), value);
+      ++output_.work[i].calls;
+      if (is_timed) output_.work[i].time += (Clock::now() - begin) * kOneTimedOf;
+    }
+  }
+
+  void add_value(const Value& value) {
+    std::string& out = output_.results;
+    encode_length(0, out);
+    const std::size_t begin = out.size();
+    bound_.steps.back().entry->encode(value, out);
+    const std::uint64_t size = out.size() - begin;
+    std::memcpy(&out[begin - sizeof size], &size, sizeof size);
+    ++values_;
+  }
+
+  // Adds the bytes since the last record to a part.
+  void count(bool is_done, const FileParser::Progress& now) {
+    if (is_done != part_.is_done && part_.bytes > 0) end_part();
+    const std::uint64_t used = appended_ - now.unused_bytes;
+    part_.is_done = is_done;
+    part_.bytes += used - std::exchange(used_, used);
+    part_.lines += now.lines - std::exchange(last_, now).lines;
+    ++part_.records;
+    if (epochs_ ? epochs_->count() >= kMostPartialsInPart : values_ >= kMostValuesInPart) end_part();
+  }
+
+  // A part that is not done ends after the results of the next record, which stay for the next part.
+  void end_part() {
+    if (part_.is_done) {
+      if (epochs_) epochs_->end_epoch();
+      if (epochs_) epochs_->reset_count();
+      values_ = 0;
+      part_.result_bytes = output_.results.size() - std::exchange(results_before_, output_.results.size());
+    }
+    if (part_.bytes > 0) output_.report.parts.push_back(part_);
+    part_ = {};
+  }
+
+  const BoundBlock& bound_;
+  const BlockStage::Fresh fresh_;
+  BlockStage::Output& output_;
+  const std::chrono::nanoseconds deadline_ = coarse_time() + kLongestBlock;
+  std::unique_ptr<FileParser> parser_;
+  std::optional<EpochMaker> epochs_;
+
+  std::uint64_t appended_ = 0;
+  std::uint64_t used_ = 0;
+  bool has_return_ = false;
+  FileParser::Progress last_{};
+  std::size_t warnings_ = 0;
+  std::size_t records_ = 0;
+
+  BlockReport::Part part_;
+  std::size_t values_ = 0;
+  std::size_t results_before_ = 0;
+};
+
+void tell_meter(std::size_t calls, std::chrono::nanoseconds longer) {
+  StageMeter* const meter = task_context().meter;
+  if (meter == nullptr) return;
+  meter->took(calls, 0);
+  meter->took_longer(longer);
+}
+
+}  // namespace
+
+std::shared_ptr<const void> BlockStage::bind(std::string_view constants, std::string& error) {
+  if (constants.empty()) return nullptr;
+  auto bound = std::make_shared<BoundBlock>();
+  error = decode_error(constants, bound->plan);
+  if (error.empty() && bound->plan.stages.empty() && !bound->plan.fold) error = "a block has nothing to compute";
+  if (!error.empty() || bound->plan.stages.empty()) return bound;
+  std::vector<Stage> stages;
+  for (const SentStage& sent : bound->plan.stages)
+    stages.push_back({sent.module, sent.offset, "", sent.function, sent.signature, sent.constants});
+  const absl::StatusOr<BoundPlan> functions = BoundPlan::bind(stages);
+  if (functions.ok()) bound->steps = functions->steps();
+  error = std::string(functions.status().message());
+  return bound;
+}
+
+void BlockStage::prepare(const void* bound) {
+  if (bound == nullptr) return;
+  for (const BoundPlan::Step& step : static_cast<const BoundBlock*>(bound)->steps) {
+    if (step.entry->prepare != nullptr) step.entry->prepare(step.bound.get());
+  }
+}
+
+void BlockStage::decode(Decoder& input, Value& value) {
+  auto& block = value.emplace<Input>();
+  std::size_t size = 0;
+  if (input.read(block.head) && input.length(size, 1)) input.take(size, block.bytes);
+}
+
+// The first function also gets the time for parsing and folding.
+void BlockStage::run(const void* bound, Value& value, Fresh fresh) {
+  Output output;
+  BlockRun(*static_cast<const BoundBlock*>(bound), fresh, output).run(value.get<Input>());
+  std::chrono::nanoseconds left(output.report.nanoseconds);
+  for (std::size_t i = 1; i < output.work.size(); ++i)
+    left -= output.work[i].time = std::min(output.work[i].time, left);
+  if (!output.work.empty())
+    tell_meter(output.work[0].calls, left - std::chrono::nanoseconds(output.report.nanoseconds));
+  value.emplace<Output>(std::move(output));
+}
+
+void BlockStage::tally(Value& value) {
+  auto& output = value.get<Output>();
+  if (output.tallied >= output.work.size()) return;
+  const Output::Work& work = output.work[output.tallied++];
+  tell_meter(work.calls, work.time);
+}
+
+void BlockStage::encode(const Value& value, std::string& output) {
+  penstock::encode(value.get<Output>().report, output);
+  penstock::encode(value.get<Output>().results, output);
+}
+
+}  // namespace penstock::detail

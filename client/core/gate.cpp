@@ -1,0 +1,171 @@
+#include "client/core/gate.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/limits.hpp"
+
+namespace penstock::client {
+
+// ---- entering -----------------------------------------------------------------------------------
+
+bool Gate::enter(const Entry& entry, TimePoint now, Steps& out) {
+  if (entry.kind == Entry::Kind::kMark) return enter_mark(entry, out);
+  const bool is_busy = passes_ != Passes::kNothing;
+  // Without runs, an element passes with the delivery of its emit(). A ready one has none.
+  if (!waiting_.empty() || (is_busy && !makes_runs_) || !has_room(entry) || !is_in_pace()) {
+    if (waiting_.empty() && !has_room(entry)) was_full_ = true;
+    wait(entry, out);
+  } else if (!let_in(entry, now, out)) {
+    if (ready_ == 0) return false;
+  } else if (is_busy || ready_ > 0) {
+    make_ready(Step::kMakeReady, out);
+  } else {
+    out.push_back(Step::kPassEntry);
+  }
+  return begin_passing(Passes::kAll);
+}
+
+// Another emit() may have opened a run since close_run(). Its elements need not come before this mark.
+bool Gate::enter_mark(const Entry& entry, Steps& out) {
+  if (passes_ != Passes::kNothing || !waiting_.empty()) {
+    wait(entry, out);
+  } else {
+    out.push_back(Step::kPassEntry);
+  }
+  return false;
+}
+
+bool Gate::enter_watermark() {
+  has_watermark_ = true;
+  return open_.elements == 0 && waiting_.empty() && begin_passing(Passes::kReady);
+}
+
+void Gate::admit(std::size_t elements) {
+  take(0, elements);
+  ++tickets_;
+}
+
+void Gate::wait(const Entry& entry, Steps& out) {
+  end_run(out);
+  waiting_.push_back(entry);
+  out.push_back(Step::kWait);
+}
+
+bool Gate::has_room(const Entry& entry) const {
+  return in_flight_.has_room(entry.kind == Entry::Kind::kResults ? 0 : entry.bytes);
+}
+
+// Takes the entry's slots. Returns true if it travels alone, and false if it has joined the open run.
+bool Gate::let_in(const Entry& entry, TimePoint now, Steps& out) {
+  take(entry.bytes, entry.slots);
+  if (!fits_run(entry) || (open_.elements == 0 && needs_work())) {
+    end_run(out);
+    ++tickets_;
+    return true;
+  }
+  if (open_.elements == 0) open_run(now, out);
+  out.push_back(Step::kJoinRun);
+  ++open_.elements;
+  open_.bytes += entry.bytes;
+  if (open_.elements >= run_length_ || open_.bytes >= run_bytes_) end_run(out);
+  return false;
+}
+
+// ---- runs ---------------------------------------------------------------------------------------
+
+bool Gate::fits_run(const Entry& entry) const {
+  return makes_runs_ && run_length_ > 1 && entry.kind == Entry::Kind::kElement && entry.bytes <= kLargestInRun;
+}
+
+std::size_t Gate::expected_length(std::size_t first_bytes) const {
+  return std::min({2 * last_length_, run_length_, run_bytes_ / (first_bytes + 1) + 1});
+}
+
+void Gate::open_run(TimePoint now, Steps& out) {
+  leaves_at_ = now + proto_limits::kLongestHold;
+  out.push_back(Step::kOpenRun);
+  if (!std::exchange(is_reminded_, true)) out.push_back(Step::kRemind);
+}
+
+void Gate::end_run(Steps& out) {
+  if (open_.elements == 0) return;
+  last_length_ = std::exchange(open_, {}).elements;
+  ++tickets_;
+  make_ready(Step::kCloseRun, out);
+}
+
+void Gate::make_ready(Step step, Steps& out) {
+  ++ready_;
+  ++readied_;
+  out.push_back(step);
+}
+
+bool Gate::close_run(Steps& out) {
+  end_run(out);
+  return ready_ > 0 && begin_passing(Passes::kReady);
+}
+
+// The reminder may be that of an earlier run.
+bool Gate::is_run_due(TimePoint now, Steps& out) {
+  is_reminded_ = open_.elements > 0 && leaves_at_ > now;
+  if (is_reminded_) out.push_back(Step::kRemind);
+  return open_.elements > 0 && !is_reminded_;
+}
+
+// ---- passing ------------------------------------------------------------------------------------
+
+bool Gate::begin_passing(Passes what) {
+  if (passes_ != Passes::kNothing) return false;
+  passes_ = what;
+  return true;
+}
+
+// A caller that is passing sees the change by itself.
+bool Gate::wakes() {
+  if (passes_ != Passes::kNothing || !((open_.elements > 0 && needs_work()) || may_take_waiting())) return false;
+  return !std::exchange(is_waking_, true);
+}
+
+bool Gate::wake() {
+  is_waking_ = false;
+  return begin_passing(Passes::kAll);
+}
+
+// After the limit was reached, a quarter of the slots must be free. So an emitting thread wakes once for many elements and
+// not once for each.
+bool Gate::may_take_waiting() const {
+  if (waiting_.empty() || (was_full_ && in_flight_.elements() > in_flight_.capacity() * 3 / 4)) return false;
+  return waiting_.front().kind == Entry::Kind::kMark || (has_room(waiting_.front()) && is_in_pace());
+}
+
+bool Gate::pass(TimePoint now, Steps& out) {
+  passed_ = readied_ - ready_;
+  const bool is_mark_next = !waiting_.empty() && waiting_.front().kind == Entry::Kind::kMark;
+  const bool may_take = may_take_waiting();
+  if (needs_work() || is_mark_next || (!waiting_.empty() && !may_take)) end_run(out);
+  if (ready_ > 0) {
+    --ready_;
+    out.push_back(Step::kPassReady);
+  } else if (has_watermark_ && open_.elements == 0 && waiting_.size() == (is_mark_next ? 1U : 0U)) {
+    has_watermark_ = false;
+    out.push_back(Step::kPassWatermark);
+  } else if (passes_ == Passes::kAll && may_take) {
+    take_waiting(now, out);
+  } else {
+    passes_ = Passes::kNothing;
+  }
+  return passes_ != Passes::kNothing;
+}
+
+void Gate::take_waiting(TimePoint now, Steps& out) {
+  was_full_ = false;
+  const Entry entry = waiting_.front();
+  waiting_.pop_front();
+  out.push_back(Step::kTakeWaiting);
+  if (entry.kind != Entry::Kind::kMark && !let_in(entry, now, out)) return;
+  if (ready_ > 0) return make_ready(Step::kMakeReady, out);
+  out.push_back(Step::kPassEntry);
+}
+
+}  // namespace penstock::client

@@ -1,0 +1,169 @@
+// The decisions of a scatter gate: which entry gets a slot, joins a run or waits, and what passes next. Pure: the owner
+// guards it with a lock.
+//
+//   enter() --> waiting --> open run --> ready --> pass()
+//               no slot     have their slots
+//
+// The owner stores the entries in these three places, and moves them as the steps say. An entry skips every place that it
+// does not need. Only one caller passes at a time, so that the order is kept. If a function returns true for "passes",
+// its caller must call pass() until that returns false.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "client/core/in_flight.hpp"
+
+namespace penstock::client {
+
+class Gate {
+ public:
+  using Duration = std::chrono::nanoseconds;
+  using TimePoint = std::chrono::steady_clock::time_point;
+
+  struct Entry {
+    enum class Kind : std::uint8_t {
+      kElement,
+      kLoneElement,  // cannot be copied into a run
+      kResults,      // of a block; they need one free slot, and take all of theirs
+      kMark,
+    };
+    Kind kind = Kind::kElement;
+    std::size_t bytes = 0;
+    std::size_t slots = 1;
+  };
+
+  // "The entry" is that of enter(), or that of the last kTakeWaiting. The last three steps end their list, and run without the
+  // lock.
+  enum class Step : std::uint8_t {
+    kWait,           // the entry becomes the last waiting one, and its emit() blocks
+    kTakeWaiting,    // the first waiting entry becomes the entry
+    kOpenRun,        // a kJoinRun follows
+    kJoinRun,        // the entry joins the open run
+    kCloseRun,       // the open run gets a ticket and becomes the last ready one
+    kMakeReady,      // the same for the entry alone
+    kRemind,         // call is_run_due() at leaves_at()
+    kPassEntry,      // with its own ticket, unless it is a mark
+    kPassReady,      // the first one
+    kPassWatermark,  // the last one that has entered
+  };
+  using Steps = std::vector<Step>;
+
+  explicit Gate(InFlightLimits limits) : in_flight_(limits) {}
+
+  // The usual case under load: takes a slot for an element that joins the open run, which stays open after it.
+  // Otherwise returns false, and the caller uses enter().
+  bool join_run(std::size_t bytes) {
+    if (open_.elements == 0 || open_.elements + 1 >= run_length_ || open_.bytes + bytes >= run_bytes_ ||
+        !waiting_.empty() || !makes_runs_ || !in_flight_.has_room(bytes))
+      return false;
+    take(bytes, 1);
+    ++open_.elements;
+    open_.bytes += bytes;
+    return true;
+  }
+
+  // ---- These return whether the caller passes.
+
+  // Call close_run() before a mark, so that the mark need not wait for the open run.
+  [[nodiscard]] bool enter(const Entry& entry, TimePoint now, Steps& out);
+  // It passes when no element is left in the gate.
+  [[nodiscard]] bool enter_watermark();
+  // If another caller is passing, it also passes this run.
+  [[nodiscard]] bool close_run(Steps& out);
+  // Answers wakes().
+  [[nodiscard]] bool wake();
+  [[nodiscard]] bool pass(TimePoint now, Steps& out);
+
+  // Call it after slots or tickets have become free, and after the last pass(). If it returns true, call wake() soon, on a
+  // thread that may complete an emit().
+  [[nodiscard]] bool wakes();
+  // Answers kRemind. If it returns true, call close_run().
+  [[nodiscard]] bool is_run_due(TimePoint now, Steps& out);
+
+  // Takes slots and one ticket, even if the limit is reached.
+  void admit(std::size_t elements);
+  void free_slots(std::size_t elements, std::size_t bytes) { in_flight_.release(bytes, elements); }
+  void free_ticket() { --tickets_; }
+
+  // Calls change(InFlight&).
+  template <class Change>
+  void change_limit(const Change& change) {
+    change(in_flight_);
+    run_length_ = in_flight_.run_length();
+    run_bytes_ = in_flight_.run_bytes();
+  }
+  void make_no_runs() { makes_runs_ = false; }
+  // From now on, an entry that has a slot also waits while this returns false.
+  void keep_pace(std::function<bool()> is_in_pace) { is_in_pace_ = std::move(is_in_pace); }
+
+  const InFlight& in_flight() const { return in_flight_; }
+  bool suits_blocks() const { return makes_runs_ && in_flight_.suits_blocks(); }
+  // Whether nothing is in flight, waits or passes.
+  bool is_idle() const {
+    return tickets_ == 0 && open_.elements == 0 && waiting_.empty() && passes_ == Passes::kNothing;
+  }
+  TimePoint leaves_at() const { return leaves_at_; }
+  // The number of elements to reserve memory for at kOpenRun.
+  std::size_t expected_length(std::size_t first_bytes) const;
+
+  // Totals.
+  std::uint64_t entered() const { return entered_; }  // slots that were taken
+  std::uint64_t readied() const { return readied_; }
+  std::uint64_t passed() const { return passed_; }  // of readied()
+
+ private:
+  // A waiting entry completes its emit() when it passes, which can run users' functions. So not every thread may pass it.
+  enum class Passes : std::uint8_t { kNothing, kReady, kAll };
+
+  bool begin_passing(Passes what);
+  bool enter_mark(const Entry& entry, Steps& out);
+  void wait(const Entry& entry, Steps& out);
+  bool may_take_waiting() const;
+  void take_waiting(TimePoint now, Steps& out);
+  bool let_in(const Entry& entry, TimePoint now, Steps& out);
+  void open_run(TimePoint now, Steps& out);
+  void end_run(Steps& out);
+  void make_ready(Step step, Steps& out);
+  bool fits_run(const Entry& entry) const;
+  bool has_room(const Entry& entry) const;
+  bool is_in_pace() const { return !is_in_pace_ || is_in_pace_(); }
+  bool needs_work() const { return tickets_ < in_flight_.useful_threads(); }
+  void take(std::size_t bytes, std::size_t slots) {
+    in_flight_.take(bytes, slots);
+    entered_ += slots;
+  }
+
+  struct Size {
+    std::size_t elements = 0;
+    std::size_t bytes = 0;
+  };
+
+  InFlight in_flight_;
+  std::uint64_t entered_ = 0;
+  Size open_;
+  std::size_t run_length_ = 1;
+  std::size_t run_bytes_ = 0;
+  bool makes_runs_ = true;
+  std::deque<Entry> waiting_;  // at most one for each emit() in progress, except in cycles
+
+  std::function<bool()> is_in_pace_;
+  std::size_t tickets_ = 0;  // of single elements and runs that are in flight
+  std::size_t ready_ = 0;
+  std::uint64_t readied_ = 0;
+  std::uint64_t passed_ = 0;
+  std::size_t last_length_ = 1;
+  TimePoint leaves_at_;
+  Passes passes_ = Passes::kNothing;
+  bool has_watermark_ = false;  // that has not passed yet
+  bool is_reminded_ = false;
+  bool is_waking_ = false;
+  bool was_full_ = false;  // the limit was reached; cleared when a quarter of it is free
+};
+
+}  // namespace penstock::client

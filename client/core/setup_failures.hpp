@@ -1,0 +1,48 @@
+// Decides when the tasks of a plan fail without running, because workers cannot prepare what all of them need, such as a
+// per_worker() object. Otherwise each task would cost three workers, or another slow attempt. Pure.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+
+#include "client/core/types.hpp"
+
+namespace penstock::client {
+
+class SetupFailures {
+ public:
+  // A failure counts with its run time up to this, and with all of it if it has killed workers.
+  static constexpr Duration kCostly = std::chrono::seconds(1);
+  static constexpr Duration kFirstPause = std::chrono::seconds(1);
+  static constexpr Duration kLongestPause = std::chrono::minutes(1);
+
+  // Returns true if all unfinished tasks of the plan should fail with last(). That takes two costly failures without a
+  // success between them, because one worker may be broken while the others are not.
+  bool add(const Failure& failure, Duration run, TimePoint now) {
+    if (refuses(now)) return false;
+    wasted_ += failure.kind == FailureKind::kRaised ? std::min(run, kCostly) : kCostly;
+    if (wasted_ < 2 * kCostly) return false;
+    // The first time has no pause, so that a program can remove the cause and try again.
+    if (last_ != nullptr) pause_ = std::clamp(2 * pause_, kFirstPause, kLongestPause);
+    last_ = std::make_unique<Failure>(failure);
+    until_ = now + pause_;
+    return true;
+  }
+
+  void succeeded() {
+    if (wasted_ > Duration{0}) *this = {};
+  }
+
+  // Whether a new task should fail with last().
+  bool refuses(TimePoint now) const { return last_ != nullptr && now < until_; }
+  FailurePtr last() const { return std::make_unique<Failure>(*last_); }
+
+ private:
+  Duration wasted_{};
+  Duration pause_{};
+  TimePoint until_{};
+  FailurePtr last_;
+};
+
+}  // namespace penstock::client

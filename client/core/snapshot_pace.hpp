@@ -1,0 +1,97 @@
+// Limits the elements in flight of a persisted stream, because each snapshot waits for them. Pure: the owner guards it with
+// a lock.
+//
+// The limit is the number of elements that have finished in the last period. So the elements before a cut need about one
+// more period. Unlike the run times of tasks, this count also covers chains of tasks and nodes that run one task at a time.
+// The limit starts with two tasks for each thread, and doubles with each round trip while tasks are quick.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+
+#include "client/core/run_length.hpp"
+
+namespace penstock::client {
+
+class SnapshotPace {
+ public:
+  using Duration = std::chrono::nanoseconds;
+  using TimePoint = std::chrono::steady_clock::time_point;
+
+  static constexpr std::size_t kTasksPerThread = 2;
+  // A shorter period would not cover the round trips of quick tasks.
+  static constexpr Duration kShortestPeriod = std::chrono::milliseconds(80);
+
+  // The work that the cluster has from the graph.
+  struct Work {
+    std::size_t threads = 0;       // of all workers
+    std::size_t tasks = 0;         // without an outcome
+    std::size_t serial_tasks = 0;  // those of them whose node makes later elements wait, such as accumulate()
+  };
+
+  // `batch` is the number of elements that one task needs, or 0.
+  SnapshotPace(Duration period, std::size_t batch, std::size_t threads)
+      : period_(std::max(period, kShortestPeriod)),
+        batch_(std::max<std::size_t>(batch, 1)),
+        threads_(std::max<std::size_t>(threads, 1)) {}
+
+  void enter(std::size_t elements) { working_ += elements; }
+
+  void leave(std::size_t elements, TimePoint now) {
+    const std::size_t stored = std::min(elements, stored_);
+    stored_ -= stored;
+    finish(std::min(elements - stored, working_), now);  // some may have entered before persist()
+  }
+
+  // Call it repeatedly while there is no room. If threads lack work, then the elements without a task wait for something
+  // else, such as a timer or the other input of a join. They no longer count, because they may be waiting for later elements.
+  void look(const Work& work, TimePoint now) {
+    threads_ = std::max<std::size_t>(work.threads, 1);
+    if (work.tasks >= threads_ || work.serial_tasks > 0) return;
+    const std::size_t stored = working_ - std::min(working_, work.tasks * batch_);
+    stored_ += stored;
+    finish(stored, now);
+  }
+
+  // After the limit was reached, a part of it must be free. So the source wakes once for many quick elements.
+  bool has_room(TimePoint now) {
+    advance(now);
+    was_full_ = working_ >= limit() - (was_full_ ? (limit() - least()) / 4 : 0);
+    return !was_full_;
+  }
+  // The same without a clock, as of the last call that had one.
+  bool had_room() const { return working_ < limit(); }
+  // The results of a block enter together, so they must be a small part of the limit.
+  bool suits_blocks() const { return limit() >= 2 * kMostInRun; }
+
+ private:
+  std::size_t least() const { return kTasksPerThread * threads_ * batch_; }
+  std::size_t limit() const { return std::max({least(), finished_, finished_before_}); }
+
+  void finish(std::size_t elements, TimePoint now) {
+    advance(now);
+    working_ -= elements;
+    finished_ += elements;
+  }
+
+  void advance(TimePoint now) {
+    const Duration passed = now - begin_;
+    if (passed < period_) return;
+    finished_before_ = passed / 2 < period_ ? finished_ : 0;
+    finished_ = 0;
+    begin_ = now;
+  }
+
+  Duration period_;
+  std::size_t batch_;
+  std::size_t threads_;
+  std::size_t working_ = 0;          // elements in flight that count
+  std::size_t stored_ = 0;           // the other ones
+  TimePoint begin_;                  // of the current period
+  std::size_t finished_ = 0;         // in the current period
+  std::size_t finished_before_ = 0;  // in the period before it
+  bool was_full_ = false;
+};
+
+}  // namespace penstock::client

@@ -1,0 +1,53 @@
+// The task that reads a block of a file. Only the type of the records needs a template.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/state/storable.hpp"
+#include "penstock/task.hpp"
+
+namespace penstock::detail {
+
+// The members of a TaskEntry. They are in client/blocks/block_run.cpp.
+struct BlockStage {
+  struct Input;
+  struct Output;
+  using Fresh = void* (*)(Value& record);
+
+  static std::shared_ptr<const void> bind(std::string_view constants, std::string& error);
+  static void prepare(const void* bound);
+  static void decode(Decoder& input, Value& value);
+  static void run(const void* bound, Value& value, Fresh fresh);
+  static void encode(const Value& value, std::string& output);
+  // For the stage that stands for the next function. It tells the dashboard what that function has done.
+  static void tally(Value& value);
+};
+
+template <class T>
+struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, BlockStage {
+  using Argument = BlockStage;
+  using Result = BlockStage;
+
+  static std::string function(std::string_view /*constants*/) { return "block"; }
+  static std::string signature() { return "block" + signature_of<T>(); }
+  // The later stages of the plan have no constants.
+  static void call(const void* bound, Value& value) {
+    if (bound == nullptr) return tally(value);
+    run(bound, value, [](Value& record) -> void* { return &record.emplace<T>(); });
+  }
+};
+
+// Null if no file has such records.
+template <class T>
+const TaskEntry* block_entry() {
+  if constexpr (is_storable<T>()) {
+    static_cast<void>(sizeof(Anchor<&BlockTaskOf<T>::registered>));
+    return &BlockTaskOf<T>::entry;
+  } else {
+    return nullptr;
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,287 @@
+// The local nodes for event time, with the members that let workers fold blocks for them. The templates need
+// penstock/event_time.hpp only when a program uses them.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "penstock/aggregates.hpp"
+#include "penstock/detail/folding.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/state/storable.hpp"
+#include "penstock/detail/tasks/function_codec.hpp"
+#include "penstock/detail/time/nanos.hpp"
+
+namespace penstock::detail {
+
+template <class T, class F>
+class EventTimeNode;
+template <class A, class P>
+struct Measure;
+
+// A key, an aggregate or several of them, as one function that can be sent.
+template <class F>
+struct Sent {
+  static constexpr bool can_travel() {
+    return FunctionPointer<F> || std::is_member_function_pointer_v<F> || TravelsAsBytes<F> || is_storable<F>();
+  }
+  static void encode(const F& function, std::string& out) { FunctionCodec<F>::encode(function, out); }
+  static bool decode(Decoder& in, Kept<F>& out) { return FunctionCodec<F>::decode(in, out); }
+};
+
+template <class Whole, class... Part>
+struct SentParts {
+  static constexpr bool can_travel() { return (Sent<Part>::can_travel() && ...); }
+  static void encode_parts(std::string& out, const Part&... part) { (Sent<Part>::encode(part, out), ...); }
+  static bool decode(Decoder& in, Kept<Whole>& out) {
+    std::tuple<Kept<Part>...> parts;
+    const auto read = [&](Kept<Part>&... part) {
+      if (!(Sent<Part>::decode(in, part) && ...)) return false;
+      out.emplace(Whole{part.get()...});
+      return true;
+    };
+    return detail::apply(read, parts);
+  }
+};
+template <class A, class P>
+struct Sent<Measure<A, P>> : SentParts<Measure<A, P>, A, P> {
+  static void encode(const Measure<A, P>& of, std::string& out) {
+    Sent::encode_parts(out, of.aggregate, of.projection);
+  }
+};
+template <class... M>
+struct Sent<std::tuple<M...>> : SentParts<std::tuple<M...>, M...> {
+  static void encode(const std::tuple<M...>& all, std::string& out) {
+    detail::apply([&](const M&... each) { Sent::encode_parts(out, each...); }, all);
+  }
+};
+template <class P, bool kHighest>
+struct Sent<aggregates::Best<P, kHighest>> : SentParts<aggregates::Best<P, kHighest>, P> {
+  static void encode(const aggregates::Best<P, kHighest>& best, std::string& out) {
+    Sent::encode_parts(out, best.score);
+  }
+};
+template <class P>
+struct Sent<aggregates::Top<P>> : SentParts<aggregates::Top<P>, std::size_t, P> {
+  static void encode(const aggregates::Top<P>& top, std::string& out) { Sent::encode_parts(out, top.n, top.score); }
+};
+
+// ---- event_time()
+
+template <class T, class F>
+class [[gnu::visibility("hidden")]] ClockOf final : public BlockClock {
+ public:
+  static std::unique_ptr<BlockClock> make(Decoder& in) {
+    auto made = std::make_unique<ClockOf>();
+    return Sent<F>::decode(in, made->function_) ? std::move(made) : nullptr;
+  }
+
+  EventNanos time_of(const Value& element) const override {
+    return nanos_of(detail::invoke(function_.get(), element.get<T>()));
+  }
+  void encode(const Value& element, std::string& out) const override { penstock::encode(element.get<T>(), out); }
+
+ private:
+  Kept<F> function_;
+};
+
+template <class T, class F>
+class FoldingClockNode final : public EventTimeNode<T, F>, public FoldingClock {
+ public:
+  using EventTimeNode<T, F>::EventTimeNode;
+
+  bool describe(std::string& out) const override {
+    if constexpr (Sent<F>::can_travel()) {
+      encode_code(reinterpret_cast<const void*>(&ClockOf<T, F>::make), out);
+      Sent<F>::encode(this->time_of_, out);
+    }
+    return Sent<F>::can_travel();
+  }
+  const EventTimeOptions& time_options() const override { return this->options(); }
+  EventNanos present_watermark() const override { return this->watermark(); }
+
+  bool accepts(EventNanos newest) override {
+    try {
+      this->check(newest);
+      return true;
+    } catch (const Error&) {
+      return false;
+    }
+  }
+  void have_passed(EventNanos newest, Delivery& delivery) override { this->passed(newest, delivery); }
+
+  bool receive_from(Decoder& in, Delivery& delivery) override {
+    T element{};
+    if (!in.read(element)) return false;
+    this->push(std::move(element), delivery);
+    return true;
+  }
+};
+
+// ---- windows
+
+// The order in which floating-point numbers are added changes the last digits. So the worker then only lists the inputs of
+// each key, and the client adds them.
+template <class F>
+bool folds_exactly() {
+  static const bool is_exact = !may_be_rounded(signature_of<typename F::Calculated>());
+  return is_exact;
+}
+
+template <class T, class Key, class M, class F>
+class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
+  using K = KeyOf<Key, T>;
+
+ public:
+  static std::unique_ptr<BlockFolder> make(Decoder& in) {
+    auto made = std::make_unique<FolderOf>();
+    Kept<M> measure;
+    if (!Sent<Key>::decode(in, made->key_) || !Sent<M>::decode(in, measure)) return nullptr;
+    made->fold_.emplace(F{measure.get()});
+    return made;
+  }
+
+  void add(const Value& value, EventNanos time, const Place& place) override {
+    const T& element = value.get<T>();
+    const K& key = detail::invoke(key_.get(), element);
+    checked_key(key);
+    const auto input = fold_.get().input(element, time);
+    try {
+      Group& group = group_for(key, time, place);
+      if (!is_exact_) {
+        penstock::encode(fold_.get().first(input), group.listed);
+      } else if (group.state) {
+        fold_.get().add(*group.state, input);
+      } else {
+        group.state.emplace(fold_.get().first(input));
+      }
+    } catch (...) {
+      throw Spoiled();
+    }
+  }
+
+  std::size_t size() const override { return groups_.size(); }
+
+  void move_to(std::string& out) override {
+    for (const Group& group : groups_) {
+      penstock::encode(*group.key, out);
+      penstock::encode(std::tuple(group.oldest, group.newest, group.elements), out);
+      group.state ? penstock::encode(*group.state, out) : static_cast<void>(out += group.listed);
+    }
+    groups_.clear();
+    lanes_.clear();
+    lane_ = nullptr;
+  }
+
+ private:
+  struct Group {
+    const K* key;
+    EventNanos from;
+    EventNanos to;
+    EventNanos oldest;
+    EventNanos newest;
+    std::uint64_t elements = 0;
+    std::optional<typename F::State> state = {};
+    std::string listed = {};
+  };
+  using Lanes = std::map<std::int64_t, KeyMap<K, std::size_t>>;  // the last group of each key
+
+  Group& group_for(const K& key, EventNanos time, const Place& place) {
+    if (lane_ == nullptr || lane_->first != place.lane) lane_ = &*lanes_.try_emplace(place.lane).first;
+    const auto [last, is_new] = lane_->second.try_emplace(key);
+    if (is_new || time < groups_[last->second].from || time >= groups_[last->second].to) {
+      last->second = groups_.size();
+      groups_.push_back({&last->first, place.from, place.to, time, time});
+    }
+    Group& group = groups_[last->second];
+    group.to = std::max(group.to, place.to);
+    group.oldest = std::min(group.oldest, time);
+    group.newest = std::max(group.newest, time);
+    ++group.elements;
+    return group;
+  }
+
+  const bool is_exact_ = folds_exactly<F>();
+  Kept<Key> key_;
+  Kept<F> fold_;
+  std::vector<Group> groups_;
+  Lanes lanes_;
+  typename Lanes::value_type* lane_ = nullptr;
+};
+
+// Node is a GridNode or a SessionNode.
+template <class Node, class T, class Bounds, class Key, class M>
+class FoldingWindowNode final : public Node, public FoldingWindows {
+  using F = typename Node::Fold;
+  using K = KeyOf<Key, T>;
+
+  static constexpr bool can_fold() {
+    return Sent<Key>::can_travel() && Sent<M>::can_travel() && is_storable<K>() && is_storable<typename F::State>();
+  }
+
+ public:
+  FoldingWindowNode(const NodeContext& context, const Bounds& bounds, const Key& key, const M& measure)
+      : Node(context, bounds, key, F{measure}), bounds_(bounds), measure_(measure) {}
+
+  bool describe(std::string& out) const override {
+    if constexpr (can_fold()) {
+      encode_code(reinterpret_cast<const void*>(&FolderOf<T, Key, M, F>::make), out);
+      Sent<Key>::encode(this->key_, out);
+      Sent<M>::encode(measure_, out);
+    }
+    return can_fold();
+  }
+
+  Terms terms() const override {
+    Terms all{.commutes = F::kCommutes};
+    if constexpr (can_fold()) all.is_exact = folds_exactly<F>();
+    if constexpr (std::is_same_v<Bounds, Grid>) {
+      all.grid = &bounds_;
+    } else {
+      all.gap = &bounds_;
+      all.commutes = F::kCommutes && Ordered<K>;  // other keys are in the order of their sessions
+    }
+    return all;
+  }
+  LateElements& late_elements() override { return this->late_; }
+  EventNanos present_watermark() const override { return this->figures_.watermark(); }
+  std::size_t open_windows() const override { return this->figures_.open(); }
+
+  bool merge_from(Decoder& in, Delivery& delivery) override {
+    if constexpr (can_fold()) {
+      const bool is_exact = folds_exactly<F>();
+      while (in.left() > 0) {
+        K key{};
+        std::tuple<EventNanos, EventNanos, std::uint64_t> head;
+        if (!in.read(key) || !in.read(head)) return false;
+        const auto [oldest, newest, elements] = head;
+        for (std::uint64_t left = is_exact ? 1 : elements; left > 0; --left) {
+          typename F::State state{};
+          if (!in.read(state)) return false;
+          try {
+            this->merge({key, state, oldest, newest, is_exact ? elements : 1}, delivery);
+          } catch (...) {
+            for (std::uint64_t failed = is_exact ? elements : 1; failed > 0; --failed)
+              this->handle_error(std::current_exception(), delivery);
+          }
+        }
+      }
+    }
+    return can_fold();
+  }
+
+ private:
+  const Bounds bounds_;
+  const M measure_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,88 @@
+#include "client/streams/keyed_run.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "client/streams/accumulate_tasks.hpp"
+#include "client/streams/remote_outcome.hpp"
+
+namespace penstock::detail {
+
+KeyedRun::KeyedRun(RunValues values, CellPtr owner) : owner_(std::move(owner)) {
+  elements_.reserve(values.size());
+  for (const std::string_view value : values) {
+    elements_.push_back({.value = value, .run = this});
+    inputs_ += value.empty() ? 0 : 1;
+  }
+  unfinished_ = inputs_;
+  if (values.size() == 1 && owner_->outcome().many) copy_values();
+}
+
+// A few slow elements must not keep the bytes of a long run.
+void KeyedRun::copy_values() {
+  std::string bytes;
+  for (const Element& element : elements_) bytes += element.value;
+  owner_ = std::make_shared<Cell>(Outcome{std::move(bytes), nullptr, {}});
+  const char* next = owner_->outcome().value.data();
+  for (Element& element : elements_)
+    element.value = {std::exchange(next, next + element.value.size()), element.value.size()};
+}
+
+void KeyedRun::finish(Element& element, std::string_view key, std::string_view result) {
+  const std::size_t size = key.size() + result.size();
+  // The in-flight limit learns the size of results only when they leave.
+  if (!is_settled_ && results_.size() + size > kAccumulatedBytes) divide();
+  if (is_settled_) {
+    std::string both;
+    both.reserve(size);
+    both.append(key).append(result);
+    own_cells_.extract(index_of(element)).mapped()->settle({std::move(both), nullptr, {}});
+  } else {
+    if (results_.empty()) results_.reserve(std::min(size * inputs_, kAccumulatedBytes));
+    element.result_at = static_cast<std::uint32_t>(results_.size());
+    element.result_size = static_cast<std::uint32_t>(size);
+    results_.append(key).append(result);
+  }
+  count(element);
+}
+
+void KeyedRun::fail(Element& element, std::exception_ptr error) {
+  if (is_settled_) {
+    own_cells_.extract(index_of(element)).mapped()->settle({"", std::move(error), {}});
+  } else {
+    own_cells_.emplace(index_of(element), failed_cell(std::move(error)));
+  }
+  count(element);
+}
+
+void KeyedRun::fail_rest(const std::exception_ptr& error) {
+  for (Element& element : elements_) {
+    if (!element.value.empty()) fail(element, error);
+  }
+}
+
+void KeyedRun::count(Element& element) {
+  element.value = {};
+  if (--unfinished_ == 0 && !is_settled_) divide();
+}
+
+void KeyedRun::divide() {
+  is_settled_ = true;
+  const auto results = std::make_shared<const std::string>(std::move(results_));
+  RunBuilder all(results, {}, unfinished_ == 0 && own_cells_.empty() ? elements_.size() : 0);
+  auto failed = std::exchange(own_cells_, {});
+  for (const Element& element : elements_) {
+    if (!element.value.empty()) {
+      all.add(1, own_cells_[index_of(element)] = std::make_shared<Cell>());
+    } else if (element.result_size == 0 && failed.contains(index_of(element))) {
+      all.add(1, std::move(failed[index_of(element)]));
+    } else {
+      all.add(std::string_view(*results).substr(element.result_at, element.result_size));
+    }
+  }
+  if (unfinished_ > 0) copy_values();
+  forward(all.take(), cell_);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,34 @@
+#include "client/streams/loose_end.hpp"
+
+#include <utility>
+
+#include "client/streams/remote_outcome.hpp"
+
+namespace penstock::detail {
+
+LooseEnd::LooseEnd(NodeBase& node, PortPtr port)
+    : node_(&node),
+      port_(std::move(port)),
+      queue_(std::make_shared<OrderedQueue>(
+          [loop = port_->loop(), pump = node.while_alive([this] { pump(); })] { loop->post(pump); })) {}
+
+LooseEnd::~LooseEnd() { cancel_all(port_, queue_->abandon()); }
+
+void LooseEnd::add(RemoteElement element) { queue_->push(std::move(element.ticket), std::move(element.cell)); }
+
+void LooseEnd::add(Mark mark, Delivery delivery) { queue_->push_mark(mark, std::move(delivery)); }
+
+void LooseEnd::pump() {
+  auto item = queue_->pop();
+  if (!item) return;
+  if (item->cell) {
+    const Outcome& outcome = item->cell->outcome();
+    item->ticket.observe(outcome);
+    if (outcome.error && !outages_.see(*node_, outcome.error)) node_->graph()->report(outcome.error);
+  } else {
+    node_->pass_down(item->mark, item->delivery);
+  }
+  port_->loop()->post(node_->while_alive([this] { pump(); }));
+}
+
+}  // namespace penstock::detail

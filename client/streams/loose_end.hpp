@@ -1,0 +1,38 @@
+// Takes the place of gather() for the snapshots, at a node that runs tasks and has no downstream node. It keeps each mark
+// behind the tasks before it, and reports their errors.
+#pragma once
+
+#include <memory>
+
+#include "client/streams/ordered_queue.hpp"
+#include "client/streams/outages.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/task_port.hpp"
+
+namespace penstock::detail {
+
+// A member of its node. Thread-safe.
+class LooseEnd {
+ public:
+  LooseEnd(NodeBase& node, PortPtr port);
+  ~LooseEnd();
+  LooseEnd(const LooseEnd&) = delete;
+  LooseEnd& operator=(const LooseEnd&) = delete;
+
+  // For a node with so many downstream nodes. A persisted graph cannot change, so the answer stays true.
+  bool is_needed(std::size_t branches) const { return branches == 0 && node_->saving() != nullptr; }
+
+  // The element's task must have been submitted.
+  void add(RemoteElement element);
+  void add(Mark mark, Delivery delivery);
+
+ private:
+  void pump();
+
+  NodeBase* const node_;
+  const PortPtr port_;
+  const std::shared_ptr<OrderedQueue> queue_;
+  OutageWatch outages_;
+};
+
+}  // namespace penstock::detail

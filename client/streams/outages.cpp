@@ -1,0 +1,36 @@
+#include "client/streams/outages.hpp"
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/tasks/registration.hpp"
+#include "penstock/task_error.hpp"
+
+namespace penstock::detail {
+
+std::exception_ptr as_outage(const TaskError& error) {
+  return make_task_error(
+      {error.kind(), error.type(), error.text(), error.task(), error.worker(), error.attempt(), true, error.node()});
+}
+
+std::exception_ptr in_persisted_graph(std::exception_ptr error) {
+  try {
+    if (error) std::rethrow_exception(error);
+  } catch (const TaskError& failed) {
+    if (failed.type() == kOutOfMemory) return as_outage(failed);
+  } catch (...) {
+    return error;
+  }
+  return error;
+}
+
+bool OutageWatch::see(const NodeBase& node, const std::exception_ptr& error) {
+  if (!error || has_seen_ || node.saving() == nullptr) return false;
+  const std::exception_ptr judged = in_persisted_graph(error);
+  if (!is_outage(judged)) return false;
+  has_seen_ = true;
+  node.saving()->element_is_lost(judged);
+  node.graph()->report(judged);
+  return true;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,60 @@
+#include "client/streams/pacer.hpp"
+
+#include <set>
+#include <utility>
+
+#include "client/streams/remote_keyed_accumulate.hpp"
+#include "client/streams/remote_nodes.hpp"
+#include "penstock/detail/state/saving.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The longest time that a thread lacks work because of the pace. It is a timer, because the tasks of other nodes and new
+// workers change the answer without freeing a slot.
+constexpr std::chrono::milliseconds kBetweenPaceLooks{10};
+
+}  // namespace
+
+std::shared_ptr<const PacedGraph> paced_graph_of(NodeBase& node) {
+  std::set<std::uint64_t> all;
+  std::set<std::uint64_t> serial;
+  for (std::vector<NodePtr> next{NodePtr(&node)}; !next.empty();) {
+    const NodePtr each = std::move(next.back());
+    next.pop_back();
+    if (!all.insert(each->life()->id()).second) continue;
+    if (dynamic_cast<RemoteAccumulateNode*>(each.get()) != nullptr ||
+        dynamic_cast<RemoteKeyedAccumulateNode*>(each.get()) != nullptr)
+      serial.insert(each->life()->id());
+    for (NodePtr& other : upstreams_of(*each)) next.push_back(std::move(other));
+    for (NodePtr& other : downstreams_of(*each)) next.push_back(std::move(other));
+  }
+  return std::make_shared<const PacedGraph>(
+      PacedGraph{node.saving()->graph().period(), {all.begin(), all.end()}, {serial.begin(), serial.end()}});
+}
+
+Pacer::Pacer(Terms terms, std::function<void(const Work&)> looked)
+    : terms_(std::move(terms)),
+      looked_(std::move(looked)),
+      pace_(terms_.graph->period, terms_.batch, terms_.port->threads()) {}
+
+bool Pacer::has_room() {
+  const TimePoint now = std::chrono::steady_clock::now();
+  if (pace_.has_room(now)) return true;
+  if (std::exchange(is_looking_, true)) return false;
+  // On the loop, so that the nodes have submitted the tasks that are due.
+  auto look = [weak = std::weak_ptr(terms_.port), graph = terms_.graph, looked = looked_] {
+    if (const PortPtr port = weak.lock())
+      looked({port->threads(), port->tasks_of(graph->nodes), port->tasks_of(graph->serial_nodes)});
+  };
+  terms_.port->remind(now + kBetweenPaceLooks,
+                      [loop = terms_.port->loop(), look = std::move(look)](TimePoint) { loop->post(look); });
+  return false;
+}
+
+void Pacer::look(const Work& work) {
+  is_looking_ = false;
+  pace_.look(work, std::chrono::steady_clock::now());
+}
+
+}  // namespace penstock::detail

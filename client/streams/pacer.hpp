@@ -1,0 +1,56 @@
+// Connects a SnapshotPace with the clock and the cluster.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "client/core/snapshot_pace.hpp"
+#include "penstock/detail/task_port.hpp"
+
+namespace penstock::detail {
+
+class NodeBase;
+
+// Describes a persisted graph, which cannot change.
+struct PacedGraph {
+  Duration period{};
+  std::vector<std::uint64_t> nodes;         // as in Stage::node, sorted
+  std::vector<std::uint64_t> serial_nodes;  // the same for those that run one task at a time, or one for each key
+};
+// The node's graph must be persisted.
+std::shared_ptr<const PacedGraph> paced_graph_of(NodeBase& node);
+
+// The owner guards it with a lock.
+class Pacer {
+ public:
+  using Work = client::SnapshotPace::Work;
+  struct Terms {
+    PortPtr port;
+    std::shared_ptr<const PacedGraph> graph;
+    std::size_t batch = 0;  // the sizes of all map_batches() together
+  };
+
+  // Soon after has_room() has returned false, calls `looked` on the client's loop. That function must call look(), and then
+  // has_room() if something still waits.
+  Pacer(Terms terms, std::function<void(const Work&)> looked);
+
+  const Terms& terms() const { return terms_; }
+  void enter(std::size_t elements) { pace_.enter(elements); }
+  void leave(std::size_t elements) { pace_.leave(elements, std::chrono::steady_clock::now()); }
+  bool had_room() const { return pace_.had_room(); }
+  bool suits_blocks() const { return pace_.suits_blocks(); }
+  bool has_room();
+  void look(const Work& work);
+
+ private:
+  const Terms terms_;
+  const std::function<void(const Work&)> looked_;
+  client::SnapshotPace pace_;
+  bool is_looking_ = false;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,393 @@
+#include "client/streams/remote_keyed_accumulate.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <map>
+
+#include "client/core/run_length.hpp"
+#include "client/streams/accumulate_tasks.hpp"
+#include "client/streams/remote_outcome.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/error.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The number of elements that the node takes before other handlers of the loop get their turn.
+constexpr std::size_t kKeyedTurn = 4096;
+
+// If a quick key becomes slow, the results of the other keys in its runs wait for once or twice this time.
+constexpr std::chrono::milliseconds kHeldResults{100};
+constexpr std::chrono::milliseconds kHeldResultsThatOvertake{5};
+
+// Reads a KeyedOutput without copying it.
+bool read_keyed(std::string_view bytes, std::string_view& key, std::string_view& value) {
+  Decoder in(bytes);
+  std::size_t size = 0;
+  return in.length(size, 1) && in.take(size, key) && in.length(size, 1) && in.take(size, value) && !value.empty() &&
+         in.left() == 0;
+}
+
+}  // namespace
+
+RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(const NodeContext& context, PortPtr port,
+                                                     std::shared_ptr<ScatterGate> gate, Stage stage,
+                                                     const TaskOptions& options, std::string start,
+                                                     std::size_t max_keys, Signatures signatures)
+    : Operator(context, "keyed_accumulate"),
+      port_(std::move(port)),
+      gate_(std::move(gate)),
+      start_(std::move(start)),
+      max_keys_(max_keys),
+      signatures_(signatures),
+      plan_(accumulate_plan(port_, std::move(stage), options, *this)) {
+  cannot_be_destroyed();
+  queue_ = std::make_shared<OrderedQueue>(
+      [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
+}
+
+// Settles all results, because other nodes may wait for them.
+RemoteKeyedAccumulateNode::~RemoteKeyedAccumulateNode() {
+  cancel_all(port_, queue_->abandon());
+  for (const Task& task : tasks_) cancel_all(port_, {task.cell});
+  const auto gone =
+      make_task_error({TaskErrorKind::kCancelled, "", "its stream was destroyed", plan_->stages()[0].function, "", 0});
+  for (KeyedRun& run : runs_) run.fail_rest(gone);
+}
+
+void RemoteKeyedAccumulateNode::report(NodeReport& report) const {
+  report.on_workers = true;
+  report.rest = [queue = queue_](NodeReport& to) {
+    const OrderedQueue::Settled settled = queue->settled();
+    (settled.can_leave ? to.ready : to.held) = settled.elements;
+  };
+}
+
+void RemoteKeyedAccumulateNode::set_name(std::string name) {
+  port_->loop()->post(while_alive([this, name] { plan_ = renamed(port_, *plan_, name); }));
+  NodeBase::set_name(std::move(name));
+}
+
+void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
+  saved.setting("runs", "on workers");
+  const std::size_t keys = saved.encoded_type(signatures_.key());
+  const std::size_t states = saved.encoded_type(signatures_.state());
+  const auto write = [&](Key& key) {
+    std::string bytes = *key.bytes;
+    saved.text(bytes);
+    saved.numbers(key.last_use);
+    if (key.unfinished == 0) return saved.text(key.state);
+    key.owed.push_back({key.unfinished, saved.work().later()});
+  };
+  rows_.saves(saved, keys_.size(), write, [&] {
+    std::string bytes;
+    saved.text(bytes);
+    bytes = saved.upgraded(keys, std::move(bytes));
+    if (keys_.contains(bytes)) return;
+    Row& row = add_key(std::move(bytes), "");
+    Key& key = row.change();
+    saved.numbers(key.last_use);
+    saved.text(key.state);
+    key.state = saved.upgraded(states, std::move(key.state));
+    note_idle(row);
+  });
+  saved.numbers(uses_);
+}
+
+// ---- elements -----------------------------------------------------------------------------------
+
+void RemoteKeyedAccumulateNode::receive(RemoteElement element, Delivery&) {
+  CellPtr cell = settle_later(port_, element, Want::kHere);
+  queue_->push(std::move(element.ticket), std::move(cell));
+}
+
+void RemoteKeyedAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
+  queue_->push_mark(mark, hold_of(mark, *this, delivery));
+}
+
+void RemoteKeyedAccumulateNode::pump() {
+  for (std::size_t taken = 0; taken < kKeyedTurn;) {
+    auto item = queue_->pop();
+    if (!item) return submit_ready();
+    taken += item->ticket.size();
+    take(*std::move(item));
+  }
+  submit_ready();
+  port_->loop()->post(while_alive([this] { pump(); }));
+}
+
+// A slow element leaves without the others, so that their results do not wait for it.
+void RemoteKeyedAccumulateNode::take(OrderedQueue::Item item) {
+  if (!item.cell) return pass_down(item.mark, item.delivery);
+  const Outcome& outcome = item.cell->outcome();
+  item.ticket.observe(outcome);
+  if (outcome.error) {
+    outages_.see(*this, outcome.error);
+    return pass_on(std::move(item.ticket), item.cell, 1);
+  }
+  const std::string_view single = outcome.bytes();
+  std::size_t bytes = 0;  // of the results in values_, as far as the states show it
+  for (const std::string_view keyed : item.is_run() ? item.values() : RunValues(&single, 1)) {
+    std::string_view key;
+    std::string_view value;
+    if (!keyed.empty() && !read_keyed(keyed, key, value)) {
+      pass_run(item);
+      pass_on(item.ticket.take(1), failed_cell(bad_result("key", "it is not a key and a value")), 1);
+      continue;
+    }
+    Row* const row = keyed.empty() ? nullptr : &use(key);
+    const bool is_slow = row != nullptr && batching_.is_slow((*row)->pace);
+    if (is_slow) pass_run(item);
+    bytes = (values_.empty() ? 0 : bytes) + (row != nullptr ? (*row)->state.size() : 0);
+    values_.push_back(value);
+    rows_of_values_.push_back(row);
+    if (is_slow || bytes >= client::kRunBytes) pass_run(item);
+  }
+  pass_run(item);
+}
+
+// Passes on the elements in values_, which are the first ones of the item.
+void RemoteKeyedAccumulateNode::pass_run(OrderedQueue::Item& item) {
+  if (values_.empty()) return;
+  Ticket ticket = item.ticket.take(values_.size());
+  KeyedRun& run = runs_.emplace_back(values_, item.cell);
+  run.position = std::prev(runs_.end());
+  std::size_t inputs = 0;
+  for (std::size_t i = 0; i < values_.size(); ++i) {
+    if (rows_of_values_[i] == nullptr) continue;
+    Key& key = rows_of_values_[i]->change();
+    (key.first == nullptr ? key.first : key.last->next) = &run[i];
+    key.last = &run[i];
+    ++inputs;
+  }
+  values_.clear();
+  rows_of_values_.clear();
+  if (inputs == 0) return runs_.pop_back();
+  pass_on(std::move(ticket), run.cell(), inputs);
+}
+
+void RemoteKeyedAccumulateNode::pass_on(Ticket ticket, CellPtr cell, std::size_t elements) {
+  if (elements > 1) count_more(elements - 1);
+  const auto push = [&](Delivery& delivery) {
+    push_down(RemoteElement{std::move(ticket), {}, std::move(cell), nullptr}, delivery);
+  };
+  deliver(*this, {}, push, [] {});
+}
+
+// ---- keys ---------------------------------------------------------------------------------------
+
+// Counts an element. Above max_keys, a new key evicts the least recently used keys that have no elements in flight.
+RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::use(std::string_view key) {
+  const auto found = keys_.find(key);
+  while (found == keys_.end() && keys_.size() >= max_keys_ && !idle_.empty())
+    keys_.erase(keys_.find(*(*idle_.extract(idle_.begin()).value().second)->bytes));
+  Row& row = found != keys_.end() ? found->second : add_key(std::string(key), start_);
+  Key& used = row.change();
+  if (used.unfinished++ == 0) {
+    idle_.erase({used.last_use, &row});
+    ready_.push_back(&row);
+    ++busy_keys_;
+  }
+  used.last_use = ++uses_;
+  return row;
+}
+
+RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::add_key(std::string key, std::string state) {
+  auto& [bytes, row] = *keys_.try_emplace(std::move(key), rows_, Key{.state = std::move(state)}).first;
+  row.change().bytes = &bytes;
+  return row;
+}
+
+void RemoteKeyedAccumulateNode::note_idle(Row& row) {
+  if (max_keys_ != SIZE_MAX) idle_.emplace(row->last_use, &row);
+}
+
+// ---- tasks --------------------------------------------------------------------------------------
+
+void RemoteKeyedAccumulateNode::submit_ready() {
+  if (ready_.empty()) return;
+  const std::size_t threads = port_->threads();
+  std::map<const std::string*, OpenTask> of_workers;
+  for (Row* const row : ready_) {
+    if (batching_.is_slow((*row)->pace) || (*row)->suspects > 0) {
+      OpenTask alone;
+      add_ready(*row, alone, threads);
+      submit(alone);
+    } else {
+      add_ready(*row, of_workers[(*row)->worker.get()], threads);
+    }
+  }
+  ready_.clear();
+  for (auto& [worker, task] : of_workers) submit(task);
+}
+
+// Submits the task first if it is full.
+void RemoteKeyedAccumulateNode::add_ready(Row& row, OpenTask& task, std::size_t threads) {
+  const Key& key = *row;
+  // A snapshot needs the state after its last element.
+  const std::size_t most = std::min({key.suspects > 0 ? 1 : kAccumulatedElements, key.unfinished,
+                                     key.owed.empty() ? SIZE_MAX : key.owed.front().elements});
+  std::size_t elements = 0;
+  std::size_t bytes = 0;
+  for (const KeyedRun::Element* each = key.first; elements < most && bytes < kAccumulatedBytes; each = each->next) {
+    bytes += each->value.size() + key.state.size();
+    ++elements;
+  }
+  if (!task.shares.empty() && task.bytes + bytes > kAccumulatedBytes) submit(task);
+  while (!batching_.add(task.load, key.pace, elements, busy_keys_, threads)) submit(task);
+  task.shares.push_back({&row, elements});
+  task.bytes += bytes;
+  if (!task.worker) task.worker = key.worker;
+  KeyedBatchWriter out(task.input);
+  out.text(key.state);
+  out.number(elements);
+  for (const KeyedRun::Element* each = key.first; elements-- > 0; each = each->next) out.text(each->value);
+}
+
+void RemoteKeyedAccumulateNode::submit(OpenTask& task) {
+  OpenTask full = std::exchange(task, {});
+  const CellPtr cell = port_->submit(plan_, std::move(full.input), Want::kHere, std::move(full.worker));
+  auto finish = while_alive([this, position = tasks_.insert(tasks_.end(), {std::move(full.shares), cell})] {
+    const Task done = std::move(*position);
+    tasks_.erase(position);
+    finished(done);
+  });
+  cell->watch([loop = port_->loop(), finish = std::move(finish)]() mutable { loop->post(std::move(finish)); });
+}
+
+// ---- results ------------------------------------------------------------------------------------
+
+void RemoteKeyedAccumulateNode::finished(const Task& task) {
+  if (const std::exception_ptr error = check(task)) {
+    failed(task, error);
+  } else {
+    KeyedBatchReader in(task.cell->outcome().bytes());
+    const WorkerNamePtr worker = shared(in.text());
+    for (const Share& share : task.shares) {
+      Key& key = share.row->change();
+      if (in.is_at_end()) {  // an earlier key was slow, and this one may be too
+        key.pace = client::KeyBatching::kAlone;
+        ready_.push_back(share.row);
+        continue;
+      }
+      if (key.worker != worker) key.worker = worker;
+      read_share(share, in);
+    }
+  }
+  if (!runs_.empty()) look_later();
+  // After the other results that have arrived, so that their keys can share tasks again.
+  if (ready_.empty() || std::exchange(is_submit_posted_, true)) return;
+  port_->loop()->post(while_alive([this] {
+    is_submit_posted_ = false;
+    submit_ready();
+  }));
+}
+
+// Returns the error of the whole task, if there is one.
+std::exception_ptr RemoteKeyedAccumulateNode::check(const Task& task) const {
+  const Outcome& outcome = task.cell->outcome();
+  if (outcome.error) return outcome.error;
+  KeyedBatchReader in(outcome.bytes());
+  in.text();
+  for (const Share& share : task.shares) {
+    for (std::size_t i = 0; i < share.elements; ++i) {
+      if (in.text().empty()) in.text();
+    }
+    in.text();
+    in.number();
+    if (in.is_at_end()) break;
+  }
+  if (in.is_valid() && in.is_at_end()) return nullptr;
+  return bad_result(plan_->stages()[0].function, "it has a wrong number of elements");
+}
+
+// Only the element or the key that is at fault fails.
+void RemoteKeyedAccumulateNode::failed(const Task& task, const std::exception_ptr& error) {
+  const bool has_several_keys = task.shares.size() > 1;
+  const bool has_suspects = has_killed_workers(error) && (has_several_keys || task.shares.front().elements > 1);
+  if (has_suspects || (has_several_keys && !is_outage(error))) {
+    for (const Share& share : task.shares) {
+      Key& key = share.row->change();
+      key.suspects = has_suspects ? share.elements : 0;
+      key.pace = client::KeyBatching::kAlone;
+      ready_.push_back(share.row);
+    }
+    return;
+  }
+  const std::exception_ptr its = of_whole_task(error);
+  outages_.see(*this, its);
+  for (const Share& share : task.shares) {
+    Key& key = share.row->change();
+    for (std::size_t i = 0; i < share.elements; ++i) {
+      key.first->run->fail(*key.first, its);
+      end_element(key);
+    }
+    end_share(share);
+  }
+}
+
+void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader& in) {
+  Key& key = share.row->change();
+  for (std::size_t i = 0; i < share.elements; ++i) {
+    if (const std::string_view result = in.text(); !result.empty()) {
+      key.first->run->finish(*key.first, *key.bytes, result);
+    } else {
+      AccumulateItem item;
+      const std::string why = decode_error(in.text(), item);
+      const auto error = why.empty() ? error_of(item, *plan_) : bad_result(plan_->stages()[0].function, why);
+      outages_.see(*this, error);
+      key.first->run->fail(*key.first, error);
+    }
+    end_element(key);
+  }
+  key.state = in.text();
+  key.pace = batching_.observe(key.pace, Duration(in.number()), share.elements);
+  end_share(share);
+}
+
+void RemoteKeyedAccumulateNode::end_element(Key& key) {
+  const KeyedRun& run = *std::exchange(key.first, key.first->next)->run;
+  if (run.is_finished()) runs_.erase(run.position);
+}
+
+void RemoteKeyedAccumulateNode::end_share(const Share& share) {
+  Key& key = share.row->change();
+  key.unfinished -= share.elements;
+  if (key.suspects > 0) --key.suspects;
+  for (Owed& owed : key.owed) owed.elements -= share.elements;
+  for (; !key.owed.empty() && key.owed.front().elements == 0; key.owed.pop_front())
+    key.owed.front().state.set(key.state);
+  if (key.unfinished > 0) return ready_.push_back(share.row);
+  --busy_keys_;
+  note_idle(*share.row);
+}
+
+WorkerNamePtr RemoteKeyedAccumulateNode::shared(std::string_view name) {
+  constexpr std::size_t kMost = 1024;
+  if (name.empty()) return nullptr;
+  if (const auto found = workers_.find(name); found != workers_.end()) return found->second;
+  if (workers_.size() >= kMost) workers_.clear();  // workers come and go, each with a new name
+  return workers_[std::string(name)] = std::make_shared<const std::string>(name);
+}
+
+// ---- keys that become slow ----------------------------------------------------------------------
+
+void RemoteKeyedAccumulateNode::look_later() {
+  if (std::exchange(is_looking_, true)) return;
+  const Duration patience = gate_->keeps_runs_short() ? kHeldResultsThatOvertake : kHeldResults;
+  port_->remind(std::chrono::steady_clock::now() + patience,
+                [loop = port_->loop(), look = while_alive([this] { look(); })](TimePoint) { loop->post(look); });
+}
+
+void RemoteKeyedAccumulateNode::look() {
+  is_looking_ = false;
+  for (KeyedRun& run : runs_) {
+    if (!run.holds_results()) continue;
+    std::exchange(run.has_held_results, true) ? run.divide() : look_later();
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,128 @@
+// The node of scatter().
+#include <utility>
+
+#include "client/blocks/block_results.hpp"
+#include "client/blocks/route.hpp"
+#include "client/core/run_length.hpp"
+#include "client/streams/scatter_gate.hpp"
+#include "penstock/client.hpp"
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/remote_stream.hpp"
+#include "runtime/state/checksum.hpp"
+
+namespace penstock::detail {
+namespace {
+
+GateLimits limits_of(const ScatterOptions& options) {
+  return {
+      options.window.value_or(options.max_in_flight).at_least(0, "ScatterOptions::max_in_flight"),
+      options.window_bytes.value_or(options.max_in_flight_bytes).at_least(1, "ScatterOptions::max_in_flight_bytes")};
+}
+
+}  // namespace
+
+// The distributed nodes do not run on the loop of the local stream.
+NodeContext Scatter::context_for(const Client& client, const Shared<Graph>& graph) {
+  auto remote = Shared(new LoopDomain);
+  remote->set(client.port()->loop());
+  return {graph, std::move(remote)};
+}
+
+Scatter::Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options)
+    : NodeBase(context, Stateless{"scatter"}),
+      port_(client.port()),
+      first_options_(options),
+      gate_(ScatterGate::create(
+          limits_of(options), client.port(), graph(),
+          [this](RemoteElement&& element, Delivery& delivery) {
+            const EventNanos before = element.ticket.origin().watermark;
+            if (before != kUntimed) pass_down(Mark::watermark(before), delivery);
+            if (BlockResults* const results = element.ticket.block_results())
+              return results->push(std::move(element), delivery);
+            if (element.ticket.size() > 1) count_more(element.ticket.size() - 1);
+            push_down(std::move(element), delivery);
+          },
+          [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
+          [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); })) {
+  cannot_be_destroyed();
+  if (!client.options().worker.empty()) gate_->fit_one_worker();
+  client.port()->watch(graph());
+}
+
+void Scatter::pass_open_run() {
+  if (!cluster_stayed_in_parent()) gate_->flush();
+}
+
+void Scatter::report(NodeReport& report) const {
+  report.is_scatter = true;
+  report.rest = [gate = gate_](NodeReport& to) { to.in_flight = gate->report(); };
+}
+
+NodeBase::Holdup Scatter::holdup() const {
+  if (gate_->in_flight() == 0) return {};
+  return {.why = "waits for results from the cluster", .from_outside = true};
+}
+
+// Keys that collide keep their order too, which is harmless. Snapshots store the result.
+std::uint64_t Scatter::hash_of(const std::string& key) { return Checksum().add(key).value(); }
+
+std::shared_ptr<const std::any> Scatter::kept(std::any element) {
+  return std::make_shared<const std::any>(std::move(element));
+}
+
+void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
+  keep_pace();
+  origin.watermark = watermark_.load(std::memory_order_relaxed);
+  // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
+  const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
+  struct Return {
+    std::atomic<bool>* taken;
+    ~Return() {
+      if (taken != nullptr) taken->store(false, std::memory_order_release);
+    }
+  } const give_back{has_spare ? &spare_is_taken_ : nullptr};
+  std::string own;
+  std::string& bytes = has_spare ? spare_ : own;
+  bytes.clear();
+  LargeRuns arrays;
+  {
+    const LargeRuns::Noting noting(arrays, bytes);
+    encode(bytes);
+  }
+  if (arrays.empty() && gate_->join_run(bytes, origin, delivery)) return;
+  Payload value = arrays.empty() ? Payload(std::move(bytes)) : arrays.join(std::move(bytes), client::kLargestInRun);
+  gate_->enter(std::move(value), std::move(origin), delivery);
+}
+
+void Scatter::enter(Mark mark, Delivery& delivery) {
+  // The gate may hold the last watermark back, and a snapshot does not have it.
+  if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_cut() && last != kUntimed)
+    gate_->enter(Mark::watermark(last), delivery);
+  if (!mark.is_watermark()) return gate_->enter(mark, delivery);
+  watermark_.store(mark.time, std::memory_order_relaxed);
+  gate_->enter_watermark(mark.time);
+}
+
+std::shared_ptr<BlockRoute> Scatter::block_route(NodeBase& source, const FileSetup& setup) {
+  std::shared_ptr<BlockRoute> route = find_block_route(source, setup, *this, port_, route_.lock());
+  route_ = route;
+  return route;
+}
+
+void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery) {
+  keep_pace();
+  auto element = [results = std::move(results), gate = std::weak_ptr(gate_), slots, bytes,
+                  watermark = watermark_.load(std::memory_order_relaxed)] {
+    return results->admitted(gate.lock(), slots, bytes, watermark);
+  };
+  gate_->enter(ScatterGate::Results{slots, bytes, std::move(element)}, delivery);
+}
+
+void Scatter::keep_pace() {
+  if (saving() == nullptr || keeps_pace_.load(std::memory_order_acquire)) return;
+  gate_->keep_pace(paced_graph_of(*this));
+  keeps_pace_ = true;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,93 @@
+// Handles the findings of the PartitionFinder and the Inspector of a consumer.
+#include <cstddef>
+#include <exception>
+#include <string>
+#include <utility>
+
+#include "runtime/connectors/kafka/commit_marks.hpp"
+#include "runtime/connectors/kafka/consumer.hpp"
+
+namespace penstock::kafka {
+
+void Consumer::take_from_finder() {
+  const PartitionFinder::Findings found = finder_->take();
+  if (context_.positions) assign_found(found);
+  if (found.sizes) {
+    membership_.listed(*found.sizes, reading_, context_.loop->now());
+    follow_membership();
+  }
+  if (!found.next_look_ends) return;
+  next_look_ends_ = *found.next_look_ends;
+  messages_ready_->notify();
+}
+
+// The messages of known partitions move the watermark, so they must not overtake the news of an added partition.
+bool Consumer::may_lack_a_partition() const { return assigned_.is_wanted() && context_.loop->now() > next_look_ends_; }
+
+void Consumer::follow_membership() {
+  for (const auto& [key, deadline] : membership_.expected()) assigned_.assign(key);
+  if (!membership_.is_settled()) return;
+  assigned_.remove_unless(
+      [this](const PartitionKey& key) { return reading_.contains(key) || membership_.expected().contains(key); });
+  if (!membership_.is_shared() || std::exchange(has_warned_of_members_, true)) return;
+  tell("the group " + setup_->options.group +
+       " has another member, but windows and watermarks cannot move with a partition. After a rebalance, results can "
+       "lack messages or appear in two processes. " +
+       kAdviceOnShards);
+}
+
+void Consumer::take_from_inspector() {
+  const Inspector::Findings found = inspector_->take();
+  if (brokers_->away()) {
+    assigned_.confirm({});
+  } else if (found.ends) {
+    confirm_ends(*found.ends);
+  }
+  if (found.has_other_copy) {
+    tell("another program with persist() commits offsets to the group " + setup_->options.group +
+         ". Both read all partitions, so each message is processed twice. " + kAdviceOnShards);
+  }
+  if (context_.positions) start_compared(found.compared);
+  for (const Comparison& done : found.compared) {
+    if (done.is_before_start) continue;
+    --open_comparisons_;
+    if (fingerprints_.is_replaced(done)) stop_in_replaced_topic(done.partition);
+  }
+  compare_next_messages();
+}
+
+void Consumer::confirm_ends(const Inspector::Ends& ends) {
+  if (context_.loop->now() >= ends.valid_until) return;
+  assigned_.confirm(ends.offsets);
+  context_.loop->cancel(ends_timer_);
+  ends_timer_ = context_.loop->call_at(ends.valid_until, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->assigned_.confirm({});
+  });
+}
+
+// Each comparison makes a broker send a batch of messages again, so a round has only a few.
+void Consumer::compare_next_messages() {
+  constexpr std::size_t kMostInARound = 4;
+  if (open_comparisons_ > 0 || failure_ || context_.loop->now() < next_comparisons_) return;
+  next_comparisons_ = context_.loop->now() + comparison_interval_;
+  for (Comparison& comparison : fingerprints_.next_comparisons(reading_, kMostInARound)) {
+    ++open_comparisons_;
+    inspector_->compare(std::move(comparison));
+  }
+}
+
+// The source cannot tell which messages of the new topic it has emitted, so it cannot read exactly the others.
+void Consumer::stop_in_replaced_topic(const PartitionKey& key) {
+  if (failure_) return;
+  if (!context_.positions) fingerprints_.keep_only({});  // otherwise the next start() would fail again
+  const char* const next = context_.positions
+                               ? "The next start reads it from its beginning, and so may repeat some messages"
+                               : "To read them, reset the offsets of the group before the next start";
+  fail(std::make_exception_ptr(
+      error("stopping, because " + name_of(key) +
+            " no longer has the messages that the source has read. Its topic was probably created again, and the "
+            "source may have skipped the first messages of the new topic. " +
+            next)));
+}
+
+}  // namespace penstock::kafka

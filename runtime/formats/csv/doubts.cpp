@@ -1,0 +1,61 @@
+#include "runtime/formats/csv/doubts.hpp"
+
+#include <algorithm>
+#include <initializer_list>
+
+namespace penstock::detail {
+
+// Without quoting, each line must be a row. Commas and semicolons are usual in a text, so they prove less than tabs.
+Doubt doubt_of_quotes(const CsvRow& row, const CsvDialect& dialect, const CsvColumns* columns) {
+  const std::size_t length = columns != nullptr ? columns->size() : row.cells.size();
+  const bool is_rare_in_text = dialect.separator == '\t' || dialect.separator == '|';
+  if (length < 2 || (row.line_breaks == 0 && (row.cells.size() >= length || !is_rare_in_text))) return Doubt::kNone;
+  const auto hides_separator = [&](const CsvCell& cell) {
+    return cell.is_quoted && cell.text.find(static_cast<char>(dialect.separator)) != std::string_view::npos &&
+           (row.line_breaks == 0 || size_of_line(cell.text) != std::string_view::npos);
+  };
+  if (std::ranges::none_of(row.cells, hides_separator)) return Doubt::kNone;
+  if (!is_rare_in_text && (columns == nullptr || columns->has_only_text())) return Doubt::kNone;
+  CsvDialect unquoted = dialect;
+  unquoted.quote = CsvDialect::kNone;
+  CsvRow line;
+  for (std::string_view rest = row.text; !rest.empty(); rest.remove_prefix(line.size)) {
+    line.split(rest, unquoted, true);
+    const bool fits = columns == nullptr ? line.cells.size() == length
+                      : is_rare_in_text  ? !columns->check_length(line)
+                                         : columns->could_read(line);
+    if (!fits && !line.text.empty()) return Doubt::kNone;
+  }
+  return is_rare_in_text ? Doubt::kLikely : Doubt::kPossible;
+}
+
+Doubt doubt_of_comment(const CsvRow& row, const CsvColumns& columns) {
+  const std::string_view text = row.cells.front().is_quoted ? "" : row.cells.front().text;
+  const auto starts = [text](std::initializer_list<std::string_view> marks) {
+    return std::ranges::any_of(marks, [text](std::string_view mark) { return text.starts_with(mark); });
+  };
+  if (row.cells.size() < columns.size() && starts({"#", "//", "--", "/*", "%", ";"})) return Doubt::kLikely;
+  if (starts({"# ", "## ", "// "})) return columns.has_only_text() ? Doubt::kLikely : Doubt::kPossible;
+  return columns.has_only_text() && starts({"#"}) && row.text.find(' ') != std::string_view::npos ? Doubt::kPossible
+                                                                                                  : Doubt::kNone;
+}
+
+bool has_escaped_quotes(const CsvRow& row, const CsvDialect& dialect) {
+  const auto ends_with_quote = [](const CsvCell& cell) { return !cell.is_quoted && cell.text.ends_with('"'); };
+  const auto is_cut = [](const CsvCell& cell) { return cell.is_quoted && cell.text.ends_with('\\'); };
+  return (row.has_text_after_quote ||
+          std::ranges::any_of(std::ranges::find_if(row.cells, is_cut), row.cells.end(), ends_with_quote)) &&
+         may_escape_quotes(row.text, dialect);
+}
+
+bool may_escape_quotes(std::string_view text, const CsvDialect& dialect) {
+  return dialect.escape == CsvDialect::kNone && dialect.quote == '"' && text.find("\\\"") != std::string_view::npos;
+}
+
+std::string advice_for_row(std::string_view text, const CsvDialect& dialect, bool is_about_quotes) {
+  if (may_escape_quotes(text, dialect)) return R"(. If a backslash escapes quotes, set the option escape to '\\')";
+  if (is_about_quotes) return R"(. If the file has no quoting, set the option quote to '\0')";
+  return text.starts_with('#') ? ". If the line is a comment, set the option comment to '#'" : "";
+}
+
+}  // namespace penstock::detail

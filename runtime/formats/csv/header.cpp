@@ -1,0 +1,113 @@
+#include "runtime/formats/csv/header.hpp"
+
+#include <algorithm>
+#include <span>
+#include <unordered_map>
+#include <utility>
+
+#include "runtime/formats/cells.hpp"
+#include "runtime/formats/csv/separator.hpp"
+
+namespace penstock::detail {
+namespace {
+
+using HeaderKind = LaterHeader::Kind;
+
+// Compares a row with the header before it.
+struct Resemblance {
+  Resemblance(const CsvColumns& other, const CsvColumns& current) {
+    std::unordered_map<std::string, std::size_t> columns;
+    for (std::size_t i = 0; i < current.size(); ++i)
+      columns.emplace(loose_name(current.names()[i], Likeness::kBare), i);
+    for (std::size_t i = 0; i < other.size(); ++i) {
+      const std::string& cell = other.names()[i];
+      const std::string name = loose_name(cell, Likeness::kBare);
+      if (const auto column = columns.find(name); column != columns.end() && !name.empty()) {
+        ++known;
+        has_moved = has_moved || column->second != i;
+        columns.erase(column);
+      } else {
+        has_number = has_number || (!name.empty() && name.find_first_not_of("0123456789") == std::string::npos);
+        has_only_words = has_only_words && !name.empty() && name.find_first_of("0123456789") == std::string::npos &&
+                         !means_nothing(cell, Shape());
+      }
+    }
+    known = std::max(known, other.matched());
+    is_most = 2 * known >= std::min(other.size(), current.size()) || other.matched() >= current.matched();
+  }
+
+  std::size_t known = 0;  // cells that are names of columns or members
+  bool has_moved = false;
+  bool is_most = false;
+  bool has_number = false;  // among the other cells
+  bool has_only_words = true;
+};
+
+// `cat` puts a header at the end of a row if the file before it lacks its last line end.
+bool ends_with_other_header(const CsvColumns& current, const CsvRow& row, const Resemblance& like) {
+  const std::vector<std::string>& names = current.names();
+  if (names.size() < 2 || row.cells.size() != 2 * names.size() - 1 || like.known != names.size() - 1) return false;
+  const auto rest = std::span(row.cells).last(names.size() - 1);
+  const auto is_same = [](const CsvCell& cell, const std::string& name) { return is_same_name(cell.text, name); };
+  return !std::ranges::equal(rest, std::span(names).subspan(1), is_same) &&
+         std::ranges::any_of(names, [&](const std::string& name) { return is_same(rest.back(), name); });
+}
+
+// A single name may be a value, as in "Total,3". And a row that is a valid record is never certain to be a header.
+HeaderKind kind_of(const CsvColumns& other, const Resemblance& like, bool fails, bool is_expected) {
+  if (!like.is_most || like.has_number || like.known == 0) return HeaderKind::kNone;
+  if (like.known == 1 && other.size() == 1)
+    return fails && !like.has_moved && other.is_complete() ? HeaderKind::kOther : HeaderKind::kNone;
+  if (like.known == 1 && (!like.has_moved || !like.has_only_words)) return HeaderKind::kNone;
+  if (like.known == 1 && !fails) return HeaderKind::kPossible;
+  if (is_expected || (fails && like.known > 1)) return HeaderKind::kOther;
+  return fails || (like.has_moved && (other.is_complete() || like.known == other.size())) ? HeaderKind::kAmbiguous
+                                                                                          : HeaderKind::kPossible;
+}
+
+}  // namespace
+
+bool fits_better(const CsvColumns& columns, const CsvColumns& other) {
+  if (columns.matched() != other.matched()) return columns.matched() > other.matched();
+  return columns.size() > other.size() && (other.size() == 1 || columns.matched() > 0);
+}
+
+std::optional<CsvHeader> read_header(const CsvSettings& settings, const CsvDialect& dialect, std::string_view text,
+                                     bool is_last, bool& is_incomplete) {
+  const char given = static_cast<char>(dialect.separator);
+  std::optional<CsvHeader> found;
+  for (const char separator : given != '\0' ? std::string_view(&given, 1) : kSeparators) {
+    CsvRow row;
+    const CsvRow::End end = row.split(text, dialect.with_separator(separator), is_last);
+    is_incomplete = is_incomplete || end == CsvRow::End::kIncomplete;
+    if (end != CsvRow::End::kWhole) continue;
+    const int used = row.cells.size() == 1 && given == '\0' ? CsvDialect::kOneColumn : separator;
+    CsvColumns columns(settings, dialect.with_separator(used), &row);
+    if (columns.is_empty(row) || (found && !fits_better(columns, found->columns))) continue;
+    found = CsvHeader{std::move(columns), std::move(row)};
+  }
+  return found;
+}
+
+LaterHeader later_header(const CsvSettings& settings, const CsvColumns& current, const CsvRow& row, bool fails) {
+  const std::optional<bool> is_expected = settings.options.further_headers;
+  if (current.is_header(row) && (fails || is_expected == true)) return {HeaderKind::kSame};
+  if (!settings.options.header || is_expected == false) return {};
+  if (current.is_header(row)) return {current.size() > 1 ? HeaderKind::kPossible : HeaderKind::kNone};
+  // The separator may change, unless an option or a first line has named it.
+  const int used = current.dialect().separator;
+  const bool is_fixed =
+      settings.options.separator != '\0' ||
+      (used != CsvDialect::kOneColumn && kSeparators.find(static_cast<char>(used)) == std::string_view::npos);
+  bool is_incomplete = false;
+  auto other =
+      read_header(settings, current.dialect().with_separator(is_fixed ? used : 0), row.text, true, is_incomplete);
+  if (!other) return {};
+  const Resemblance like(other->columns, current);
+  if (fails && ends_with_other_header(current, row, like)) return {HeaderKind::kAfterRow};
+  if (other->columns.size() == 1 && current.size() > 1) return {};
+  const HeaderKind kind = kind_of(other->columns, like, fails, is_expected.has_value());
+  return {kind, std::move(other)};
+}
+
+}  // namespace penstock::detail

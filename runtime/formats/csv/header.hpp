@@ -1,0 +1,43 @@
+// Recognises headers: the first one, and those of further files that were appended.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "runtime/formats/csv/columns.hpp"
+
+namespace penstock::detail {
+
+struct CsvHeader {
+  CsvColumns columns;
+  CsvRow row;
+};
+
+bool fits_better(const CsvColumns& columns, const CsvColumns& other);
+
+// Reads the first row as a header, with the separator that fits best. If `dialect` has one, it tries no other. Returns nothing
+// for an empty row. Sets `is_incomplete` if more text may change the answer.
+std::optional<CsvHeader> read_header(const CsvSettings& settings, const CsvDialect& dialect, std::string_view text,
+                                     bool is_last, bool& is_incomplete);
+
+struct LaterHeader {
+  enum class Kind : std::uint8_t {
+    kNone,
+    kSame,
+    kOther,      // `header` has it, and it may lack columns
+    kPossible,   // but it is more likely a record
+    kAmbiguous,  // a wrong choice would spoil all later rows
+    kAfterRow,   // another header begins in the middle of the line
+  };
+  Kind kind = Kind::kNone;
+  std::optional<CsvHeader> header = {};
+
+  bool begins_part() const { return kind != Kind::kNone && kind != Kind::kPossible; }
+};
+
+// Decides whether a row after the header is a header again. `fails` tells that it cannot be a record.
+LaterHeader later_header(const CsvSettings& settings, const CsvColumns& current, const CsvRow& row, bool fails);
+
+}  // namespace penstock::detail

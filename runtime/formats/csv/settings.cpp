@@ -1,0 +1,63 @@
+#include "runtime/formats/csv/settings.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "runtime/formats/csv/rows.hpp"
+#include "runtime/formats/csv/separator.hpp"
+#include "runtime/formats/sent_settings.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::unique_ptr<FileParser> csv_parser_from(Decoder& in) {
+  std::string path;
+  CsvMembers members;
+  FromCsvOptions options;
+  if (!SentSettings(in).all(path, members, options)) return nullptr;
+  return csv_setup(path, std::move(members), {}, options).make_parser();
+}
+
+}  // namespace
+
+std::string division_of(const FromCsvOptions& options) {
+  const auto shown = [](std::optional<char> mark) {
+    return mark ? quoted_start({&*mark, *mark != '\0' ? 1U : 0U}) : "unset";
+  };
+  return std::string("header ") + (options.header ? "true" : "false") + ", skip_rows " +
+         std::to_string(std::size_t{options.skip_rows}) + ", separator " + shown(options.separator) +
+         ", max_record_bytes " + std::to_string(std::size_t{options.max_record_bytes}) + ", quote " +
+         shown(options.quote) + ", escape " + shown(options.escape) + ", comment " + shown(options.comment) +
+         ", further_headers " +
+         (!options.further_headers   ? "unset"
+          : *options.further_headers ? "true"
+                                     : "false");
+}
+
+FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
+                    const FromCsvOptions& options) {
+  FileSetup setup{"from_csv", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
+  const std::string subject = setup.subject();
+  options.skip_rows.at_least(0, subject + ": skip_rows");
+  options.max_record_bytes.at_least(1, subject + ": max_record_bytes");
+  dialect_of(subject, options);
+  const Spelling usual(subject, options, true);
+  for (const CsvMember& member : unlisted) {
+    if (std::ranges::find(members, member.offset, &CsvMember::offset) == members.end()) members.push_back(member);
+  }
+  const auto settings =
+      std::make_shared<CsvSettings>(CsvSettings{{subject, path, "column"}, std::move(members), options});
+  for (const CsvMember& member : settings->members)
+    settings->spellings.push_back(has_own_spelling(member) ? Spelling(subject, options, true, member.options) : usual);
+  settings->options.loop = {};  // the graph must not keep it alive
+  setup.make_parser = [settings] { return make_csv_parser(settings); };
+  setup.describe = [settings](std::string& out) {
+    CsvSettings sent = *settings;
+    SentSettings(out).all(sent.origin.file, sent.members, sent.options);
+  };
+  setup.parser_from = &csv_parser_from;
+  return setup;
+}
+
+}  // namespace penstock::detail

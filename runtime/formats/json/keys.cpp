@@ -1,0 +1,46 @@
+#include "runtime/formats/json/keys.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+
+namespace penstock::detail {
+
+void JsonKeys::rename(const std::string& subject, const Shape& shape, const CsvMember& key, Spelling spelling) {
+  if (members_.empty() && shape.kind == Shape::Kind::kStruct) {
+    members_.assign(shape.members().begin(), shape.members().end());
+    spellings_.assign(members_.size(), usual_);
+  }
+  const auto member = std::ranges::find(members_, key.offset, &MemberShape::offset);
+  if (member == members_.end())
+    throw Error(subject + ": the key " + quoted_start(key.name) + " needs a member of a plain struct");
+  member->name = key.name;
+  spellings_[static_cast<std::size_t>(member - members_.begin())] = std::move(spelling);
+}
+
+void MissingKeys::add_record(std::uint64_t found) {
+  ++records_;
+  found_ |= found;
+}
+
+void MissingKeys::add_unused(std::string_view key) {
+  constexpr std::size_t kMostKeys = 20;
+  if (unused_.size() == kMostKeys) return;
+  if (std::string quoted = quoted_start(key); std::ranges::find(unused_, quoted) == unused_.end())
+    unused_.push_back(std::move(quoted));
+}
+
+std::string MissingKeys::finish(std::span<const MemberShape> members) {
+  const std::size_t records = std::exchange(records_, kWatchedRecords);
+  const std::vector<std::string> unused = std::exchange(unused_, {});
+  std::vector<std::string> missing;
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if ((found_ >> i & 1U) == 0) missing.push_back(quoted_start(members[i].name));
+  }
+  if (records == 0 || missing.empty() || unused.empty()) return "";
+  return "no record so far has a key for the optional " + absl::StrJoin(missing, ", ") + ". The unused keys are " +
+         absl::StrJoin(unused, ", ") + ". To read one of them, give from_jsonl() a list of keys";
+}
+
+}  // namespace penstock::detail

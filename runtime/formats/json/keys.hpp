@@ -1,0 +1,60 @@
+// The names and spellings with which JSON is read into the outermost value.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/formats/spelling.hpp"
+
+namespace penstock::detail {
+
+class JsonKeys {
+ public:
+  JsonKeys() = default;
+  // Throws Error for invalid options, or if `shape` is no struct with the listed members.
+  template <class Options>
+  JsonKeys(const std::string& subject, const Shape& shape, const CsvMembers& listed, const Options& options, bool warns)
+      : usual_(subject, options, warns), listed_(listed) {
+    for (const CsvMember& key : listed_) rename(subject, shape, key, Spelling(subject, options, warns, key.options));
+  }
+  JsonKeys(const JsonKeys&) = delete;
+  JsonKeys& operator=(const JsonKeys&) = delete;
+
+  const Spelling& usual() const { return usual_; }
+  // For a struct.
+  std::span<const MemberShape> members(const Shape& shape) const {
+    return members_.empty() ? shape.members() : members_;
+  }
+  const Spelling& spelling(std::size_t member) const { return spellings_.empty() ? usual_ : spellings_[member]; }
+
+ private:
+  void rename(const std::string& subject, const Shape& shape, const CsvMember& key, Spelling spelling);
+
+  Spelling usual_;
+  CsvMembers listed_;  // owns the names
+  std::vector<MemberShape> members_;
+  std::vector<Spelling> spellings_;
+};
+
+// Notices an optional member that stays empty because its key has another name.
+class MissingKeys {
+ public:
+  static constexpr std::size_t kWatchedRecords = 1000;
+
+  bool is_watching() const { return records_ < kWatchedRecords; }
+  // `found` has a bit for each member that a record had.
+  void add_record(std::uint64_t found);
+  void add_unused(std::string_view key);
+  // Returns a warning or an empty text, and stops watching.
+  std::string finish(std::span<const MemberShape> members);
+
+ private:
+  std::size_t records_ = 0;
+  std::uint64_t found_ = 0;
+  std::vector<std::string> unused_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,78 @@
+// Encodes the arguments of from_csv() and from_jsonl(), so that a worker can make the same parser.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "penstock/detail/tasks/function_codec.hpp"
+#include "penstock/formats/from_csv.hpp"
+#include "penstock/formats/from_jsonl.hpp"
+
+namespace penstock::detail {
+
+// The same calls encode and decode. The bindings list all members, so that a new option cannot be forgotten.
+class SentSettings {
+ public:
+  explicit SentSettings(std::string& out) : out_(&out) {}
+  explicit SentSettings(Decoder& in) : in_(&in) {}
+
+  // Returns false if a value cannot be decoded. Throws std::runtime_error for a type in a module without a build-id.
+  template <class... T>
+  bool all(T&... values) {
+    return (one(values) && ...);
+  }
+
+ private:
+  template <class T>
+  bool one(T& value) {
+    if (out_ != nullptr) encode(value, *out_);
+    return out_ != nullptr || in_->read(value);
+  }
+
+  // Sends `value` as a Plain.
+  template <class Plain, class T>
+  bool as(T& value) {
+    Plain plain = value;
+    const bool is_ok = one(plain);
+    value = plain;
+    return is_ok;
+  }
+  bool one(Size& size) { return as<std::size_t>(size); }
+  bool one(Interval& interval) { return as<Duration>(interval); }
+
+  bool one(ShapeOf& shape) {
+    if (out_ != nullptr) encode_code(reinterpret_cast<const void*>(shape), *out_);
+    if (in_ != nullptr) shape = reinterpret_cast<ShapeOf>(const_cast<void*>(decode_code(*in_)));
+    return shape != nullptr;
+  }
+
+  bool one(CsvMembers& members) {
+    std::size_t size = members.size();
+    if (out_ != nullptr ? !one(size) : !in_->length(size, 1)) return false;
+    members.resize(size);
+    for (auto& [name, shape, offset, is_expected, options] : members) {
+      auto& [decimal, date_order, time_format, time_zone, time_unit] = options;
+      if (!all(name, shape, offset, is_expected, decimal, date_order, time_format, time_zone, time_unit)) return false;
+    }
+    return true;
+  }
+
+  bool one(FromJsonlOptions& options) {
+    auto& [encoding, date_order, time_format, time_zone, time_unit, tail, from_end, poll_interval, max_record_bytes,
+           loop, allow_nan] = options;
+    return all(encoding, date_order, time_format, time_zone, time_unit, max_record_bytes, allow_nan);
+  }
+
+  bool one(FromCsvOptions& options) {
+    auto& [header, skip_rows, separator, decimal, encoding, date_order, time_format, time_zone, time_unit,
+           guard_formulas, tail, from_end, poll_interval, max_record_bytes, loop, quote, escape, comment, null_marks,
+           units, further_headers] = options;
+    return all(header, skip_rows, separator, decimal, encoding, date_order, time_format, time_zone, time_unit,
+               guard_formulas, max_record_bytes, quote, escape, comment, null_marks, units, further_headers);
+  }
+
+  std::string* out_ = nullptr;
+  Decoder* in_ = nullptr;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,49 @@
+#include "runtime/graph/probe.hpp"
+
+#include <memory>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+
+namespace penstock::detail {
+namespace {
+
+void probe_from(std::size_t next, NodeBase& origin, Probe probe) {
+  const auto later = [&] {
+    return [next, &origin, probe = std::move(probe)]() mutable { probe_from(next, origin, std::move(probe)); };
+  };
+  const auto move_to = [&](Loop& loop) {
+    loop.post(origin.while_alive([life = origin.life(), go_on = later()]() mutable {
+      if (const NodePtr pinned = life->pin()) go_on();  // its own loop may destroy it meanwhile
+    }));
+  };
+  while (next < probe.nodes.size()) {
+    const NodePtr node = probe.nodes[next]->pin();
+    if (node && node->loop() != nullptr && !node->loop()->on_loop_thread()) return move_to(*node->loop());
+    ++next;
+    if (!node) continue;
+    Delivery delivery;
+    probe.visit(*node, delivery);
+    for (Upstreams* const inlet : node->inlets()) inlet->take_probe(probe.mark, delivery);
+    if (report_if_over(origin, delivery)) continue;
+    return std::move(delivery).finish([loop = std::weak_ptr(origin.context().domain->shared_loop()),
+                                       go_on = origin.while_alive(later())](std::exception_ptr error) mutable {
+      if (error) go_on.life()->graph()->report(std::move(error));
+      if (const auto alive = loop.lock()) alive->post(std::move(go_on));
+    });
+  }
+  origin.loop()->on_loop_thread() ? probe.then() : move_to(*origin.loop());
+}
+
+}  // namespace
+
+NodeLives lives_of(const std::vector<NodeBase*>& nodes) {
+  NodeLives lives;
+  lives.reserve(nodes.size());
+  for (const NodeBase* const node : nodes) lives.push_back(node->life());
+  return lives;
+}
+
+void send_probe(NodeBase& origin, Probe probe) { probe_from(0, origin, std::move(probe)); }
+
+}  // namespace penstock::detail

@@ -1,0 +1,28 @@
+// Waits until the elements that are in some nodes now have left them, while later elements keep coming.
+#pragma once
+
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock::detail {
+
+// Nodes that may be destroyed meanwhile.
+using NodeLives = std::vector<Shared<NodeLife>>;
+NodeLives lives_of(const std::vector<NodeBase*>& nodes);
+
+// The probe visits one node after the other, so feeders must come first. It waits in each behind the queued elements.
+struct Probe {
+  NodeLives nodes;
+  Mark mark = Mark::probe();
+  // Runs before the probe enters a node, on that node's loop if it has one. The probe also waits for holds of the delivery.
+  absl::AnyInvocable<void(NodeBase&, Delivery&)> visit;
+  // Runs on the loop of the origin, unless that was destroyed. If nothing is queued, it may run inside send_probe().
+  absl::AnyInvocable<void()> then;
+};
+
+// `origin` must have a loop. Call it there. drain() does not wait for the probe.
+void send_probe(NodeBase& origin, Probe probe);
+
+}  // namespace penstock::detail

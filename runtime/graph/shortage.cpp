@@ -1,0 +1,89 @@
+#include "runtime/graph/shortage.hpp"
+
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdlib>
+#include <new>
+#include <string_view>
+#include <tuple>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/log.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Its pages are never touched. It is small enough to come from the heap that small allocations use.
+constexpr std::size_t kSpareBytes = std::size_t{96} << 10U;
+
+std::atomic<void*> spare_memory{nullptr};
+std::atomic<std::terminate_handler> earlier_terminate{nullptr};
+
+// Without memory for the exception itself, none is active.
+bool terminates_for_memory() {
+  if (const std::exception_ptr error = std::current_exception()) return cause_of(error) == Cause::kNoMemory;
+  void* const volatile trial = std::malloc(kSpareBytes);
+  const bool is_short = trial == nullptr;
+  std::free(trial);
+  return is_short;
+}
+
+[[noreturn]] void explain_and_terminate() {
+  constexpr std::string_view kText =
+      "penstock: the program is out of memory. Give it more, or limit its keys, windows and queues. With persist(), "
+      "the "
+      "next run continues from the last snapshot\n";
+  if (terminates_for_memory()) std::ignore = ::write(STDERR_FILENO, kText.data(), kText.size());
+  if (const std::terminate_handler earlier = earlier_terminate) earlier();
+  std::abort();
+}
+
+}  // namespace
+
+Cause cause_of(const std::exception_ptr& error) {
+  if (!error) return Cause::kElement;
+  try {
+    std::rethrow_exception(error);
+  } catch (const NodeIsFull&) {
+    return Cause::kFullNode;
+  } catch (const Error& known) {
+    return known.is_outage() ? Cause::kOutage : Cause::kElement;
+  } catch (const std::bad_array_new_length&) {
+    return Cause::kElement;
+  } catch (const std::bad_alloc&) {
+    return Cause::kNoMemory;
+  } catch (...) {
+    return Cause::kElement;
+  }
+}
+
+std::string text_of_cause(const std::exception_ptr& error) {
+  return cause_of(error) == Cause::kNoMemory ? "the program is out of memory" : Failure{error, ""}.message();
+}
+
+bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error) {
+  if (cause == Cause::kElement || cause == Cause::kOutage) return cause == Cause::kOutage;
+  const ErrorPolicy::Kind policy = node.life()->error_kind();
+  if (node.saving() != nullptr || policy == ErrorPolicy::Kind::kRaise) {
+    if (cause == Cause::kFullNode) error = std::make_exception_ptr(Unavailable(text_of_cause(error)));
+    return true;
+  }
+  if (policy == ErrorPolicy::Kind::kSkip && node.life()->tells_first(NodeLife::kSkipsInShortage)) {
+    log(LogLevel::kWarning, "stream",
+        "'" + node.name() + "' skips elements that are not at fault: " + text_of_cause(error));
+  }
+  return false;
+}
+
+void prepare_for_no_memory() {
+  static const bool is_installed = [] {
+    earlier_terminate = std::set_terminate(explain_and_terminate);
+    return true;
+  }();
+  if (is_installed && spare_memory == nullptr) std::free(spare_memory.exchange(std::malloc(kSpareBytes)));
+}
+
+void release_spare_memory() { std::free(spare_memory.exchange(nullptr)); }
+
+}  // namespace penstock::detail

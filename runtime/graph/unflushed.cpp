@@ -1,0 +1,83 @@
+#include "runtime/graph/unflushed.hpp"
+
+#include <algorithm>
+#include <string>
+#include <unordered_set>
+
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/graph/walk.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// Returns the nodes that come after an ended stream, and after no input that `is_live`. Feeders come first.
+std::vector<NodePtr> beyond_the_end(const std::vector<NodePtr>& nodes, bool (*is_live)(NodeBase& input)) {
+  const MutexLock lock(shape_mutex());
+  std::vector<NodeBase*> ended;
+  std::vector<NodeBase*> inputs;
+  for (const NodePtr& node : nodes) {
+    if (has_passed_end(*node)) ended.push_back(node.get());
+    if (neighbours_of(*node, Direction::kUp).empty() && is_live(*node)) inputs.push_back(node.get());
+  }
+  const std::vector<NodeBase*> fed =
+      walk(inputs, Direction::kDown, [](NodeBase& node) { return !has_passed_end(node); });
+  const std::unordered_set<const NodeBase*> live(fed.begin(), fed.end());
+  std::vector<NodePtr> found;
+  for (NodeBase* const node : feeders_first(walk(ended, Direction::kDown))) {
+    if (!live.contains(node)) found.emplace_back(node);
+  }
+  return found;
+}
+
+bool is_any_input(NodeBase& /*input*/) { return true; }
+
+bool is_running_source(NodeBase& input) {
+  const auto* const source = dynamic_cast<SourceControl*>(&input);
+  return source != nullptr && source->is_running();
+}
+
+bool stores_elements(const NodePtr& node) { return node->unflushed_elements() > 0; }
+
+}  // namespace
+
+std::exception_ptr unflushed_error(NodeBase& node) {
+  node.life()->tells_first(NodeLife::kIsUnflushed);
+  return std::make_exception_ptr(Error(
+      "the stream has ended, but '" + node.name() + "' still stores " + std::to_string(node.unflushed_elements()) +
+      " of its elements or windows. close() each stream that leads to this node, also dead-letter streams, and "
+      "emit nothing into it afterwards"));
+}
+
+NodePtr spent_dead_letter_stream(Graph& graph) {
+  const std::vector<NodePtr> nodes = beyond_the_end(graph.nodes(), is_any_input);
+  const MutexLock lock(shape_mutex());
+  for (const NodePtr& node : nodes) {
+    const auto* const inlet = dynamic_cast<Inlet<Failure>*>(node.get());
+    if (inlet != nullptr && inlet->from().empty() && dynamic_cast<OutletBase*>(node.get()) != nullptr &&
+        !has_passed_end(*node) && !node->life()->refuses())
+      return node;
+  }
+  return nullptr;
+}
+
+std::exception_ptr find_unflushed(Graph& graph) {
+  const std::vector<NodePtr> nodes = beyond_the_end(graph.nodes(), is_running_source);
+  const auto storing = std::ranges::find_if(nodes, stores_elements);
+  return storing != nodes.end() ? unflushed_error(**storing) : nullptr;
+}
+
+void log_unflushed(const std::vector<NodePtr>& nodes) {
+  if (std::ranges::none_of(nodes, stores_elements)) return;
+  const auto continues_in_next_run = [](const NodePtr& node) {
+    return node->saving() != nullptr && node->inlets().empty() && !has_passed_end(*node);
+  };
+  if (std::ranges::any_of(nodes, continues_in_next_run)) return;
+  for (const NodePtr& node : beyond_the_end(nodes, is_any_input)) {
+    if (stores_elements(node) && node->life()->tells_first(NodeLife::kIsUnflushed))
+      log(LogLevel::kError, "stream", Failure{unflushed_error(*node), ""}.message());
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,27 @@
+// Searches a graph along its edges, including those to dead-letter streams.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock::detail {
+
+enum class Direction : std::uint8_t { kUp, kDown };
+
+std::vector<NodeBase*> neighbours_of(NodeBase& node, Direction direction) PENSTOCK_REQUIRES(shape_mutex());
+
+// Returns these nodes and all that can be reached from them, each once. It leaves out nodes that `enters` rejects.
+std::vector<NodeBase*> walk(const std::vector<NodeBase*>& from, Direction direction,
+                            absl::FunctionRef<bool(NodeBase&)> enters) PENSTOCK_REQUIRES(shape_mutex());
+std::vector<NodeBase*> walk(const std::vector<NodeBase*>& from, Direction direction) PENSTOCK_REQUIRES(shape_mutex());
+
+// Sorts the nodes so that each comes after those that feed it, except through an edge that closes a cycle.
+std::vector<NodeBase*> feeders_first(std::vector<NodeBase*> nodes) PENSTOCK_REQUIRES(shape_mutex());
+
+// Whether the node has passed the end of its stream on. False for a sink.
+bool has_passed_end(NodeBase& node);
+
+}  // namespace penstock::detail

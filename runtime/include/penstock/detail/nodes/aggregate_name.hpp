@@ -1,0 +1,35 @@
+// The names by which a state file knows the aggregate of a window. They must not change.
+#pragma once
+
+#include <string>
+#include <type_traits>
+
+#include "penstock/aggregates.hpp"
+#include "penstock/detail/nodes/count_distinct.hpp"
+
+namespace penstock::detail {
+
+// Aggregates that compute their results from the same state share a name, so a program may switch between them.
+template <class A>
+constexpr const char* aggregate_name(const A& /*aggregate*/) {
+  return std::is_same_v<A, aggregates::Count>               ? "count"
+         : std::is_same_v<A, aggregates::Sum>               ? "sum"
+         : std::is_same_v<A, aggregates::Mean>              ? "mean"
+         : std::is_same_v<A, aggregates::Min>               ? "min"
+         : std::is_same_v<A, aggregates::Max>               ? "max"
+         : std::is_same_v<A, aggregates::Variance>          ? "variance"
+         : std::is_same_v<A, aggregates::StandardDeviation> ? "variance"
+         : std::is_same_v<A, CountDistinct>                 ? "count_distinct"
+         : std::is_same_v<A, aggregates::Quantile>          ? "quantile"
+                                                            : "custom";
+}
+template <class P, bool kHighest>
+constexpr const char* aggregate_name(const aggregates::Best<P, kHighest>& /*best*/) {
+  return kHighest ? "max_by" : "min_by";
+}
+template <class P>
+std::string aggregate_name(const aggregates::Top<P>& top) {
+  return "top " + std::to_string(top.n);
+}
+
+}  // namespace penstock::detail

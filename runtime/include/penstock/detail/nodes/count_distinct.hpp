@@ -1,0 +1,111 @@
+// The aggregate of count_distinct(), and its sliding window.
+#pragma once
+
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/aggregates.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/saved_state.hpp"
+
+namespace penstock::detail {
+
+// The form in which a value is stored. It must equal itself, and outlive its element.
+template <class V>
+decltype(auto) distinct_form(const V& value) {
+  if constexpr (std::is_same_v<V, float> || std::is_same_v<V, double>) {
+    return std::bit_cast<std::uint64_t>(is_nan(value) ? kNan<double> : static_cast<double>(value) + 0.0);
+  } else if constexpr (std::is_same_v<V, std::string_view> || std::is_same_v<V, const char*>) {
+    return std::string(value);
+  } else {
+    static_assert(
+        Hashable<V> || Ordered<V>,
+        "count_distinct() needs values with std::hash and ==, or with <: select a member of the element, as in "
+        "count_distinct(&Order::customer)");
+    return checked_key(value);
+  }
+}
+template <class V>
+using DistinctForm = std::remove_cvref_t<decltype(distinct_form(std::declval<const V&>()))>;
+
+struct CountDistinct {
+  static constexpr bool is_commutative = true;
+
+  template <class V>
+  auto of(const V& value) const {
+    KeySet<DistinctForm<V>> all;
+    add(all, value);
+    return all;
+  }
+  template <class Set, class V>
+    requires(!std::is_const_v<Set>)
+  void add(Set& all, const V& value) const {
+    all.insert(distinct_form(value));
+  }
+  template <class Set>
+  void merge(Set& older, const Set& newer) const {
+    for (const auto& value : newer) older.insert(value);
+  }
+  template <class Set>
+  Set combine(Set older, const Set& newer) const {
+    merge(older, newer);
+    return older;
+  }
+  template <class Set>
+  std::size_t result(const Set& all) const {
+    return all.size();
+  }
+};
+
+// It is used like TwoStacks, which would store a set for each element.
+template <class V>
+class DistinctWindow {
+ public:
+  using Partial = DistinctForm<V>;
+  using Result = std::size_t;
+
+  std::size_t size() const { return values_.size(); }
+
+  Result append(const CountDistinct& aggregate, const V& value, bool replaces_oldest) {
+    values_.push_back(distinct_form(value));
+    try {
+      count(values_.back());
+    } catch (...) {
+      values_.pop_back();
+      throw;
+    }
+    if (replaces_oldest) drop_oldest(aggregate);
+    return counts_.size();
+  }
+
+  void drop_oldest(const CountDistinct& /*aggregate*/) {
+    if (const auto found = counts_.find(values_.front()); --found->second == 0) counts_.erase(found);
+    values_.pop_front();
+  }
+
+  void clear() {
+    values_.clear();
+    counts_.clear();
+  }
+
+  void saves(SavedState& saved, const SavedValues<Partial>& parts) {
+    parts.all(values_);
+    if (!saved.is_loading()) return;
+    counts_.clear();
+    for (const Partial& value : values_) count(value);
+  }
+
+ private:
+  void count(const Partial& value) { ++counts_.try_emplace(checked_key(value)).first->second; }
+
+  std::deque<Partial> values_;
+  KeyMap<Partial, std::size_t> counts_;
+};
+
+}  // namespace penstock::detail

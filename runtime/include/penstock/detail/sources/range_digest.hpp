@@ -1,0 +1,86 @@
+// A checksum of the elements that from_iterable() has emitted, so that a restart notices another range.
+#pragma once
+
+#include <bit>
+#include <cstdint>
+#include <ranges>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+#include "penstock/saved_state.hpp"
+
+namespace penstock::detail {
+
+// The first index from this one on that is small or a power of two.
+constexpr std::uint64_t next_sample(std::uint64_t index) {
+  return index <= 16 || index > std::uint64_t{1} << 63U ? index : std::bit_ceil(index);
+}
+
+template <class Range>
+inline constexpr bool kIsIota = false;
+template <class First, class Bound>
+inline constexpr bool kIsIota<std::ranges::iota_view<First, Bound>> = true;
+
+// It ignores elements that it cannot read or encode. The state file has its value, so the arithmetic must not change.
+class RangeDigest {
+ public:
+  // Digests can be compared if they have the same kind.
+  template <class T>
+  static std::string kind_of(bool is_sampled) {
+    return (kIsText<T> ? "text" : kIsInteger<T> ? "integer" : stored_signature<T>()) + (is_sampled ? " sampled" : "");
+  }
+
+  template <class T>
+  void add(const T& element) {
+    if constexpr (kIsInteger<T>) {
+      add_number(static_cast<std::uint64_t>(element));
+    } else if constexpr (kIsText<T> && std::is_pointer_v<T>) {
+      add_bytes(element != nullptr ? element : "");
+    } else if constexpr (kIsText<T>) {
+      add_bytes(element);
+    } else if constexpr (is_storable<T>()) {
+      bytes_.clear();
+      try {
+        Coder<T>::encode(element, bytes_);
+      } catch (...) {
+        return;
+      }
+      add_bytes(bytes_);
+    }
+  }
+
+  // Adds the element without moving it.
+  template <class T, class Iterator>
+  void add_from(Iterator& at) {
+    try {
+      if constexpr (std::is_same_v<std::remove_cvref_t<decltype(*at)>, T>) {
+        add<T>(*at);
+      } else if constexpr (std::is_constructible_v<T, decltype(*at)>) {
+        add<T>(T(*at));
+      }
+    } catch (...) {  // the source has skipped it
+    }
+  }
+
+  // To load, first add the `count` elements again. Throws Error if they differ. If they `may_vary`, it only logs that.
+  void saves(SavedState& saved, const std::string& kind, std::uint64_t count, bool may_vary);
+
+ private:
+  template <class T>
+  static constexpr bool kIsInteger = std::is_integral_v<T>;
+  template <class T>
+  static constexpr bool kIsText =
+      std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view> || std::is_same_v<T, const char*>;
+
+  void add_number(std::uint64_t number) {
+    value_ = (value_ ^ number) * 0x9E3779B97F4A7C15;
+    value_ ^= value_ >> 32U;
+  }
+  void add_bytes(std::string_view bytes);
+
+  std::uint64_t value_ = 1;
+  std::string bytes_;
+};
+
+}  // namespace penstock::detail

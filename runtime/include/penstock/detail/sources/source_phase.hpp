@@ -1,0 +1,68 @@
+// Decides how the coroutine of a source starts and stops.
+#pragma once
+
+#include <cstdint>
+
+namespace penstock::detail {
+
+enum class SourcePhase : std::uint8_t {
+  kIdle,  // there is no coroutine
+  kRunning,
+  kSeekingPosition,  // it was stopped, and emits until its next position()
+  kFinishing,        // it was stopped, and emits the elements that it has accepted
+  kCancelled,
+  kWindingDown,  // it emits nothing more, and waits for its last tokens
+};
+
+enum class SourceEvent : std::uint8_t {
+  kStart,
+  kStopBeforePosition,  // its position does not cover the last element
+  kStopWithBacklog,     // it has on_stop, and a node downstream listens
+  kCancel,              // any other stop
+  kWindDown,            // the coroutine calls wind_down()
+  kReturn,              // the coroutine has ended, possibly with an exception
+};
+
+enum class SourceAction : std::uint8_t {
+  kNone,
+  kSpawn,
+  kHurry,  // emit() no longer waits for deliveries
+  kCallOnStop,
+  kCancel,
+  kGiveUp,     // it has failed, so only a later start() runs it again
+  kEndStream,  // nothing has stopped it
+  kEndRun,     // the stream stays open for the next start()
+};
+
+struct SourceStep {
+  SourcePhase phase;
+  SourceAction action;
+  bool operator==(const SourceStep&) const = default;
+};
+
+constexpr SourceStep handle(SourcePhase phase, SourceEvent event) {
+  using Phase = SourcePhase;
+  using Action = SourceAction;
+  const SourceStep ignored{phase, Action::kNone};
+  if (phase == Phase::kIdle)
+    return event == SourceEvent::kStart ? SourceStep{Phase::kRunning, Action::kSpawn} : ignored;
+  const bool takes_input = phase == Phase::kRunning || phase == Phase::kSeekingPosition;
+  const bool emits = takes_input || phase == Phase::kFinishing;
+  switch (event) {
+    case SourceEvent::kStart:
+      return ignored;
+    case SourceEvent::kStopBeforePosition:
+      return {takes_input ? Phase::kSeekingPosition : phase, emits ? Action::kHurry : Action::kNone};
+    case SourceEvent::kStopWithBacklog:
+      return takes_input ? SourceStep{Phase::kFinishing, Action::kCallOnStop} : ignored;
+    case SourceEvent::kCancel:
+      return emits ? SourceStep{Phase::kCancelled, Action::kCancel} : ignored;
+    case SourceEvent::kWindDown:
+      return {Phase::kWindingDown, emits ? Action::kGiveUp : Action::kNone};
+    case SourceEvent::kReturn:
+      break;
+  }
+  return {Phase::kIdle, takes_input ? Action::kEndStream : Action::kEndRun};
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,52 @@
+// The values of a node that snapshots save one by one, and only if they have changed.
+#pragma once
+
+#include <cstddef>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/state/saved_rows.hpp"
+#include "penstock/saved_state.hpp"
+
+namespace penstock::detail {
+
+// The node keeps the rows in containers of its choice, whose entries do not move. A row notes by itself when it is created,
+// changed or destroyed, so the node cannot forget that. The table must outlive its rows.
+template <class V>
+class SavedTable : public SavedRows {
+ public:
+  class Row : public SavedRow {
+   public:
+    template <class... Parts>
+    explicit Row(SavedTable& table, Parts&&... parts) : SavedRow(table), value_{std::forward<Parts>(parts)...} {
+      touch();
+    }
+
+    const V& operator*() const { return value_; }
+    const V* operator->() const { return &value_; }
+    // The reference may be used until the next snapshot.
+    V& change() {
+      touch();
+      return value_;
+    }
+    // For a row that is about to be destroyed.
+    V take() {
+      leave();
+      return std::move(value_);
+    }
+
+   private:
+    friend SavedTable;
+    V value_;
+  };
+
+  // Saves the changed rows with write(), or calls read() for each row of the file. read() must create one Row, unless it has
+  // one with that key. `size` is the number of rows that the node has.
+  void saves(SavedState& saved, std::size_t size, absl::FunctionRef<void(V&)> write, absl::FunctionRef<void()> read,
+             EqualKeys equal = EqualKeys::kRefuse) {
+    saved.rows(
+        *this, size, [write](SavedRow& row) { write(static_cast<Row&>(row).value_); }, read, equal);
+  }
+};
+
+}  // namespace penstock::detail

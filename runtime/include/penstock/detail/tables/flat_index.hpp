@@ -1,0 +1,109 @@
+// Finds the ids of values by their hashes, with open addressing and linear probing.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <new>
+#include <utility>
+
+#include "penstock/detail/tables/prefetch.hpp"
+#include "penstock/detail/tables/slabs.hpp"
+
+namespace penstock::detail {
+
+// It stores the hashes, so it grows without reading a key. All bits of a hash must be well mixed.
+class FlatIndex {
+ public:
+  FlatIndex() = default;
+  FlatIndex(FlatIndex&& other) noexcept { *this = std::move(other); }
+  FlatIndex& operator=(FlatIndex&& other) noexcept {
+    slots_ = std::move(other.slots_);
+    capacity_ = std::exchange(other.capacity_, 0);
+    size_ = std::exchange(other.size_, 0);
+    return *this;
+  }
+
+  std::size_t size() const { return size_; }
+
+  // Returns an id with this hash for which matches(id) is true, or kNoSlabId.
+  template <class Matches>
+  SlabId find(std::uint32_t hash, Matches matches) const {
+    if (size_ == 0) return kNoSlabId;
+    for (std::uint32_t at = home(hash);; at = after(at)) {
+      const Slot slot = slots_[at];
+      if (slot.id == kNoSlabId || (slot.hash == hash && matches(slot.id))) return slot.id;
+    }
+  }
+
+  void prefetch(std::uint32_t hash) const { prefetch_line(slots_.get() + home(hash)); }
+
+  void insert(std::uint32_t hash, SlabId id) {
+    if (size_ >= capacity_ - capacity_ / 4) [[unlikely]]
+      grow();
+    put({hash, id});
+    ++size_;
+  }
+
+  // Later slots move up, so no marks of erased slots pile up.
+  void erase(std::uint32_t hash, SlabId id) {
+    std::uint32_t hole = home(hash);
+    while (slots_[hole].id != id) hole = after(hole);
+    for (std::uint32_t at = after(hole); slots_[at].id != kNoSlabId; at = after(at)) {
+      if (distance(home(slots_[at].hash), at) < distance(hole, at)) continue;
+      slots_[hole] = slots_[at];
+      hole = at;
+    }
+    slots_[hole] = {};
+    if (--size_ < capacity_ / 8 && capacity_ > kNeverShrinks) [[unlikely]]
+      shrink();
+  }
+
+ private:
+  static constexpr std::uint32_t kFirstCapacity = 8;
+  static constexpr std::uint32_t kNeverShrinks = 64;
+  // Small tables are faster if they are sparse, and large ones must save memory.
+  static constexpr std::uint32_t kDoublesUntil = 1U << 19U;
+
+  struct Slot {
+    std::uint32_t hash = 0;
+    SlabId id = kNoSlabId;
+  };
+
+  std::uint32_t home(std::uint32_t hash) const {
+    return static_cast<std::uint32_t>(std::uint64_t{hash} * capacity_ >> 32U);
+  }
+  std::uint32_t after(std::uint32_t at) const { return at + 1 == capacity_ ? 0 : at + 1; }
+  std::uint32_t distance(std::uint32_t from, std::uint32_t to) const { return to - from + (to < from ? capacity_ : 0); }
+
+  void put(Slot slot) {
+    std::uint32_t at = home(slot.hash);
+    while (slots_[at].id != kNoSlabId) at = after(at);
+    slots_[at] = slot;
+  }
+
+  [[gnu::noinline]] void grow() {
+    const std::uint32_t more = capacity_ == 0 ? kFirstCapacity : capacity_ < kDoublesUntil ? capacity_ : capacity_ / 2;
+    if (capacity_ + more < capacity_) throw std::bad_alloc();
+    resize(capacity_ + more);
+  }
+  [[gnu::noinline]] void shrink() {
+    try {
+      resize(capacity_ / 4);
+    } catch (const std::bad_alloc&) {  // the larger table works too
+    }
+  }
+  void resize(std::uint32_t capacity) {
+    const auto old = std::exchange(slots_, std::make_unique<Slot[]>(capacity));
+    const std::uint32_t count = std::exchange(capacity_, capacity);
+    for (std::uint32_t at = 0; at < count; ++at) {
+      if (old[at].id != kNoSlabId) put(old[at]);
+    }
+  }
+
+  std::unique_ptr<Slot[]> slots_;
+  std::uint32_t capacity_ = 0;
+  std::uint32_t size_ = 0;
+};
+
+}  // namespace penstock::detail

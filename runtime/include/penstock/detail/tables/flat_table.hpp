@@ -1,0 +1,144 @@
+// A hash map and a hash set whose entries never move.
+#pragma once
+
+#include <cstddef>
+#include <iterator>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/tables/flat_index.hpp"
+#include "penstock/detail/tables/key_hash.hpp"
+#include "penstock/detail/tables/slabs.hpp"
+
+namespace penstock::detail {
+
+// Entry is K, or a pair that begins with it. An iterator stays valid until its entry is erased or the table is moved. The order
+// of the entries depends on the calls, and not on the hashes.
+template <class K, class Entry>
+class FlatTable {
+  template <class Seen>
+  class Iterator {
+   public:
+    using iterator_category = std::forward_iterator_tag;
+    using value_type = Entry;
+    using difference_type = std::ptrdiff_t;
+    using pointer = Seen*;
+    using reference = Seen&;
+
+    Iterator() = default;
+    Seen& operator*() const { return (*entries_)[id_]; }
+    Seen* operator->() const { return std::addressof(**this); }
+    Iterator& operator++() {
+      id_ = entries_->next(id_ + 1);
+      return *this;
+    }
+    Iterator operator++(int) { return std::exchange(*this, std::next(*this)); }
+    bool operator==(const Iterator& other) const { return id_ == other.id_; }
+
+   private:
+    friend FlatTable;
+    Iterator(const Slabs<Entry>& entries, SlabId id) : entries_(&entries), id_(id) {}
+
+    const Slabs<Entry>* entries_ = nullptr;
+    SlabId id_ = kNoSlabId;
+  };
+
+ public:
+  using key_type = K;
+  using value_type = Entry;
+  using const_iterator = Iterator<const Entry>;
+  using iterator = std::conditional_t<std::is_same_v<K, Entry>, const_iterator, Iterator<Entry>>;
+
+  FlatTable() = default;
+  FlatTable(const FlatTable& other) {
+    for (const Entry& entry : other) add(hash_of_key(key_of(entry)), entry);
+  }
+  FlatTable(FlatTable&&) noexcept = default;
+  FlatTable& operator=(const FlatTable& other) { return *this = FlatTable(other); }
+  FlatTable& operator=(FlatTable&&) noexcept = default;
+
+  std::size_t size() const { return index_.size(); }
+  bool empty() const { return size() == 0; }
+
+  iterator begin() { return {entries_, entries_.next(0)}; }
+  const_iterator begin() const { return {entries_, entries_.next(0)}; }
+  iterator end() { return {}; }
+  const_iterator end() const { return {}; }
+
+  iterator find(const K& key) { return {entries_, id_of(key, hash_of_key(key))}; }
+  const_iterator find(const K& key) const { return {entries_, id_of(key, hash_of_key(key))}; }
+  bool contains(const K& key) const { return find(key) != end(); }
+
+  void prefetch(const K& key) const { index_.prefetch(hash_of_key(key)); }
+
+  void erase(iterator entry) {
+    index_.erase(hash_of_key(key_of(*entry)), entry.id_);
+    entries_.erase(entry.id_);
+  }
+  void clear() { *this = FlatTable(); }
+
+ protected:
+  template <class... Parts>
+  std::pair<iterator, bool> find_or_add(const K& key, Parts&&... parts) {
+    const std::uint32_t hash = hash_of_key(key);
+    const SlabId known = id_of(key, hash);
+    if (known != kNoSlabId) return {{entries_, known}, false};
+    return {{entries_, add(hash, std::forward<Parts>(parts)...)}, true};
+  }
+
+ private:
+  static const K& key_of(const Entry& entry) {
+    if constexpr (std::is_same_v<K, Entry>) {
+      return entry;
+    } else {
+      return entry.first;
+    }
+  }
+
+  SlabId id_of(const K& key, std::uint32_t hash) const {
+    return index_.find(hash, [&](SlabId id) { return std::equal_to<K>()(key, key_of(entries_[id])); });
+  }
+
+  template <class... Parts>
+  SlabId add(std::uint32_t hash, Parts&&... parts) {
+    const SlabId id = entries_.emplace(std::forward<Parts>(parts)...);
+    try {
+      index_.insert(hash, id);
+    } catch (...) {
+      entries_.erase(id);
+      throw;
+    }
+    return id;
+  }
+
+  FlatIndex index_;  // first, so that an assignment has replaced it when it destroys the old entries
+  Slabs<Entry> entries_;
+};
+
+template <class K, class V>
+class FlatMap : public FlatTable<K, std::pair<const K, V>> {
+ public:
+  using mapped_type = V;
+
+  template <class Key, class... Parts>
+    requires std::same_as<std::remove_cvref_t<Key>, K>
+  auto try_emplace(Key&& key, Parts&&... parts) {
+    return this->find_or_add(key, std::piecewise_construct, std::forward_as_tuple(std::forward<Key>(key)),
+                             std::forward_as_tuple(std::forward<Parts>(parts)...));
+  }
+};
+
+// It is encoded like other sets.
+template <class K>
+class FlatSet : public FlatTable<K, K> {
+ public:
+  auto insert(const K& key) { return this->find_or_add(key, key); }
+  auto insert(K&& key) {
+    const K& sought = key;
+    return this->find_or_add(sought, std::move(key));
+  }
+  auto emplace_hint(typename FlatTable<K, K>::iterator /*hint*/, K key) { return insert(std::move(key)).first; }
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,138 @@
+// Hashes keys, also those that have no std::hash but consist of numbers and strings.
+#pragma once
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/state/storable.hpp"
+
+namespace penstock::detail {
+
+template <class K>
+concept Hashable = requires(const K& key) {
+  { std::hash<K>{}(key) } -> std::convertible_to<std::size_t>;
+  { key == key } -> std::convertible_to<bool>;
+};
+
+template <class K>
+concept Ordered = requires(const K& key) {
+  { key < key } -> std::convertible_to<bool>;
+};
+
+// How much Penstock knows about the values of a type.
+enum class Insight : std::uint8_t {
+  kNone,
+  kParts,  // it has only plain parts, but its < may treat different ones as equal
+  kFull,   // its < and == compare all of them
+};
+
+// The syntax of a call does not find the built-in operators.
+template <class E>
+concept HasOwnComparison = requires(const E& value) { operator<(value, value); } || requires(const E& value) {
+  operator<=>(value, value);
+} || requires(const E& value) { operator==(value, value); };
+
+template <class T>
+concept PlainStruct = std::is_class_v<T> && !requires { std::tuple_size<T>::value; } && PlainAggregate<T> &&
+                      !std::is_empty_v<T> && can_tie_fields<T>(std::make_index_sequence<field_count<T>()>());
+
+template <class T>
+inline constexpr bool kIsPlainVector = false;
+template <class T>
+inline constexpr bool kIsPlainVector<std::vector<T>> = !std::is_same_v<T, bool>;
+
+// The depth ends the search in types that contain themselves.
+template <class T, int kDepth = 6>
+consteval Insight insight_into() {
+  if constexpr (kDepth == 0 || !std::is_copy_assignable_v<T>) {
+    return Insight::kNone;
+  } else if constexpr (std::is_integral_v<T> || OneOf<T, std::string, std::chrono::year_month_day>) {
+    return Insight::kFull;
+  } else if constexpr (std::is_enum_v<T>) {
+    return HasOwnComparison<T> ? Insight::kParts : Insight::kFull;
+  } else if constexpr (OneOf<T, float, double>) {
+    return Insight::kParts;  // because of NaN
+  } else if constexpr (kIsDuration<T> || kIs<T, std::chrono::time_point>) {
+    return insight_into<typename T::rep, kDepth - 1>();
+  } else if constexpr (kIs<T, std::optional> || kIsStdArray<T> || kIsPlainVector<T>) {
+    return insight_into<typename T::value_type, kDepth - 1>();
+  } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {
+    return []<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      return std::min({Insight::kFull, insight_into<std::tuple_element_t<kIndex, T>, kDepth - 1>()...});
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (PlainStruct<T>) {
+    return []<class... Field>(std::tuple<Field&...>*) {
+      return std::min({Insight::kParts, insight_into<Field, kDepth - 1>()...});
+    }(static_cast<decltype(tie_fields(std::declval<T&>()))*>(nullptr));
+  } else {
+    return Insight::kNone;
+  }
+}
+
+class KeyHasher {
+ public:
+  std::uint32_t hash() const { return static_cast<std::uint32_t>(state_ * 0xD6E8FEB86659FD93 >> 32U); }
+
+  void add_bits(std::uint64_t bits) {
+    state_ = (state_ ^ bits) * 0x9E3779B97F4A7C15;
+    state_ ^= state_ >> 32U;
+  }
+
+  template <class T>
+  void add(const T& part) {
+    if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+      add_bits(static_cast<std::uint64_t>(part));
+      if constexpr (sizeof(T) > sizeof(std::uint64_t) && std::is_integral_v<T>)
+        add_bits(static_cast<std::uint64_t>(part >> 64U));
+    } else if constexpr (std::is_floating_point_v<T>) {
+      add_bits(std::bit_cast<std::uint64_t>(static_cast<double>(part)));
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      add_bits(std::hash<std::string>()(part));
+    } else if constexpr (std::is_same_v<T, std::chrono::year_month_day>) {
+      add(std::tuple(static_cast<int>(part.year()), static_cast<unsigned>(part.month()),
+                     static_cast<unsigned>(part.day())));
+    } else if constexpr (kIsDuration<T>) {
+      add(part.count());
+    } else if constexpr (kIs<T, std::chrono::time_point>) {
+      add(part.time_since_epoch());
+    } else if constexpr (kIs<T, std::optional>) {
+      add(part.has_value());
+      if (part) add(*part);
+    } else if constexpr (kIsStdArray<T> || kIsPlainVector<T>) {
+      add(part.size());
+      for (const auto& each : part) add(each);
+    } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {
+      std::apply([this](const auto&... each) { (this->add(each), ...); }, part);
+    } else {
+      add(tie_fields(part));
+    }
+  }
+
+ private:
+  std::uint64_t state_ = 0x243F6A8885A308D3;
+};
+
+// It mixes std::hash too, which is the identity for integers.
+template <class K>
+std::uint32_t hash_of_key(const K& key) {
+  KeyHasher hasher;
+  if constexpr (Hashable<K>) {
+    hasher.add_bits(std::hash<K>{}(key));
+  } else {
+    hasher.add(key);
+  }
+  return hasher.hash();
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,44 @@
+// Asks the processor for the memory of a value that will be used soon.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/tables/key_hash.hpp"
+
+namespace penstock::detail {
+
+// The empty statement keeps GCC from dropping the calls of functions that only prefetch.
+inline void prefetch_line(const void* address) {
+  __builtin_prefetch(address);
+  asm volatile("");
+}
+
+template <class T>
+void prefetch(const T& value) {
+  constexpr std::size_t kLine = 64;
+  constexpr std::size_t kMostBytes = 256;
+  const auto* const bytes = reinterpret_cast<const char*>(std::addressof(value));
+  for (std::size_t at = 0; at < sizeof(T) && at < kMostBytes; at += kLine) prefetch_line(bytes + at);
+  prefetch_line(bytes + sizeof(T) - 1);
+}
+
+// For a value that will be destroyed: the starts of its strings, which the allocator reads.
+template <class T>
+void prefetch_strings(const T& value) {
+  if constexpr (std::is_same_v<T, std::string>) {
+    prefetch_line(reinterpret_cast<const void*>(reinterpret_cast<std::uintptr_t>(value.data()) - sizeof(void*)));
+    prefetch_line(value.data());
+  } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {
+    std::apply([](const auto&... each) { (prefetch_strings(each), ...); }, value);
+  } else if constexpr (!kIsStdArray<T> && PlainStruct<T>) {
+    prefetch_strings(tie_fields(value));
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,169 @@
+// The task of keyed_accumulate(): one worker accumulates the elements of several keys. Their states travel with them.
+//
+//   input   for each key: its state, the number of its elements, and these elements
+//   output  the worker's name, and for each key that has run: an item for each element, the new state, and the run time
+//
+// Numbers take 4 bytes. A text is its length and its bytes. An item is a text with the result, or an empty text and
+// a text with an AccumulateItem. No value has an empty encoding.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/task.hpp"
+
+namespace penstock::detail {
+
+// After this time, the worker begins no further key, and the client sends the rest again.
+inline constexpr std::chrono::milliseconds kLongestKeyedBatch{20};
+
+class KeyedBatchWriter {
+ public:
+  explicit KeyedBatchWriter(std::string& out) : out_(out) {}
+
+  void number(std::size_t number) {
+    const std::uint32_t narrow = narrowed(number);
+    out_.append(reinterpret_cast<const char*>(&narrow), sizeof narrow);
+  }
+  void text(std::string_view text) {
+    number(text.size());
+    out_.append(text);
+  }
+  // A text of the bytes that append(out) adds. Writes nothing if that throws.
+  template <class Append>
+  void text_of(const Append& append) {
+    const std::size_t before = out_.size();
+    number(0);
+    try {
+      append(out_);
+    } catch (...) {
+      out_.resize(before);
+      throw;
+    }
+    const std::uint32_t size = narrowed(out_.size() - before - sizeof size);
+    std::memcpy(&out_[before], &size, sizeof size);
+  }
+  // For the exception that is being handled.
+  void failure() {
+    number(0);
+    text_of([](std::string& out) { penstock::encode(AccumulateItem::failed(), out); });
+  }
+
+ private:
+  // A longer text is too large to be sent anyway.
+  static std::uint32_t narrowed(std::size_t number) {
+    return static_cast<std::uint32_t>(std::min<std::size_t>(number, UINT32_MAX));
+  }
+
+  std::string& out_;
+};
+
+// If the bytes end too early, it returns zeros and empty texts from then on.
+class KeyedBatchReader {
+ public:
+  explicit KeyedBatchReader(std::string_view in) : in_(in) {}
+
+  std::uint32_t number() {
+    std::uint32_t number = 0;
+    if (const std::string_view bytes = take(sizeof number); !bytes.empty())
+      std::memcpy(&number, bytes.data(), sizeof number);
+    return number;
+  }
+  std::string_view text() { return take(number()); }
+
+  bool is_at_end() const { return in_.empty(); }
+  bool is_valid() const { return is_valid_; }
+
+ private:
+  std::string_view take(std::size_t size) {
+    if (size <= in_.size()) return std::exchange(in_, in_.substr(size)).substr(0, size);
+    is_valid_ = false;
+    return in_ = {};
+  }
+
+  std::string_view in_;
+  bool is_valid_ = true;
+};
+
+struct KeyedBatchInput {
+  std::string_view bytes;
+};
+struct KeyedBatchOutput {
+  std::string bytes;
+};
+
+template <class F, class S, class T, bool kReturnsState, bool kWithState>
+struct [[gnu::visibility("hidden")]] KeyedBatchTask
+    : TaskType<KeyedBatchTask<F, S, T, kReturnsState, kWithState>, F, KeyedBatchInput, KeyedBatchOutput> {
+  using Batch = AccumulateBatch<F, S, T, kReturnsState, kWithState>;
+
+  static std::string signature() { return task_signature<F, S, T>("keyed" + signature_of<typename Batch::Out>()); }
+  static auto bind(std::string_view constants, std::string& error) { return Bound<F>::from(constants, error); }
+  static void prepare(const void* bound)
+    requires kHasHandles<F>
+  {
+    prepare_handles<F>(bound);
+  }
+  static void decode(Decoder& input, Value& value) { input.take(input.left(), value.emplace<KeyedBatchInput>().bytes); }
+  static void encode(const Value& value, std::string& output) { output += value.get<KeyedBatchOutput>().bytes; }
+
+  static void call(const void* bound, Value& value) {
+    using Clock = std::chrono::steady_clock;
+    const F& function = static_cast<const Bound<F>*>(bound)->function.get();
+    KeyedBatchReader in(value.get<KeyedBatchInput>().bytes);
+    KeyedBatchOutput output;
+    KeyedBatchWriter out(output.bytes);
+    out.text(task_context().worker);
+    Counts counts;
+    const Clock::time_point begin = Clock::now();
+    for (Clock::time_point now = begin; !in.is_at_end() && now - begin < kLongestKeyedBatch;) {
+      run_key(function, in, out, counts);
+      const Clock::time_point before = std::exchange(now, Clock::now());
+      out.number(static_cast<std::size_t>(std::chrono::nanoseconds(now - before).count()));
+    }
+    note_batch(counts.elements, counts.failures);
+    value.emplace<KeyedBatchOutput>(std::move(output));
+  }
+
+ private:
+  struct Counts {
+    std::size_t elements = 0;
+    std::size_t failures = 0;
+  };
+
+  static void run_key(const F& function, KeyedBatchReader& in, KeyedBatchWriter& out, Counts& counts) {
+    S state = S();
+    Batch::decode_state(in.text(), state);
+    for (std::uint32_t left = in.number(); left > 0 && in.is_valid(); --left) {
+      const std::string_view bytes = in.text();
+      ++counts.elements;
+      try {
+        T element{};
+        Batch::decode_element(bytes, element);
+        out.text_of([&](std::string& result) { Batch::step(function, state, element, result); });
+      } catch (...) {
+        out.failure();
+        ++counts.failures;
+      }
+    }
+    if (!in.is_valid()) throw BadInput("the batch cannot be read");
+    out.text_of([&](std::string& bytes) { penstock::encode(state, bytes); });
+  }
+};
+
+// Throws like accumulate_stage().
+template <class S, class T, bool kReturnsState, bool kWithState, class F>
+StageSpec keyed_batch_stage(const F& function) {
+  using Task = KeyedBatchTask<std::decay_t<F>, S, T, kReturnsState, kWithState>;
+  (void)sizeof(Anchor<&Task::registered>);
+  return {&Task::entry, Bound<std::decay_t<F>>::constants(function), uses_of_function(function)};
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,44 @@
+// Logs a warning when one input has held a join in event time back for long.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <optional>
+
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock::detail {
+
+// Use it on the join's thread. Side 0 is the left input.
+class JoinWatch {
+ public:
+  // With `right_is_table`, right elements give no results themselves.
+  JoinWatch(NodeBase& join, Upstreams& left, Upstreams& right, bool right_is_table)
+      : join_(join), inputs_{&left, &right}, right_is_table_(right_is_table) {}
+
+  // Call it after each element, watermark and end. `stored` counts the elements of each input in the join.
+  void look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element);
+
+ private:
+  struct Stall {
+    std::size_t side;
+    EventNanos watermark;
+    TimePoint since = {};
+    bool is_logged = false;
+  };
+
+  std::optional<Stall> find_stall() const;
+  TimePoint now() const;
+  void set_timer(std::optional<TimePoint> at);
+  void log_stall(Duration waited) const;
+
+  NodeBase& join_;
+  const std::array<Upstreams*, 2> inputs_;
+  const bool right_is_table_;
+  std::array<std::size_t, 2> stored_{};
+  std::optional<Stall> stall_;
+  TimePoint next_line_ = TimePoint::min();
+  std::optional<Loop::Timer> timer_;
+};
+
+}  // namespace penstock::detail

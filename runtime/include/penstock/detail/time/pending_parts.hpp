@@ -1,0 +1,133 @@
+// An aggregate that only has combine() copies its state for each element, which makes a window with a growing set quadratic.
+// So the parts for a large state wait, and are combined with each other first.
+#pragma once
+
+#include <cstddef>
+#include <exception>
+#include <memory>
+#include <new>
+#include <span>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/tables/key_hash.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+template <class T>
+concept OwningContainer = requires(const T& all) {
+  requires kIs<typename T::allocator_type, std::allocator>;
+  all.size();
+};
+
+// Whether a state has neither floating-point numbers, whose digits depend on the grouping, nor parts that its copies share.
+template <class T, int kDepth = 6>
+consteval bool is_exact_value() {
+  if constexpr (kDepth == 0) {
+    return false;
+  } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {
+    return []<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      return (is_exact_value<std::remove_const_t<std::tuple_element_t<kIndex, T>>, kDepth - 1>() && ...);
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (kIs<T, std::optional> || kIsStdArray<T> || OwningContainer<T>) {
+    return is_exact_value<typename T::value_type, kDepth - 1>();
+  } else if constexpr (PlainStruct<T>) {
+    return []<class... Field>(std::tuple<Field&...>*) {
+      return (is_exact_value<Field, kDepth - 1>() && ...);
+    }(static_cast<decltype(tie_fields(std::declval<T&>()))*>(nullptr));
+  } else {
+    return insight_into<T>() == Insight::kFull;
+  }
+}
+
+// The number of entries in the outermost containers of an exact value.
+template <class T>
+std::size_t entries_of(const T& value) {
+  if constexpr (OwningContainer<T>) {
+    return value.size();
+  } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {
+    return std::apply([](const auto&... each) { return (std::size_t{0} + ... + detail::entries_of(each)); }, value);
+  } else if constexpr (PlainStruct<T>) {
+    return detail::entries_of(tie_fields(value));
+  } else {
+    return 0;
+  }
+}
+
+template <class F>
+concept DefersParts = F::kCopies && is_exact_value<typename F::State>();
+
+// F is a Fold.
+template <class F>
+class PendingParts {
+  using State = typename F::State;
+
+ public:
+  static bool is_large(const State& state) { return entries_of(state) >= kLeastEntries; }
+  bool empty() const { return parts_.empty(); }
+  bool is_full(const State& state) const { return entries_ * kCopiesPerEntry >= entries_of(state); }
+
+  void add(State part) { entries_ += 1 + entries_of(parts_.emplace_back(std::move(part))) / 2; }
+
+  // The state is then the same as if each part had been merged at once. So a part is missing if that throws, and `errors`
+  // gets the exception. After an outage, which this throws, the remaining parts still wait.
+  void merge_into(State& state, const F& fold, std::vector<std::exception_ptr>& errors) {
+    if (parts_.size() == 1 || !merge_all(state, fold)) merge_each(state, fold, errors);
+    *this = {};
+  }
+
+ private:
+  static constexpr std::size_t kLeastEntries = 128;
+  static constexpr std::size_t kCopiesPerEntry = 4;
+
+  static State combined(std::span<const State> parts, const F& fold) {
+    if (parts.size() == 1) return parts.front();
+    State older = combined(parts.first(parts.size() / 2), fold);
+    fold.merge(older, combined(parts.subspan(parts.size() / 2), fold));
+    return older;
+  }
+
+  bool merge_all(State& state, const F& fold) const {
+    try {
+      State all = state;  // an exception may leave some of several aggregates changed
+      fold.merge(all, combined(parts_, fold));
+      state = std::move(all);
+      return true;
+    } catch (...) {
+      return false;
+    }
+  }
+
+  void merge_each(State& state, const F& fold, std::vector<std::exception_ptr>& errors) {
+    for (auto part = parts_.begin(); part != parts_.end(); ++part) {
+      try {
+        fold.merge(state, *part);
+      } catch (...) {
+        if (is_shortage_or_outage(std::current_exception())) {
+          parts_.erase(parts_.begin(), part);
+          throw;
+        }
+        errors.push_back(std::current_exception());
+      }
+    }
+  }
+
+  static bool is_shortage_or_outage(const std::exception_ptr& error) {
+    try {
+      std::rethrow_exception(error);
+    } catch (const Error& known) {
+      return known.is_outage();
+    } catch (const std::bad_alloc&) {
+      return true;
+    } catch (...) {
+      return false;
+    }
+  }
+
+  std::vector<State> parts_;
+  std::size_t entries_ = 0;  // about those of the parts
+};
+
+}  // namespace penstock::detail

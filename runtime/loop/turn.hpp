@@ -1,0 +1,26 @@
+// Limits how long slow callbacks or elements keep the timers of a loop waiting, such as that of the snapshots.
+#pragma once
+
+#include <chrono>
+#include <ctime>
+
+namespace penstock::detail {
+
+class LoopTurn {
+ public:
+  bool is_over() const { return now() - began_ > kLongest; }
+
+ private:
+  static constexpr std::chrono::milliseconds kLongest{10};
+
+  // This clock takes only a few nanoseconds.
+  static std::chrono::nanoseconds now() {
+    timespec time{};
+    ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
+    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+  }
+
+  std::chrono::nanoseconds began_ = now();
+};
+
+}  // namespace penstock::detail

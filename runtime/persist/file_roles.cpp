@@ -1,0 +1,71 @@
+#include "runtime/persist/file_roles.hpp"
+
+#include <filesystem>
+#include <system_error>
+#include <vector>
+
+#include "penstock/error.hpp"
+#include "runtime/sources/name_pattern.hpp"
+#include "runtime/state/file_identity.hpp"
+#include "runtime/state/output_ledger.hpp"
+
+namespace penstock::detail {
+namespace {
+
+struct FileRole {
+  FileUse use;
+  std::string role;
+};
+
+// Files that do not exist yet are compared by their paths.
+bool is_one_file(const std::string& a, const std::string& b) {
+  std::error_code ignored;
+  return std::filesystem::equivalent(a, b, ignored) || real_path(a) == real_path(b);
+}
+
+void check_two_roles(const std::string& subject, const FileRole& output, const FileRole& other) {
+  const std::string start = subject + ": '" + output.use.path + "' is " + output.role + ", and also ";
+  if (other.use.is_pattern && NamePattern(other.use.path).finds(output.use.path)) {
+    throw Error(start + other.role + ", because it matches '" + other.use.path +
+                "'. Move it to another folder, or use a pattern that does not match it");
+  }
+  if (is_one_file(output.use.path, other.use.path)) throw Error(start + other.role + ". Give each its own file");
+}
+
+}  // namespace
+
+void check_file_roles(const std::string& subject, const std::string& state_file, Survey& survey) {
+  std::vector<FileRole> roles;
+  for (NodePlan& plan : survey.plans) {
+    for (const FileUse& use : plan.form.files)
+      roles.push_back({use, (use.is_output ? "the output of " : "the input of ") + plan.title()});
+    if (!plan.form.files.empty()) plan.form.state_file = real_path(state_file);
+  }
+  for (const FileRole& role : roles) {
+    check_two_roles(subject, {{state_file, true}, "the state file"}, role);
+    for (const char* const suffix : {"-wal", "-journal", "-starts", "-files-0"}) {
+      for (const std::string& path : {state_file, real_path(state_file).string()})
+        check_two_roles(subject, {{path + suffix, true}, "a part of the state file"}, role);
+    }
+    for (const FileRole& output : roles) {
+      if (output.use.is_output && !role.use.is_output) check_two_roles(subject, output, role);
+    }
+  }
+}
+
+void match_spellings(Survey& survey, const StoredState& stored) {
+  for (NodePlan& plan : survey.plans) {
+    if (plan.form.shared_name.empty() || plan.form.files.empty()) continue;
+    const StoredNode* best = nullptr;
+    for (const StoredNode& node : stored.nodes) {
+      const StateWork work{.mode = StateWork::Mode::kLoad, .node = *plan.node, .form = plan.form};
+      if (node.header.kind != plan.node->kind() ||
+          !OutputLedger::is_state_of(node.state, plan.form.files.front().path, work))
+        continue;
+      if (best == nullptr || node.header.name == plan.name) best = &node;
+    }
+    if (best != nullptr) plan.name = plan.form.shared_name = best->header.name;
+  }
+}
+
+}  // namespace penstock::detail

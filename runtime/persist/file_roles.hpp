@@ -1,0 +1,18 @@
+// Finds out which paths of a program lead to the same file.
+#pragma once
+
+#include <string>
+
+#include "runtime/persist/state_file.hpp"
+#include "runtime/persist/survey.hpp"
+
+namespace penstock::detail {
+
+// Throws Error if the state file is also an input or output, or if an input is also an output. It changes no file.
+// Otherwise it sets NodeForm::state_file.
+void check_file_roles(const std::string& subject, const std::string& state_file, Survey& survey);
+
+// A dead-letter file has no name but its path. This gives it the name that the state file has for the same file.
+void match_spellings(Survey& survey, const StoredState& stored);
+
+}  // namespace penstock::detail

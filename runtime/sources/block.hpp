@@ -1,0 +1,81 @@
+// A block is a part of a file that a worker parses, and to whose records it applies the functions after scatter().
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "penstock/detail/graph/delivery.hpp"
+#include "runtime/sources/followed_file.hpp"
+
+namespace penstock::detail {
+
+// A worker then leaves the rest of the block to the source.
+inline constexpr std::size_t kMostResultBytesOfBlock = std::size_t{16} << 20;
+
+// Bytes that a worker reads itself, if it sees the same file.
+struct FileRange {
+  // `file` must be at the end of the range.
+  static FileRange before_position(const FollowedFile& file, std::uint64_t offset);
+  // Returns null unless the path leads to the same file here. The result is at the start of the range.
+  std::shared_ptr<FollowedFile> open() const;
+
+  std::string path;
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+  std::string kernel;  // differs between machines and their boots
+  std::uint64_t device = 0;
+  std::uint64_t inode = 0;
+  std::uint64_t file_size = 0;
+  std::int64_t modified = 0;
+  std::string last_bytes;
+};
+
+struct BlockReport {
+  // The worker leaves everything unusual to the source, such as a bad row, a header or a function that throws.
+  struct Part {
+    bool is_done = false;
+    std::uint64_t bytes = 0;
+    std::uint64_t lines = 0;
+    std::uint64_t records = 0;
+    std::uint64_t result_bytes = 0;
+  };
+
+  std::vector<Part>
+      parts;  // from the start of the block. The source reads the rest, or everything if the task has failed.
+  std::int64_t nanoseconds = 0;
+  bool is_unseen = false;  // the worker does not see the file
+};
+
+// Its destructor cancels it.
+class BlockTask {
+ public:
+  virtual ~BlockTask() = default;
+
+  virtual bool is_ready() const = 0;
+  // Calls it once, on any thread.
+  virtual void when_ready(absl::AnyInvocable<void()> then) = 0;
+  // These require is_ready().
+  virtual const BlockReport& report() = 0;
+  // Passes the results of a part on, after the elements that the source has emitted. Parts must be pushed in order.
+  virtual void push(std::size_t part, Delivery& delivery) = 0;
+};
+
+class BlockRoute {
+ public:
+  virtual ~BlockRoute() = default;
+
+  // Whether the elements are quick and small enough for now.
+  virtual bool is_suitable() const = 0;
+  virtual std::size_t threads() const = 0;  // of all workers
+  // `notes` are those of FileParser::block_start().
+  virtual std::unique_ptr<BlockTask> submit(const std::string& notes, const std::optional<FileRange>& range,
+                                            const std::string& bytes) = 0;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,28 @@
+#include "penstock/detail/sources/source_pace.hpp"
+
+#include <utility>
+
+namespace penstock::detail {
+
+// These functions release a delivery after the lock, because that wakes the source.
+
+void SourcePace::set_run(Run run) {
+  Delivery released;
+  const MutexLock lock(mutex_);
+  run_ = run;
+  if (run != Run::kRunning) released = std::move(held_);
+}
+
+void SourcePace::resume() {
+  Delivery released;
+  const MutexLock lock(mutex_);
+  if (--pauses_ == 0) released = std::move(held_);
+}
+
+void SourcePace::hold(Delivery& delivery) {
+  Delivery released;
+  const MutexLock lock(mutex_);
+  if (is_paused() && run_ == Run::kRunning) released = std::exchange(held_, delivery.hold());
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,71 @@
+// The files that filenames() has emitted, until a committed snapshot has them. Then it moves or removes them.
+//
+// It also lists them in a journal beside the state file. So the next run can tell whether one has vanished too early.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/mutex.hpp"
+#include "runtime/state/file_identity.hpp"
+
+namespace penstock::detail {
+
+// The options move_to and remove of filenames().
+struct Disposal {
+  bool is_wanted() const { return removes || !move_to.empty(); }
+
+  bool removes = false;
+  std::filesystem::path move_to = {};
+};
+
+// Thread-safe.
+class UnsavedFiles {
+ public:
+  // While snapshots fail, further files stay in their folder until the next run.
+  static constexpr std::size_t kMostFiles = 1'000'000;
+
+  struct File {
+    std::uint64_t number = 0;  // counts the emitted files of all runs
+    std::string name;          // relative to the folder
+    FileStamp stamp;
+    bool stays = false;
+  };
+  using Report = std::function<void(const std::string&)>;
+
+  // Returns the files of a journal. Only is_same_file() applies to their stamps.
+  static std::vector<File> read_journal(const std::filesystem::path& path);
+
+  UnsavedFiles(std::filesystem::path folder, std::filesystem::path journal, Disposal disposal, Report report);
+  ~UnsavedFiles();
+  UnsavedFiles(const UnsavedFiles&) = delete;
+  UnsavedFiles& operator=(const UnsavedFiles&) = delete;
+
+  // Call it before the file is emitted. A file with the number 0 is from an earlier run.
+  void add(File file);
+  // The file with this number is neither moved nor removed.
+  void keep(std::uint64_t number);
+  // A snapshot with all files up to this number is on the disk.
+  void committed(std::uint64_t number);
+
+ private:
+  void write_to_journal(const File& file) PENSTOCK_REQUIRES(mutex_);
+  // Returns the problem, or nothing.
+  std::string dispose_of(const File& file) const;
+
+  const std::filesystem::path folder_;
+  const std::filesystem::path journal_path_;
+  const Disposal disposal_;
+  const Report report_;
+  Mutex mutex_;
+  std::deque<File> files_ PENSTOCK_GUARDED_BY(mutex_);
+  int journal_ PENSTOCK_GUARDED_BY(mutex_) = -1;
+  bool has_committed_ PENSTOCK_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace penstock::detail

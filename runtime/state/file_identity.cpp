@@ -1,0 +1,59 @@
+#include "runtime/state/file_identity.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <cerrno>
+#include <new>
+#include <system_error>
+
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::uint64_t nanoseconds_of_stamp(const statx_timestamp& time) {
+  return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 + time.tv_nsec;
+}
+
+// The handle of a file contains a number that changes when its inode is reused.
+std::uint64_t generation_of(const std::filesystem::path& path) {
+  alignas(file_handle) std::array<char, sizeof(file_handle) + MAX_HANDLE_SZ> bytes{};
+  auto* const handle = new (bytes.data()) file_handle{};
+  handle->handle_bytes = MAX_HANDLE_SZ;
+  int mount = 0;
+  if (::name_to_handle_at(AT_FDCWD, path.c_str(), handle, &mount, 0) != 0) return 0;
+  return Checksum().add({bytes.data(), sizeof(file_handle) + handle->handle_bytes}).value();
+}
+
+}  // namespace
+
+// A file that cannot be examined still exists, and gets an empty stamp.
+std::optional<FileStamp> FileStamp::of(const std::filesystem::path& path) {
+  constexpr unsigned kWanted = STATX_INO | STATX_BTIME | STATX_CTIME | STATX_SIZE | STATX_MTIME;
+  struct statx status {};
+  if (::statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, kWanted, &status) != 0)
+    return errno == ENOENT || errno == ENOTDIR ? std::nullopt : std::optional(FileStamp{});
+  return FileStamp{
+      status.stx_ino,      (status.stx_mask & STATX_BTIME) != 0 ? nanoseconds_of_stamp(status.stx_btime) : 0,
+      generation_of(path), nanoseconds_of_stamp(status.stx_ctime),
+      status.stx_size,     nanoseconds_of_stamp(status.stx_mtime)};
+}
+
+std::filesystem::path real_path(const std::filesystem::path& path) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path.empty() ? "." : path, error);
+  std::filesystem::path real = std::filesystem::weakly_canonical(absolute, error);
+  if (error) real = absolute.lexically_normal();
+  return real.has_filename() ? real : real.parent_path();
+}
+
+FileStamp stamp_of_target(const std::filesystem::path& path) {
+  return FileStamp::of(real_path(path)).value_or(FileStamp());
+}
+
+bool has_more(const SavedState& saved) { return !saved.is_loading() || saved.work().in->left() > 0; }
+
+}  // namespace penstock::detail

@@ -1,0 +1,59 @@
+// The bounds of windows that follow the calendar or a time zone.
+//
+// State files store the numbers of windows. So a number depends only on the date and time of its window, and not on how
+// often the zone has changed its clocks before.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/time/time.h"
+#include "penstock/detail/time/grid.hpp"
+
+namespace penstock::detail {
+
+__extension__ using WideNanos = __int128;
+
+class CalendarGrid {
+ public:
+  // Returns null if the windows have a fixed size in UTC. Throws Error for an unknown zone, or if months are mixed with
+  // other units. `call` begins the message.
+  static std::shared_ptr<const CalendarGrid> if_needed(const std::string& call, Interval size, Interval step,
+                                                       const EventWindowOptions& options);
+
+  // These may be outside of the range of EventTime. They never decrease with the number of the window.
+  WideNanos start(WideNanos window) const;
+  WideNanos end(WideNanos window) const;
+  // The first window that ends after `time`, and the last one that does not start after it.
+  WideNanos first_window_at(EventNanos time) const;
+  WideNanos last_window_at(EventNanos time) const;
+
+  // Throws Error unless the watermarks of `upstream` can hit the bounds.
+  void check_resolution(const char* kind, NodeBase& upstream) const;
+  void saves(SavedState& saved) const;
+
+ private:
+  enum class Unit : std::uint8_t {
+    kMonths,
+    kLocalTime,    // the bounds are times on the local clock, so a day can have 23 or 25 hours
+    kElapsedTime,  // the zone only aligns the windows, so a repeated hour has its own windows
+  };
+
+  CalendarGrid() = default;
+
+  WideNanos bound(WideNanos units) const;
+  WideNanos units_near(EventNanos time) const;
+  WideNanos utc_offset_at(WideNanos time) const;
+  WideNanos when_clock_reaches(WideNanos local) const;
+
+  std::string zone_name_;  // empty for UTC
+  absl::TimeZone zone_;
+  Unit unit_ = Unit::kMonths;
+  std::int64_t size_ = 0;  // in months or nanoseconds
+  std::int64_t step_ = 0;  // the same
+  std::int64_t offset_months_ = 0;
+  std::int64_t offset_nanos_ = 0;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,115 @@
+#include "penstock/detail/time/join_watch.hpp"
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/graph/timing.hpp"
+#include "penstock/detail/graph/waiter.hpp"
+#include "penstock/detail/time/nanos.hpp"
+#include "penstock/log.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// When both inputs of a healthy join pause, one of them is a little behind.
+constexpr Duration kUsualLead = std::chrono::seconds{5};
+constexpr Duration kBetweenStallLines = std::chrono::minutes{5};
+
+EventNanos progress_of_input(const Upstreams& input) {
+  return input.is_over() || input.deserted() ? kEndOfTime : input.input_watermark();
+}
+
+// The nearest name that the user has given, as long as only one stream leads to the input.
+std::string quoted_name_of_input(Upstreams& input) {
+  const MutexLock lock(shape_mutex());
+  std::vector<NodeBase*> feeders = TimingWalk::feeders_of(input);
+  while (feeders.size() == 1) {
+    NodeBase& node = *feeders.front();
+    if (node.life()->is_named()) return " '" + node.name() + "'";
+    const std::vector<Upstreams*> inlets = node.inlets();
+    if (inlets.size() != 1) break;
+    feeders = TimingWalk::feeders_of(*inlets.front());
+  }
+  return "";
+}
+
+}  // namespace
+
+std::optional<JoinWatch::Stall> JoinWatch::find_stall() const {
+  const std::array<EventNanos, 2> progress{progress_of_input(*inputs_[0]), progress_of_input(*inputs_[1])};
+  for (std::size_t ahead = 0; ahead < 2; ++ahead) {
+    const EventNanos behind = progress[1 - ahead];
+    // After the end of an input, its elements no longer pile up.
+    const bool results_wait = right_is_table_ && ahead == 0;
+    if (stored_[ahead] == 0 || (progress[ahead] == kEndOfTime && !results_wait)) continue;
+    if (behind == kUntimed || time_plus(behind, kUsualLead.count()) < progress[ahead]) return Stall{1 - ahead, behind};
+  }
+  return std::nullopt;
+}
+
+TimePoint JoinWatch::now() const {
+  const Loop* const loop = join_.loop();
+  return loop != nullptr ? loop->now() : std::chrono::steady_clock::now();
+}
+
+void JoinWatch::look(std::array<std::size_t, 2> stored, std::optional<std::size_t> side_of_element) {
+  const bool had_elements = side_of_element && stored_[*side_of_element] > 0;
+  stored_ = stored;
+  if (had_elements && !stall_) return;  // an element moves no watermark
+  const std::optional<Stall> found = find_stall();
+  if (!found) {
+    stall_.reset();
+    return set_timer(std::nullopt);
+  }
+  const bool is_new = !stall_ || stall_->side != found->side || stall_->watermark != found->watermark;
+  // The watermark follows its element, so an element of the slow input may be about to end the wait.
+  if (!is_new && (stall_->is_logged || timer_ || side_of_element == stall_->side)) return;
+  const TimePoint time = now();
+  if (is_new) stall_ = {found->side, found->watermark, time};
+
+  // A table that waits for the first request is no problem, unless it grows.
+  const bool needs_element = right_is_table_ && stall_->side == 0;
+  const TimePoint due = stall_->since + patience.until_log.load();
+  if (time < due) {
+    // A timer keeps io_context::run() from returning, so none waits for the rate limit.
+    if (!needs_element && due >= next_line_) set_timer(due);
+    return;
+  }
+  if (time < next_line_ || (needs_element && side_of_element != 1)) return;
+  stall_->is_logged = true;
+  next_line_ = time + kBetweenStallLines;
+  log_stall(time - stall_->since);
+}
+
+// An earlier timer stays, and look() sets the next one. So a join that makes progress rarely touches the timers.
+void JoinWatch::set_timer(std::optional<TimePoint> at) {
+  if (at.has_value() == timer_.has_value()) return;
+  Loop* const loop = join_.loop();
+  if (loop == nullptr || !loop->on_loop_thread()) return;
+  if (at) {
+    timer_ = loop->call_at(*at, join_.while_alive([this] {
+      timer_.reset();
+      look(stored_, std::nullopt);
+    }));
+  } else {
+    loop->cancel(*timer_);
+    timer_.reset();
+  }
+}
+
+void JoinWatch::log_stall(Duration waited) const {
+  const bool is_left = stall_->side == 0;
+  const std::size_t stored = stored_[1 - stall_->side];
+  log(LogLevel::kWarning, "stream",
+      "'" + join_.name() + "' has been waiting for " + std::to_string(waited / std::chrono::seconds{1}) +
+          " s for its " + (is_left ? "left" : "right") + " input" + quoted_name_of_input(*inputs_[stall_->side]) +
+          (stall_->watermark == kUntimed ? ", which has no watermark yet"
+                                         : ", whose watermark stays at " + text_of_time(stall_->watermark)) +
+          ". The join stores " + std::to_string(stored) + (is_left ? " right" : " left") +
+          (stored == 1 ? " element" : " elements") +
+          ". If that input is complete, close it. If it is often silent, set idle_after of its event_time(). That "
+          "option has no effect if the newest element was older than max_delay when it arrived");
+}
+
+}  // namespace penstock::detail

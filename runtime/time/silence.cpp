@@ -1,0 +1,200 @@
+// The option idle_after of event_time().
+//
+// Silence at the node proves nothing, because elements may wait in a queue, on a worker or at a server. So a probe goes from the
+// sources to the node. If each source had nothing to give and no element has come before the probe, the stream was idle when the
+// probe began.
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <unordered_set>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/time/watermark_maker.hpp"
+#include "penstock/log.hpp"
+#include "runtime/graph/probe.hpp"
+#include "runtime/graph/source_node.hpp"
+#include "runtime/graph/walk.hpp"
+#include "runtime/time/partition_times.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr Duration kIdleStep = std::chrono::milliseconds{100};
+constexpr Duration kStall = std::chrono::seconds{1};
+
+}  // namespace
+
+// The state of the sources when a probe began.
+struct WatermarkMaker::Look {
+  TimePoint time;
+  EventNanos wall = kUntimed;
+  std::set<std::uint64_t> caught_up = {};
+  bool is_behind = false;
+  bool is_certain = true;
+};
+
+void WatermarkMaker::count_time(bool was_held_up) {
+  const TimePoint now = loop()->now();
+  if (was_held_up && is_watching_) held_up_for_ += now - counted_until_;
+  counted_until_ = now;
+}
+
+// An element of a live stream is no old data if the time in which the stream was held up explains its age. That counts only if
+// the sources can tell where their backlog ends.
+void WatermarkMaker::note_age(EventNanos time) {
+  count_time(is_held_up_ || loop()->now() > next_look_);
+  if (is_held_up_) held_up_for_ = std::max(held_up_for_, loop()->now() - last_arrival_);
+  const EventNanos recent_until = time_plus(time, options_.max_delay.count());
+  const EventNanos wall = wall_time();
+  is_backlog_ = (is_live_ || is_backlog_) && held_up_for_ > Duration::zero() &&
+                time_plus(recent_until, (held_up_for_ + kIdleStep).count()) >= wall;
+  is_live_ = recent_until >= wall;
+  if (is_live_) is_backlog_ = false;
+  if (is_live_ && time_plus(time, kIdleStep.count()) >= wall) held_up_for_ = {};
+}
+
+void WatermarkMaker::note_arrival(Delivery& delivery) {
+  if (!delivery.immediate()) waiting_ = delivery.watch();
+  behind_since_.reset();
+  if (!is_probing_) is_held_up_ = false;
+  watch();
+}
+
+void WatermarkMaker::watch() {
+  silent_since_ = last_arrival_ = loop()->now();
+  are_partitions_idle_ = false;
+  if (std::exchange(is_watching_, true)) return;
+  counted_until_ = last_arrival_;
+  next_partition_check_ = last_arrival_ + *options_.idle_after;
+  look_later();
+}
+
+void WatermarkMaker::look_later() {
+  if (watermark_ == kEndOfTime) return;
+  next_look_ = loop()->now() + std::min<Duration>(*options_.idle_after, kIdleStep);
+  timer_ = loop()->call_at(next_look_, while_alive(method<&WatermarkMaker::look_for_silence>(this)));
+}
+
+// A source is not silent while back-pressure or a blocked loop keeps it from emitting.
+void WatermarkMaker::note_stall(TimePoint now) {
+  count_time(is_held_up_ || (waiting_ && !waiting_->expired()) || now - next_look_ > kIdleStep);
+  const bool was_blocked = now - next_look_ > kStall;
+  if (was_blocked || waiting_) silent_since_ = now;
+  if (was_blocked || (waiting_ && now - last_arrival_ > kStall)) {
+    next_partition_check_ = now + *options_.idle_after;
+    are_partitions_idle_ = false;
+  }
+  if (waiting_ && waiting_->expired()) waiting_.reset();
+}
+
+void WatermarkMaker::look_for_silence() {
+  const TimePoint now = loop()->now();
+  note_stall(now);
+  PartitionTimes* const partitions = partitions_;
+  const bool is_due = partitions != nullptr ? are_partitions_idle_ || now >= next_partition_check_
+                                            : behind_since_ || now - silent_since_ >= *options_.idle_after;
+  if (!is_due) return look_later();
+  if (partitions == nullptr && !is_live_ && !is_backlog_ && newest_ != kUntimed) {
+    is_watching_ = false;
+    const bool seems_live = time_plus(newest_, 2 * options_.idle_after->count() + kStall.count()) >= wall_time();
+    if (seems_live && !std::exchange(has_warned_of_age_, true)) {
+      log(LogLevel::kWarning, "stream",
+          "idle_after of '" + name() +
+              "' has no effect, because the newest element was older than max_delay when it arrived. Raise max_delay, "
+              "or put event_time() before slow nodes");
+    }
+    return;
+  }
+
+  const auto look = std::make_shared<Look>(Look{now, wall_time()});
+  if (partitions != nullptr) look->caught_up = partitions->caught_up();
+  Probe probe;
+  {
+    const MutexLock lock(shape_mutex());
+    probe.nodes = lives_of(feeders_first(walk({this}, Direction::kUp)));
+  }
+  probe.visit = [look](NodeBase& node, Delivery& delivery) {
+    if (node.loop() != nullptr && node.unflushed_elements() > 0) node.hold_until_emitted(delivery);
+    if (!is_source(node) || has_passed_end(node)) return;
+    const auto* const source = dynamic_cast<SourceControl*>(&node);
+    if (source != nullptr && !source->has_nothing_to_give()) look->is_behind = true;
+    if (source == nullptr || !source->knows_its_backlog()) look->is_certain = false;
+  };
+  probe.then = [this, look] { judge(*look); };
+  is_held_up_ = is_probing_ = true;
+  send_probe(*this, std::move(probe));
+}
+
+// A source that is busy for a moment only postpones the step.
+void WatermarkMaker::judge(const Look& look) {
+  count_time(true);
+  is_probing_ = false;
+  behind_since_ = look.is_behind ? behind_since_.value_or(look.time) : std::optional<TimePoint>();
+  if (look.is_behind && look.time - *behind_since_ > kStall) silent_since_ = look.time;
+  const bool is_silent = look.time - silent_since_ >= *options_.idle_after;
+  bool is_idle = is_silent && !look.is_behind;
+  PartitionTimes* const partitions = partitions_;
+  is_held_up_ = look.is_behind || (is_silent && partitions != nullptr && !partitions->are_all_among(look.caught_up));
+  // Nobody has looked since the last element, so it may have begun then.
+  if (is_held_up_) held_up_for_ = std::max(held_up_for_, look.time - last_arrival_);
+  if (partitions != nullptr) {
+    if (look.time >= next_partition_check_) {
+      next_partition_check_ = loop()->now() + *options_.idle_after;
+      are_partitions_idle_ = partitions->find_idle(look.caught_up);
+    }
+    is_idle = are_partitions_idle_ =
+        are_partitions_idle_ && !look.is_behind && partitions->are_all_among(look.caught_up);
+  }
+  if (is_idle && !look.is_certain) is_backlog_ = false;
+  EventNanos time = is_idle ? time_in_silence(look.wall) : kUntimed;
+  if (partitions != nullptr) time = std::max(time, partitions->newest());
+  const auto push = [&](Delivery& delivery) {
+    if (time != kUntimed) pass_watermark(time, delivery);
+  };
+  const auto again = [this] { look_later(); };
+  const Flight flight(graph());
+  if (deliver(*this, {}, push, again)) again();
+}
+
+// Before its first element, nobody knows whether the data is old. So the input only stops holding the others back.
+EventNanos WatermarkMaker::time_in_silence(EventNanos wall) const {
+  if (newest_ != kUntimed) return is_live_ || is_backlog_ ? wall : kUntimed;
+  EventNanos others = kUntimed;
+  for (const Shared<NodeLife>& life : leaders_) {
+    if (const NodePtr leader = life->pin())
+      others = std::max(others, static_cast<const WatermarkMaker&>(*leader).watermark_.load());
+  }
+  return others == kUntimed ? kUntimed : std::min(wall, time_plus(others, options_.max_delay.count()));
+}
+
+void WatermarkMaker::lead_silent_inputs() {
+  std::vector<NodePtr> others;
+  {
+    const MutexLock lock(shape_mutex());
+    led_shape_ = shape_version();
+    const std::vector<NodeBase*> after = walk({this}, Direction::kDown);
+    const std::vector<NodeBase*> before = walk({this}, Direction::kUp);
+    std::unordered_set<const NodeBase*> in_line(after.begin(), after.end());
+    in_line.insert(before.begin(), before.end());
+    for (NodeBase* const node : walk(after, Direction::kUp)) {
+      const auto* const other = dynamic_cast<WatermarkMaker*>(node);
+      if (other != nullptr && other->options_.idle_after && !in_line.contains(node)) others.emplace_back(node);
+    }
+  }
+  for (const NodePtr& node : others) {
+    auto& other = static_cast<WatermarkMaker&>(*node);
+    other.loop()->post(other.while_alive([&other, leader = life()] { other.follow(leader); }));
+  }
+}
+
+void WatermarkMaker::follow(const Shared<NodeLife>& leader) {
+  if (newest_ != kUntimed) return;
+  std::erase_if(leaders_,
+                [&](const Shared<NodeLife>& known) { return known->id() == leader->id() || known->destroyed(); });
+  leaders_.push_back(leader);
+  if (!is_watching_) watch();
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,84 @@
+#include "scheduler/core/stream_flow.hpp"
+
+#include <algorithm>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+namespace penstock::scheduler {
+namespace {
+
+using Links = std::unordered_multimap<std::uint64_t, std::uint64_t>;
+
+// Returns these nodes and all that the links lead to.
+std::set<std::uint64_t> reached(std::vector<std::uint64_t> next, const Links& links) {
+  std::set<std::uint64_t> found;
+  while (!next.empty()) {
+    const std::uint64_t node = next.back();
+    next.pop_back();
+    if (!found.insert(node).second) continue;
+    const auto [begin, end] = links.equal_range(node);
+    for (auto link = begin; link != end; ++link) next.push_back(link->second);
+  }
+  return found;
+}
+
+// These nodes emit each element that they take, unless it fails.
+bool is_queue(const std::string& kind) {
+  return kind == "buffer" || kind == "delay" || kind == "rate_limit" || kind == "map_async";
+}
+
+std::set<std::uint64_t> between_scatter_and_gather(const StreamReport& report) {
+  std::vector<std::uint64_t> scatters;
+  std::set<std::uint64_t> gathers;
+  for (const StreamReport::Node& node : report.nodes) {
+    if (node.shown.kind == "scatter") scatters.push_back(node.shown.id);
+    if (node.shown.kind == "gather") gathers.insert(node.shown.id);
+  }
+  Links down;
+  for (const StreamEdge& edge : report.edges) {
+    if (!edge.errors && !gathers.contains(edge.from)) down.emplace(edge.from, edge.to);
+  }
+  return reached(std::move(scatters), down);
+}
+
+}  // namespace
+
+// A program can also emit into a Stream that has upstream nodes, as in a cycle. Dead letters are not new elements.
+std::uint64_t entered_at(const StreamReport::Node& node, const std::vector<StreamEdge>& edges) {
+  if (node.shown.role == "source") return node.emitted;
+  const auto brings_errors = [&](const StreamEdge& edge) { return edge.errors && edge.to == node.shown.id; };
+  if (node.shown.kind != "stream" || std::any_of(edges.begin(), edges.end(), brings_errors)) return 0;
+  return node.emitted - std::min(node.emitted, node.taken);
+}
+
+std::uint64_t unfinished_in(const StreamReport& report) {
+  const std::set<std::uint64_t> in_flight = between_scatter_and_gather(report);
+  std::uint64_t waiting = 0;
+  bool is_running = false;
+  for (const StreamReport::Node& node : report.nodes) {
+    waiting += node.shown.used;
+    is_running = is_running || node.running > Duration{0};
+    if (!is_queue(node.shown.kind) || in_flight.contains(node.shown.id)) continue;
+    waiting += node.taken - std::min(node.taken, node.emitted + node.shown.failed);
+  }
+  return std::max<std::uint64_t>(waiting, is_running ? 1 : 0);
+}
+
+std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {
+  std::vector<std::uint64_t> scatters, gathers;
+  for (const StreamNode& node : stream.nodes) {
+    if (node.kind == "scatter") scatters.push_back(node.id);
+    if (node.kind == "gather") gathers.push_back(node.id);
+  }
+  Links up, down;
+  for (const StreamEdge& edge : stream.edges) {
+    up.emplace(edge.to, edge.from);
+    down.emplace(edge.from, edge.to);
+  }
+  const std::set<std::uint64_t> after = reached(std::move(gathers), down);
+  for (StreamNode& node : stream.nodes) node.after_gather = node.kind != "gather" && after.contains(node.id);
+  return reached(std::move(scatters), up);
+}
+
+}  // namespace penstock::scheduler

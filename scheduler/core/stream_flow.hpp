@@ -1,0 +1,25 @@
+// Where elements enter a stream, and where they wait in it.
+//
+// An element is done when it has entered and no longer waits: it was delivered, filtered out or added to a window, or it
+// has failed. So the stream keeps up if as many are done as enter, whatever its nodes are and wherever they run.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <vector>
+
+#include "scheduler/core/snapshot.hpp"
+#include "scheduler/core/stream_report.hpp"
+
+namespace penstock::scheduler {
+
+// Returns how many elements have entered the stream at this node.
+std::uint64_t entered_at(const StreamReport::Node& node, const std::vector<StreamEdge>& edges);
+
+// Returns how many elements are between scatter() and gather(), in a queue, or in a function that is running.
+std::uint64_t unfinished_in(const StreamReport& report);
+
+// Marks the nodes after a gather(), and returns those before a scatter().
+std::set<std::uint64_t> mark_sides(StreamSnapshot& stream);
+
+}  // namespace penstock::scheduler

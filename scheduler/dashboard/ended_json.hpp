@@ -1,0 +1,20 @@
+// The streams that have ended, as JSON. Times are as in streams_json.hpp.
+//
+//   {"id": "3-17", "row": .., "name": .., "client": {"id": .., "name": ..}, "restarts": ..,
+//    "state": "finished|failed|lost|ended",      ended: its program has not told how
+//    "text": "The stream orders of shop was lost: ..", "reason": .., "source_failed": .., "joined": .., "at": ..,
+//    "back": ..,                                 the time until another stream continued its row, or null
+//    "dismissed": .., "needs_attention": ..,     it has failed or is lost, and is not back, dismissed or a day old
+//    "total_in": .., "total_done": .., "failed": ..}
+#pragma once
+
+#include <nlohmann/json.hpp>
+
+#include "scheduler/core/snapshot.hpp"
+
+namespace penstock::scheduler {
+
+const char* name_of(EndedStream::How how);
+nlohmann::json ended_json(const EndedStream& stream, const Snapshot& snapshot);
+
+}  // namespace penstock::scheduler

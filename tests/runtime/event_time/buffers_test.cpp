@@ -1,0 +1,123 @@
+// Compares the containers of joins, sessions and timers, and these nodes, with simple models on random input.
+#include <algorithm>
+#include <map>
+#include <random>
+#include <set>
+#include <tuple>
+#include <vector>
+
+#include "tests/runtime/event_time/time_case.hpp"
+
+namespace penstock::testing {
+namespace {
+
+using Buffers = TimeCase;
+
+// The times rise, fall, or are random.
+TEST_F(Buffers, SortedRunsKeepTheOrderOfAMultimap) {
+  std::mt19937 random(1);
+  for (const auto& [slope, spread] : {std::pair(1, 1), {1, 300}, {-1, 50}, {0, 100'000}, {0, 3}}) {
+    detail::SortedRuns<detail::TimedId> runs;
+    std::multimap<detail::EventNanos, detail::SlabId> expected;
+    for (detail::SlabId step = 0; step < 12'000; ++step) {
+      const std::int64_t time = slope * std::int64_t{step} + static_cast<std::int64_t>(random() % spread);
+      const auto is_before = [time](const detail::TimedId& entry) { return entry.time < time; };
+      const auto next = expected.lower_bound(time);
+      const detail::TimedId* const found = runs.find(is_before);
+      ASSERT_EQ(found != nullptr ? found->id : step, next != expected.end() ? next->second : step);
+      if (random() % 10 < (step / 3000 % 2 == 0 ? 8U : 1U)) {
+        runs.insert({time, step});
+        expected.emplace(time, step);
+      } else if (next != expected.end() && random() % 2 == 0) {
+        runs.erase({time, 0});
+        expected.erase(next);
+      } else if (!expected.empty()) {
+        ASSERT_EQ(runs.front().id, expected.begin()->second);
+        runs.pop_front();
+        expected.erase(expected.begin());
+      }
+      ASSERT_EQ(runs.size(), expected.size());
+      if (step % 100 != 0) continue;
+      auto rest = expected.lower_bound(time);
+      runs.each_from(is_before, [&](const detail::TimedId& entry) { return entry.id == rest++->second; });
+      ASSERT_TRUE(rest == expected.end());
+    }
+  }
+}
+
+TEST_F(Buffers, AnIntervalJoinEmitsAllPairsInTheOrderOfTimeAndArrival) {
+  std::mt19937 random(2);
+  const std::vector<Event> all = events::random_events(random, 1500);
+  std::vector<std::pair<int, int>> pairs, expected;
+  with_time(source, 40)
+      .interval_join(with_time(other, 40), -200s, 9s)
+      .by(&Event::key, &Event::key)
+      .starmap([](const Event& a, const Event& b) { return std::pair(a.value, b.value); })
+      .sink([&](std::pair<int, int> pair) { pairs.push_back(pair); });
+  std::array<std::multimap<int, Event>, 2> sides;
+  for (const Event& event : all) {
+    const bool is_left = random() % 2 == 0;
+    (is_left ? source : other).emit(event);
+    sides[is_left ? 0 : 1].emplace(event.second, event);
+    for (const auto& [second, partner] : sides[is_left ? 1 : 0]) {
+      const int difference = is_left ? second - event.second : event.second - second;
+      if (difference < -200 || difference > 9 || partner.key != event.key) continue;
+      expected.emplace_back(is_left ? event.value : partner.value, is_left ? partner.value : event.value);
+    }
+  }
+  EXPECT_GT(expected.size(), all.size());
+  EXPECT_EQ(pairs, expected);
+}
+
+TEST_F(Buffers, SessionsAreThoseOfTheSortedElements) {
+  std::mt19937 random(3);
+  for (const int max_delay : {40, 5000}) {
+    std::vector<Event> all = events::random_events(random, 3000);
+    if (max_delay > 40) std::ranges::shuffle(all, random);
+    const Stream<Event> input;
+    note_sums(with_time(input, max_delay).session(4s), lines);
+    for (const Event& event : all) input.emit(event);
+    std::ranges::sort(all, {}, [](const Event& event) { return std::pair(event.key, event.second); });
+    std::map<std::pair<int, std::string>, std::string> by_end;
+    for (auto first = all.begin(), last = first; first != all.end(); first = ++last) {
+      int sum = first->value;
+      while (last + 1 != all.end() && last[1].key == last->key && last[1].second < last->second + 4)
+        sum += (++last)->value;
+      by_end[{last->second + 4, last->key}] = std::to_string(first->second) + ".." + std::to_string(last->second + 4) +
+                                              " " + last->key + " " + std::to_string(sum);
+    }
+    Lines expected;
+    for (const auto& [end, line] : by_end) expected.push_back(line);
+    EXPECT_EQ(after_end(input), expected);
+  }
+}
+
+TEST_F(Buffers, TimersFireByTimeAndThenInTheOrderOfSetting) {
+  std::mt19937 random(4);
+  std::vector<Event> all = events::random_events(random, 3000);
+  const auto due_of = [](const Event& event) { return event.second + 1 + event.value * 37 % 900; };
+  const auto cancels = [](const Event& event) { return event.value % 401 == 0; };
+  const auto on_element = [&](int&, const Event& event, auto& context) {
+    if (cancels(event)) context.cancel_timers();
+    context.wake_at(EventTime(std::chrono::seconds(due_of(event))));
+  };
+  const auto on_timer = [this](int&, auto& context) { lines.push_back(seconds_of(context.time()) + context.key()); };
+  with_time(source, 40).keyed_process<int>(&Event::key, 0, on_element, on_timer);
+  for (const Event& event : all) source.emit(event);
+
+  std::ranges::stable_sort(all, {}, &Event::second);
+  std::multimap<int, std::string> timers;
+  for (const Event& event : all) {
+    if (cancels(event))
+      std::erase_if(timers, [&](const auto& timer) { return timer.second == event.key && timer.first > event.second; });
+    const auto [from, to] = timers.equal_range(due_of(event));
+    if (std::none_of(from, to, [&](const auto& timer) { return timer.second == event.key; }))
+      timers.emplace(due_of(event), event.key);
+  }
+  Lines expected;
+  for (const auto& [second, key] : timers) expected.push_back(std::to_string(second) + key);
+  EXPECT_EQ(after_end(), expected);
+}
+
+}  // namespace
+}  // namespace penstock::testing

@@ -1,0 +1,169 @@
+// Tests the tables of nodes with keys against std::map.
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <map>
+#include <memory>
+#include <optional>
+#include <random>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "penstock/detail/nodes/keyed.hpp"
+
+namespace penstock::detail {
+namespace {
+
+struct Site {
+  std::string city;
+  int floor;
+  auto operator<=>(const Site&) const = default;
+};
+struct IdWithNote {
+  int id;
+  int note;
+  bool operator<(const IdWithNote& other) const { return id < other.id; }
+};
+struct Caseless {
+  std::string text;
+  bool operator<(const Caseless& other) const {
+    return std::ranges::lexicographical_compare(text, other.text, {}, ::tolower, ::tolower);
+  }
+};
+class OnlyOrdered {
+ public:
+  explicit OnlyOrdered(int number) : number_(number) {}
+  bool operator<(const OnlyOrdered& other) const { return number_ < other.number_; }
+
+ private:
+  int number_;
+};
+struct Family {
+  std::vector<Family> children;
+};
+enum class Suit { kHearts };
+enum class Parity {};
+std::weak_ordering operator<=>(Parity a, Parity b) { return static_cast<int>(a) % 2 <=> static_cast<int>(b) % 2; }
+
+static_assert(FlatKey<std::tuple<Suit, std::optional<std::string>, std::array<std::chrono::sys_days, 2>>>);
+static_assert(IndexedKey<Site> && IndexedKey<std::pair<int, Caseless>> && IndexedKey<std::pair<Parity, int>>);
+static_assert(!FlatKey<OnlyOrdered> && !IndexedKey<OnlyOrdered> && !IndexedKey<Family>);
+
+// The table grows and shrinks several times.
+template <class MakeKey>
+void expect_like_std_map(MakeKey make_key) {
+  using K = decltype(make_key(0));
+  std::mt19937 random(1);
+  KeyMap<K, std::unique_ptr<int>> table;
+  std::map<K, std::pair<int, const void*>> expected;
+  for (int step = 0; step < 24'000; ++step) {
+    const K key = make_key(static_cast<int>(random() % 700));
+    const auto found = table.find(key);
+    const auto known = expected.find(key);
+    ASSERT_EQ(found != table.end(), known != expected.end());
+    if (known != expected.end()) {
+      ASSERT_EQ(std::pair(*found->second, static_cast<const void*>(&*found)), known->second);
+    }
+    if (step / 4000 % 2 == 0 && random() % 4 != 0) {
+      const auto [entry, is_new] = table.try_emplace(key, std::make_unique<int>(step));
+      ASSERT_EQ(is_new, expected.try_emplace(key, step, &*entry).second);
+    } else if (known != expected.end()) {
+      table.erase(found);
+      expected.erase(known);
+    }
+    ASSERT_EQ(table.size(), expected.size());
+    if (step % 500 != 0) continue;
+    std::set<int> seen;
+    for (const auto& [own_key, value] : std::as_const(table)) {
+      ASSERT_EQ(expected.at(own_key).first, *value);
+      ASSERT_TRUE(seen.insert(*value).second);
+    }
+    ASSERT_EQ(seen.size(), expected.size());
+    if (step != 17'000) continue;
+    table.clear();
+    expected.clear();
+  }
+}
+
+TEST(KeyMap, GroupsNumbersAndStringsLikeStdMap) {
+  expect_like_std_map([](int n) { return n % 3; });
+  expect_like_std_map([](int n) { return std::int64_t{n} << 40; });
+  expect_like_std_map([](int n) { return "a key that is too long for a small string " + std::to_string(n); });
+}
+
+TEST(KeyMap, GroupsCompoundKeysLikeStdMap) {
+  expect_like_std_map([](int n) { return std::pair(std::to_string(n / 9), n % 9); });
+  expect_like_std_map([](int n) {
+    return std::tuple(std::chrono::sys_seconds(std::chrono::seconds(n / 8)), std::vector<int>(n % 4),
+                      n % 8 < 4 ? std::optional<std::pair<int, bool>>() : std::pair(0, false));
+  });
+  expect_like_std_map([](int n) { return std::pair(n % 2 == 0 ? 0.0 : -0.0, n / 2); });
+  expect_like_std_map([](int n) { return Site{std::to_string(n / 9), n % 9}; });
+}
+
+TEST(KeyMap, GroupsKeysAsTheirOwnComparisonDoes) {
+  expect_like_std_map([](int n) { return IdWithNote{n / 3, n}; });
+  expect_like_std_map([](int n) { return std::pair(n / 2, Caseless{n % 2 == 0 ? "tea" : "TEA"}); });
+  expect_like_std_map([](int n) { return std::pair(static_cast<Parity>(n), n / 8); });
+  expect_like_std_map([](int n) { return OnlyOrdered(n); });
+}
+
+TEST(KeyMap, SpreadsMultiplesOfPowersOfTwo) {
+  for (unsigned shift = 0; shift <= 50; ++shift) {
+    std::array<int, 256> parts{};
+    for (std::uint64_t n = 0; n < 8192; ++n) ++parts[hash_of_key(n << shift) >> 24U];
+    EXPECT_LT(std::ranges::max(parts), 2 * 8192 / 256) << shift;
+  }
+}
+
+TEST(KeyMap, StaysAsItWasIfAConstructorThrows) {
+  struct Picky {
+    explicit Picky(int number) {
+      if (number % 3 == 0) throw std::runtime_error("refused");
+    }
+  };
+  KeyMap<int, Picky> table;
+  for (int n = 0; n < 300; ++n) {
+    if (n % 3 != 0) {
+      table.try_emplace(n, n);
+    } else {
+      EXPECT_THROW(table.try_emplace(n, n), std::runtime_error);
+    }
+    EXPECT_EQ(table.contains(n), n % 3 != 0);
+  }
+  EXPECT_EQ(std::distance(table.begin(), table.end()), 200);
+}
+
+TEST(KeyMap, MayBeUsedByTheDestructorOfAnEntry) {
+  KeyMap<int, Token> table;
+  const auto add_others = [&table] {
+    EXPECT_TRUE(table.begin() == table.end());
+    for (int n = 0; n < 200; ++n) table.try_emplace(n);
+  };
+  table.erase(table.try_emplace(0, add_others).first);
+  EXPECT_EQ(std::distance(table.begin(), table.end()), 200);
+  table.find(0)->second = Token(add_others);
+  table.clear();
+  EXPECT_EQ(table.size(), 200U);
+}
+
+TEST(KeySet, IsCopiedAndEncodedLikeOtherSets) {
+  KeySet<std::string> set;
+  for (int n = 0; n < 300; ++n) set.insert(std::to_string(n % 100));
+  const KeySet<std::string> copy = set;
+  EXPECT_EQ(signature_of<KeySet<std::string>>(), signature_of<std::set<std::string>>());
+  std::string bytes;
+  encode(copy, bytes);
+  std::set<std::string> ordered;
+  ASSERT_EQ(decode_error(bytes, ordered), "");
+  ASSERT_EQ(decode_error(bytes, set), "");
+  EXPECT_EQ(ordered.size(), 100U);
+  EXPECT_EQ(std::set(set.begin(), set.end()), ordered);
+}
+
+}  // namespace
+}  // namespace penstock::detail
