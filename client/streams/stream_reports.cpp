@@ -233,6 +233,8 @@ void StreamReports::deliver_all_ends() {
 }
 
 void StreamReports::deliver_ends() {
+  // A report may hold the last reference to a client, whose destructor would wait for the caller's lock.
+  const proto_link::CallbackThread destroys_no_client;
   std::vector<detail::Shared<detail::Graph>> graphs;
   {
     const detail::MutexLock lock(mutex_);

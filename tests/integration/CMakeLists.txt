@@ -169,6 +169,7 @@ penstock_cluster_test(shows_true_figures_in_a_browser browser figures_test.py)
 foreach(case
     warns_of_a_killed_program_until_it_is_back_or_dismissed
     tells_finished_from_failed_streams
+    lets_a_program_exit_whose_last_report_ends_a_client
     forgets_the_loss_of_a_program_that_reconnects)
   penstock_cluster_test(${case} integration ended_test.py)
 endforeach()

@@ -4,15 +4,20 @@
 //
 // Each stream has the same nodes "a" to "d", of which "b" and "c" run on workers. Its name is a letter that says
 // nothing either: the test finds the program by its KIND, which the client's name contains.
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <optional>
+#include <penstock/detail/graph/graph_report.hpp>
+#include <penstock/own_node.hpp>
 #include <penstock/penstock.hpp>
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #if PENSTOCK_HAS_PERSIST
@@ -127,6 +132,31 @@ void run_short_job(const penstock::Client& client) {
   if (kind == "short_job_exits") std::exit(0);
 }
 
+// A report shares the gate of a stream, and so its client. If another thread destroys the stream meanwhile, the report has the
+// last reference. This sink causes that for the report at the exit.
+class ClientGiver : public penstock::Operator<ClientGiver, int, penstock::Nothing> {
+ public:
+  static inline std::atomic<bool> exits{false};
+
+  ClientGiver(const penstock::NodeContext& context, penstock::Client client)
+      : Operator(context, "giver"), client_(std::move(client)) {}
+  void receive(int /*element*/, penstock::Delivery& /*delivery*/) {}
+  void report(penstock::detail::NodeReport& report) const override {
+    if (exits) report.rest = [last = std::exchange(client_, std::nullopt)](penstock::detail::NodeReport&) {};
+  }
+
+ private:
+  mutable std::optional<penstock::Client> client_;
+};
+
+void exit_while_a_report_has_a_client(const penstock::Client& client, penstock::Client other) {
+  run_short_job(other);
+  const penstock::Stream<int> source;
+  source.scatter(client).map(pass).gather().attach_sink<ClientGiver>(std::move(other));
+  ClientGiver::exits = true;
+  std::exit(0);
+}
+
 // One element and its 24 parts are in flight, and never finish.
 void run_flatten(const penstock::Client& client) {
   penstock::Stream<std::vector<int>> source;
@@ -194,6 +224,7 @@ int main(int argc, char** argv) {
   if (kind.starts_with("500_streams")) run_many_idle_streams(client, 500);
   if (kind == "1200_streams") run_many_idle_streams(client, 1200);
   if (kind == "burst") run_burst(client);
+  if (kind == "report_has_client") exit_while_a_report_has_a_client(client, penstock::Client::connect(argv[1]));
   if (kind == "flatten") run_flatten(client);
 #if PENSTOCK_HAS_PERSIST
   if (kind == "persisted") return run_persisted(client);

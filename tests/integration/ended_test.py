@@ -81,6 +81,13 @@ def tells_finished_from_failed_streams(cluster):
     assert ask(cluster, "status").returncode == 0
 
 
+def lets_a_program_exit_whose_last_report_ends_a_client(cluster):
+    start(cluster, [])
+    cluster.wait_for_workers(1)
+    assert run(cluster, "report_has_client").wait() == 0
+    wait_until(lambda: [state for _, state, _ in ended(cluster)] == ["finished"] * 2, "two ends")
+
+
 def forgets_the_loss_of_a_program_that_reconnects(cluster):
     [program] = start(cluster, ["idle"])
     row = stream_of(cluster, "idle")["row"]
@@ -164,7 +171,9 @@ def shows_a_lost_stream_and_its_restart_in_a_browser(cluster):
         wait_for_text(browser, ".title", "1 restart")
         wait_for(browser, """(() => {
           const canvas = document.querySelector('.delay canvas');
-          const delays = Chart.getChart(canvas).data.datasets[0].data.map(({y}) => y === null ? ' ' : 'x').join('');
+          const chart = canvas && Chart.getChart(canvas);
+          if (!chart) return false;
+          const delays = chart.data.datasets[0].data.map(({y}) => y === null ? ' ' : 'x').join('');
           return /x +x/.test(delays) && canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data.some(Boolean);
         })()""", "a chart with both runs")
 
