@@ -7,14 +7,11 @@
 
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
-#include "proto/link/poller_pool.hpp"
 #include "proto/own_addresses.hpp"
 #include "worker/log.hpp"
 
 namespace penstock::worker {
 namespace {
-
-constexpr std::size_t kMostPollers = 16;
 
 using Clock = std::chrono::steady_clock;
 
@@ -147,8 +144,7 @@ void Link::hello(SchedulerLink::Outgoing& message) {
 
 std::shared_ptr<proto_link::Poller> Link::poller() {
   if (value_server_) return value_server_->poller();
-  static auto* const pool = new proto_link::PollerPool(kMostPollers);  // workers may outlive main()
-  return pool->take();
+  return options_.channel ? nullptr : proto_link::Poller::shared();  // an in-process channel has no socket
 }
 
 void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&) {

@@ -192,6 +192,21 @@ Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue)
 #endif
 }
 
+std::shared_ptr<Poller> Poller::shared() {
+  struct Place {
+    detail::Mutex mutex;
+    std::weak_ptr<Poller> poller PENSTOCK_GUARDED_BY(mutex);
+  };
+  static auto* const place = new Place;  // connections may outlive main()
+  const detail::MutexLock lock(place->mutex);
+  std::shared_ptr<Poller> poller = place->poller.lock();
+  if (poller) return poller;
+  poller = std::make_shared<Poller>();
+  poller->start();
+  place->poller = poller;
+  return poller;
+}
+
 void Poller::start(unsigned threads) {
   for (unsigned i = 0; i < threads; ++i) {
     threads_.emplace_back([queue = queue_, loan = loan_] { PollingThread(*queue, *loan).run(); });

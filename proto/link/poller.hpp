@@ -68,6 +68,12 @@ class Poller {
   Poller(const Poller&) = delete;
   Poller& operator=(const Poller&) = delete;
 
+  // Returns the running poller that connections of this process may share. It ends with its last user.
+  //
+  // gRPC lets one thread of the process wait for all sockets, and passes this role on after each message. With a thread for
+  // each of many sockets, most of the time goes into waking them.
+  static std::shared_ptr<Poller> shared();
+
   // Calls done(true) after the few operations that are done already. Call it only on a thread of a poller.
   //
   // This is for starting the next read, which makes gRPC 1.51 send a window update. Forwarding the message is more urgent.

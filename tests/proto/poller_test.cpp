@@ -7,7 +7,6 @@
 #include <memory>
 #include <thread>
 
-#include "proto/link/poller_pool.hpp"
 #include "tests/client/becomes_true.hpp"
 
 namespace penstock::proto_link {
@@ -70,21 +69,11 @@ TEST(Poller, ContinuesTheWorkOfAThreadThatTookOverAndDoesNotComeBack) {
   EXPECT_EQ(series.on_test_thread, 1);
 }
 
-TEST(PollerPool, SharesTheLastPollerWhenItIsFull) {
-  PollerPool pool(2);
-  const auto first = pool.take();
-  const auto second = pool.take();
-  EXPECT_NE(first, second);
-  const auto third = pool.take();
-  EXPECT_EQ(third, second);
-  EXPECT_EQ(pool.take(), second);
-}
-
-TEST(PollerPool, EndsAPollerWithItsLastUserAndStartsAnother) {
-  PollerPool pool(1);
-  const std::weak_ptr<Poller> first = pool.take();
+TEST(Poller, IsSharedUntilItsLastUserHasEnded) {
+  const std::weak_ptr<Poller> first = Poller::shared();
   EXPECT_TRUE(first.expired());
-  const auto second = pool.take();
+  const auto second = Poller::shared();
+  EXPECT_EQ(Poller::shared(), second);
   const Series series(*second);
   EXPECT_TRUE(becomes_true([&] { return series.on_other_thread > 0; }));
 }
