@@ -58,6 +58,8 @@ Cause cause_of(const std::exception_ptr& error) {
   }
 }
 
+bool is_fault_of_element(const std::exception_ptr& error) { return cause_of(error) == Cause::kElement; }
+
 std::string text_of_cause(const std::exception_ptr& error) {
   return cause_of(error) == Cause::kNoMemory ? "the program is out of memory" : Failure{error, ""}.message();
 }

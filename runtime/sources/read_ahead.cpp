@@ -120,7 +120,7 @@ void ReadAhead::submit(Block block, const Chance& chance, const std::optional<Fi
   block.own_until = block.size;
   Block& added = blocks_.emplace_back(std::move(block));
   added.task = added.route->submit(added.notes, range, added.bytes);
-  if (added.task) added.own_until = 0;
+  added.own_until = 0;
 }
 
 std::optional<Found> ReadAhead::use(Block& block) {

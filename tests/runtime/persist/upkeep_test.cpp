@@ -46,6 +46,31 @@ TEST_F(Upkeep, AnIdleStreamWritesNothing) {
   }
 }
 
+struct ListWithoutNegatives {
+  using List = std::vector<long>;
+  static List of(long value) { return {value}; }
+  static List combine(List older, const List& newer) {
+    if (newer.front() < 0) throw Error("negative");
+    older.insert(older.end(), newer.begin(), newer.end());
+    return older;
+  }
+  static std::size_t result(const List& all) { return all.size(); }
+};
+
+TEST_F(Upkeep, ASnapshotReportsTheElementsThatALargeAggregateHasRefused) {
+  VirtualLoop loop;
+  const Stream<long> in(loop);
+  in.event_time([](long) { return EventTime(); }).tumbling(1s).aggregate(ListWithoutNegatives()).named("list");
+  in.persist("state.db", {.every = 1s});
+  for (long value = 0; value < 130; ++value) in.emit(value);
+  in.emit(-1);  // waits for further elements
+  EXPECT_THAT(refusal_of([&] {
+                loop.advance(2s);
+                in.drain();
+              }),
+              HasSubstr("negative"));
+}
+
 // Counts the snapshots that have begun, and keeps the loop busy for each element.
 class SlowSink : public Operator<SlowSink, long, Nothing> {
  public:

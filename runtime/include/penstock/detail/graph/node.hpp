@@ -205,6 +205,9 @@ class NodeBase {
 // there.
 void destroy(NodeBase& node);
 
+// Returns false for an outage, a full node and a lack of memory.
+bool is_fault_of_element(const std::exception_ptr& error);
+
 // The neighbours of a node, each once, in the order of connecting.
 std::vector<NodePtr> upstreams_of(NodeBase& node);
 std::vector<NodePtr> downstreams_of(NodeBase& node);

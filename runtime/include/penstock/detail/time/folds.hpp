@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "penstock/aggregates.hpp"
+#include "penstock/detail/codec/codec_kind.hpp"
 #include "penstock/detail/graph/stamp.hpp"
 #include "penstock/detail/nodes/aggregate_name.hpp"
 #include "penstock/nodes/window.hpp"
@@ -42,12 +43,9 @@ void copy_to_end(std::vector<Item>& older, const std::vector<Item>& newer) {
   for (const auto& item : newer) older.push_back(item);
 }
 
-template <class A, class... Others>
-inline constexpr bool kIsOneOf = (std::is_same_v<A, Others> || ...);
-
 // Whether the aggregate only chooses among the values.
 template <class A>
-inline constexpr bool kSelects = kIsOneOf<A, aggregates::Min, aggregates::Max, CountDistinct>;
+inline constexpr bool kSelects = OneOf<A, aggregates::Min, aggregates::Max, CountDistinct>;
 template <class P, bool kHighest>
 inline constexpr bool kSelects<aggregates::Best<P, kHighest>> = true;
 template <class P>
@@ -55,8 +53,8 @@ inline constexpr bool kSelects<aggregates::Top<P>> = true;
 
 template <class A, class V>
 concept Commutative =
-    kIsOneOf<A, aggregates::Count, aggregates::Mean, aggregates::Variance, aggregates::StandardDeviation> ||
-    (kIsOneOf<A, aggregates::Sum, aggregates::Min, aggregates::Max> && std::is_arithmetic_v<V>) ||
+    OneOf<A, aggregates::Count, aggregates::Mean, aggregates::Variance, aggregates::StandardDeviation> ||
+    (OneOf<A, aggregates::Sum, aggregates::Min, aggregates::Max> && std::is_arithmetic_v<V>) ||
     requires { requires A::is_commutative; };
 
 // An aggregate may have other members with these names.

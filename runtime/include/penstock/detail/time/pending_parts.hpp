@@ -5,14 +5,13 @@
 #include <cstddef>
 #include <exception>
 #include <memory>
-#include <new>
 #include <span>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/tables/key_hash.hpp"
-#include "penstock/error.hpp"
 
 namespace penstock::detail {
 
@@ -105,24 +104,12 @@ class PendingParts {
       try {
         fold.merge(state, *part);
       } catch (...) {
-        if (is_shortage_or_outage(std::current_exception())) {
+        if (!is_fault_of_element(std::current_exception())) {
           parts_.erase(parts_.begin(), part);
           throw;
         }
         errors.push_back(std::current_exception());
       }
-    }
-  }
-
-  static bool is_shortage_or_outage(const std::exception_ptr& error) {
-    try {
-      std::rethrow_exception(error);
-    } catch (const Error& known) {
-      return known.is_outage();
-    } catch (const std::bad_alloc&) {
-      return true;
-    } catch (...) {
-      return false;
     }
   }
 

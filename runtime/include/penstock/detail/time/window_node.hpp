@@ -55,10 +55,13 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
 
   EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
     if (figures_.advance(watermark)) static_cast<Derived&>(*this).close_until(watermark, delivery);
-    if constexpr (DefersParts<F>) {
-      for (const std::exception_ptr& error : std::exchange(errors_of_parts_, {})) this->give_up(error, {}, delivery);
-    }
+    report_errors_of_parts(delivery);
     return watermark;
+  }
+  // Saving merges the waiting parts. Their errors must not wait for a watermark, because no later run would repeat them.
+  void mark_now(Mark mark, Delivery& delivery) override {
+    Upstreams::mark_now(mark, delivery);
+    if (mark.is_cut()) report_errors_of_parts(delivery);
   }
   void flush(Delivery& delivery) {
     on_watermark(kEndOfTime, delivery);
@@ -193,6 +196,12 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
     return content.state;
   }
 
+  void report_errors_of_parts([[maybe_unused]] Delivery& delivery) {
+    if constexpr (DefersParts<F>) {
+      for (const std::exception_ptr& error : std::exchange(errors_of_parts_, {})) this->give_up(error, {}, delivery);
+    }
+  }
+
   // Returns false if the part must be merged at once. A retry or a dead letter needs the error while it has the element.
   template <class MakePart>
   bool defer(Content& content, const MakePart& make_part) const {
@@ -206,7 +215,7 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
     }
   }
 
-  mutable std::vector<std::exception_ptr> errors_of_parts_;  // until the next watermark
+  mutable std::vector<std::exception_ptr> errors_of_parts_;  // until the next watermark or cut
   mutable bool has_thrown_ = false;
   const std::size_t max_windows_;
   std::uint64_t created_ = 0;
