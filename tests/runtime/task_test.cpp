@@ -88,6 +88,18 @@ TEST(MapTask, CallsWithAnRvalueWhereOnlyThatCompiles) {
   EXPECT_EQ(run_stage<int>(spec, std::make_unique<int>(1)), 2);
 }
 
+TEST(MapTask, MovesTheElementIntoAParameterOfItsType) {
+  struct Copies {
+    int count = 0;
+    Copies() = default;
+    Copies(const Copies& other) : count(other.count + 1) {}
+    Copies(Copies&&) = default;
+  };
+  const auto count = [](Copies element) { return element.count; };  // NOLINT(performance-unnecessary-value-param)
+  Copies element;
+  EXPECT_EQ((detail::ElementCall<decltype(count), Copies>::call(count, element)), 0);
+}
+
 TEST(MapTask, ReturnsMoveOnlyValuesAndReferencesAsValues) {
   const auto made = map_stage<int>([](int x) { return std::make_unique<int>(x); });
   EXPECT_EQ(*run_stage<std::unique_ptr<int>>(made, 4), 4);

@@ -140,6 +140,28 @@ consteval bool check_call() {
   return kFit == Fit::kConst || kFit == Fit::kRvalue;
 }
 
+// The parameters of a function. Empty for overloaded functions and templates.
+template <class F>
+struct ParametersOf {
+  using Type = std::tuple<>;
+};
+template <class R, class... P, bool kNoexcept>
+struct ParametersOf<R (*)(P...) noexcept(kNoexcept)> {
+  using Type = std::tuple<std::remove_cvref_t<P>...>;
+};
+template <class R, class C, class... P, bool kNoexcept>
+struct ParametersOf<R (C::*)(P...) const noexcept(kNoexcept)> {
+  using Type = std::tuple<std::remove_cvref_t<P>...>;
+};
+template <class F>
+  requires requires { &F::operator(); }
+struct ParametersOf<F> : ParametersOf<decltype(&F::operator())> {};
+
+template <class Parameters, class T>
+inline constexpr bool kBeginsWith = false;
+template <class T, class... Others>
+inline constexpr bool kBeginsWith<std::tuple<T, Others...>, T> = true;
+
 // One call of an F with a T and extra arguments.
 template <class F, class T, class... Extra>
 struct ElementCall {
@@ -148,17 +170,19 @@ struct ElementCall {
   using Raw = typename ResultOf<kOk ? kFit : Fit::kNone, F, T, Extra...>::Type;
   using Result = ValueOf<Raw>;
 
-  // Moves from `value` if the function needs an rvalue.
+  // For workers, which own `value`. Moves from it, unless that could choose another overload.
   static Result call(const F& function, T& value, const Extra&... extra) {
+    constexpr bool kPrefersMove = kFit == Fit::kRvalue || kBeginsWith<typename ParametersOf<F>::Type, T>;
+    [[maybe_unused]] constexpr bool kMoves = kPrefersMove && Invocable<const F&, T, const Extra&...>;
     if constexpr (!kOk) {
       return {};
     } else if constexpr (std::is_void_v<Raw>) {
-      if constexpr (kFit == Fit::kConst)
+      if constexpr (!kMoves)
         detail::invoke(function, std::as_const(value), extra...);
       else
         detail::invoke(function, std::move(value), extra...);
       return {};
-    } else if constexpr (kFit == Fit::kConst) {
+    } else if constexpr (!kMoves) {
       return detail::invoke(function, std::as_const(value), extra...);
     } else {
       return detail::invoke(function, std::move(value), extra...);

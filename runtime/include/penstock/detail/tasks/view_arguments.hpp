@@ -14,25 +14,9 @@
 #include <vector>
 
 #include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/invoke.hpp"
 
 namespace penstock::detail {
-
-// The parameters of a function. Empty for overloaded functions and templates.
-template <class F>
-struct ParametersOf {
-  using Type = std::tuple<>;
-};
-template <class R, class... P, bool kNoexcept>
-struct ParametersOf<R (*)(P...) noexcept(kNoexcept)> {
-  using Type = std::tuple<std::remove_cvref_t<P>...>;
-};
-template <class R, class C, class... P, bool kNoexcept>
-struct ParametersOf<R (C::*)(P...) const noexcept(kNoexcept)> {
-  using Type = std::tuple<std::remove_cvref_t<P>...>;
-};
-template <class F>
-  requires requires { &F::operator(); }
-struct ParametersOf<F> : ParametersOf<decltype(&F::operator())> {};
 
 // The elements where they are encoded, or a copy if they are not aligned there.
 template <class T>
