@@ -71,12 +71,13 @@ TEST_F(Upkeep, ASnapshotReportsTheElementsThatALargeAggregateHasRefused) {
               HasSubstr("negative"));
 }
 
-// Counts the snapshots that have begun, and keeps the loop busy for each element.
+// Counts the snapshots that have begun, and keeps the loop busy for each element before the first.
 class SlowSink : public Operator<SlowSink, long, Nothing> {
  public:
   SlowSink(const NodeContext& context, int* snapshots) : Operator(context, "slow"), snapshots_(snapshots) {}
   void receive(long /*element*/, Delivery& /*delivery*/) {
-    for (const auto until = loop()->now() + 25ms; loop()->now() < until;) std::this_thread::yield();
+    for (const auto until = loop()->now() + 250ms; *snapshots_ == 0 && loop()->now() < until;)
+      std::this_thread::yield();
     ++count_;
   }
   void saves(SavedState& saved) override {
