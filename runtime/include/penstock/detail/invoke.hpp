@@ -1,6 +1,6 @@
 // How a node calls a user function, both in local streams and on workers. The function is called as const. It gets a
-// const reference to the element, or an rvalue if only that compiles. Calls that do not compile are explained with a
-// static_assert.
+// const reference to the element, or an rvalue if only that compiles or a worker owns the element. Calls that do not
+// compile are explained with a static_assert.
 #pragma once
 
 #include <array>
