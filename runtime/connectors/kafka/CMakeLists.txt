@@ -13,6 +13,7 @@ penstock_connector(kafka
   consumer_persisted.cpp
   consumer_setup.cpp
   event_fd.cpp
+  exactly_once.cpp
   fingerprints.cpp
   from_kafka.cpp
   group_commits.cpp
@@ -29,6 +30,8 @@ penstock_connector(kafka
   producer.cpp
   records.cpp
   stall_reason.cpp
+  teardown.cpp
   to_kafka.cpp
-  tracked_offsets.cpp)
+  tracked_offsets.cpp
+  transactions.cpp)
 target_link_libraries(penstock_kafka PRIVATE PkgConfig::rdkafka)

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/connectors/kafka/teardown.hpp"
 #include "runtime/connectors/secrets.hpp"
 
 namespace penstock::kafka {
@@ -75,6 +76,7 @@ Conf Connection::configure(const Settings& fixed, const Settings& preset, const 
 
 rd_kafka_t* make_client(const char* call, rd_kafka_type_t type, Conf conf) {
   char text[kTextSize];
+  if (type == RD_KAFKA_CONSUMER) watch_coordinator(conf.get());
   rd_kafka_t* client = rd_kafka_new(type, conf.get(), text, sizeof text);
   if (client == nullptr) throw Error(std::string(call) + ": " + text);
   static_cast<void>(conf.release());  // the client owns it now

@@ -14,6 +14,7 @@ struct KafkaSinkSetup {
 
   void check() const;  // throws Error
   kafka::Conf configure() const;
+  kafka::Conf configure_transactions(const std::string& name) const;
 };
 
 }  // namespace penstock::detail

@@ -19,7 +19,15 @@ void KafkaSinkSetup::check() const {
                 std::to_string(options.max_in_flight));
   }
   if (options.config.contains("transactional.id")) {
-    throw Error("to_kafka(): config must not contain \"transactional.id\", because the sink has no transactions");
+    throw Error("to_kafka(): config must not contain \"transactional.id\"; set .exactly_once and .transactional_id");
+  }
+  if (!options.exactly_once && !options.transactional_id.empty())
+    throw Error("to_kafka(): .transactional_id needs .exactly_once = true");
+  if (options.exactly_once) {
+    // Without brokers, this client cannot fence another one.
+    kafka::Conf conf = configure_transactions("check");
+    rd_kafka_conf_set(conf.get(), "bootstrap.servers", "", nullptr, 0);
+    return kafka::try_client("to_kafka()", RD_KAFKA_PRODUCER, std::move(conf));
   }
   kafka::try_client("to_kafka()", RD_KAFKA_PRODUCER, configure());
 }
@@ -34,14 +42,25 @@ kafka::Conf KafkaSinkSetup::configure() const {
   return conf;
 }
 
+kafka::Conf KafkaSinkSetup::configure_transactions(const std::string& name) const {
+  const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect};
+  const kafka::Settings fixed = {{"transactional.id", name},
+                                 {"delivery.report.only.error", "false"},
+                                 {"queue.buffering.max.messages", std::to_string(options.max_in_flight)}};
+  kafka::Conf conf = connection.configure(fixed, {}, options.config);
+  rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);
+  return conf;
+}
+
 }  // namespace detail
 
 ToKafka to_kafka(std::string topic, KafkaSinkOptions options) {
   if (options.window) options.max_in_flight = *options.window;
   const auto max_in_flight = options.max_in_flight;
+  const bool exactly_once = options.exactly_once;
   auto setup = std::make_shared<detail::KafkaSinkSetup>(detail::KafkaSinkSetup{std::move(topic), std::move(options)});
   setup->check();
-  return {std::move(setup), max_in_flight};
+  return {std::move(setup), max_in_flight, exactly_once};
 }
 
 }  // namespace penstock

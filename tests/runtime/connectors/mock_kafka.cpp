@@ -163,6 +163,9 @@ void MockKafka::refuse_to_produce(const std::vector<rd_kafka_resp_err_t>& errors
   rd_kafka_mock_push_request_errors_array(cluster_, kProduce, errors.size(), errors.data());
 }
 void MockKafka::accept_to_produce() { rd_kafka_mock_clear_request_errors(cluster_, kProduce); }
+void MockKafka::refuse(std::int16_t request, rd_kafka_resp_err_t error) {
+  rd_kafka_mock_push_request_errors_array(cluster_, request, 1, &error);
+}
 
 void MockKafka::fill(const std::string& topic, int partition, int n, int from, std::int64_t timestamp) {
   rd_kafka_t* producer = client(RD_KAFKA_PRODUCER, {{"bootstrap.servers", addresses()}});

@@ -47,6 +47,8 @@ class MockKafka {
   // Answers the next produce requests with these errors.
   void refuse_to_produce(const std::vector<rd_kafka_resp_err_t>& errors);
   void accept_to_produce();
+  // Answers the next request that has this number in Kafka's protocol with an error.
+  void refuse(std::int16_t request, rd_kafka_resp_err_t error);
   // Appends the marker that ends a transaction, as a real broker does.
   void write_marker(const std::string& topic, int partition);
 

@@ -13,6 +13,11 @@
 // The sink is idempotent by default (enable.idempotence): when librdkafka resends elements, they are neither duplicated
 // nor reordered. After a crash, a program does write the results of uncommitted messages again.
 //
+// Exactly once: with .exactly_once = true, persist() and named(), the elements wait in the snapshots. After each
+// snapshot, one transaction writes them, as in transactional_sink.hpp. Readers need isolation.level=read_committed, which
+// is not the default in Java. The transaction also commits a marker to a consumer group that has the name of the
+// transactional id. The brokers delete that marker with the topic, or after offsets.retention.minutes without a commit.
+//
 // Destroying the sink or its graph drops the elements in flight, which are not done: call drain() or close() first.
 //
 // Parameters:
@@ -22,8 +27,11 @@
 // - options.max_in_flight: the in-flight limit. Default: 100,000 elements. librdkafka also limits their size to 1 GiB
 //   (queue.buffering.max.kbytes).
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
+// - options.exactly_once: writes each element exactly once. Then max_in_flight is the size of the outbox. Default: false.
+// - options.transactional_id: the name of the transactions and of the marker's group. Default: "penstock-" and a random
+//   id from the state file. With a name of your own, the sink also refuses to continue the output of another state file.
 //
-// Errors: to_kafka() throws Error for invalid options, and names an unknown key of config. It does not accept
+// Errors: to_kafka() throws Error for invalid options, and names an unknown key of config. config must not contain
 // transactional.id.
 //
 // Elements wait while no broker is available; reconnect.on_notice is called when the connection is lost and when it
@@ -41,9 +49,14 @@
 //
 // ErrorPolicy::retry() writes the element again, after the elements that followed it.
 //
+// With exactly_once, errors are handled as in transactional_sink.hpp, and the order is always kept. A missing topic and a
+// refused login are outages. A missing permission stops the graph. So does a sink that is fenced five times in a row. Each
+// record that a broker refuses costs a snapshot and aborted transactions. If a transaction takes longer than
+// transaction.timeout.ms, the sink doubles that time up to 15 minutes, unless config sets it.
+//
 // Thread safety: emit() blocks while max_in_flight elements are in flight. The sink runs on the graph's loop.
 // librdkafka has its own threads for the network. The notice about an element that is not stored blocks the loop for up
-// to a second.
+// to a second. With exactly_once, the transactions run on a thread of the sink.
 //
 // Example:
 //
@@ -78,6 +91,10 @@ struct KafkaSinkOptions {
   std::optional<Size> window = {};  // the old name of max_in_flight
   // The pauses between attempts to connect. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
+  // Writes each element exactly once, in a transaction after its snapshot. Needs persist() and named(). Default: false.
+  bool exactly_once = false;
+  // For exactly_once: a name that no other sink uses on these brokers. Default: "penstock-" and an id from the state file.
+  std::string transactional_id = {};
 };
 
 namespace detail {
@@ -118,25 +135,32 @@ class KafkaSinkNode : public SendingSink<KafkaSinkNode<T>, T> {
   std::shared_ptr<KafkaProducer> producer_;
 };
 
+Sink attach_exactly_once(const Stream<std::string>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup);
+Sink attach_exactly_once(const Stream<KafkaRecord>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup);
+
 }  // namespace detail
 
 // The result of to_kafka(), for Stream<T>::pipe().
 class ToKafka {
  public:
-  ToKafka(std::shared_ptr<const detail::KafkaSinkSetup> setup, std::size_t max_in_flight)
-      : setup_(std::move(setup)), max_in_flight_(max_in_flight) {}
+  ToKafka(std::shared_ptr<const detail::KafkaSinkSetup> setup, std::size_t max_in_flight, bool exactly_once = false)
+      : setup_(std::move(setup)), max_in_flight_(max_in_flight), exactly_once_(exactly_once) {}
 
   // Attaches the sink to a stream.
   template <class T>
   Sink operator()(const Stream<T>& stream) const {
     static_assert(std::is_same_v<T, std::string> || std::is_same_v<T, KafkaRecord>,
                   "to_kafka() takes std::string or penstock::KafkaRecord: map() the elements to one of these first");
+    if constexpr (requires { detail::attach_exactly_once(stream, setup_); }) {
+      if (exactly_once_) return detail::attach_exactly_once(stream, setup_);
+    }
     return stream.template attach_sink<detail::KafkaSinkNode<T>>(setup_, max_in_flight_);
   }
 
  private:
   std::shared_ptr<const detail::KafkaSinkSetup> setup_;
   std::size_t max_in_flight_;
+  bool exactly_once_;
 };
 
 // Returns a sink for Stream<T>::pipe() that writes each std::string or KafkaRecord into a topic. Throws Error for

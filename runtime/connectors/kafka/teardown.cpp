@@ -1,0 +1,78 @@
+#include "runtime/connectors/kafka/teardown.hpp"
+
+#include <chrono>
+#include <set>
+#include <string_view>
+#include <thread>
+
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::kafka {
+namespace {
+
+constexpr const char* kTeardownInterceptor = "penstock-teardown";
+constexpr auto kSettleTimeout = std::chrono::seconds{1};
+
+// The clients whose coordinator has a connection, or still handles its end.
+class BusyCoordinators {
+ public:
+  // It is never destroyed, because clients may end on detached threads.
+  static BusyCoordinators& all() {
+    static auto* const instance = new BusyCoordinators;
+    return *instance;
+  }
+
+  void set(const rd_kafka_t* client, bool is_busy) {
+    const detail::MutexLock lock(mutex_);
+    is_busy ? static_cast<void>(clients_.insert(client)) : static_cast<void>(clients_.erase(client));
+  }
+
+  bool contains(const rd_kafka_t* client) {
+    const detail::MutexLock lock(mutex_);
+    return clients_.contains(client);
+  }
+
+ private:
+  detail::Mutex mutex_;
+  std::set<const rd_kafka_t*> clients_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+thread_local bool is_thread_of_coordinator = false;
+
+// The thread enters the state DOWN before it asks for metadata, and leaves it afterwards.
+rd_kafka_resp_err_t on_broker_state(rd_kafka_t* client, int32_t /*id*/, const char* /*protocol*/, const char* name,
+                                    int /*port*/, const char* state, void* /*opaque*/) {
+  if (std::string_view(name) != "GroupCoordinator") return RD_KAFKA_RESP_ERR_NO_ERROR;
+  is_thread_of_coordinator = true;
+  const std::string_view now = state;
+  BusyCoordinators::all().set(client, now != "INIT" && now != "TRY_CONNECT");
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+rd_kafka_resp_err_t on_thread_exit(rd_kafka_t* client, rd_kafka_thread_type_t /*type*/, const char* /*name*/,
+                                   void* /*opaque*/) {
+  if (is_thread_of_coordinator) BusyCoordinators::all().set(client, false);
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+rd_kafka_resp_err_t on_new_consumer(rd_kafka_t* client, const rd_kafka_conf_t* /*conf*/, void* /*opaque*/,
+                                    char* /*text*/, size_t /*size*/) {
+  rd_kafka_interceptor_add_on_thread_exit(client, kTeardownInterceptor, &on_thread_exit, nullptr);
+  return rd_kafka_interceptor_add_on_broker_state_change(client, kTeardownInterceptor, &on_broker_state, nullptr);
+}
+
+}  // namespace
+
+void watch_coordinator(rd_kafka_conf_t* conf) {
+  rd_kafka_conf_interceptor_add_on_new(conf, kTeardownInterceptor, &on_new_consumer, nullptr);
+}
+
+void destroy_consumer(rd_kafka_t* client) {
+  if (rd_kafka_consumer_closed(client) == 0) rd_kafka_consumer_close(client);
+  const auto deadline = std::chrono::steady_clock::now() + kSettleTimeout;
+  while (BusyCoordinators::all().contains(client) && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+  rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+}
+
+}  // namespace penstock::kafka
