@@ -18,6 +18,8 @@ endfunction()
 
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS SSL Crypto)
 add_subdirectory(tls)
+add_subdirectory(journal)
 add_subdirectory(kafka)
 add_subdirectory(mqtt)
 add_subdirectory(net)
+add_subdirectory(postgres)

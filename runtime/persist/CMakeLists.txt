@@ -13,6 +13,7 @@ endif()
 penstock_public_library(penstock_persist
   database.cpp
   file_roles.cpp
+  journals.cpp
   loop_pause.cpp
   nested_conversion.cpp
   participant.cpp

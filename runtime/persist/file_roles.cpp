@@ -36,14 +36,15 @@ void check_two_roles(const std::string& subject, const FileRole& output, const F
 
 void check_file_roles(const std::string& subject, const std::string& state_file, Survey& survey) {
   std::vector<FileRole> roles;
+  const std::string real_state_file = real_path(state_file);
   for (NodePlan& plan : survey.plans) {
     for (const FileUse& use : plan.form.files)
       roles.push_back({use, (use.is_output ? "the output of " : "the input of ") + plan.title()});
-    if (!plan.form.files.empty()) plan.form.state_file = real_path(state_file);
+    plan.form.state_file = real_state_file;
   }
   for (const FileRole& role : roles) {
     check_two_roles(subject, {{state_file, true}, "the state file"}, role);
-    for (const char* const suffix : {"-wal", "-journal", "-starts", "-files-0"}) {
+    for (const char* const suffix : {"-wal", "-journal", "-starts", "-files-0", "-messages"}) {
       for (const std::string& path : {state_file, real_path(state_file).string()})
         check_two_roles(subject, {{path + suffix, true}, "a part of the state file"}, role);
     }

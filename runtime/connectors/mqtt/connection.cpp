@@ -96,6 +96,7 @@ struct Connection::Callbacks {
   }
   static void on_message(mosquitto*, void* object, const mosquitto_message* message) {
     if (self(object).state_ == State::kLeaving && message->qos < 2) return;  // the broker gets no acknowledgement
+    self(object).holding_ = self(object).settings_.holds_acknowledgements;
     self(object).received_.push_back(
         {message->topic,
          std::string(static_cast<const char*>(message->payload),
@@ -167,7 +168,7 @@ void Connection::open(std::shared_ptr<Loop> loop) {
 void Connection::close() {
   if (!open_) return;
   open_ = false;
-  if (state_ == State::kUp) mosquitto_disconnect(client_.get());
+  if (state_ == State::kUp && !holding_) mosquitto_disconnect(client_.get());
   hang_up();
 }
 
@@ -196,7 +197,7 @@ void Connection::finish_leaving() {
 // Ends this attempt. Its late callbacks are ignored.
 void Connection::hang_up() {
   if (state_ == State::kLeaving) mosquitto_threaded_set(client_.get(), false);
-  unsubscribed_ = false;
+  unsubscribed_ = holding_ = false;  // the next connection discards queued acknowledgements
   ++attempt_;
   state_ = State::kIdle;
   loop_->cancel(timer_);
@@ -345,7 +346,7 @@ void Connection::wait_readable() {
 }
 
 void Connection::wait_writable() {
-  if (writing_ || !socket_ || state_ == State::kLeaving) return;
+  if (writing_ || holding_ || !socket_ || state_ == State::kLeaving) return;
   writing_ = true;
   socket_->async_wait(asio::posix::stream_descriptor::wait_write,
                       guarded([](Connection& self, const std::error_code& error) {
@@ -363,7 +364,10 @@ void Connection::read() {
   for (int i = 0; i < kReadsInARow && may_read(); ++i) {
     check_from_ = TimePoint::min();
     const auto current = attempt_;
+    if (!holding_) was_writing_ = mosquitto_want_write(client_.get());
+    if (settings_.holds_acknowledgements) mosquitto_threaded_set(client_.get(), true);  // it then only queues them
     const int error = wire_.run([this] { return mosquitto_loop_read(client_.get(), 1); });
+    if (settings_.holds_acknowledgements) mosquitto_threaded_set(client_.get(), false);
     if (!settle(error) || current != attempt_) return;
     if (!more_to_read()) break;
   }
@@ -375,7 +379,7 @@ void Connection::write() {
   // If the broker has closed the connection, writing fails. Its last acknowledgements or its alert would not be read.
   const auto current = attempt_;
   if ((state_ == State::kUp || (state_ == State::kConnecting && settings_.tls)) && may_read() && more_to_read()) read();
-  if (current != attempt_ || state_ == State::kLeaving) return;
+  if (current != attempt_ || holding_ || state_ == State::kLeaving) return;
   if (settle(wire_.run([this] { return mosquitto_loop_write(client_.get(), 1); }))) watch();
 }
 
@@ -453,9 +457,13 @@ void Connection::resume() {
   wait_readable();
 }
 
+void Connection::acknowledge() {
+  if (std::exchange(holding_, false)) write();
+}
+
 void Connection::tick() {
   call_later(ticker_, settings_.keepalive / 5, &Connection::tick);
-  if (paused_) return ping_by_hand();
+  if (paused_ || holding_) return ping_by_hand();
   if (loop_->now() < check_from_) return;
   if (settle(wire_.run([this] { return mosquitto_loop_misc(client_.get()); }))) watch();
 }
@@ -464,7 +472,8 @@ void Connection::tick() {
 // get the answers.
 void Connection::ping_by_hand() {
   constexpr unsigned char kPing[] = {0xC0, 0x00};
-  if (mosquitto_want_write(client_.get())) return wait_writable();  // any data keeps the connection open
+  // Any data keeps the connection open.
+  if (holding_ ? was_writing_ : mosquitto_want_write(client_.get())) return wait_writable();
   if (loop_->now() - last_ping_ < settings_.keepalive / 2) return;
   last_ping_ = loop_->now();
   const auto sent = Wire::send(client_.get(), socket_->native_handle(), kPing);

@@ -33,6 +33,7 @@ struct Settings {
   int unacknowledged = 20;                      // the limit of unacknowledged messages
   // Connects with MQTT 5 and without a session, to learn limits(). Each open() makes one attempt, without notices.
   bool asks_for_limits = false;
+  bool holds_acknowledgements = false;  // until acknowledge()
 };
 
 // Takes the settings that the options of source and sink have in common. Throws Error for invalid TLS options.
@@ -102,6 +103,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Stops or continues reading from the socket. The connection stays open.
   void pause();
   void resume();
+  // Acknowledges all messages so far, see Settings::holds_acknowledgements. Call pause() before storing them.
+  void acknowledge();
 
  private:
   enum class State { kIdle, kResolving, kConnecting, kUp, kLeaving };
@@ -158,7 +161,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool reading_ = false;
   bool writing_ = false;
   bool paused_ = false;
-  TimePoint check_from_{};  // libmosquitto does not check before this time whether the broker still answers
+  bool holding_ = false;      // libmosquitto has queued acknowledgements, and any write would send them
+  bool was_writing_ = false;  // a packet before them may be incomplete
+  TimePoint check_from_{};    // libmosquitto does not check before this time whether the broker still answers
   TimePoint last_ping_{};
   TimePoint up_since_{};
   int brief_in_a_row_ = 0;  // connections that were lost soon after they began

@@ -14,6 +14,7 @@
 #include "penstock/log.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/mqtt/connection.hpp"
+#include "runtime/connectors/mqtt/durable_subscriber.hpp"
 
 namespace penstock {
 namespace mqtt {
@@ -248,6 +249,7 @@ Source<MqttMessage> from_mqtt(std::vector<std::string> filters, FromMqttOptions 
   mqtt::check_qos(mqtt::kFromMqtt, options.qos);
   options.max_waiting.at_least(1, "from_mqtt(): max_waiting");
   options.max_waiting_bytes.at_least(1, "from_mqtt(): max_waiting_bytes");
+  if (options.durable) return mqtt::make_durable_subscriber(std::move(filters), options);
   const auto subscriber = mqtt::Subscriber::make(std::move(filters), options);
   return detail::make_coroutine_source<MqttMessage>(
       "from_mqtt",

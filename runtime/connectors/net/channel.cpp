@@ -150,7 +150,16 @@ std::size_t Channel::inspect(const void* data, std::size_t size, error_code& err
 
 // ---- writing ----
 
+void Channel::release_writes() {
+  holds_writes_ = false;
+  if (auto held = std::exchange(held_write_, nullptr)) held();
+}
+
 void Channel::write(const Pieces& pieces, Done done) {
+  if (holds_writes_ && socket_.is_open()) {
+    held_write_ = [this, pieces, done = std::move(done)]() mutable { write(pieces, std::move(done)); };
+    return;
+  }
   const std::size_t all = boost::asio::buffer_size(pieces);
   if (write_error_) return flush_then(all, std::move(done));
   if (!tls_) {
@@ -238,6 +247,7 @@ void Channel::close() {
   expires_never();
   error_code ignored;
   socket_.close(ignored);
+  release_writes();
 }
 
 void Channel::tear_down(Role role, absl::AnyInvocable<void(error_code)> done) {

@@ -68,6 +68,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   std::size_t read_now(boost::asio::mutable_buffer buffer, boost::system::error_code& error);
   // Sends a few bytes without waiting, and ignores errors.
   void write_now(std::string_view bytes);
+  // Makes the next async_write_some() wait until release_writes() or close().
+  void hold_writes() { holds_writes_ = true; }
+  void release_writes();
   // Tells the peer that nothing more follows. Reading remains possible.
   void end_writing();
   // Closes the connection immediately. Operations that wait fail.
@@ -118,9 +121,11 @@ class Channel : public std::enable_shared_from_this<Channel> {
   boost::asio::steady_timer timer_;
   std::string output_;  // encrypted bytes that the operating system has not accepted yet
   std::string problem_;
+  absl::AnyInvocable<void()> held_write_;
   boost::system::error_code write_error_;  // after a failed write, Asio would wait for an event that never comes
   bool established_ = false;               // whether the TLS handshake is complete
   bool inspected_ = false;                 // whether the peer has sent anything
+  bool holds_writes_ = false;
   bool flushing_ = false;
   bool ending_ = false;
   bool expired_ = false;

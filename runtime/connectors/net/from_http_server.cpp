@@ -129,7 +129,7 @@ class HttpConnection : public net::Connection {
     elements.push_back(element_of(parser.release()));
     co_await post_->deliver(std::move(elements), [this](detail::Flight busy, const std::exception_ptr& failure) {
       answers_ = std::move(busy);
-      unavailable_ = is_outage(failure);
+      unavailable_ = post_->is_durable() ? failure != nullptr : is_outage(failure);
     });
     const auto status = unavailable_ ? http::status::service_unavailable : http::status::ok;
     const char* const text = unavailable_ ? "the request cannot be processed now; try again later" : "OK";
@@ -219,12 +219,14 @@ Source<HttpRequest> from_http_server(std::uint16_t port, HttpServerOptions optio
   net::ListenOptions listen{"from_http_server",      options.address,   port,
                             options.max_connections, options.on_listen, options.tls};
   const LoopRef loop = std::exchange(options.loop, {});
+  const bool is_durable = options.durable;
   return net::make_server_source<HttpRequest>(
       std::move(listen), loop, net::AtStop::kDrop,
       [options = std::move(options)](std::shared_ptr<net::Channel> channel, const std::string&,
                                      net::Post<HttpRequest> post) {
         return std::make_shared<HttpConnection>(std::move(channel), options, std::move(post));
-      });
+      },
+      is_durable);
 }
 
 }  // namespace penstock

@@ -87,7 +87,8 @@ class MessageConnection : public net::ReadingConnection {
     requested_ = true;
     // The to_websocket() of earlier releases has no header of its own.
     resends_ = request[net::kPongHeader] == net::kPongAfterDelivery;
-    if (resends_ || request[http::field::user_agent].starts_with("Boost.Beast")) ahead_ = 0;
+    // A durable source reads ahead, and holds the pongs of all clients back.
+    if (!post().is_durable() && (resends_ || request[http::field::user_agent].starts_with("Boost.Beast"))) ahead_ = 0;
     // No idle timeout: while the stream is slow, nothing is read, and the peer would seem to be disconnected.
     stream_.set_option(websocket::stream_base::timeout{kServerHandshake, websocket::stream_base::none(), false});
     stream_.read_message_max(max_bytes_);
@@ -119,12 +120,14 @@ Source<std::string> from_websocket(std::uint16_t port, WebsocketServerOptions op
   net::ListenOptions listen{"from_websocket",        options.address,   port,
                             options.max_connections, options.on_listen, options.tls};
   const LoopRef loop = std::exchange(options.loop, {});
+  const bool is_durable = options.durable;
   return net::make_server_source<std::string>(
       std::move(listen), loop, net::AtStop::kDeliver,
       [options = std::move(options)](std::shared_ptr<net::Channel> channel, const std::string& peer,
                                      net::Post<std::string> post) {
         return std::make_shared<MessageConnection>(std::move(channel), peer, options, std::move(post));
-      });
+      },
+      is_durable);
 }
 
 }  // namespace penstock

@@ -43,11 +43,18 @@ class Mailbox {
   // The number of letters that have not been delivered yet.
   std::size_t waiting() const { return letters_.size() + in_hand_; }
 
+  // Whether a letter counts as delivered when it is in the journal.
+  bool is_durable() const { return store_ != nullptr; }
+
   // ---- for connections ----
 
   // Adds a letter without waiting. It is dropped if the mailbox is closed.
   void put(Letter letter) {
     if (closed_) return;
+    if (store_) {
+      ++in_hand_;
+      return store_(std::move(letter));
+    }
     letters_.push_back(std::move(letter));
     wake_->cancel();
   }
@@ -78,6 +85,8 @@ class Mailbox {
 
   // `wake` belongs to the source's coroutine, so that a waiting take() is destroyed with the loop.
   explicit Mailbox(asio::steady_timer& wake) : wake_(&wake) {}
+  // For a durable source: `store` gets each letter at once, instead of take(). Call delivered() for it later.
+  explicit Mailbox(absl::AnyInvocable<void(Letter)> store) : store_(std::move(store)) {}
 
   // Returns the next letter. Call delivered() for it afterwards. Returns nothing if none is left after finish().
   asio::awaitable<std::optional<Letter>> take() {
@@ -96,7 +105,7 @@ class Mailbox {
     co_return letter;
   }
   void delivered(Letter letter, detail::Flight busy, std::exception_ptr failure) {
-    in_hand_ = 0;
+    --in_hand_;
     letter.delivered(std::move(busy), std::move(failure));
   }
 
@@ -114,7 +123,8 @@ class Mailbox {
   }
 
  private:
-  asio::steady_timer* wake_;
+  asio::steady_timer* wake_ = nullptr;
+  absl::AnyInvocable<void(Letter)> store_;
   std::deque<Letter> letters_;
   std::size_t in_hand_ = 0;
   bool finished_ = false;

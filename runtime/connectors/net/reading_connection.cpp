@@ -33,6 +33,7 @@ boost::asio::awaitable<void> ReadingConnection::serve() {
 void ReadingConnection::close() {
   closed_ = true;
   wake_.cancel();
+  if (post_->is_durable() && bytes_ > 0) channel_->close();  // an answer would confirm what is not on the disk
   hang_up();
 }
 
@@ -59,7 +60,26 @@ boost::asio::awaitable<bool> ReadingConnection::keep(std::string piece, std::siz
   co_return false;
 }
 
+// All pieces share a sync. Until then, the peer gets no answer, because an answer confirms them.
+void ReadingConnection::store_all() {
+  if (bytes_ == 0) return channel_->release_writes();
+  channel_->hold_writes();
+  if (posted_ || closed_) return;
+  Letter letter;
+  for (std::string& piece : std::exchange(pieces_, {})) unpack(std::move(piece), letter);
+  letter.delivered = [self = shared_from_this(), bytes = bytes_](detail::Flight, const std::exception_ptr& failure) {
+    self->posted_ = false;
+    if (failure) return self->close();
+    self->bytes_ -= bytes;
+    self->store_all();
+    self->wake_.cancel();
+  };
+  posted_ = true;
+  post_->put(std::move(letter));
+}
+
 void ReadingConnection::post_next() {
+  if (post_->is_durable()) return store_all();
   if (finishing_ && reading_) return;  // the time for reading is short, and a slow function would use it up
   while (!posted_ && !closed_ && !pieces_.empty()) {
     const std::size_t bytes = pieces_.front().size() + kBytesPerPiece;

@@ -44,6 +44,7 @@ class ReadingConnection : public Connection, public std::enable_shared_from_this
 
  private:
   void post_next();
+  void store_all();
   boost::asio::awaitable<void> changed();
 
   const std::shared_ptr<Channel> channel_;

@@ -41,3 +41,16 @@ if(PENSTOCK_BUILD_CLUSTER)
   target_sources(connectors_test PRIVATE kafka_scatter_test.cpp)
   target_link_libraries(connectors_test PRIVATE penstock::penstock)
 endif()
+
+if(TARGET penstock::persist)
+  penstock_test_program(durable_receiver durable_receiver.cpp)
+  target_link_libraries(durable_receiver PRIVATE penstock::net penstock::mqtt penstock::persist)
+  penstock_test(durable_sources_test LABEL integration SOURCES durable_test.cpp journal_files_test.cpp mqtt_broker.cpp
+    LIBRARIES penstock::net penstock::mqtt penstock::tls penstock::persist)
+  target_compile_definitions(durable_sources_test PRIVATE
+    PYTHON="${Python3_EXECUTABLE}"
+    PEERS="${CMAKE_CURRENT_SOURCE_DIR}/peers"
+    SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples"
+    DURABLE_RECEIVER="$<TARGET_FILE:durable_receiver>")
+  add_dependencies(durable_sources_test durable_receiver)
+endif()

@@ -29,6 +29,18 @@
 // stop() closes the port and all connections immediately. A request that has not been delivered by then gets no answer,
 // so its client must send it again.
 //
+// With durable and persist(), the server answers with 200 when the request is in a journal on the disk, and emits it
+// afterwards. After a crash, it emits the request again unless a snapshot has it. A client that got no answer may repeat
+// its request, so drop repeated ones with unique() on an id. The source needs a name.
+//
+// - The journal is in the folder STATE-messages beside the state file. It has the headers of the requests too.
+// - Requests that arrive together share one sync. Each snapshot removes the requests that it has.
+// - A snapshot begins whenever 16 MiB were emitted since the last one. Clients wait while 64 MiB are in no snapshot.
+// - If the disk is full, the answer is 503, and the source's ErrorPolicy gets Unavailable once.
+// - stop() and close() answer the requests that are being written, and emit no further one. The next start() or the next
+//   run emits the rest. Call drain() before them to wait for all answered requests.
+// - persist() refuses a journal that is missing, damaged or foreign, or that no longer has the messages after a savepoint.
+//
 // Security: with a bearer_token, each request needs the header "Authorization: Bearer TOKEN". The server checks it before
 // it reads the body, and removes the header from the element. Set tls too, or the token travels as plain text.
 //
@@ -45,10 +57,11 @@
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
 // - options.tls: the certificate and key for TLS (tls.hpp). Default: plain text.
 // - options.bearer_token: the token that clients must send. Default: they need none.
+// - options.durable: answers only when the request is on the disk. Default: false.
 //
 // Errors: from_http_server() throws Error for invalid options. If the server cannot listen on the port, the source's
 // ErrorPolicy handles the error; by default, drain() throws it. The message has the address and the reason. The source
-// then stops until the next start().
+// then stops until the next start(). The same happens with durable if the graph has no persist().
 //
 // Thread safety: from_http_server() may be called from any thread. on_listen runs on the loop's thread.
 //
@@ -106,6 +119,8 @@ struct HttpServerOptions {
   TlsServerOptions tls = {};
   // Clients must send this token in the header "Authorization: Bearer TOKEN". Default: they need none.
   std::string bearer_token = {};
+  // Answers only when the request is on the disk, so that a crash does not lose it. Needs persist(). Default: false.
+  bool durable = false;
 };
 
 // Returns a source that listens for HTTP requests and emits each POST and PUT. Port 0 chooses a free one.

@@ -23,6 +23,16 @@
 // destroys the source, unless they come from to_websocket(). A connection whose peer disappeared without closing it is
 // detected within two minutes.
 //
+// With durable and persist(), the source writes each message to a journal before it emits it, as from_http_server.hpp
+// describes. After a crash, it emits the message again unless a snapshot has it. The source needs a name.
+//
+// - A pong confirms all messages that the client has sent before its ping: the server sends it only when they are on the
+//   disk. The same holds for its answer to the client's close frame. to_websocket() pings by itself, and resends what was
+//   not confirmed. Other clients must do that too, or a crash loses their last messages. unique() drops repeated ones.
+// - max_waiting_bytes limits the messages that wait for the disk. While the disk or the journal is full, pongs wait.
+// - stop() and close() write the last messages to the journal instead of delivering them. The next start() or the next
+//   run emits them.
+//
 // Security: by default, any web page that is open in a browser on this machine can connect to the server, because
 // browsers allow this for WebSockets. With a bearer_token, a handshake without the header "Authorization: Bearer TOKEN"
 // gets status 401. Scripts in a browser cannot send this header. Set tls too, or the token travels as plain text.
@@ -38,6 +48,7 @@
 // - options.max_waiting_bytes: how many bytes of one connection may wait for delivery. Default: 1 MiB.
 // - options.tls: the certificate and key for TLS (tls.hpp). Default: plain text.
 // - options.bearer_token: the token that clients must send. Default: they need none.
+// - options.durable: answers a ping only when the earlier messages are on the disk. Default: false.
 //
 // Errors: from_websocket() throws Error for invalid options. The source's ErrorPolicy handles the following errors; by
 // default, drain() throws them:
@@ -45,6 +56,7 @@
 //   next start().
 // - A message exceeds max_message_bytes. The server closes the connection with code 1009, and the error has the address
 //   of the sender.
+// - With durable: the graph has no persist(), and the source stops. Or the disk is full, and the source retries.
 //
 // Thread safety: from_websocket() may be called from any thread. on_listen runs on the loop's thread.
 //
@@ -84,6 +96,9 @@ struct WebsocketServerOptions {
   TlsServerOptions tls = {};
   // Clients must send this token in the header "Authorization: Bearer TOKEN". Default: they need none.
   std::string bearer_token = {};
+  // Answers a ping only when the earlier messages are on the disk, so that a crash does not lose them. Needs persist().
+  // Default: false.
+  bool durable = false;
 };
 
 // Returns a source that listens for WebSocket connections and emits each message. Port 0 chooses a free one.

@@ -46,6 +46,18 @@
 // delivers in 10 s, but at least 250. The broker keeps the others, so the program can exit sooner. Any other value of
 // max_waiting is a fixed limit. Lower it for a faster exit, or raise it if bursts overflow the broker's queue.
 //
+// With durable and persist(), from_mqtt() acknowledges a message only when it is in a journal on the disk, as
+// from_http_server.hpp describes. After a crash, it emits the message again unless a snapshot has it. The broker resends
+// a message whose acknowledgement is missing, and retained ones in each run. So drop repeated ones with unique() on an id.
+//
+// - The source needs a name, a client_id and QoS 1. It still gets messages that were published at QoS 2. Those that were
+//   published at QoS 0 can be lost before they reach the journal.
+// - The messages that the broker sends without an acknowledgement share one sync, up to max_waiting. In mosquitto, these
+//   are 20. Raise its max_inflight_messages for a higher rate.
+// - While the disk or the journal is full, the source acknowledges nothing. A full disk is reported as Unavailable.
+// - stop() and close() emit no further message. The next start() or the next run emits those in the journal.
+// - If the graph has no persist(), the source's ErrorPolicy gets an Error, and the source stops.
+//
 // to_mqtt() connects when it gets its first element. An element counts as delivered when the broker has acknowledged it
 // or, at QoS 0, when it was written to the socket. Its token is released then. The sink sends at most 20 unacknowledged
 // messages at a time. After a connection loss, it resends unacknowledged messages: at QoS 1, a message can arrive
@@ -140,6 +152,9 @@ struct FromMqttOptions {
   LoopRef loop = {};
   // Encrypts the connection. Set the port too: brokers usually have TLS on 8883. Default: plain text.
   TlsClientOptions tls = {};
+  // Acknowledges a message only when it is on the disk, so that a crash does not lose it. Needs persist(), a client_id and
+  // QoS 1. Default: false.
+  bool durable = false;
 };
 
 // Returns a source that emits the messages of topics that match the filters. + matches one level, and # matches all

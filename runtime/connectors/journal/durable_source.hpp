@@ -1,0 +1,48 @@
+// Makes a source that emits the messages of a Journal.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "penstock/codec.hpp"
+#include "penstock/source.hpp"
+#include "penstock/sources/from_coroutine.hpp"
+#include "runtime/connectors/journal/journal.hpp"
+
+namespace penstock::connectors {
+
+template <class T>
+using OpenReceiver = std::function<std::unique_ptr<Receiver>(Emitter<T> out, Journal& journal)>;
+
+// Returns the bytes for Journal::append().
+template <class T>
+std::string message_of(const T& element) {
+  std::string bytes;
+  encode(element, bytes);
+  return bytes;
+}
+
+// Each start() calls `open` on the loop. With `starts_behind`, the receiver must call Emitter::set_caught_up().
+template <class T>
+Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::AfterFailure after_failure,
+                              OpenReceiver<T> open, bool starts_behind = false) {
+  const auto journal = std::make_shared<Journal>(after_failure);
+  auto body = [journal, open = std::move(open), starts_behind](Emitter<T> out) {
+    if (starts_behind) out.set_caught_up(false);
+    const auto emit = [out](const std::string& message) {
+      T element;
+      if (const std::string error = detail::decode_error(message, element); !error.empty())
+        throw Error("a message in the journal of '" + out.node().name() + "' cannot be decoded: " + error);
+      return out.emit(std::move(element));
+    };
+    return journal->run(
+        out.node(), [&open, out, &of = *journal] { return open(out, of); }, emit);
+  };
+  return detail::make_coroutine_source<T>(
+      kind, std::move(body),
+      {.loop = loop, .winds_down = true, .saves = [journal](SavedState& saved) { journal->saves(saved); }});
+}
+
+}  // namespace penstock::connectors

@@ -1,0 +1,216 @@
+#include "runtime/connectors/journal/journal.hpp"
+
+#include <algorithm>
+#include <asio/cancellation_state.hpp>
+#include <asio/error.hpp>
+#include <asio/redirect_error.hpp>
+#include <asio/this_coro.hpp>
+#include <asio/use_awaitable.hpp>
+#include <filesystem>
+#include <iterator>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/state/journal_folder.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::connectors {
+
+// The state of one run(). It lives in the coroutine, so that it is destroyed with the loop.
+struct Journal::Run {
+  Run(Journal& of, detail::CoroutineNode& source)
+      : journal(of),
+        node(source),
+        loop(source.context().domain->shared_loop()),
+        wake(loop->executor(), asio::steady_timer::time_point::max()) {
+    journal.run_ = this;
+  }
+  ~Run() { journal.run_ = nullptr; }
+  Run(const Run&) = delete;
+  Run& operator=(const Run&) = delete;
+
+  asio::awaitable<void> changed() {
+    std::error_code ignored;
+    co_await wake.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
+  }
+
+  Journal& journal;
+  detail::CoroutineNode& node;
+  const std::shared_ptr<Loop> loop;
+  asio::steady_timer wake;
+  std::deque<Entry> queue;               // includes the entries that are being written; the receiver limits it
+  std::optional<detail::Flight> flight;  // drain() waits for confirmed messages
+  std::exception_ptr error;
+  bool is_writing = false;
+  bool is_pausing = false;
+  bool is_failing = false;
+  bool is_finishing = false;
+  bool has_received_all = false;
+};
+
+void Journal::saves(SavedState& saved) {
+  saved.text(id_);
+  saved.index(position_);
+  if (saved.is_loading()) {
+    saved.require(id_.size() == detail::kJournalIdLength &&
+                  id_.find_first_not_of("0123456789abcdef") == std::string::npos);
+    load(saved.work().form.state_file);
+  } else if (saved.work().is_saving()) {
+    save(saved);
+  }
+}
+
+void Journal::load(const std::string& state_file) {
+  files_ = std::make_shared<JournalFiles>(std::filesystem::path(detail::folder_of_journals(state_file)) / id_);
+  backlog_ = files_->read(position_);
+  for (const std::string& message : backlog_) written_bytes_ += weight_of(message);
+  is_loaded_ = true;
+}
+
+// The files change on the thread that writes the snapshot. So the journal is short already when save() returns.
+void Journal::save(SavedState& saved) {
+  const detail::StateWork& work = saved.work();
+  if (work.cut == 0) {
+    const std::filesystem::path journals = detail::folder_of_journals(work.form.state_file);
+    if (!is_loaded_) files_ = std::make_shared<JournalFiles>(journals / id_);
+    work.changes->before_commit = [files = files_] { files->open(); };
+  }
+  work.changes->after_commit = [files = files_, position = position_] { files->release(position); };
+  cut_bytes_ = emitted_bytes_;
+  saved.when_durable([this, bytes = emitted_bytes_] {
+    saved_bytes_ = std::max(saved_bytes_, bytes);
+    write_next();
+  });
+}
+
+asio::awaitable<void> Journal::run(detail::CoroutineNode& node, Open open, Emit emit) {
+  if (node.saving() == nullptr) {
+    throw Error(std::string(node.kind()) +
+                "(): the option durable needs persist(), because the journal is beside the state file. Call persist() "
+                "before start(), or remove the option");
+  }
+  Run run(*this, node);
+  if (has_backlog()) run.flight.emplace(node.graph());
+  const std::unique_ptr<Receiver> receiver = open();
+  std::exception_ptr cause;
+  try {
+    co_await emit_all(run, *receiver, emit);
+  } catch (...) {
+    cause = std::current_exception();
+  }
+  co_await asio::this_coro::reset_cancellation_state(asio::disable_cancellation());
+  run.is_finishing = true;
+  receiver->finish([&run] {
+    run.has_received_all = true;
+    run.wake.cancel();
+  });
+  write_next();
+  while (!run.has_received_all || !run.queue.empty()) co_await run.changed();
+  std::rethrow_exception(cause);
+}
+
+// It ends only with an exception.
+asio::awaitable<void> Journal::emit_all(Run& run, Receiver& receiver, const Emit& emit) {
+  const asio::cancellation_state state = co_await asio::this_coro::cancellation_state;
+  for (;;) {
+    // In both cases, emit() would throw before the element leaves, but after the position has moved.
+    if (state.cancelled() != asio::cancellation_type::none || run.node.life()->closed())
+      throw std::system_error(asio::error::operation_aborted);
+    if (has_backlog()) {
+      asio::awaitable<void> delivered = emit(backlog_.front());
+      note_emitted(run);
+      co_await std::move(delivered);
+      continue;
+    }
+    if (run.error) std::rethrow_exception(run.error);
+    run.flight.reset();
+    receiver.caught_up();
+    co_await run.changed();
+  }
+}
+
+void Journal::note_emitted(Run& run) {
+  emitted_bytes_ += weight_of(backlog_.front());
+  backlog_.pop_front();
+  ++position_;
+  if (emitted_bytes_ - cut_bytes_ < kSnapshotBytes) return;
+  cut_bytes_ = emitted_bytes_;
+  run.loop->post(run.node.while_alive([&node = run.node] { node.saving()->graph().begin_snapshot(); }));
+}
+
+void Journal::fail(std::exception_ptr error) {
+  run_->error = std::move(error);
+  run_->wake.cancel();
+}
+
+void Journal::append(std::vector<std::string> messages, Written written) {
+  run_->queue.push_back({std::move(messages), std::move(written)});
+  write_next();
+}
+
+// A source that stops ignores the limit, because it has read these messages already.
+void Journal::write_next() {
+  if (run_ == nullptr || run_->is_writing || (run_->is_pausing && !run_->is_finishing)) return;
+  const auto messages = std::make_shared<std::vector<std::string>>();
+  std::size_t entries = 0;
+  std::uint64_t bytes = 0;
+  for (Entry& entry : run_->queue) {
+    const bool is_full = written_bytes_ - saved_bytes_ + bytes >= kMostBytes && !run_->is_finishing;
+    if (is_full || bytes >= JournalFiles::kSegmentBytes) break;
+    for (std::string& message : entry.messages) {
+      bytes += weight_of(message);
+      messages->push_back(std::move(message));
+    }
+    ++entries;
+  }
+  if (entries == 0) return;
+  run_->is_writing = true;
+  thread_.post(
+      run_->loop, [files = files_, messages] { files->append(*messages); },
+      [weak = weak_from_this(), messages, entries](const std::exception_ptr& error) {
+        const auto self = weak.lock();
+        if (self && self->run_ != nullptr) self->wrote(std::move(*messages), entries, error);
+      });
+}
+
+void Journal::wrote(std::vector<std::string> messages, std::size_t entries, const std::exception_ptr& error) {
+  Run& run = *run_;
+  run.is_writing = false;
+  const bool was_failing = std::exchange(run.is_failing, error != nullptr);
+  if (error && !was_failing) run.node.report(error);
+  if (!error && was_failing) detail::log(LogLevel::kInfo, run.node.name(), "the journal works again");
+  if (error && after_failure_ == AfterFailure::kRetry && !run.is_finishing)
+    return retry_later(std::move(messages), entries);
+  if (!error) {
+    for (std::string& message : messages) {
+      written_bytes_ += weight_of(message);
+      backlog_.push_back(std::move(message));
+    }
+    if (!run.flight) run.flight.emplace(run.node.graph());
+  }
+  const auto end = run.queue.begin() + static_cast<std::ptrdiff_t>(entries);
+  std::vector<Entry> over(std::make_move_iterator(run.queue.begin()), std::make_move_iterator(end));
+  run.queue.erase(run.queue.begin(), end);
+  for (Entry& entry : over) entry.written(error);
+  write_next();
+  run.wake.cancel();
+}
+
+void Journal::retry_later(std::vector<std::string> messages, std::size_t entries) {
+  auto next = messages.begin();
+  for (std::size_t i = 0; i < entries; ++i) {
+    for (std::string& message : run_->queue[i].messages) message = std::move(*next++);
+  }
+  run_->is_pausing = true;
+  run_->loop->call_at(run_->loop->now() + kRetryPause, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self || self->run_ == nullptr) return;
+    self->run_->is_pausing = false;
+    self->write_next();
+  });
+}
+
+}  // namespace penstock::connectors

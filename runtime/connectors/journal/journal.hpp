@@ -1,0 +1,108 @@
+// Keeps the messages of a durable source from their arrival until a snapshot has them.
+#pragma once
+
+#include <asio/awaitable.hpp>
+#include <asio/steady_timer.hpp>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "penstock/blocking_threads.hpp"
+#include "penstock/detail/sources/coroutine_source.hpp"
+#include "penstock/saved_state.hpp"
+#include "runtime/connectors/journal/journal_files.hpp"
+
+namespace penstock::connectors {
+
+// The network side of a durable source, from start() to stop(). It appends messages to the journal. Its destructor closes
+// the connections.
+class Receiver {
+ public:
+  Receiver() = default;
+  virtual ~Receiver() = default;
+  Receiver(const Receiver&) = delete;
+  Receiver& operator=(const Receiver&) = delete;
+
+  // Stops receiving, and calls done() after its last append(). It can still confirm messages afterwards.
+  virtual void finish(std::function<void()> done) = 0;
+  // The source has emitted all that the journal has.
+  virtual void caught_up() {}
+};
+
+// A message is first written, then confirmed and emitted. The position of the source is the number of the next message to
+// emit. It is always exact, so a cut never waits for the source, and a full journal cannot hold up the snapshot that empties
+// it. Use it on the loop's thread.
+class Journal : public std::enable_shared_from_this<Journal> {
+ public:
+  // append() waits while so many bytes are not in a snapshot. They are also in memory until they are emitted.
+  static constexpr std::uint64_t kMostBytes = std::uint64_t{64} << 20U;
+  // A snapshot begins whenever so many bytes were emitted since the last one.
+  static constexpr std::uint64_t kSnapshotBytes = kMostBytes / 4;
+  // Each message counts with so many further bytes.
+  static constexpr std::uint64_t kBytesPerMessage = 64;
+  static constexpr std::chrono::milliseconds kRetryPause{200};
+
+  // How append() treats a disk that is full or fails.
+  enum class AfterFailure : std::uint8_t {
+    kRefuse,  // the sender can be told to try again
+    kRetry,   // until the source stops
+  };
+  // Gets null if the messages are on the disk.
+  using Written = absl::AnyInvocable<void(const std::exception_ptr& error)>;
+  using Open = std::function<std::unique_ptr<Receiver>()>;
+  // Throws Error at once if the bytes are invalid. The element leaves when the result is awaited.
+  using Emit = std::function<asio::awaitable<void>(const std::string& message)>;
+
+  explicit Journal(AfterFailure after_failure) : after_failure_(after_failure) {}
+
+  // ---- for the source ----
+  void saves(SavedState& saved);
+  // The coroutine of the source. When it is cancelled, it emits nothing more, but completes each append().
+  asio::awaitable<void> run(detail::CoroutineNode& node, Open open, Emit emit);
+
+  // ---- for the receiver ----
+  // All calls that arrive during one write share the next sync.
+  void append(std::vector<std::string> messages, Written written);
+  // Makes run() throw when it has emitted the messages so far.
+  void fail(std::exception_ptr error);
+  bool has_backlog() const { return !backlog_.empty(); }
+
+ private:
+  struct Entry {
+    std::vector<std::string> messages;
+    Written written;
+  };
+  struct Run;
+
+  static std::uint64_t weight_of(const std::string& message) { return message.size() + kBytesPerMessage; }
+  void load(const std::string& state_file);
+  void save(SavedState& saved);
+  asio::awaitable<void> emit_all(Run& run, Receiver& receiver, const Emit& emit);
+  void note_emitted(Run& run);
+  void write_next();
+  void wrote(std::vector<std::string> messages, std::size_t entries, const std::exception_ptr& error);
+  void retry_later(std::vector<std::string> messages, std::size_t entries);
+
+  const AfterFailure after_failure_;
+  std::string id_ = JournalFiles::new_id();
+  std::uint64_t position_ = 0;
+  bool is_loaded_ = false;
+  std::shared_ptr<JournalFiles> files_;
+  std::deque<std::string> backlog_;  // on the disk, but not emitted
+  // These totals count from persist() on.
+  std::uint64_t written_bytes_ = 0;
+  std::uint64_t emitted_bytes_ = 0;
+  std::uint64_t cut_bytes_ = 0;    // emitted when the last snapshot began
+  std::uint64_t saved_bytes_ = 0;  // in a snapshot on the disk
+  Run* run_ = nullptr;
+  const BlockingThreads thread_;
+};
+
+}  // namespace penstock::connectors

@@ -1,0 +1,75 @@
+// The files of a journal: numbered messages on the disk. docs/state-file.md describes the format.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <filesystem>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::connectors {
+
+// Thread-safe. All functions block. The lock of the state file keeps other programs away.
+class JournalFiles {
+ public:
+  static constexpr std::uint64_t kFormat = 1;
+  // A file gets no further messages beyond this size, so that a snapshot can remove it.
+  static constexpr std::uint64_t kSegmentBytes = std::uint64_t{4} << 20U;
+
+  static std::string new_id();
+
+  // The name of the folder is the id. It touches no file yet.
+  explicit JournalFiles(std::filesystem::path folder);
+
+  // Returns the messages from the number `position` on, and changes no file. Throws Error if any of them is missing.
+  std::deque<std::string> read(std::uint64_t position);
+  // Prepares for append(). After read(), it drops an incomplete write. Otherwise it creates the journal. Throws Unavailable.
+  void open();
+  // Returns when the messages are on the disk. If it throws Unavailable, none of them has got a number.
+  void append(std::span<const std::string> messages);
+  // Removes the files that have only messages before `position`. After a failure, the next call tries again.
+  void release(std::uint64_t position) noexcept;
+
+ private:
+  class Descriptor {
+   public:
+    explicit Descriptor(int number = -1) : number_(number) {}
+    Descriptor(Descriptor&& other) noexcept : number_(std::exchange(other.number_, -1)) {}
+    Descriptor& operator=(Descriptor&& other) noexcept;
+    ~Descriptor();
+    int get() const { return number_; }
+
+   private:
+    int number_;
+  };
+  struct Head {
+    std::uint64_t released = 0;  // the position of the last snapshot
+    std::uint64_t end = 0;       // the number of the next message
+  };
+
+  Head read_head() const;
+  std::string contents_of(const std::string& name) const;
+  std::uint32_t checksum_of(std::uint64_t number, std::string_view message) const;
+  [[noreturn]] void refuse(const std::string& problem) const;
+  void require(bool has_worked) const;
+  Descriptor open_in(int folder, const std::string& name, int flags) const;
+  bool write_head() PENSTOCK_REQUIRES(mutex_);
+  void write_records(const std::string& records) PENSTOCK_REQUIRES(mutex_);
+
+  const std::filesystem::path path_;
+  const std::string id_;
+  detail::Mutex mutex_;
+  bool exists_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  Head head_ PENSTOCK_GUARDED_BY(mutex_);
+  bool is_head_synced_ PENSTOCK_GUARDED_BY(mutex_) = true;
+  std::deque<std::uint64_t> segments_ PENSTOCK_GUARDED_BY(mutex_);  // the number of the first message in each file
+  std::uint64_t last_bytes_ PENSTOCK_GUARDED_BY(mutex_) = 0;        // of the complete messages in the last file
+  Descriptor folder_ PENSTOCK_GUARDED_BY(mutex_);
+  Descriptor head_file_ PENSTOCK_GUARDED_BY(mutex_);
+  Descriptor last_file_ PENSTOCK_GUARDED_BY(mutex_);  // none if the next message begins a new file
+};
+
+}  // namespace penstock::connectors

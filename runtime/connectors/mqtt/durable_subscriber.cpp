@@ -1,0 +1,135 @@
+#include "runtime/connectors/mqtt/durable_subscriber.hpp"
+
+#include <exception>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "penstock/error.hpp"
+#include "runtime/connectors/journal/durable_source.hpp"
+#include "runtime/connectors/mqtt/connection.hpp"
+
+namespace penstock::mqtt {
+namespace {
+
+// The state that a source keeps from one start() to the next.
+struct DurableSession {
+  std::vector<std::string> filters;
+  Settings settings;
+  std::size_t max_waiting;
+  std::size_t max_waiting_bytes;
+  bool is_subscribed = false;
+};
+
+// libmosquitto can only send all of its queued acknowledgements at once. So this reads what has arrived, stops reading,
+// stores that batch, and then acknowledges it.
+class Batches final : public Events, public std::enable_shared_from_this<Batches> {
+ public:
+  Batches(Emitter<MqttMessage> out, connectors::Journal& journal, DurableSession& session)
+      : out_(out), journal_(journal), session_(session), connection_(std::make_shared<Connection>(session.settings)) {}
+
+  void open() {
+    note_backlog();
+    connection_->tell(weak_from_this());
+    connection_->open(out_.loop());
+  }
+  void finish() {
+    is_finishing_ = true;
+    store();
+    if (!is_storing_) close();
+  }
+  void close() { connection_->close(); }
+  void note_backlog() const {
+    out_.set_caught_up(connection_->connected() && batch_.empty() && !is_storing_ && !journal_.has_backlog());
+  }
+
+ private:
+  // If the session still has the subscriptions, subscribing again would only repeat all retained messages.
+  void connected(bool session_present) override {
+    if (!session_present || !session_.is_subscribed) connection_->subscribe(session_.filters, 1);
+    session_.is_subscribed = true;
+    note_backlog();
+  }
+  void lost() override { note_backlog(); }
+  void refused(const std::string& why) override {
+    session_.is_subscribed = false;
+    journal_.fail(std::make_exception_ptr(Unavailable(why)));
+  }
+  void received(MqttMessage&& message) override {
+    if (batch_.empty()) {
+      out_.loop()->post([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->store();
+      });
+    }
+    bytes_ += message.payload.size();
+    batch_.push_back(connectors::message_of(message));
+    if (batch_.size() >= session_.max_waiting || bytes_ >= session_.max_waiting_bytes) connection_->pause();
+    note_backlog();
+  }
+
+  void store() {
+    if (batch_.empty() || is_storing_) return;
+    connection_->pause();
+    is_storing_ = true;
+    bytes_ = 0;
+    journal_.append(std::exchange(batch_, {}), [this](const std::exception_ptr& error) { stored(error); });
+  }
+  void stored(const std::exception_ptr& error) {
+    is_storing_ = false;
+    if (error) return close();            // the source stops, and the broker keeps the messages
+    if (!batch_.empty()) return store();  // they came together with the answer to a reconnect
+    connection_->acknowledge();
+    is_finishing_ ? close() : connection_->resume();
+  }
+
+  const Emitter<MqttMessage> out_;
+  connectors::Journal& journal_;
+  DurableSession& session_;
+  const std::shared_ptr<Connection> connection_;
+  std::vector<std::string> batch_;
+  std::size_t bytes_ = 0;
+  bool is_storing_ = false;
+  bool is_finishing_ = false;
+};
+
+class DurableSubscriber final : public connectors::Receiver {
+ public:
+  explicit DurableSubscriber(std::shared_ptr<Batches> batches) : batches_(std::move(batches)) { batches_->open(); }
+  ~DurableSubscriber() override { batches_->close(); }
+
+  void finish(std::function<void()> done) override {
+    batches_->finish();
+    done();
+  }
+  void caught_up() override { batches_->note_backlog(); }
+
+ private:
+  const std::shared_ptr<Batches> batches_;
+};
+
+}  // namespace
+
+Source<MqttMessage> make_durable_subscriber(std::vector<std::string> filters, const FromMqttOptions& options) {
+  if (options.client_id.empty()) {
+    throw Error(
+        "from_mqtt(): the option durable needs a client_id, because otherwise the broker keeps no messages while the "
+        "program is down. Set one that no other client uses");
+  }
+  if (options.qos != 1) {
+    throw Error(
+        "from_mqtt(): the option durable needs qos 1, but qos is " + std::to_string(options.qos) +
+        (options.qos == 0 ? ", which has no acknowledgements" : ", which is acknowledged before it can be stored") +
+        ". Use qos 1, and drop repeated messages with unique()");
+  }
+  const auto session = std::make_shared<DurableSession>(DurableSession{
+      std::move(filters), settings_of("from_mqtt()", options), options.max_waiting, options.max_waiting_bytes});
+  session->settings.holds_acknowledgements = true;
+  return connectors::make_durable_source<MqttMessage>(
+      "from_mqtt", options.loop, connectors::Journal::AfterFailure::kRetry,
+      [session](Emitter<MqttMessage> out, connectors::Journal& journal) {
+        return std::make_unique<DurableSubscriber>(std::make_shared<Batches>(out, journal, *session));
+      },
+      /*starts_behind=*/true);
+}
+
+}  // namespace penstock::mqtt

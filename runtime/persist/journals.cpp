@@ -1,0 +1,95 @@
+#include "runtime/persist/journals.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/state/file_identity.hpp"
+#include "runtime/state/journal_folder.hpp"
+
+namespace penstock::detail {
+namespace {
+
+struct FoundJournal {
+  // The state of a durable source begins with its id, as a text.
+  bool belongs_to(std::string_view state) const {
+    return state.size() >= sizeof(std::uint64_t) &&
+           state.substr(sizeof(std::uint64_t)).starts_with(folder.filename().string());
+  }
+
+  std::filesystem::path folder;
+  bool has_messages = false;
+};
+
+std::vector<FoundJournal> journals_beside(const std::string& state_file) {
+  std::vector<FoundJournal> journals;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(folder_of_journals(real_path(state_file)), error)) {
+    const std::string name = entry.path().filename();
+    if (name.size() != kJournalIdLength || name.find_first_not_of("0123456789abcdef") != std::string::npos) continue;
+    const std::filesystem::directory_iterator files(entry.path(), error);
+    FoundJournal& journal = journals.emplace_back(FoundJournal{entry.path(), static_cast<bool>(error)});
+    for (const auto& file : files) {
+      if (file.path().filename() != kJournalHead && file.file_size(error) > 0) journal.has_messages = true;
+    }
+  }
+  return journals;
+}
+
+}  // namespace
+
+void check_journals(const std::string& subject, const std::string& state_file, const Survey& survey,
+                    const StoredState& stored, const PersistOptions& options) {
+  for (const FoundJournal& journal : journals_beside(state_file)) {
+    if (!journal.has_messages) continue;
+    const std::string start = subject + ": the journal '" + journal.folder.string() + "' has confirmed messages";
+    const auto owner =
+        std::ranges::find_if(stored.nodes, [&](const StoredNode& node) { return journal.belongs_to(node.state); });
+    if (owner == stored.nodes.end()) {
+      throw Error(start +
+                  ", but the state file does not know it. Put its state file back, or remove that folder to drop the "
+                  "messages");
+    }
+    const std::string& name = owner->header.name;
+    if (std::ranges::find(survey.plans, name, &NodePlan::name) != survey.plans.end() ||
+        std::ranges::find(options.forget, name) != options.forget.end() ||
+        std::ranges::find(options.upgrades, name, &Upgrade::from) != options.upgrades.end())
+      continue;
+    throw Error(
+        start + " that no snapshot has, but no durable source has the name '" + name +
+        "'. Run that source with {.durable = true} until it has emitted them. If it has a new name, add renamed(\"" +
+        name + "\", \"...\") to .upgrades. To drop the messages, use {.forget = {\"" + name + "\"}}");
+  }
+}
+
+void remove_unused_journals(const std::string& state_file, const Snapshot& first) {
+  for (const FoundJournal& journal : journals_beside(state_file)) {
+    if (std::ranges::any_of(first.nodes, [&](const NodeChanges& node) { return journal.belongs_to(node.state.bytes); }))
+      continue;
+    if (journal.has_messages) {
+      log(LogLevel::kWarning, "persist",
+          "dropping the confirmed messages in '" + journal.folder.string() + "', because their source is forgotten");
+    }
+    std::error_code ignored;  // the next run finds the folder again
+    std::filesystem::remove_all(journal.folder, ignored);
+  }
+}
+
+void warn_of_sources_without_journal(const Survey& survey) {
+  std::string sources;
+  for (const NodePlan& plan : survey.plans) {
+    const std::string_view kind = plan.node->kind();
+    if (!plan.form.has_state && (kind == "from_http_server" || kind == "from_mqtt" || kind == "from_websocket"))
+      sources += (sources.empty() ? "" : ", ") + plan.title();
+  }
+  if (sources.empty()) return;
+  log(LogLevel::kWarning, "persist",
+      "a crash loses the messages of " + sources +
+          " since the last snapshot. To keep them, give each such source a name and the option {.durable = true}");
+}
+
+}  // namespace penstock::detail

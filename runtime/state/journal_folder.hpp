@@ -1,0 +1,17 @@
+// Where the journals of durable sources are. The connectors write them, and persist() looks for those without a source.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+namespace penstock::detail {
+
+// The folder has one folder for each journal. Its name is the id, which is also in the saved state of the source.
+inline std::string folder_of_journals(const std::string& state_file) { return state_file + "-messages"; }
+
+inline constexpr std::size_t kJournalIdLength = 16;
+
+// A journal without messages has only this file.
+inline constexpr const char* kJournalHead = "head";
+
+}  // namespace penstock::detail
