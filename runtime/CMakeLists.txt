@@ -35,6 +35,7 @@ penstock_public_library(penstock_runtime
   graph/picture.cpp
   graph/probe.cpp
   graph/progress.cpp
+  graph/retries.cpp
   graph/shape.cpp
   graph/shortage.cpp
   graph/stream.cpp
@@ -44,6 +45,7 @@ penstock_public_library(penstock_runtime
   graph/waiter.cpp
   graph/walk.cpp
   graph/watermarks.cpp
+  loop/blocking_threads.cpp
   loop/coroutine.cpp
   loop/interval.cpp
   loop/loop.cpp
@@ -62,6 +64,11 @@ penstock_public_library(penstock_runtime
   nodes/text_file.cpp
   nodes/window_tokens.cpp
   nodes/write_burst.cpp
+  outbox/marker.cpp
+  outbox/outbox.cpp
+  outbox/outbox_room.cpp
+  outbox/sender.cpp
+  outbox/snapshot_wait.cpp
   sources/block.cpp
   sources/byte_stream.cpp
   sources/change_watch.cpp

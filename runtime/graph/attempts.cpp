@@ -8,19 +8,20 @@ namespace penstock::detail {
 
 void Attempts::failed(std::exception_ptr error, std::any element, Delivery& delivery) {
   NodeBase& node = inlet_.node();
-  for (unsigned failed = 1;; ++failed) {
-    if (failed > node.retry().times) return node.give_up(std::move(error), std::move(element), delivery);
-    if (node.retry().pause > Duration::zero()) {
-      take(std::move(element), delivery, failed);
-      return wait();
+  for (Retried retried;;) {
+    const std::optional<Duration> pause = node.pause_before_retry(error, retried);
+    if (!pause) return node.give_up(std::move(error), std::move(element), delivery);
+    if (*pause > Duration::zero()) {
+      take(std::move(element), delivery, retried);
+      return wait(*pause);
     }
     error = attempt(element, delivery);
     if (!error) return;
   }
 }
 
-void Attempts::take(std::any element, Delivery& delivery, unsigned failed) {
-  waiting_.push_back({std::move(element), delivery.hold(), failed});
+void Attempts::take(std::any element, Delivery& delivery, Retried retried) {
+  waiting_.push_back({std::move(element), delivery.hold(), retried});
   backlog_.entered();
 }
 
@@ -30,10 +31,8 @@ std::exception_ptr Attempts::attempt(const std::any& element, Delivery& delivery
   return inlet_.attempt(receive_, element, delivery);
 }
 
-void Attempts::wait() {
-  NodeBase& node = inlet_.node();
-  node.loop()->call_at(node.loop()->now() + pause_after(node.retry().pause, waiting_.front().failed),
-                       node.while_alive([this] { go_on(); }));
+void Attempts::wait(Duration pause) {
+  inlet_.node().after_pause(pause, [this] { go_on(); });
 }
 
 void Attempts::go_on() {
@@ -41,7 +40,7 @@ void Attempts::go_on() {
   do {
     Item& item = waiting_.front();
     if (auto error = attempt(item.element, item.delivery)) {
-      if (++item.failed <= node.retry().times) return wait();
+      if (const auto pause = node.pause_before_retry(error, item.retried)) return wait(*pause);
       node.give_up(std::move(error), std::move(item.element), item.delivery);
     }
     const Item done = std::move(item);  // destroyed last, because that may complete an emit(), which may emit again

@@ -7,6 +7,7 @@
 #include <exception>
 
 #include "penstock/detail/graph/backlog.hpp"
+#include "penstock/failure.hpp"
 
 namespace penstock::detail {
 
@@ -28,7 +29,7 @@ class Attempts {
   // Call it after the first attempt of an element failed. Must not be busy().
   void failed(std::exception_ptr error, std::any element, Delivery& delivery);
   // Queues an element after those that wait.
-  void take(std::any element, Delivery& delivery, unsigned failed = 0);
+  void take(std::any element, Delivery& delivery, Retried retried = {});
   // The same for a mark, which then arrives through Upstreams::arrive(). Must be busy().
   void keep(Mark mark, Delivery& delivery);
 
@@ -36,11 +37,11 @@ class Attempts {
   struct Item {
     std::any element;
     Delivery delivery;
-    unsigned failed;
+    Retried retried;
   };
 
   std::exception_ptr attempt(const std::any& element, Delivery& delivery);
-  void wait();
+  void wait(Duration pause);
   void go_on();
 
   Upstreams& inlet_;

@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
@@ -162,25 +161,6 @@ void NodeBase::replace_dead_letter(Inlet<Failure>* inlet) {
 Inlet<Failure>* NodeBase::dead_letter() const {
   const Care* care = care_.load();
   return care != nullptr ? care->dead_letter.load() : nullptr;
-}
-
-void NodeBase::set_retry(ErrorPolicy::Retry retry) {
-  const char* wrong = dynamic_cast<SourceControl*>(this) != nullptr
-                          ? "is a source, which has no element to retry: set retry() on the node that fails"
-                          : why_no_retry();
-  if (retry.times > 0 && wrong != nullptr) throw Error("on_error(): '" + name() + "' " + wrong);
-  if (retry.pause > Duration::zero()) check_not_persisted(*this);
-  if (retry.pause > Duration::zero()) need_loop({});
-  if (retry.times == 0 && !is_careful()) return;
-  Care& care = need_care();
-  care.retry_pause = retry.pause;
-  care.retry_times = retry.times;
-}
-
-ErrorPolicy::Retry NodeBase::retry() const {
-  const Care* care = care_.load();
-  if (care == nullptr) return {};
-  return {care->retry_times, care->retry_pause};
 }
 
 void NodeBase::pass_down(Mark mark, Delivery& delivery) {

@@ -10,6 +10,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/log.hpp"
+#include "penstock/stored.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -56,6 +57,10 @@ Cause cause_of(const std::exception_ptr& error) {
   } catch (...) {
     return Cause::kElement;
   }
+}
+
+void throw_queue_is_full(const NodeBase& node, std::size_t size) {
+  throw NodeIsFull("'" + node.name() + "' already stores " + std::to_string(size) + " elements. Raise its max_size");
 }
 
 bool is_fault_of_element(const std::exception_ptr& error) { return cause_of(error) == Cause::kElement; }

@@ -61,7 +61,7 @@ void Batcher::work(Delivery& delivery) {
   if (std::exchange(is_working_, true)) return;  // a node downstream has emitted into this one
   Delivery* waiting = &delivery;                 // it takes only one error
   while (!parts_.empty() && paused_.empty()) {
-    const Part part = parts_.front();
+    Part part = parts_.front();
     parts_.pop_front();
     std::exception_ptr error;
     try {
@@ -69,7 +69,6 @@ void Batcher::work(Delivery& delivery) {
     } catch (...) {
       error = std::current_exception();
     }
-    const ErrorPolicy::Retry retry = node_.retry();
     if (!error) {
       for (std::size_t i = 0; i < part.elements; ++i) {
         {
@@ -82,9 +81,9 @@ void Batcher::work(Delivery& delivery) {
     } else if (part.elements > 1 && !is_outage(error)) {
       parts_.push_front({part.elements - part.elements / 2});
       parts_.push_front({part.elements / 2});
-    } else if (part.failed < retry.times) {
-      parts_.push_front({part.elements, part.failed + 1});
-      if (retry.pause > Duration::zero()) pause(pause_after(retry.pause, part.failed + 1), delivery);
+    } else if (const auto time = node_.pause_before_retry(error, part.retried)) {
+      parts_.push_front(part);
+      if (*time > Duration::zero()) pause(*time, delivery);
     } else {
       for (std::size_t i = 0; i < part.elements; ++i) {
         fail_oldest(error, std::exchange(waiting, nullptr));
@@ -109,7 +108,7 @@ void Batcher::fail_oldest(const std::exception_ptr& error, Delivery* waiting) {
 
 void Batcher::pause(Duration time, Delivery& delivery) {
   paused_.push_back(delivery.hold());
-  node_.loop()->call_at(node_.loop()->now() + time, node_.while_alive([this] { resume(); }));
+  node_.after_pause(time, [this] { resume(); });
 }
 
 void Batcher::resume() {

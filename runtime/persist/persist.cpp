@@ -6,6 +6,7 @@
 #include "penstock/error.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/persist/file_roles.hpp"
+#include "runtime/persist/journals.hpp"
 #include "runtime/persist/loop_pause.hpp"
 #include "runtime/persist/restore.hpp"
 #include "runtime/persist/snapshots.hpp"
@@ -33,13 +34,18 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     auto file = std::make_unique<StateFile>(path);
     StoredState stored = file->read();
     match_spellings(survey, stored);
+    check_journals(subject, path, survey, stored, options);
     Restoration restoration(subject, survey, options, std::move(stored));
     restoration.load();
     const auto first = restoration.accept();
     file->write(restoration.header(), *first);
+    remove_unused_journals(path, *first);
+    warn_of_sources_without_journal(survey);
     const auto starts = std::make_shared<Starts>(path, file->number() - 1);
-    return {node, Snapshots::start(std::move(survey), restoration.take_replay(), std::move(file), restoration.header(),
-                                   *first, starts, options.every)};
+    auto snapshots = Snapshots::start(std::move(survey), restoration.take_replay(), std::move(file),
+                                      restoration.header(), *first, starts, options.every);
+    first->set_over();
+    return {node, std::move(snapshots)};
   } catch (const std::bad_alloc&) {
     release_spare_memory();
     throw Unavailable(subject +

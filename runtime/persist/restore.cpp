@@ -106,6 +106,7 @@ Restoration::Restoration(std::string subject, Survey& survey, const PersistOptio
       // The program cannot forget such a node by its name, and the old watermark would make all elements late.
       if (plan.form.needs_no_name && !plan.is_named_by_user && plan.form.files.empty()) chosen = nullptr;
     }
+    plan.form.is_forgotten = chosen == nullptr && is_forgotten(plan.name);
     if (chosen == nullptr) continue;
     const std::string difference = compare(plan, *chosen);
     if (difference.empty()) continue;

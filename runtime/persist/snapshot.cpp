@@ -85,7 +85,18 @@ void Snapshot::when_over(Over over) {
   over(result());
 }
 
-void Snapshot::set_over() {
+void Snapshot::tell_fate(std::function<void(Fate)> notice) {
+  const MutexLock lock(mutex_);
+  notices_.push_back(std::move(notice));
+}
+
+void Snapshot::set_over(bool are_later_ones_refused) {
+  UniqueLock notices_lock(mutex_);
+  const auto notices = std::exchange(notices_, {});
+  const bool is_durable = !result_.error && result_.skipped.empty();
+  notices_lock.unlock();
+  for (const auto& notice : notices)
+    notice(is_durable ? Fate::kDurable : are_later_ones_refused ? Fate::kRefused : Fate::kDropped);
   std::vector<Over> waiting;
   {
     const MutexLock lock(mutex_);

@@ -38,6 +38,8 @@ class Snapshot final : public OpenSnapshot, public std::enable_shared_from_this<
   // `completed` is called when all parts are finished, on any thread.
   Snapshot(std::int64_t its_cut, std::size_t node_count, std::size_t parts, std::function<void()> completed);
 
+  void tell_fate(std::function<void(Fate)> notice) override;
+  bool is_last() const override { return is_at_end; }
   void add_part() override { ++open_parts_; }
   void finish_part() override;
   void spoil(const std::string& why) override;
@@ -53,12 +55,13 @@ class Snapshot final : public OpenSnapshot, public std::enable_shared_from_this<
 
   // Calls `over` when the snapshot was committed or dropped, or at once if it is.
   void when_over(Over over);
-  void set_over();
+  void set_over(bool are_later_ones_refused = false);
 
   const std::int64_t cut;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
   const std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
   bool is_periodic = false;        // nobody has asked for it; set before its cuts start
+  bool is_at_end = false;          // the same
   std::vector<NodeChanges> nodes;  // in the order of the plans
 
  private:
@@ -67,6 +70,7 @@ class Snapshot final : public OpenSnapshot, public std::enable_shared_from_this<
   mutable Mutex mutex_;
   Result result_ PENSTOCK_GUARDED_BY(mutex_);
   bool is_over_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  std::vector<std::function<void(Fate)>> notices_ PENSTOCK_GUARDED_BY(mutex_);
   std::vector<Over> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 

@@ -150,10 +150,11 @@ std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
   std::shared_ptr<Snapshot> snapshot;
   {
     const MutexLock lock(mutex_);
-    if (last_) return last_;
+    if (last_ && reason != Reason::kFurther) return last_;
     snapshot = writer_->open(plans_.size(), parts_);
     snapshot->is_periodic = reason == Reason::kPeriod;
-    if (reason == Reason::kEnd) last_ = snapshot;
+    snapshot->is_at_end = last_ || reason == Reason::kEnd;
+    if (snapshot->is_at_end) last_ = snapshot;
   }
   std::map<Loop*, std::vector<std::size_t>> by_loop;
   for (const std::size_t root : roots_) by_loop[plans_[root].node->loop()].push_back(root);
@@ -165,6 +166,13 @@ std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
     loop != nullptr && loop->on_loop_thread() ? start() : on_thread_of(any, std::move(start));
   }
   return snapshot;
+}
+
+bool Snapshots::is_cut_short() const {
+  return is_cut_short_ || has_given_up_ || std::ranges::any_of(roots_, [this](std::size_t root) {
+           const auto* const source = dynamic_cast<SourceControl*>(plans_[root].node);
+           return source != nullptr && source->has_failed();
+         });
 }
 
 // The elements before a cut may wait in front of a join for those of a source that has stopped.

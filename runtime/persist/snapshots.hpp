@@ -31,6 +31,10 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   Snapshots& operator=(const Snapshots&) = delete;
 
   void begin_snapshot() override { take(Reason::kAsked); }
+  void begin_further_snapshot() override { take(Reason::kFurther); }
+  bool is_cut_short() const override;
+  void set_cut_short(bool is_cut_short) override { is_cut_short_ = is_cut_short; }
+  bool waits_for_cuts() const override { return writer_->waits_for_cuts(); }
   void save_before_exit() override;
   void save() { save_within(std::nullopt); }
   void copy_to(const std::string& path);
@@ -47,7 +51,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
  private:
   Snapshots(Survey survey, Duration every) : plans_(std::move(survey.plans)), every_(every) {}
 
-  enum class Reason : std::uint8_t { kPeriod, kAsked, kEnd };
+  enum class Reason : std::uint8_t { kPeriod, kAsked, kEnd, kFurther };
 
   Participant& participant(std::size_t index) const;
   void explain_crashes(const Starts& starts, const Snapshot& first);
@@ -72,6 +76,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::size_t open_roots_ PENSTOCK_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<Snapshot> last_ PENSTOCK_GUARDED_BY(mutex_);
   std::atomic<bool> has_given_up_{false};
+  std::atomic<bool> is_cut_short_{false};
   std::atomic<std::chrono::steady_clock::time_point> due_;  // without a timer
   std::atomic<unsigned> ticks_without_snapshot_{0};
   std::atomic<std::uint64_t> saved_at_tick_{0};

@@ -159,7 +159,8 @@ std::string problem_of(const NodePlan& plan) {
   if (!plan.form.is_declared)
     return "is a custom node that does not say what it saves. Give it a function saves(), which may be empty: see "
            "saved_state.hpp";
-  if (plan.inlets.size() > 1 && plan.node->retry().pause > Duration::zero())
+  const ErrorPolicy::Retry retry = plan.node->retry();
+  if (plan.inlets.size() > 1 && std::max(retry.pause, retry.longest_outage_pause) > Duration::zero())
     return "has several inputs, so it cannot retry after a pause. Remove the pause";
   return plan.form.refusal.empty() ? plan.recorded.refusal : plan.form.refusal;
 }

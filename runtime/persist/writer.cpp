@@ -69,6 +69,11 @@ std::int64_t Writer::oldest_open() const {
   return open_.empty() ? 0 : open_.front()->cut;
 }
 
+bool Writer::waits_for_cuts() const {
+  const MutexLock lock(mutex_);
+  return !open_.empty() && !open_.front()->is_complete();
+}
+
 void Writer::refuse_all(std::exception_ptr error) {
   const MutexLock lock(mutex_);
   figures_.problem = Failure{error, ""}.message();
@@ -111,6 +116,7 @@ void Writer::run() {
 bool Writer::write_next() {
   std::shared_ptr<Snapshot> snapshot;
   bool is_news = false;
+  bool is_refusing = false;
   {
     const MutexLock file_lock(file_mutex_);
     UniqueLock lock(mutex_);
@@ -130,9 +136,10 @@ bool Writer::write_next() {
                             result.error ? figures_.problem : result.skipped});
     }
     last_skipped_ = result.skipped;
+    is_refusing = refusal_ != nullptr;
   }
   if (is_news) report_(snapshot->result().error);
-  snapshot->set_over();
+  snapshot->set_over(is_refusing);
   return true;
 }
 

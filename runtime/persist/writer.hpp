@@ -36,6 +36,8 @@ class Writer : public std::enable_shared_from_this<Writer> {
   std::shared_ptr<Snapshot> find(std::int64_t cut) const;
   // The cut of the first snapshot that is not over, or 0.
   std::int64_t oldest_open() const;
+  // Whether that snapshot is incomplete.
+  bool waits_for_cuts() const;
   // All snapshots from now on fail with this error.
   void refuse_all(std::exception_ptr error);
   void copy_to(const std::string& path);

@@ -106,6 +106,8 @@ struct CoroutineNode::OwnPosition {
   std::string (*signature_from)() = nullptr;
   std::string bytes;  // empty without a position
   std::size_t after_stop = 0;
+  std::function<void(const std::string&)> durable_notice;
+  std::string last_noticed;
 };
 
 CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Options& options)
@@ -129,7 +131,23 @@ void CoroutineNode::saves(SavedState& saved) {
   if (!own_position_) return;
   saved.text(own_position_->signature);
   saved.text(own_position_->bytes);
-  if (saved.work().is_saving()) saved.work().changes->position = own_position_->text();
+  if (!saved.work().is_saving()) return;
+  saved.work().changes->position = own_position_->text();
+  if (!own_position_->durable_notice || own_position_->bytes.empty()) return;
+  saved.when_durable([&own = *own_position_, bytes = own_position_->bytes] {
+    if (own.last_noticed == bytes) return;
+    own.durable_notice(bytes);
+    own.last_noticed = bytes;
+  });
+}
+
+void CoroutineNode::set_durable_notice(std::function<void(const std::string&)> notice) {
+  own_position_->durable_notice = std::move(notice);
+}
+
+Partitions& CoroutineNode::own_partitions() const {
+  if (!partitions_) throw Error("'" + name() + "' has no partitions. Pass {.partitioned = true} to from_coroutine()");
+  return *partitions_;
 }
 
 void CoroutineNode::report(NodeReport& report) const {
@@ -332,6 +350,10 @@ void CoroutineNode::begin(Flight flight) {
   emitting_ = false;
   hurries_ = false;
   if (own_position_) own_position_->after_stop = 0;
+  if (own_position_ && partitions_) {
+    for (const auto& [id, partition] : partitions_->all()) partitions_->remove(id);
+    partition_ = 0;
+  }
   set_position_is_pending(false);
   cancel_.emplace();
   spawn(
@@ -339,7 +361,8 @@ void CoroutineNode::begin(Flight flight) {
       [this, self = std::move(self), hold = GraphHold(graph()),
        flight = std::move(flight)](std::exception_ptr error) mutable { ended(std::move(error), std::move(flight)); },
       cancel_->slot());
-  note_end_of_backlog();
+  if (!own_position_) return note_end_of_backlog();
+  loop()->post(while_alive([this] { note_end_of_backlog(); }));  // after a set_caught_up() at the start of the body
 }
 
 void CoroutineNode::interrupt(Flight flight) {

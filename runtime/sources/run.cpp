@@ -5,8 +5,8 @@
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <unordered_set>
 
@@ -75,6 +75,7 @@ class Runner {
 
   int run() {
     prepare_for_no_memory();
+    set_interrupted(false);
     const Interrupts interrupts([this](int signal) { interrupt(signal); });
     for (const Start& source : sources_) {
       source.node->graph()->watch_for(Graph::Change::kSources, bell_);
@@ -135,7 +136,15 @@ class Runner {
     signal_ = signal;
     log(LogLevel::kInfo, "run", "delivering the elements in flight; a second signal ends the program at once");
     for (const Start& source : sources_) source.control->stop_source();
+    set_interrupted(true);
     bell_->wake();
+  }
+
+  void set_interrupted(bool is_interrupted) {
+    const MutexLock lock(shape_mutex());
+    for (const Start& source : sources_) {
+      for (NodeBase* const node : source.node->graph()->borrowed_nodes()) node->life()->set_interrupted(is_interrupted);
+    }
   }
 
   void wait_until(absl::FunctionRef<bool()> is_over) {
@@ -155,18 +164,31 @@ class Runner {
 
   // A persisted graph keeps its incomplete batches and windows for the next run.
   void save_all() {
-    std::set<GraphSaving*> graphs;
+    std::map<GraphSaving*, const Start*> graphs;
     for (const Start& source : sources_) {
       if (source.node->saving() == nullptr) continue;
-      graphs.insert(&source.node->saving()->graph());
+      graphs.emplace(&source.node->saving()->graph(), &source);
       wait_until([&source] { return !source.control->may_emit(); });
     }
-    for (GraphSaving* const graph : graphs) attempt([graph] { graph->save_before_exit(); });
+    for (const auto& [graph, source] : graphs) {
+      attempt([saving = graph] { saving->save_before_exit(); });
+      attempt([start = source] { tell_nodes_of_exit(*start); });
+    }
     for (const Start& source : sources_) {
       if (auto error = source.node->saving() != nullptr ? source.node->graph()->take_error() : nullptr)
         attempt([&] { std::rethrow_exception(error); });
     }
     is_saved_ = true;
+  }
+
+  static void tell_nodes_of_exit(const Start& source) {
+    source.handle.run_blocking("run()", "start()", {}, [](const NodeLife& life, Delivery& delivery) {
+      for (const NodePtr& node : life.graph()->nodes()) {
+        if (node->loop() == nullptr) continue;
+        node->loop()->post(
+            node->while_alive([&each = *node, held = delivery.hold()]() mutable { each.before_exit(held); }));
+      }
+    });
   }
 
   // If all inputs have ended, the graph is flushing, and no later run may come to finish that.

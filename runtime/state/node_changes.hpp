@@ -14,6 +14,16 @@ namespace penstock::detail {
 // A snapshot that is being taken. Thread-safe.
 class OpenSnapshot {
  public:
+  enum class Fate : std::uint8_t {
+    kDurable,
+    kDropped,  // a later one may succeed
+    kRefused,  // as all later ones are
+  };
+  // Calls `notice` on any thread when the snapshot is over, before save() returns.
+  virtual void tell_fate(std::function<void(Fate)> notice) = 0;
+  // Whether it was begun at the end of the input or later.
+  virtual bool is_last() const = 0;
+
   // It is complete when all parts are finished.
   virtual void add_part() = 0;
   virtual void finish_part() = 0;

@@ -49,6 +49,22 @@ void StateWork::check_input(bool is_at_end) const {
     throw Error("the saved state cannot be decoded: " + (error.empty() ? "it is invalid" : error));
 }
 
+// The flight is from the end of the snapshot on, because the elements that hold a snapshot up may wait for a drain().
+void StateWork::when_over(std::function<void(OpenSnapshot::Fate)> notice) const {
+  snapshot->tell_fate([life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop()),
+                       notice = std::move(notice)](OpenSnapshot::Fate fate) {
+    const std::shared_ptr<Loop> loop = weak.lock();
+    if (!loop) return;
+    loop->post(WhileAlive(life, [life, notice, fate, flight = Flight(life->graph())] {
+      try {
+        notice(fate);
+      } catch (...) {
+        life->graph()->report(std::current_exception());
+      }
+    }));
+  });
+}
+
 void check_not_persisted(const NodeBase& node) {
   if (node.saving() == nullptr) return;
   throw Error("the graph of '" + node.name() + "' is persisted, so it cannot change: build all of it before persist()");
@@ -57,6 +73,19 @@ void check_not_persisted(const NodeBase& node) {
 }  // namespace detail
 
 bool SavedState::is_loading() const { return work_.in != nullptr; }
+
+void SavedState::when_durable(std::function<void()> notice) {
+  using Fate = detail::OpenSnapshot::Fate;
+  if (work_.is_describing()) {
+    work_.form.has_state = true;
+    if (work_.node.loop() == nullptr)
+      work_.form.refusal = "needs a loop for when_durable(). Call need_loop() in start()";
+  }
+  if (!work_.is_saving()) return;
+  work_.when_over([notice = std::move(notice)](Fate fate) {
+    if (fate == Fate::kDurable) notice();
+  });
+}
 
 std::size_t SavedState::declare(const detail::StoredType& type, detail::Upstreams* inlet) {
   if (!work_.is_describing()) return detail::next_slot(work_, type.info);

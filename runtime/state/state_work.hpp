@@ -45,8 +45,9 @@ struct NodeForm {
   // For a node that users cannot name. Several may have the same, and the longest state counts.
   std::string shared_name;
   bool needs_no_name = false;
+  bool is_forgotten = false;  // it starts empty, and PersistOptions::forget names it
   std::vector<FileUse> files;
-  std::string state_file;                // absolute; persist() sets it for a node with files, after it was described
+  std::string state_file;                // absolute; persist() sets it after the node was described
   std::optional<Duration> clock_offset;  // of the wall clock, for SavedState::time()
 };
 
@@ -70,6 +71,8 @@ struct StateWork {
   bool is_saving() const { return mode == Mode::kSave; }
   // Saves a text that is not known yet. SavedState::text() loads it. At least one byte must come before it in its row.
   LaterText later() const { return {snapshot, *out}; }
+  // Calls `notice` on the node's loop when the snapshot is over. Requires is_saving().
+  void when_over(std::function<void(OpenSnapshot::Fate)> notice) const;
   // Throws Error if the loaded bytes were invalid, or with `is_at_end` if some are left.
   void check_input(bool is_at_end) const;
 

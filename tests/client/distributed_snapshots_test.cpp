@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "penstock/penstock.hpp"
+#include "penstock/transactional_sink.hpp"
 #include "tests/client/door.hpp"
 #include "tests/runtime/persist/support.hpp"
 
@@ -71,6 +72,31 @@ TEST_P(Backfill, KeepsTheThreadsBusyWithFewElements) {
 }
 INSTANTIATE_TEST_SUITE_P(EachNode, Backfill, ::testing::ValuesIn(kBackfillCases),
                          [](const auto& each) { return each.param.name; });
+
+struct WithoutSevens : TransactionalSink<int> {
+  std::string recover(const std::string& /*id*/) override { return marker; }
+  void commit(Transaction<int>& transaction) override {
+    for (std::size_t i = 0; i < transaction.rows().size(); ++i) {
+      if (transaction.rows()[i] % 10 == 7) transaction.refuse(i, std::make_exception_ptr(Error("seven")));
+    }
+    if (transaction.has_refused()) return;
+    rows.insert(rows.end(), transaction.rows().begin(), transaction.rows().end());
+    marker = transaction.marker();
+  }
+  std::string marker;
+  std::vector<int> rows;
+};
+
+// Cuts wait in gather() behind the elements and the end, which wait for the outbox.
+TEST_F(OnThreads, AFullOutboxAndFlushedRowsGetTheirSnapshots) {
+  const auto table = std::make_shared<WithoutSevens>();
+  const auto gathered = numbers.scatter(client).partition(30).named("batches").flatten().gather();
+  gathered.pipe(transactional(table, {.max_rows = 4})).named("out").on_error(ErrorPolicy::skip());
+  numbers.persist("state.db", {.every = 1h});
+  EXPECT_EQ(run(numbers), 0);
+  EXPECT_EQ(table->rows.size(), kBackfill - kBackfill / 10);
+  EXPECT_TRUE(std::ranges::is_sorted(table->rows));
+}
 
 TEST_F(OnThreads, ElementsThatWaitForLaterOnesDoNotStopTheStream) {
   const auto scattered = numbers.scatter(client);

@@ -3,7 +3,7 @@ penstock_test(nodes_test LABEL unit
   SOURCES
     accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
     delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp key_map_test.cpp keyed_accumulate_test.cpp latest_test.cpp
-    look_up_test.cpp map_test.cpp map_async_test.cpp map_batches_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
+    look_up_test.cpp map_test.cpp map_async_test.cpp map_batches_test.cpp map_blocking_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
     sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
     throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp
@@ -20,7 +20,7 @@ penstock_test(runtime_test LABEL unit
     signature_test.cpp size_test.cpp source_test.cpp source_phase_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
     token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp
     zip_latest_test.cpp error_log_test.cpp outage_test.cpp shared_values_test.cpp source_backlog_test.cpp
-    rotation_test.cpp source_report_test.cpp text_decoder_test.cpp
+    rotation_test.cpp source_report_test.cpp text_decoder_test.cpp wait_out_test.cpp
     ../examples/five_ways_test.cpp ../support/matchers_test.cpp
   LIBRARIES penstock_runtime)
 
@@ -48,7 +48,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
   find_package(SQLite3 REQUIRED)
   penstock_test(persist_test LABEL unit COST 20
     SOURCES persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/format_test.cpp
-            persist/fate_simulation_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp
+            persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp
             persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/wrong_rows_test.cpp
     LIBRARIES penstock::persist penstock::formats SQLite::SQLite3)
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
@@ -98,3 +98,7 @@ target_link_options(plugin_without_build_id PRIVATE LINKER:--build-id=none)
 add_dependencies(task_registry_test plugin_without_build_id)
 target_compile_definitions(task_registry_test PRIVATE
                            PLUGIN_WITHOUT_BUILD_ID="$<TARGET_FILE:plugin_without_build_id>")
+
+if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/connectors/transactions/CMakeLists.txt)
+  add_subdirectory(connectors/transactions)
+endif()

@@ -12,6 +12,7 @@
 
 #include <asio/any_io_executor.hpp>
 #include <asio/awaitable.hpp>
+#include <cstdint>
 #include <exception>
 #include <memory>
 #include <string>
@@ -20,6 +21,7 @@
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/detail/time/partitions.hpp"
 #include "penstock/error.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/token.hpp"
@@ -29,6 +31,12 @@ namespace detail {
 template <class T>
 class CoroutineSource;
 }
+
+// A part of a source that has its own order, such as a partition of a topic. Emitter::add_partition() returns it.
+struct SourcePartition {
+  // Unique in the process.
+  std::uint64_t id = 0;
+};
 
 // Emits the elements of a source that is a coroutine. Valid only inside that coroutine.
 template <class T>
@@ -42,6 +50,21 @@ class Emitter {
   asio::awaitable<void> emit(T value, Token token = {}) const {
     return source_->emit(std::move(value), std::move(token));
   }
+
+  // Adds a partition. event_time() advances its watermark with the slowest one, also before that has an element. So add all
+  // partitions before the first emit(). A snapshot knows a partition by its name. It exists until it is removed or the
+  // coroutine starts again. Throws Error without CoroutineOptions::partitioned.
+  SourcePartition add_partition(std::string name) const { return {source_->add_partition(std::move(name))}; }
+  // Removes a partition, which then no longer holds the watermark back.
+  void remove_partition(SourcePartition partition) const { source_->own_partitions().remove(partition.id); }
+  // Says which partition the next elements are from.
+  void use_partition(SourcePartition partition) const { source_->set_partition(partition.id); }
+  // Says whether all that the partition has was emitted. Only then does its silence count for idle_after. At first, it is not.
+  void set_caught_up(SourcePartition partition, bool is_caught_up) const {
+    source_->own_partitions().set_caught_up(partition.id, is_caught_up);
+  }
+  // The same for a source without partitions. If it is false before the first co_await, look_up() waits until it is true.
+  void set_caught_up(bool is_caught_up) const { source_->set_is_behind(!is_caught_up); }
 
   // Returns the last position(), also that of an earlier run with persist(), or `first` if there is none. Throws Error if
   // it has another type.
@@ -60,6 +83,19 @@ class Emitter {
     encode(next, bytes);
     source_->set_position(&signature_of<Position>, std::move(bytes));
   }
+
+  // Calls notice(position) on the loop when a snapshot with a new position is on the disk, for example to acknowledge
+  // messages. It may be called after the coroutine has ended, so it must not refer to local variables. A later call replaces
+  // it. Without persist(), it is never called.
+  template <class Position, class Notice>
+  void when_durable(Notice notice) const {
+    source_->position(signature_of<Position>());
+    source_->set_durable_notice([notice = std::move(notice)](const std::string& bytes) mutable {
+      if (Position position = Position(); detail::decode_error(bytes, position).empty()) notice(std::move(position));
+    });
+  }
+  // Whether the graph has persist().
+  bool is_persisted() const { return source_->saving() != nullptr; }
 
   // Waits for this time on the loop's clock. On a VirtualLoop, that is virtual time.
   asio::awaitable<void> pause(Interval time) const { return detail::wait_for(loop(), time); }

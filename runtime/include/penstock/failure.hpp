@@ -5,6 +5,7 @@
 // - dead_letter(errors): emits the element and its exception into the stream `errors`.
 // - dead_letter_file(path) of formats.hpp: writes the element and its error into a file.
 // - retry(times, pause, then): calls the function again, and applies `then` if it still fails.
+// - wait_out(other): retries an outage until it is over, and applies `other` to all other errors.
 //
 // A failed element never stops its node: the other elements continue in every case.
 //
@@ -12,7 +13,7 @@
 // (error.hpp), CodeNotAvailable or NoWorker, and the element does not count as done (token.hpp).
 //
 // Errors: retry() throws Error if `times` or `pause` is negative. A source has nothing to retry, so its on_error()
-// throws Error for retry().
+// throws Error for retry() and wait_out().
 //
 // Thread safety: the policy is applied where the function runs: on the graph's loop, or on the thread that emits.
 //
@@ -21,6 +22,7 @@
 //   source.map(parse).on_error(ErrorPolicy::skip());
 //   source.map(parse).on_error(ErrorPolicy::dead_letter(errors));  // errors is a Stream<Failure>
 //   source.map(fetch).on_error(ErrorPolicy::retry(3, 100ms));
+//   source.map(fetch).on_error(ErrorPolicy::wait_out(ErrorPolicy::skip()));
 #pragma once
 
 #include <algorithm>
@@ -68,6 +70,12 @@ inline Duration pause_after(Duration first, unsigned failed) {
   return first < Interval::kLongest / factor ? first * factor : Interval::kLongest;
 }
 
+// How often one element has been retried.
+struct Retried {
+  unsigned times = 0;    // for retry()
+  unsigned outages = 0;  // for wait_out()
+};
+
 }  // namespace detail
 
 template <class T>
@@ -83,6 +91,8 @@ class ErrorPolicy {
   struct Retry {
     unsigned times = 0;
     Duration pause{0};
+    // The longest pause of wait_out(). 0 without that policy.
+    Duration longest_outage_pause{0};
   };
 
   // Throws the exception from the emit() that waits for the element. If no emit() waits, because a node upstream
@@ -113,6 +123,14 @@ class ErrorPolicy {
   // it again.
   static ErrorPolicy retry(Size times, Interval pause = {}, ErrorPolicy then = raise());
 
+  // Retries an element as long as it fails with an outage, such as Unavailable (error.hpp). `other` handles all other errors.
+  //
+  // - longest_pause: the pause begins at 100 ms, and doubles up to this time. Default: 10 s.
+  //
+  // The elements wait as they do for retry(), and the log tells about the outage once a minute. After Ctrl-C or SIGTERM in
+  // run(), the outage is raised instead. A reached limit and a lack of memory are not retried.
+  static ErrorPolicy wait_out(ErrorPolicy other = raise(), Interval longest_pause = std::chrono::seconds{10});
+
   // How the node handles an element that failed after its last retry.
   Kind kind() const { return kind_; }
   // The number of retries and the pause. 0 retries without ErrorPolicy::retry().
@@ -129,8 +147,13 @@ class ErrorPolicy {
 
 inline ErrorPolicy ErrorPolicy::retry(Size times, Interval pause, ErrorPolicy then) {
   then.retry_ = {times.count_at_least(0, "ErrorPolicy::retry(): times"),
-                 pause.not_negative("ErrorPolicy::retry(): the pause")};
+                 pause.not_negative("ErrorPolicy::retry(): the pause"), then.retry_.longest_outage_pause};
   return then;
+}
+
+inline ErrorPolicy ErrorPolicy::wait_out(ErrorPolicy other, Interval longest_pause) {
+  other.retry_.longest_outage_pause = longest_pause.positive("ErrorPolicy::wait_out(): the longest pause");
+  return other;
 }
 
 }  // namespace penstock

@@ -17,7 +17,7 @@
 //
 // Event time: times and watermarks (event_time.hpp) pass through a node that stores no elements. Otherwise store
 // delivery.stamp() instead of the token, and give it to deliver() or WithStamp. Override on_watermark() too, or watermarks
-// overtake the stored elements, which may then be late.
+// overtake the stored elements, which may then be late. The queue of stored.hpp does most of this for you.
 //
 // End of stream: flush(delivery) is called when all streams upstream have ended, before the streams downstream end. A
 // node that stores elements until then should count them in unflushed_elements(). Then it is flushed in time inside a cycle,
@@ -59,6 +59,7 @@
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/detail/stream_class.hpp"
+#include "penstock/stored.hpp"
 
 namespace penstock {
 
@@ -67,6 +68,9 @@ namespace penstock {
 // The graph and loop that a new node belongs to. The constructor of a node takes it first and passes it to its base.
 using detail::NodeContext;
 using Place = NodeContext;  // the old name
+
+// Stateless{"kind"}: pass it to the base instead of the kind if persist() has nothing to save. The node needs no saves() then.
+using detail::Stateless;
 
 // Operator<Derived, In, Out>: the base class of a node that takes In and emits Out.
 //

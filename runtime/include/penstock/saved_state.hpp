@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -53,6 +54,10 @@ class SavedState {
   }
   // Whether keep() loads.
   bool is_loading() const;
+  // Calls `notice` on the node's loop when the snapshot that is being saved is on the disk. If that snapshot fails or is
+  // skipped, there is no call, so the notice of a later one must cover it. It does nothing while the node is loaded.
+  // persist() refuses the node if its graph has no loop.
+  void when_durable(std::function<void()> notice);
 
   // ---- for Penstock's own nodes. Functions with a reference both save and load. ----
 

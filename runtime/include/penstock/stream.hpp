@@ -48,6 +48,7 @@
 #include "penstock/nodes/map.hpp"
 #include "penstock/nodes/map_async.hpp"
 #include "penstock/nodes/map_batches.hpp"
+#include "penstock/nodes/map_blocking.hpp"
 #include "penstock/nodes/partition.hpp"
 #include "penstock/nodes/partition_unique.hpp"
 #include "penstock/nodes/pluck.hpp"

@@ -287,6 +287,9 @@ class Stream : public NodeHandle {
   // Like map() with a coroutine, but runs up to `parallelism` calls at a time. See nodes/map_async.hpp.
   template <class F = Function, class... Extra>
   auto map_async(F function, Size parallelism = 1, Extra... extra) const;
+  // Like map(), but calls a function that blocks on `threads` threads. See nodes/map_blocking.hpp.
+  template <class F = Function, class... Extra>
+  auto map_blocking(F function, Size threads = 1, Extra... extra) const;
   // Like map(), but the function takes a vector of elements and returns one of results. See nodes/map_batches.hpp.
   template <class F = Function, class... Extra>
   auto map_batches(F function, BatchOptions options = {}, Extra... extra) const;

@@ -41,8 +41,8 @@ namespace detail {
 template <class T, class R>
 class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
  public:
-  MapAsyncNode(NodeContext context, std::size_t parallelism, AwaitedCall<T, R> call)
-      : Operator<MapAsyncNode, T, R>(std::move(context), Stateless{"map_async"}),
+  MapAsyncNode(NodeContext context, std::size_t parallelism, AwaitedCall<T, R> call, const char* kind = "map_async")
+      : Operator<MapAsyncNode, T, R>(std::move(context), Stateless{kind}),
         parallelism_(parallelism),
         call_(std::move(call)) {}
 

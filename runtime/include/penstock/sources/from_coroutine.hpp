@@ -15,6 +15,7 @@
 // - options.loop: the loop that the coroutine runs on. Default: the loop of the graph.
 // - options.finite: whether drain() waits until the coroutine has returned. Otherwise, drain() waits only for the
 //   elements that were emitted. Default: false.
+// - options.partitioned: whether the source has partitions, each with its own order of event times. Default: false.
 //
 // Errors: if the coroutine throws, the source's ErrorPolicy decides what happens to the exception. The source then
 // stops until the next start().
@@ -59,6 +60,10 @@ struct CoroutineOptions {
   LoopRef loop = {};
   // Whether drain() waits until the coroutine has returned, not only for the emitted elements. Default: false.
   bool finite = false;
+  // Whether the coroutine calls Emitter::add_partition(). Default: false.
+  bool partitioned = false;
+  // Names the source in messages, pictures and the state file. It must be a string literal.
+  const char* kind = "from_coroutine";
 };
 
 // Returns a source that emits what the coroutine body(Emitter<T>) emits.
@@ -69,8 +74,12 @@ Source<T> from_coroutine(Body body, CoroutineOptions options = {}) {
                 "from_coroutine<T>(body) needs a function that takes a penstock::Emitter<T> and returns "
                 "asio::awaitable<void>");
   if constexpr (kFits) {
-    return detail::make_coroutine_source<T>("from_coroutine", std::move(body),
-                                            {.loop = options.loop, .finite = options.finite, .has_own_position = true});
+    return detail::make_coroutine_source<T>(
+        options.kind, std::move(body),
+        {.loop = options.loop,
+         .finite = options.finite,
+         .partitions = options.partitioned ? std::make_shared<detail::Partitions>() : nullptr,
+         .has_own_position = true});
   }
 }
 

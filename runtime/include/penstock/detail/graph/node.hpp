@@ -104,6 +104,8 @@ class NodeBase {
   virtual void saves(SavedState& saved);
   // Called on the node's thread, after all nodes were loaded from a snapshot and before their first element.
   virtual void on_restored(Delivery&) {}
+  // Called on the node's thread when a signal ends run(), after the last snapshot. run() waits for the delivery.
+  virtual void before_exit(Delivery&) {}
   // Null unless the graph is persisted.
   Saving* saving() const { return saving_.load(std::memory_order_acquire); }
   // Takes ownership.
@@ -135,6 +137,12 @@ class NodeBase {
   // Throws Error if the node cannot retry. A pause needs a loop, so a graph without one gets the default loop.
   void set_retry(ErrorPolicy::Retry retry);
   ErrorPolicy::Retry retry() const;
+  // Returns nothing if the policy allows no further attempt after this error. Call it on the node's thread.
+  std::optional<Duration> pause_before_retry(const std::exception_ptr& error, Retried& so_far);
+  // Calls `then` after such a pause, unless the node was destroyed. A signal shortens the pauses of wait_out().
+  void after_pause(Duration pause, Loop::Callback then);
+  // The part of a pause to wait for before it is checked again. 0 if the pause is over.
+  Duration next_part_of(Duration pause) const;
   // Null removes the dead-letter stream.
   void replace_dead_letter(Inlet<Failure>* inlet) PENSTOCK_REQUIRES(shape_mutex());
   Inlet<Failure>* dead_letter() const;
@@ -188,7 +196,10 @@ class NodeBase {
     std::atomic<std::uint64_t> leads_back{kNotKnown};
     std::atomic<unsigned> retry_times{0};
     std::atomic<std::chrono::nanoseconds> retry_pause{};
-    std::exception_ptr* catcher = nullptr;  // set by caught(); used on the node's thread only
+    std::atomic<std::chrono::nanoseconds> longest_outage_pause{};
+    // These are used on the node's thread only.
+    std::exception_ptr* catcher = nullptr;  // set by caught()
+    TimePoint next_outage_notice = TimePoint::min();
   };
   Care& need_care();
   void send_dead_letter(Failure failure, Delivery& delivery);

@@ -69,6 +69,12 @@ class NodeLife : public Counted {
   bool is_stateless() const { return (notes_ & kIsStateless) != 0; }
   void set_stateless() { notes_ |= kIsStateless; }
 
+  // Whether a signal is ending the run() of its graph.
+  bool is_interrupted() const { return (notes_ & kIsInterrupted) != 0; }
+  void set_interrupted(bool is_interrupted) {
+    is_interrupted ? notes_ |= kIsInterrupted : notes_ &= static_cast<std::uint16_t>(~kIsInterrupted);
+  }
+
   // Whether destroy() was called. The node object may still exist.
   bool destroyed() const { return (state() & kDestroyed) != 0; }
   // Returns true on the first call.
@@ -115,6 +121,7 @@ class NodeLife : public Counted {
   static constexpr std::uint8_t kClosed = 1;
   static constexpr std::uint8_t kDestroyed = 2;
   static constexpr std::uint16_t kCannotBeDestroyed = 256;  // bits of notes_
+  static constexpr std::uint16_t kIsInterrupted = 4096;
   static constexpr std::uint8_t kPassesLater = 128;
   static constexpr std::uint8_t kIsNamed = 64;
   static constexpr std::uint8_t kNamesUpstream = 32;

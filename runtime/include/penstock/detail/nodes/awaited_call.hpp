@@ -26,7 +26,7 @@ class AwaitedCall {
   // of the last attempt. All arguments must outlive the coroutine.
   template <class Use>
   asio::awaitable<std::exception_ptr> run(NodeBase& node, T& value, Use use) const {
-    for (unsigned failed = 0;;) {
+    for (Retried retried;;) {
       std::exception_ptr error;
       try {
         std::optional<T> copy;  // kept for a retry
@@ -44,9 +44,10 @@ class AwaitedCall {
       } catch (...) {
         error = std::current_exception();
       }
-      if (!error || !kRetriable<T> || ++failed > node.retry().times) co_return error;
-      const auto pause = pause_after(node.retry().pause, failed);
-      if (pause > Duration::zero()) co_await wait_for(node.context().domain->shared_loop(), pause);
+      const auto pause = error && kRetriable<T> ? node.pause_before_retry(error, retried) : std::nullopt;
+      if (!pause) co_return error;
+      for (Duration left = *pause, part = {}; (part = node.next_part_of(left)) > Duration::zero(); left -= part)
+        co_await wait_for(node.context().domain->shared_loop(), part);
     }
   }
 

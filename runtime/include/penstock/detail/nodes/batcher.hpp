@@ -44,7 +44,7 @@ class Batcher {
  private:
   struct Part {
     std::size_t elements;
-    unsigned failed = 0;
+    Retried retried = {};
   };
 
   // Replaces the oldest elements with their results. If it throws, the elements stay.

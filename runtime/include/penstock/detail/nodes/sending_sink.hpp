@@ -40,7 +40,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     Flight flight;  // destroyed last, so that all tokens are released when drain() returns
     T value;
     Stamp stamp;
-    unsigned failed = 0;
+    Retried retried;
     std::uint64_t cuts_before = 0;
   };
 
@@ -162,7 +162,8 @@ class SendingSink : public Operator<Derived, T, Nothing> {
       return;
     }
     if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
-    if (error && item->failed < this->retry().times) return send_again(std::move(item));
+    if (const auto pause = error ? this->pause_before_retry(error, item->retried) : std::nullopt)
+      return send_again(std::move(item), *pause);
     if (error && this->dead_letter() != nullptr && cuts_.is_behind_cut(item->cuts_before))
       return cuts_.after_cut(calls_over(std::move(item), std::move(error)));
     --in_flight_;
@@ -178,12 +179,11 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     }
   }
 
-  void send_again(std::unique_ptr<Item> item) {
-    const auto pause = pause_after(this->retry().pause, ++item->failed);
-    this->loop()->call_at(this->loop()->now() + pause, this->while_alive([this, item = std::move(item)]() mutable {
+  void send_again(std::unique_ptr<Item> item, Duration pause) {
+    this->after_pause(pause, [this, item = std::move(item)]() mutable {
       --in_flight_;
       send_item(std::move(item));
-    }));
+    });
   }
 
   void give_up_on(Item& item, std::exception_ptr error) {

@@ -87,12 +87,17 @@ class CoroutineNode : public NodeBase, public SourceControl {
   // The id of the partition that the next elements are from.
   void set_partition(std::uint64_t id) { partition_ = id; }
   std::uint64_t partition() const { return partition_; }
+  // These throw Error if the source has no partitions.
+  Partitions& own_partitions() const;
+  std::uint64_t add_partition(std::string name) const { return own_partitions().add(std::move(name)); }
 
   // Returns null if there is no position. Throws Error if it has another type. From now on, cuts wait for set_position()
   // after each element.
   const std::string* position(std::string signature);
   // `bytes` is the encoded position.
   void set_position(std::string (*signature)(), std::string bytes);
+  // `notice` gets encoded positions.
+  void set_durable_notice(std::function<void(const std::string&)> notice);
   // For a source whose position does not always fit its elements.
   void set_position_is_pending(bool is_pending);
 

@@ -20,6 +20,13 @@ class GraphSaving {
  public:
   // Begins a snapshot. Call it between two elements.
   virtual void begin_snapshot() = 0;
+  // The same, also after the last snapshot. A restart then no longer takes back what nodes have flushed at the end.
+  virtual void begin_further_snapshot() = 0;
+  // Whether a source has failed or a sink has stopped the sources, so that an end is not the end of the input.
+  virtual bool is_cut_short() const = 0;
+  virtual void set_cut_short(bool is_cut_short) = 0;
+  // Whether a snapshot waits for nodes, and not only for the disk.
+  virtual bool waits_for_cuts() const = 0;
   // Takes a snapshot after the sources have stopped, and blocks until it is in the file. Throws Error.
   virtual void save_before_exit() = 0;
   virtual SnapshotReport report() const = 0;

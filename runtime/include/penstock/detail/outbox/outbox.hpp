@@ -1,0 +1,87 @@
+// The parts of transactional() that do not depend on the type of the elements.
+#pragma once
+
+#include <any>
+#include <atomic>
+#include <cstddef>
+#include <exception>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock {
+struct OutboxOptions;
+}
+
+namespace penstock::detail {
+
+// See TransactionalSink.
+class Destination {
+ public:
+  explicit Destination(const char* kind) : kind_(kind) {}
+  virtual ~Destination() = default;
+  Destination(const Destination&) = delete;
+  Destination& operator=(const Destination&) = delete;
+
+  virtual std::string recover(const std::string& id) = 0;
+  const char* kind() const { return kind_; }
+  bool is_cancelled() const { return is_cancelled_; }
+
+ private:
+  friend class Sender;
+  const char* const kind_;
+  std::atomic<bool> is_cancelled_{false};
+  std::atomic<bool> is_attached_{false};
+};
+
+// One call of commit().
+struct Shipment {
+  using Refusals = std::map<std::size_t, std::exception_ptr>;
+  // Throws an error that is not the fault of the row.
+  void refuse(std::size_t index, std::size_t rows, std::exception_ptr error);
+
+  std::string marker;
+  Refusals refused = {};
+};
+
+// The elements of one transaction.
+class OutboxRows {
+ public:
+  virtual ~OutboxRows() = default;
+  virtual std::size_t size() const = 0;
+  virtual void send(Destination& to, Shipment& shipment) const = 0;
+  // For a Failure.
+  virtual std::any take(std::size_t index) = 0;
+  virtual void erase(const Shipment::Refusals& refused) = 0;
+  virtual void transfer(SavedState& saved, std::size_t slot) = 0;
+};
+
+// Its functions are those of its node.
+class Outbox {
+ public:
+  using MakeRows = std::shared_ptr<OutboxRows> (*)();
+  static Outbox* make(NodeBase& node, std::shared_ptr<Destination> to, const OutboxOptions& options,
+                      MakeRows make_rows);
+  virtual ~Outbox() = default;
+
+  // Returns the rows to which the node must add its element, or null if the element has failed.
+  virtual OutboxRows* open_rows(Delivery& delivery) = 0;
+  virtual void added(Delivery& delivery) = 0;
+
+  virtual void start() = 0;
+  // Connects. The state has been loaded if there is one.
+  virtual void begin() = 0;
+  virtual bool keeps(Mark mark, Delivery& delivery) = 0;
+  virtual void end(Delivery& delivery) = 0;
+  virtual void before_exit(Delivery& delivery) = 0;
+  virtual void saves(SavedState& saved, std::size_t slot) = 0;
+  virtual void dismantle() = 0;
+  virtual NodeBase::Holdup holdup() const = 0;
+};
+
+// Throws Error.
+void check_outbox(const Destination* to, const OutboxOptions& options);
+
+}  // namespace penstock::detail

@@ -1,0 +1,112 @@
+#include "penstock/blocking_threads.hpp"
+
+#include <condition_variable>
+#include <deque>
+#include <exception>
+#include <string>
+#include <system_error>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock {
+
+// Each thread owns the pool too, because a function may destroy the BlockingThreads.
+struct BlockingThreads::Pool : std::enable_shared_from_this<Pool> {
+  explicit Pool(std::size_t threads) : most_threads(threads) {}
+
+  // Throws std::system_error, and leaves `job` alone, if there is no thread to run it.
+  void add(Loop::Callback& job) {
+    const detail::MutexLock lock(mutex);
+    try {
+      if (jobs.size() >= idle && running.size() < most_threads)
+        running.emplace_back([self = shared_from_this()] { self->serve(); });
+    } catch (const std::system_error&) {
+      if (running.empty()) throw;
+    }
+    jobs.push_back(std::move(job));
+    changed.notify_one();
+  }
+
+  void serve() {
+    while (Loop::Callback job = next()) job();
+  }
+
+  Loop::Callback next() {
+    detail::UniqueLock lock(mutex);
+    ++idle;
+    changed.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex) { return is_closed || !jobs.empty(); });
+    --idle;
+    if (is_closed) return nullptr;
+    Loop::Callback job = std::move(jobs.front());
+    jobs.pop_front();
+    return job;
+  }
+
+  void close() {
+    detail::UniqueLock lock(mutex);
+    is_closed = true;
+    const std::deque<Loop::Callback> dropped = std::exchange(jobs, {});
+    std::vector<std::thread> threads = std::exchange(running, {});
+    changed.notify_all();
+    lock.unlock();
+    for (std::thread& thread : threads) thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+  }
+
+  const std::size_t most_threads;
+  detail::Mutex mutex;
+  std::condition_variable changed;
+  std::deque<Loop::Callback> jobs PENSTOCK_GUARDED_BY(mutex);
+  std::vector<std::thread> running PENSTOCK_GUARDED_BY(mutex);
+  std::size_t idle PENSTOCK_GUARDED_BY(mutex) = 0;
+  bool is_closed PENSTOCK_GUARDED_BY(mutex) = false;
+};
+
+BlockingThreads::BlockingThreads(Size threads)
+    : pool_(std::make_shared<Pool>(threads.at_least(1, "BlockingThreads: threads"))) {}
+
+BlockingThreads::~BlockingThreads() {
+  if (pool_) pool_->close();
+}
+
+void BlockingThreads::post(const std::shared_ptr<Loop>& loop, Loop::Callback work, Loop::Done done) const {
+  // The handler is shared, so that it survives a job that cannot be added.
+  const auto handler = std::make_shared<Loop::Done>(loop->while_lasts(std::move(done)));
+  const auto tell = [handler, weak = std::weak_ptr(loop)](std::exception_ptr error) {
+    if (const auto alive = weak.lock())
+      alive->post([own = std::move(*handler), error = std::move(error)]() mutable { own(std::move(error)); });
+  };
+  Loop::Callback job = [work = std::move(work), tell]() mutable {
+    std::exception_ptr error;
+    try {
+      std::exchange(work, nullptr)();
+    } catch (...) {
+      error = std::current_exception();
+    }
+    tell(std::move(error));
+  };
+  try {
+    loop->has_virtual_time() ? loop->post(std::move(job)) : pool_->add(job);
+  } catch (const std::system_error& error) {
+    tell(std::make_exception_ptr(Unavailable(std::string("cannot start a thread: ") + error.what())));
+  }
+}
+
+asio::awaitable<void> BlockingThreads::run(std::shared_ptr<Loop> loop, Loop::Callback work) const {
+  const auto failure = std::make_shared<std::exception_ptr>();
+  asio::awaitable<void> over = detail::suspend([&](const std::shared_ptr<detail::Wait>& wait) {
+    wait->allow_cancellation([] {});
+    post(loop, std::move(work), [wait, failure](std::exception_ptr error) {
+      *failure = std::move(error);
+      wait->complete();
+    });
+  });
+  co_await std::move(over);
+  if (*failure) std::rethrow_exception(*failure);
+}
+
+}  // namespace penstock

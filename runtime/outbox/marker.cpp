@@ -1,0 +1,78 @@
+#include "runtime/outbox/marker.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <random>
+#include <utility>
+
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::string random_digits(std::size_t count) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::random_device device;
+  std::string digits;
+  while (digits.size() < count) {
+    for (std::uint32_t bits = device(), left = 8; left > 0; --left, bits >>= 4U) digits += kDigits[bits % 16];
+  }
+  return digits;
+}
+
+}  // namespace
+
+std::string Markers::next() { return id_ + ":" + std::to_string(++last_number_) + ":" + random_digits(16); }
+
+std::uint64_t Markers::number_in(std::string_view marker) {
+  marker.remove_prefix(marker.find(':') + 1);
+  std::uint64_t number = 0;
+  std::from_chars(marker.data(), marker.data() + marker.size(), number);
+  return number;
+}
+
+std::size_t Markers::compare(const std::string& found, std::span<const std::string_view> waiting, bool is_in_doubt,
+                             const std::string& node) {
+  const bool takes_over = std::exchange(takes_over_, false);
+  if (found == arrived_) return 0;
+  if (const auto last = std::ranges::find(waiting, found); last != waiting.end())
+    return static_cast<std::size_t>(last - waiting.begin()) + 1;
+  const bool is_foreign = !found.empty() && !found.starts_with(id_ + ":");
+  if (found.empty() && !is_in_doubt) {
+    log(LogLevel::kWarning, "persist",
+        "the destination of '" + node + "' has lost its marker. If it has lost rows too, they are not written again");
+  }
+  if ((is_foreign && takes_over) || (found.empty() && !is_in_doubt)) {
+    arrived_ = found;
+    return 0;
+  }
+  const std::string forget = "persist() with {.forget = {\"" + node + "\"}}";
+  if (is_foreign) {
+    throw Error("the destination of '" + node + "' has the marker of another state file. Stop the other program, " +
+                "or put its state file back. To start again and accept duplicates, call " + forget);
+  }
+  if (number_in(found) < number_in(arrived_)) {
+    throw Error("the destination of '" + node + "' " +
+                (found.empty() ? "has lost its marker" : "is older than the state file") +
+                ", so rows may be missing there. Put its data back, or start again without the state file. To go on " +
+                "without these rows and those in the outbox, call " + forget);
+  }
+  throw Error("the destination of '" + node +
+              "' has rows that the state file does not know. The file is a savepoint, " +
+              "or a copy of it was used. Put the newest one back. To accept duplicates, call " + forget);
+}
+
+void Markers::saves(SavedState& saved) {
+  if (saved.work().is_saving() && id_.empty()) {
+    id_ = random_digits(32);
+    takes_over_ = saved.work().form.is_forgotten;
+  }
+  saved.text(id_);
+  saved.numbers(last_number_);
+  saved.text(arrived_);
+  takes_over_ = saved.flag(takes_over_);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,37 @@
+// The markers of an outbox, which tell after a failure which transactions have arrived.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "penstock/saved_state.hpp"
+
+namespace penstock::detail {
+
+// A marker is "ID:NUMBER:TAG". The tag is random, so two copies of a state never make the same marker.
+class Markers {
+ public:
+  // Empty until the first saves().
+  const std::string& id() const { return id_; }
+  std::string next();
+  static std::uint64_t number_in(std::string_view marker);
+
+  void has_arrived(std::string marker) { arrived_ = std::move(marker); }
+  // Returns how many of the waiting transactions have arrived, if the destination has the marker `found`. `is_in_doubt` says
+  // whether any of them may have been sent. Throws Error if the destination does not fit the state.
+  std::size_t compare(const std::string& found, std::span<const std::string_view> waiting, bool is_in_doubt,
+                      const std::string& node);
+
+  void saves(SavedState& saved);
+
+ private:
+  std::string id_;
+  std::uint64_t last_number_ = 0;
+  std::string arrived_;
+  bool takes_over_ = false;  // accepts the marker of another state once, because the program has forgotten that state
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,464 @@
+// The queue of transactional(). The elements between two cuts are one batch, and one transaction.
+//
+// A batch is sent only in a form that is durable. If rows are refused, the batch waits for another snapshot. Otherwise a crash
+// could take their dead letters back, while the marker says that the batch is done.
+#include "penstock/detail/outbox/outbox.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "penstock/log.hpp"
+#include "penstock/transactional_sink.hpp"
+#include "runtime/graph/shortage.hpp"
+#include "runtime/graph/walk.hpp"
+#include "runtime/outbox/marker.hpp"
+#include "runtime/outbox/outbox_room.hpp"
+#include "runtime/outbox/sender.hpp"
+#include "runtime/outbox/snapshot_wait.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr Duration kOutboxTick = std::chrono::milliseconds{50};
+constexpr Duration kPatienceAtExit = std::chrono::seconds{3};
+constexpr std::size_t kLetInEachTick = 1000;
+
+struct OutboxBatch {
+  std::shared_ptr<OutboxRows> rows;
+  std::vector<Stamp> stamps = {};
+  std::string marker = {};  // empty if it is sent at once
+  std::uint64_t save = 0;   // that has its last change
+  bool is_in_doubt = false;
+  bool has_lost_rows = false;
+  Retried retried = {};
+  std::optional<SavedTable<OutboxBatch*>::Row> saved = {};
+};
+
+bool any_source_runs(Graph& graph) {
+  return std::ranges::any_of(graph.nodes(), [](const NodePtr& node) {
+    const auto* const source = dynamic_cast<SourceControl*>(node.get());
+    return source != nullptr && source->is_running() && !node->life()->closed();
+  });
+}
+
+bool is_fed_by_emit(NodeBase& sink) {
+  const MutexLock lock(shape_mutex());
+  return std::ranges::any_of(walk({&sink}, Direction::kUp), [](NodeBase* node) PENSTOCK_REQUIRES(shape_mutex()) {
+    const bool is_root = std::ranges::all_of(
+        node->inlets(), [](Upstreams* inlet) PENSTOCK_REQUIRES(shape_mutex()) { return inlet->feeders() == 0; });
+    return is_root && dynamic_cast<SourceControl*>(node) == nullptr;
+  });
+}
+
+class BatchOutbox final : public Outbox {
+ public:
+  BatchOutbox(NodeBase& node, std::shared_ptr<Destination> to, const OutboxOptions& options, MakeRows make_rows)
+      : node_(node),
+        options_(options),
+        make_rows_(make_rows),
+        room_(options.max_rows),
+        snapshots_(node, [this] { has_begun_ ? step() : begin(); }),
+        sender_(node, std::move(to), options.reconnect) {}
+  ~BatchOutbox() override { release_tokens(); }
+  BatchOutbox(const BatchOutbox&) = delete;
+  BatchOutbox& operator=(const BatchOutbox&) = delete;
+
+  void start() override {
+    node_.need_loop({});
+    watcher_ = std::make_shared<SourceWatcher>(*this);
+    node_.graph()->watch_for(Graph::Change::kSources, watcher_);
+  }
+
+  void begin() override {
+    if (std::exchange(has_begun_, true)) return;
+    if (options_.needs_persist && node_.saving() == nullptr)
+      return halt(
+          std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
+    count_batches();
+    wants_check_ = true;
+    step();
+  }
+
+  OutboxRows* open_rows(Delivery& delivery) override {
+    if (!has_begun_) [[unlikely]]
+      begin();
+    if (halt_ && !keeps_while_halted(delivery)) [[unlikely]]
+      return nullptr;
+    room_.check(node_);
+    if (open_ == nullptr) open_batch();
+    if (open_->stamps.size() == open_->stamps.capacity()) open_->stamps.reserve(2 * open_->stamps.size() + 1);
+    return open_->rows.get();
+  }
+
+  void added(Delivery& delivery) override {
+    open_->stamps.push_back(halt_ ? Stamp() : delivery.stamp());
+    if (halt_) return room_.add_loaded(1);
+    room_.add(delivery);
+    const std::size_t rows = open_->stamps.size();
+    if (room_.is_full() || rows == half()) step_soon();
+    if (open_->marker.empty() && rows >= (half() + 1) / 2) open_ = nullptr;
+  }
+
+  bool keeps(Mark mark, Delivery& delivery) override {
+    if (!mark.is_probe() && !(mark.is_cut() && options_.at_once && last_is_at_once())) return false;
+    wait_for_batches(mark, delivery);
+    return true;
+  }
+
+  void end(Delivery& delivery) override {
+    begin();
+    has_ended_ = true;
+    if (!halt_ && (wants_check_ || sender_.is_busy())) ends_.push_back(delivery.hold());
+    wait_for_batches(kEndMark, delivery);
+  }
+
+  void before_exit(Delivery& delivery) override {
+    exit_deadline_ = node_.loop()->now() + kPatienceAtExit;
+    wait_for_batches(Mark::probe(), delivery);
+  }
+
+  void saves(SavedState& saved, std::size_t slot) override {
+    if (saved.work().is_saving()) {
+      snapshots_.note_save(saved.work());
+      room_.stop_letting_in();
+      if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;
+      has_saved_flush_ = has_saved_flush_ || snapshots_.is_further();
+    }
+    markers_.saves(saved);
+    has_saved_flush_ = saved.flag(has_saved_flush_);
+    const auto transfer = [&](OutboxBatch* batch) {
+      saved.text(batch->marker);
+      batch->rows->transfer(saved, slot);
+    };
+    table_.saves(saved, batches_.size(), transfer, [&] {
+      OutboxBatch& batch = batches_.emplace_back(make_rows_());
+      batch.saved.emplace(table_, &batch);
+      transfer(&batch);
+      saved.require(!batch.marker.empty());
+      batch.stamps.resize(batch.rows->size());
+      batch.is_in_doubt = true;
+      room_.add_loaded(batch.rows->size());
+    });
+    if (!saved.is_loading()) return;
+    warns_of_flush_ = has_saved_flush_;
+    batches_.sort(
+        [](const auto& a, const auto& b) { return Markers::number_in(a.marker) < Markers::number_in(b.marker); });
+  }
+
+  void dismantle() override {
+    release_tokens();
+    room_.let_in(0);
+    ends_.clear();
+    backlog_.abandon();
+  }
+
+  NodeBase::Holdup holdup() const override {
+    if (backlog_.empty() && !sender_.is_busy()) return {};
+    return {.why = may_send() ? "waits until its rows are committed" : "waits for a snapshot", .from_outside = true};
+  }
+
+ private:
+  // A start of a source begins the work, also after a halt.
+  struct SourceWatcher : GraphWatcher {
+    explicit SourceWatcher(BatchOutbox& own)
+        : outbox(&own), life(own.node_.life()), loop(own.node_.context().domain->shared_loop()) {}
+    void wake() override {
+      if (const auto alive = loop.lock()) alive->post(WhileAlive(life, [own = outbox] { own->on_sources_changed(); }));
+    }
+    BatchOutbox* outbox;
+    Shared<NodeLife> life;
+    std::weak_ptr<Loop> loop;
+  };
+
+  void on_sources_changed() {
+    if ((has_begun_ && !halt_) || node_.life()->is_interrupted() || !any_source_runs(*node_.graph())) return;
+    if (halt_ && node_.saving() != nullptr) node_.saving()->graph().set_cut_short(false);
+    halt_ = nullptr;
+    exit_deadline_.reset();
+    has_begun_ = false;
+    begin();
+  }
+
+  std::size_t half() const { return (room_.limit() + 1) / 2; }
+  bool uses_markers() const { return node_.saving() != nullptr && !options_.at_once; }
+  bool last_is_at_once() const { return !batches_.empty() && batches_.back().marker.empty(); }
+  bool may_send() const {
+    return batches_.empty() || batches_.front().marker.empty() || omits_markers_ ||
+           snapshots_.is_durable(batches_.front().save);
+  }
+
+  void open_batch() {
+    OutboxBatch& batch = batches_.emplace_back(make_rows_());
+    open_ = &batch;
+    if (!halt_) backlog_.entered(node_.graph());
+    if (uses_markers()) {
+      batch.marker = markers_.next();
+      batch.save = snapshots_.next_save();
+      batch.saved.emplace(table_, &batch);
+    }
+    step_soon();
+    if (!std::exchange(warns_of_flush_, false)) return;
+    has_saved_flush_ = false;
+    log(LogLevel::kWarning, "persist",
+        "an earlier run has written its incomplete batches and windows to '" + node_.name() +
+            "' at the end of its input. If the new elements belong to them, they are written in two parts");
+  }
+
+  void count_batches() {
+    for (std::size_t i = 0; i < batches_.size(); ++i) backlog_.entered(node_.graph());
+  }
+
+  void wait_for_batches(Mark mark, Delivery& delivery) {
+    if (mark.is_cut() || last_is_at_once()) open_ = nullptr;
+    is_awaited_ = is_awaited_ || !backlog_.empty();
+    if (!backlog_.empty()) step_soon();
+    backlog_.pass(node_, mark, delivery);
+  }
+
+  // ---- decisions ----
+
+  void step_soon() {
+    if (std::exchange(is_step_posted_, true)) return;
+    node_.loop()->post(node_.while_alive([this] {
+      is_step_posted_ = false;
+      step();
+    }));
+  }
+
+  void tick_later() {
+    if (std::exchange(is_ticking_, true)) return;
+    node_.loop()->call_at(node_.loop()->now() + kOutboxTick, node_.while_alive([this] {
+      is_ticking_ = false;
+      // The cut has passed this node, but another copy of it may be behind an element that waits here.
+      if (!halt_ && room_.is_full() && !may_send() && !snapshots_.awaits_cut() &&
+          node_.saving()->graph().waits_for_cuts())
+        room_.let_in(kLetInEachTick);
+      step();
+    }));
+  }
+
+  void step() {
+    if (halt_ || !has_begun_) return;
+    if (!may_send() && !wait_for_snapshot()) return;
+    if (uses_markers() && !omits_markers_ && wants_snapshot()) snapshots_.ask();
+    if (sender_.is_ready()) call_destination();
+    if (!may_send() && room_.is_full() && snapshots_.awaits_cut()) room_.let_in(SIZE_MAX);
+    if (!batches_.empty() || sender_.is_busy()) tick_later();
+    if (!sender_.is_busy()) ends_.clear();
+  }
+
+  // Returns false if the outbox has given up.
+  bool wait_for_snapshot() {
+    if (sender_.is_busy()) return true;
+    if (snapshots_.is_forbidden() || (exit_deadline_ && node_.loop()->now() >= *exit_deadline_)) {
+      halt(nullptr);
+    } else if (snapshots_.is_hopeless()) {
+      halt(std::make_exception_ptr(Unavailable("'" + node_.name() +
+                                               "' cannot write its last rows, because snapshots fail. " +
+                                               "When that is mended, run the program again")));
+    } else if (options_.idempotent && snapshots_.is_after_last()) {
+      omits_markers_ = true;
+    } else if (!uses_markers()) {  // it has loaded batches of a run without at_once
+      snapshots_.ask();
+    }
+    return !halt_;
+  }
+
+  bool wants_snapshot() {
+    const auto is_durable = [this](const OutboxBatch& batch) { return snapshots_.is_durable(batch.save); };
+    if (batches_.empty() || (is_durable(batches_.front()) && is_durable(batches_.back()))) return false;
+    if (snapshots_.is_forbidden() || (options_.idempotent && snapshots_.is_after_last())) return false;
+    return is_awaited_ || room_.is_full() || (open_ != nullptr && open_->stamps.size() >= half()) ||
+           (batches_.front().has_lost_rows && !is_durable(batches_.front())) || node_.life()->is_interrupted() ||
+           (node_.graph()->activity().drain_waits && !any_source_runs(*node_.graph()));
+  }
+
+  // ---- calls of the destination ----
+
+  void call_destination() {
+    while (!batches_.empty() && may_send() && batches_.front().rows->size() == 0) finish_first();
+    if (!sender_.has_recovered() && (wants_check_ || !batches_.empty())) return recover();
+    if (batches_.empty() || !may_send()) return;
+    OutboxBatch& batch = batches_.front();
+    if (open_ == &batch) open_ = nullptr;
+    batch.is_in_doubt = true;
+    room_.stop_letting_in();
+    const auto shipment = std::make_shared<Shipment>(Shipment{omits_markers_ ? "" : batch.marker});
+    sender_.commit(batch.rows, shipment, [this, shipment](const std::exception_ptr& error) {
+      if (!error && shipment->refused.empty()) {
+        if (!shipment->marker.empty()) markers_.has_arrived(shipment->marker);
+        finish_first();
+      } else if (!error) {
+        fail_rows(shipment->refused);
+      }
+      go_on_after(error);
+    });
+  }
+
+  void recover() {
+    const bool has_markers = uses_markers() || (!batches_.empty() && !batches_.front().marker.empty());
+    wants_check_ = false;
+    const auto compare = [this, has_markers](const std::string& found) {
+      if (!has_markers) return;
+      std::vector<std::string_view> waiting;
+      for (const OutboxBatch& batch : batches_) {
+        if (!batch.marker.empty()) waiting.push_back(batch.marker);
+      }
+      const bool is_in_doubt = !batches_.empty() && batches_.front().is_in_doubt;
+      std::size_t arrived = markers_.compare(found, waiting, is_in_doubt, node_.name());
+      if (arrived > 0) markers_.has_arrived(found);
+      for (; arrived > 0; --arrived) finish_first();
+    };
+    sender_.recover(has_markers ? markers_.id() : "", compare,
+                    [this](const std::exception_ptr& error) { go_on_after(error); });
+  }
+
+  void go_on_after(const std::exception_ptr& error) {
+    if (!error || (is_outage(error) && (batches_.empty() || !node_.life()->is_interrupted()))) return step();
+    if (!is_outage(error)) return halt(error);
+    const std::string text = "a signal has stopped '" + node_.name() + "' during an outage: " + text_of_cause(error);
+    if (uses_markers() && !has_ended_) {
+      log(LogLevel::kWarning, "persist", text + ". The next run writes its rows");
+      return halt(nullptr);
+    }
+    halt(std::make_exception_ptr(Unavailable(text + ". Rows have not been written")));
+  }
+
+  void finish_first() {
+    if (open_ == &batches_.front()) open_ = nullptr;
+    const std::size_t rows = batches_.front().rows->size();
+    batches_.pop_front();
+    is_awaited_ = is_awaited_ && !batches_.empty();
+    if (exit_deadline_) exit_deadline_ = node_.loop()->now() + kPatienceAtExit;
+    const Flight until_done(node_.graph());
+    backlog_.left(node_);
+    room_.remove(rows);
+  }
+
+  void fail_rows(const Shipment::Refusals& refused) {
+    OutboxBatch& batch = batches_.front();
+    if (const auto pause = node_.pause_before_retry(refused.begin()->second, batch.retried))
+      return sender_.pause(*pause);
+    std::vector<std::pair<std::any, Stamp>> failed;
+    std::vector<Stamp> rest;
+    for (std::size_t i = 0; i < batch.stamps.size(); ++i) {
+      if (refused.contains(i)) {
+        failed.emplace_back(batch.rows->take(i), std::move(batch.stamps[i]));
+      } else {
+        rest.push_back(std::move(batch.stamps[i]));
+      }
+    }
+    batch.rows->erase(refused);
+    batch.stamps.swap(rest);
+    batch.has_lost_rows = true;
+    batch.save = snapshots_.next_save();
+    if (batch.saved) batch.saved->change();
+    if (exit_deadline_) exit_deadline_ = node_.loop()->now() + kPatienceAtExit;
+    auto next = failed.begin();
+    for (const auto& [index, error] : refused) {
+      Delivery delivery(std::move(next->second));
+      node_.give_up(error, std::move(next++->first), delivery);
+      report_when_over(node_, std::move(delivery));
+    }
+    room_.remove(refused.size());
+  }
+
+  // ---- after an error that waiting does not mend ----
+
+  // `error` is null if the reason has been reported. Snapshots still get the batches that have markers.
+  void halt(const std::exception_ptr& error) {
+    const Flight until_done(node_.graph());
+    halt_ = std::make_exception_ptr(
+        Unavailable(error ? text_of_cause(error) : "'" + node_.name() + "' has stopped, because its graph has"));
+    fails_emits_ = is_fed_by_emit(node_);
+    sender_.reset();
+    if (node_.saving() != nullptr) node_.saving()->graph().set_cut_short(true);
+    if (error && node_.meter() != nullptr) node_.meter()->failed(error);
+    if (error) node_.graph()->report(error);
+    for (const NodePtr& node : node_.graph()->nodes()) {
+      if (auto* const source = dynamic_cast<SourceControl*>(node.get())) source->stop_source();
+    }
+    release_tokens();
+    open_ = nullptr;
+    std::size_t dropped = 0;
+    for (; last_is_at_once(); batches_.pop_back()) dropped += batches_.back().rows->size();
+    if (dropped > 0 && node_.saving() != nullptr) node_.saving()->element_is_lost(halt_);
+    while (!backlog_.empty()) backlog_.left(node_);
+    is_awaited_ = false;
+    room_.remove(dropped);
+    room_.let_in(0);
+    ends_.clear();
+  }
+
+  // The elements that were in flight when the sources stopped cause no further errors.
+  bool keeps_while_halted(Delivery& delivery) {
+    delivery.token().mark_not_done();
+    if (fails_emits_) {
+      node_.give_up(halt_, {}, delivery);
+    } else if (uses_markers()) {
+      return true;
+    } else if (node_.saving() != nullptr) {
+      node_.saving()->element_is_lost(halt_);
+    }
+    return false;
+  }
+
+  void release_tokens() {
+    for (OutboxBatch& batch : batches_) {
+      for (Stamp& stamp : batch.stamps) std::exchange(stamp.token, {}).mark_not_done();
+    }
+  }
+
+  NodeBase& node_;
+  const OutboxOptions options_;
+  const MakeRows make_rows_;
+  SavedTable<OutboxBatch*> table_;
+  std::list<OutboxBatch> batches_;
+  OutboxBatch* open_ = nullptr;  // the last batch, while it takes elements
+  Backlog backlog_;              // counts the batches, except after a halt
+  OutboxRoom room_;
+  Markers markers_;
+  SnapshotWait snapshots_;
+  std::shared_ptr<SourceWatcher> watcher_;
+  std::vector<Delivery> ends_;  // wait for the first recover()
+  std::exception_ptr halt_;     // for the elements that come afterwards
+  std::optional<TimePoint> exit_deadline_;
+  bool has_begun_ = false;
+  bool has_ended_ = false;
+  bool wants_check_ = false;    // recover() is due, also without rows
+  bool is_awaited_ = false;     // a mark waits for the batches
+  bool omits_markers_ = false;  // after the last snapshot of an idempotent sink
+  bool has_saved_flush_ = false;
+  bool warns_of_flush_ = false;
+  bool fails_emits_ = false;
+  bool is_step_posted_ = false;
+  bool is_ticking_ = false;
+  Sender sender_;  // destroyed first, which ends its call
+};
+
+}  // namespace
+
+Outbox* Outbox::make(NodeBase& node, std::shared_ptr<Destination> to, const OutboxOptions& options,
+                     MakeRows make_rows) {
+  return new BatchOutbox(node, std::move(to), options, make_rows);
+}
+
+void check_outbox(const Destination* to, const OutboxOptions& options) {
+  if (to == nullptr) throw Error("transactional(): the sink is null");
+  const std::string call = std::string(to->kind()) + "()";
+  options.max_rows.at_least(1, (call + ": max_rows").c_str());
+  check_reconnect(call.c_str(), options.reconnect);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,39 @@
+#include "runtime/outbox/outbox_room.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "runtime/graph/shortage.hpp"
+
+namespace penstock::detail {
+
+void OutboxRoom::check(const NodeBase& node) const {
+  constexpr std::size_t kMostAboveLimit = 4'000'000;
+  if (above_limit_ < kMostAboveLimit) return;
+  throw NodeIsFull("'" + node.name() + "' has " + std::to_string(size_) +
+                   " rows that wait for a snapshot. Make the queues of the graph smaller, or raise max_rows");
+}
+
+void OutboxRoom::add(Delivery& delivery) {
+  if (++size_ < limit_) return;
+  if (free_ > 0) {
+    --free_;
+    ++above_limit_;
+  } else if (waiting_.empty() || waiting_.back().id() != delivery.id()) {
+    waiting_.push_back(delivery.hold());
+  }
+}
+
+void OutboxRoom::remove(std::size_t rows) {
+  size_ -= rows;
+  above_limit_ -= std::min(above_limit_, rows);
+  if (!is_full()) let_in(0);
+}
+
+void OutboxRoom::let_in(std::size_t elements) {
+  free_ = elements;
+  const std::vector<Delivery> released = std::exchange(waiting_, {});  // an emit that ends may emit again
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,333 @@
+// transactional(), with a model of a database, in virtual time.
+#include <gmock/gmock.h>
+
+#include <algorithm>
+#include <csignal>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <numeric>
+#include <random>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "penstock/transactional_sink.hpp"
+#include "tests/runtime/persist/support.hpp"
+#include "tests/support/matchers.hpp"
+
+namespace penstock::persist_tests::outbox {
+namespace {
+
+using matchers::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct Database {
+  std::vector<long> rows;
+  std::map<std::string, std::string> markers;
+  bool is_down = false;
+  bool has_table = true;
+  bool has_one_marker = false;  // for all states, like a topic
+  std::function<bool(long)> is_bad = [](long row) { return row < 0; };
+  std::function<void()> before_commit = [] {};
+  std::function<void()> after_commit = [] {};
+};
+
+class ToModel : public TransactionalSink<long> {
+ public:
+  explicit ToModel(Database& database) : database_(database) {}
+
+  std::string recover(const std::string& id) override {
+    if (database_.is_down) throw Unavailable("down");
+    if (!database_.has_table) throw Error("no table");
+    id_ = database_.has_one_marker ? "" : id;
+    return database_.markers[id_];
+  }
+  void commit(Transaction<long>& transaction) override {
+    if (database_.is_down) throw Unavailable("down");
+    const auto rows = transaction.rows();
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      if (database_.is_bad(rows[i])) transaction.refuse(i, std::make_exception_ptr(std::runtime_error("bad")));
+    }
+    if (transaction.has_refused()) return;
+    database_.before_commit();
+    database_.rows.insert(database_.rows.end(), rows.begin(), rows.end());
+    if (!transaction.marker().empty()) database_.markers[id_] = transaction.marker();
+    database_.after_commit();
+  }
+
+ private:
+  Database& database_;
+  std::string id_;
+};
+
+std::vector<long> up_to(long count) {
+  std::vector<long> all(static_cast<std::size_t>(count));
+  std::iota(all.begin(), all.end(), 0);
+  return all;
+}
+
+struct Outbox : PersistCase {
+  Sink write(const Stream<long>& rows, const OutboxOptions& options = {}) {
+    return rows.pipe(transactional(std::make_shared<ToModel>(database), options)).named("out");
+  }
+  // Sums of three numbers. Returns the exit code.
+  int run_sums(long count, const OutboxOptions& options = {}, const PersistOptions& persist = {}) {
+    VirtualLoop own;
+    const auto in = from_iterable(up_to(count), {.loop = own}).named("in");
+    const auto sum = [](const std::vector<long>& three) { return std::reduce(three.begin(), three.end()); };
+    write(in.partition(3).named("threes").map(sum), options);
+    in.persist("state.db", persist);
+    if (database.has_one_marker) own.run_pending();  // so that the next snapshot has no rows of earlier runs
+    return run(in);
+  }
+
+  Database database;
+  LoggedProblems log;
+  VirtualLoop loop;
+};
+
+TEST_F(Outbox, SendsRowsOnlyAfterTheirSnapshotAndReleasesTheirTokensThen) {
+  const Stream<long> in(loop);
+  write(in);
+  in.persist("state.db", {.every = 10s});
+  bool is_done = false;
+  in.emit(1, Token::with_result([&](bool done) { is_done = done; }));
+  loop.advance(9s);
+  EXPECT_THAT(database.rows, IsEmpty());
+  EXPECT_FALSE(is_done);
+  loop.advance(2s);
+  EXPECT_THAT(database.rows, ElementsAre(1));
+  EXPECT_TRUE(is_done);
+  in.emit(2);
+  in.drain();
+  EXPECT_THAT(database.rows, ElementsAre(1, 2));
+  EXPECT_LT(loop.elapsed(), 12s);
+}
+
+TEST_F(Outbox, SendsAtOnceWithoutPersistAndWaitsOutAnOutage) {
+  const Stream<long> in(loop);
+  write(in).on_error(ErrorPolicy::skip());
+  database.is_down = true;
+  for (const long row : {1, -2, 3}) in.emit(row);
+  loop.advance(1min);
+  database.is_down = false;
+  in.close();
+  EXPECT_THAT(database.rows, ElementsAre(1, 3));
+  EXPECT_THAT(log.text, HasSubstr("'out' waits for the end of an outage: down"));
+  EXPECT_THAT(log.text, HasSubstr("'out' writes again"));
+}
+
+TEST_F(Outbox, StopsTheStreamWhileItIsFull) {
+  long emitted = 0;
+  const auto in = from_iterable(up_to(1000), {.loop = loop}).named("in");
+  write(in.map([&](long x) { return ++emitted, x; }).buffer(50), {.max_rows = 10});
+  in.persist("state.db", {.every = 1h});
+  database.is_down = true;
+  in.start();
+  loop.advance(5min);
+  EXPECT_LT(emitted, 200);
+  database.is_down = false;
+  in.drain();
+  EXPECT_EQ(database.rows, up_to(1000));
+  EXPECT_LT(loop.elapsed(), 10min);
+}
+
+TEST_F(Outbox, GivesOneErrorForAMissingTableAndWritesAllInTheNextRun) {
+  database.has_table = false;
+  EXPECT_EQ(run_sums(3001), 1);
+  EXPECT_EQ(log.text, "run: the stream has failed: no table\n");
+  database.has_table = true;
+  EXPECT_EQ(run_sums(3001), 0);
+  EXPECT_EQ(database.rows.size(), 1001);
+  EXPECT_EQ(std::reduce(database.rows.begin(), database.rows.end()), 3000 * 3001 / 2);
+}
+
+TEST_F(Outbox, FailsEachEmitAfterSuchAnError) {
+  const Stream<long> in(loop);
+  write(in).on_error(ErrorPolicy::skip());
+  database.has_table = false;
+  in.emit(1);
+  EXPECT_THROW(in.drain(), Error);
+  EXPECT_THROW(in.emit(2), Unavailable);
+}
+
+TEST_F(Outbox, WritesFlushedRowsOnceAndWarnsIfTheInputGrows) {
+  EXPECT_EQ(run_sums(5), 0);
+  EXPECT_EQ(run_sums(5), 0);
+  EXPECT_THAT(database.rows, ElementsAre(3, 7));
+  EXPECT_EQ(log.text, "");
+  EXPECT_EQ(run_sums(6), 0);
+  EXPECT_THAT(database.rows, ElementsAre(3, 7, 5));
+  EXPECT_THAT(log.text, HasSubstr("written in two parts"));
+}
+
+TEST_F(Outbox, LetsAnIdempotentSinkContinueAFlushedBatch) {
+  EXPECT_EQ(run_sums(5, {.idempotent = true}), 0);
+  EXPECT_EQ(run_sums(6, {.idempotent = true}), 0);
+  EXPECT_THAT(database.rows, ElementsAre(3, 7, 12));
+}
+
+TEST_F(Outbox, WritesNoIncompleteBatchIfTheSourceFails) {
+  const auto body = [](Emitter<long> out) -> asio::awaitable<void> {
+    for (long x = 0; x < 4; out.position(++x)) co_await out.emit(x);
+    throw std::runtime_error("broken");
+  };
+  const auto in = from_coroutine<long>(body, {.loop = loop}).named("in");
+  write(in.partition(3).named("threes").flatten());
+  in.persist("state.db");
+  EXPECT_EQ(run(in), 1);
+  EXPECT_THAT(database.rows, ElementsAre(0, 1, 2));
+}
+
+TEST_F(Outbox, RefusesADestinationThatDoesNotFitTheState) {
+  database.has_one_marker = true;
+  run_sums(3);
+  std::filesystem::copy_file("state.db", "savepoint.db");
+  const Database backup = database;
+  run_sums(6);
+  run_sums(9);
+  const Database newest = std::exchange(database, backup);
+  EXPECT_EQ(run_sums(9), 1);
+  EXPECT_THAT(log.text, HasSubstr("is older than the state file"));
+  database = newest;
+  std::filesystem::rename("savepoint.db", "state.db");
+  EXPECT_EQ(run_sums(9), 1);
+  EXPECT_THAT(log.text, HasSubstr("has rows that the state file does not know"));
+  std::filesystem::remove("state.db");
+  EXPECT_EQ(run_sums(9), 1);
+  EXPECT_THAT(log.text, HasSubstr("has the marker of another state file"));
+  EXPECT_EQ(database.rows, newest.rows);
+  EXPECT_EQ(run_sums(12, {}, {.forget = {"out", "in", "threes"}}), 0);
+  EXPECT_THAT(database.rows, ElementsAre(3, 12, 21, 3, 12, 21, 30));
+}
+
+TEST_F(Outbox, CanRequirePersist) {
+  const Stream<long> in(loop);
+  write(in, {.needs_persist = true});
+  EXPECT_THAT(refusal_of([&] { in.emit(1); }), HasSubstr("needs persist()"));
+}
+
+TEST_F(Outbox, EndsAtASignalDuringAnOutageAndWritesTheRowsInTheNextRun) {
+  for (const bool is_down : {true, false}) {
+    database.is_down = is_down;
+    const auto body = [last = is_down ? 9 : 29](Emitter<long> out) -> asio::awaitable<void> {
+      for (long x = out.position_or(0L); x <= last; out.position(++x)) co_await out.emit(x);
+      std::raise(SIGINT);
+      co_await out.pause(1h);
+    };
+    const auto in = from_coroutine<long>(body, {.loop = LoopThread()}).named("in");
+    write(in);
+    in.persist("state.db", {.every = 1h});
+    EXPECT_EQ(run(in), 0);
+  }
+  EXPECT_EQ(database.rows, up_to(30));
+}
+
+// Random graphs, crashes, outages, lost answers, bad rows and small outboxes.
+class OutboxSimulation {
+ public:
+  static constexpr long kRows = 120;
+
+  explicit OutboxSimulation(unsigned seed) : random_(seed) {
+    database.is_bad = [](long row) { return row % 17 == 3; };
+    database.before_commit = database.after_commit = [this] {
+      if (below(8) == 0) throw Unavailable("the connection has ended");
+    };
+  }
+
+  // Returns false after a crash.
+  bool run_once(bool may_crash) {
+    VirtualLoop loop;
+    const auto in = from_iterable(up_to(kRows), {.loop = loop}).named("in");
+    const Stream<Failure> errors;
+    errors.map([](const Failure& failure) { return std::to_string(std::any_cast<long>(failure.element)); })
+        .sink_to_textfile("bad.txt")
+        .named("bad");
+    const OutboxOptions options{.max_rows = 1 + below(40), .idempotent = is_idempotent, .at_once = at_once};
+    shaped(in.rate_limit(10ms))
+        .pipe(transactional(std::make_shared<ToModel>(database), options))
+        .named("out")
+        .on_error(ErrorPolicy::dead_letter(errors));
+    in.persist("state.db", {.every = 20ms * (1 + below(30))});
+    in.start();
+    for (long turns = may_crash ? below(60) : 0; turns > 0; --turns) {
+      database.is_down = below(10) == 0;
+      long callbacks = below(6);
+      below(2) == 0 ? loop.advance(1ms * below(60))
+                    : static_cast<void>(LoopRef(loop).get()->run_until([&] { return callbacks-- <= 0; }));
+    }
+    database.is_down = false;
+    if (may_crash) return crash(in);
+    in.drain();
+    return true;
+  }
+
+  long below(long limit) { return static_cast<long>(random_() % static_cast<unsigned long>(limit)); }
+
+  Database database;
+
+ private:
+  // The files and the database are put back to this moment, whatever the graph does while it is destroyed.
+  bool crash(const Source<long>& in) {
+    std::filesystem::create_directory("../crash");
+    std::filesystem::copy(".", "../crash");
+    const Database at_crash = database;
+    in.stop();
+    restore = [this, at_crash] {
+      database = at_crash;
+      for (const auto& file : std::filesystem::directory_iterator(".")) std::filesystem::remove(file);
+      std::filesystem::copy("../crash", ".");
+      std::filesystem::remove_all("../crash");
+    };
+    return false;
+  }
+
+  Stream<long> shaped(const Stream<long>& in) const {
+    const auto is_even = [](long x) { return x % 2 == 0; };
+    if (shape_ == 1) return in.buffer(25);
+    if (shape_ == 2) return in.partition(7).named("sevens").flatten().buffer(3);
+    if (shape_ == 3) return in.filter(is_even).union_with(in.remove(is_even).buffer(30).rate_limit(30ms)).named("both");
+    if (shape_ == 4) return in.map_blocking([](long x) { return x; }, 3);
+    return in;
+  }
+
+  std::mt19937 random_;
+  const long shape_ = below(5);
+
+ public:
+  const bool is_idempotent = below(4) == 0;
+  const bool at_once = is_idempotent && below(2) == 0;
+  const bool keeps_order = shape_ != 3;
+  std::function<void()> restore;
+};
+
+TEST_F(Outbox, WritesEachRowAndEachDeadLetterOnceWhateverFails) {
+  const std::uint64_t first = from_environment("PENSTOCK_SIM_SEED", 0);
+  for (auto seed = first; seed < first + from_environment("PENSTOCK_SIM_SEEDS", 150) && !HasFailure(); ++seed) {
+    SCOPED_TRACE("PENSTOCK_SIM_SEED=" + std::to_string(seed));
+    const InFolder own;
+    std::filesystem::create_directory("job");
+    std::filesystem::current_path("job");
+    OutboxSimulation simulation(static_cast<unsigned>(seed));
+    for (long crashes = simulation.below(6); !simulation.run_once(crashes-- > 0);) simulation.restore();
+    simulation.run_once(false);
+
+    std::vector<long> rows;
+    for (const long row : simulation.database.rows) {
+      if (!simulation.is_idempotent || std::ranges::find(rows, row) == rows.end()) rows.push_back(row);
+    }
+    std::ifstream file("bad.txt");
+    std::vector<long> bad{std::istream_iterator<long>(file), {}};
+    if (!simulation.keeps_order) std::ranges::sort(rows);
+    if (!simulation.keeps_order) std::ranges::sort(bad);
+    std::vector<long> good = up_to(OutboxSimulation::kRows);
+    std::erase_if(good, simulation.database.is_bad);
+    EXPECT_EQ(rows, good);
+    EXPECT_THAT(bad, ElementsAre(3, 20, 37, 54, 71, 88, 105));
+  }
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests::outbox
