@@ -24,7 +24,7 @@ fi
 options=("$@")
 configure() {
   cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
-    -DPENSTOCK_BUILD_PERSIST=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
+    -DPENSTOCK_BUILD_PERSIST=ON -DPENSTOCK_BUILD_POSTGRES=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
 }
 selects() { [[ $(ctest --preset dev -N -FA '.*' -L "$1" "${options[@]}" 2>/dev/null) != *'Total Tests: 0'* ]]; }
 

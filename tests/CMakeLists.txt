@@ -104,6 +104,7 @@ endfunction()
 add_subdirectory(compile_fail)
 add_subdirectory(runtime)
 add_subdirectory(runtime/connectors)  # not in runtime/, because coverage.sh builds all tests there
+add_subdirectory(runtime/postgres)
 add_subdirectory(soak)
 add_subdirectory(examples)
 if(PENSTOCK_BUILD_CLUSTER)

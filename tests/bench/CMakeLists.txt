@@ -32,6 +32,16 @@ if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock_formats AND TARGET penstock::persi
   target_link_libraries(nexmark_queries PRIVATE penstock::persist)
 endif()
 
+if(TARGET penstock::net AND TARGET penstock::persist)
+  penstock_program(durable_bench durable_bench.cpp)
+  target_link_libraries(durable_bench PRIVATE penstock::net penstock::persist)
+endif()
+
+if(TARGET penstock::postgres AND TARGET penstock::persist)
+  penstock_program(postgres_bench postgres_bench.cpp)
+  target_link_libraries(postgres_bench PRIVATE penstock::postgres penstock::persist)
+endif()
+
 penstock_program(idle_bench idle_bench.cpp)
 target_link_libraries(idle_bench PRIVATE penstock_runtime)
 

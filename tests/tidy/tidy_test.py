@@ -37,7 +37,7 @@ def includes(path):
 
 # The folders of the sources, and the folders whose headers each may include.
 ROOMS = {
-    "runtime/connectors": {"runtime/connectors", "runtime"},
+    "runtime/connectors": {"runtime/connectors", "runtime/formats", "runtime"},
     "runtime/formats": {"runtime/formats", "runtime"},
     "runtime/persist": {"runtime/persist", "runtime"},
     "runtime": {"runtime"},  # without these three

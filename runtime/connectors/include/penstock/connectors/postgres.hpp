@@ -1,0 +1,153 @@
+// to_postgres(connection, table, options) and from_postgres<T>(connection, query, options): write and read PostgreSQL.
+//
+//   in     -a-b----c---|
+//   table  ------[ab]---[c]      to_postgres() with persist(): after each snapshot
+//   out    -a-b-c------b'--      from_postgres() with refresh: all rows, and then those that have changed
+//
+// Link the program with penstock::postgres. Members match columns by name, as in CSV. formats.hpp lists their types. An empty
+// std::optional is NULL. A std::string can be bytea. Lists are arrays or JSON, and structs and maps are JSON. A timestamp
+// without a time zone is in UTC.
+//
+// to_postgres() appends with COPY, or upserts if it has a key. It writes batches, and columns without a member get their
+// defaults. With persist() (persist.hpp), each row arrives exactly once, after its snapshot. For that, the sink creates the table
+// penstock_markers in the schema of `table`. Without persist(), rows arrive at once, and at least once. An outage makes the rows
+// wait. transactional_sink.hpp has the details.
+//
+// from_postgres() reads a result piece by piece. After an outage or a restart, it continues in one of these ways:
+// - With options.position, it reads the rows with a greater value. It misses a row that is committed after a row with an equal or
+//   greater value has been read, as happens with a sequence or now() if several transactions write at once.
+// - With only options.refresh, it emits rows again. That does no harm in look_up(). It does not notice deleted rows.
+// - Otherwise it skips the rows that it has emitted, and fails if these have changed. It does not read a complete result again.
+//
+// Parameters:
+// - connection: "postgresql://user@host/database" or "host=... dbname=...". Variables such as PGPASSWORD and ~/.pgpass apply.
+// - table: "name" or "schema.name", in the exact spelling and without quotes.
+// - query: one SELECT statement.
+// - options: see ToPostgresOptions and FromPostgresOptions.
+//
+// Errors: both throw Error for invalid options. A refused login, or a missing table, column or permission, is one Error when
+// the stream starts. It goes to the graph's error handler and the next drain(). The source stops then, and the sink stops all
+// sources. A row that the server refuses, or that does not fit T, fails alone under the node's ErrorPolicy. Of several rows with
+// one key in a batch, the server sees only the last good one. No message has the password.
+//
+// Thread safety: each node has a thread for its connection, so it does not block the loop. emit() blocks while the outbox is full.
+//
+// Example:
+//
+//   const auto devices = penstock::from_postgres<Device>(db, "select * from devices", {.refresh = 5s});
+//   devices.pipe(penstock::to_postgres(db, "copy_of_devices", {.key = {"device"}}));
+#pragma once
+
+#include <cstddef>
+#include <exception>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "penstock/connectors/detail/postgres_rows.hpp"
+#include "penstock/reconnect.hpp"
+#include "penstock/sources/from_coroutine.hpp"
+#include "penstock/transactional_sink.hpp"
+
+namespace penstock {
+
+// Options of to_postgres().
+struct ToPostgresOptions {
+  // The columns of a primary key or a unique index. A row then replaces the one with its key. Default: none, which appends.
+  std::vector<std::string> key = {};
+  // Sends upserts without waiting for a snapshot. A restart sends those since the last snapshot again. Needs a key. Default: false.
+  bool at_once = false;
+  // The size of the outbox: see OutboxOptions. Default: 100,000.
+  Size max_rows = 100'000;
+  // The pauses between attempts to connect. Default: 100 ms up to 10 s.
+  ReconnectOptions reconnect = {};
+};
+
+// Options of from_postgres().
+struct FromPostgresOptions {
+  // Repeats the query after this pause, and emits the rows that are new or have changed. Default: 0, which ends after one result.
+  Interval refresh = {};
+  // A column of the result whose values grow and are never NULL. The rows are emitted in its order. Default: none.
+  std::string position = {};
+  // The most rows that refresh remembers, or with a position, the most rows with one value. Default: 10 million.
+  Size max_rows = 10'000'000;
+  // The pauses between attempts to connect. Default: 100 ms up to 10 s.
+  ReconnectOptions reconnect = {};
+  // The loop that the source runs on. Default: the loop of the graph.
+  LoopRef loop = {};
+};
+
+namespace detail {
+
+template <class T>
+class PostgresSink final : public TransactionalSink<T> {
+ public:
+  explicit PostgresSink(std::shared_ptr<const PostgresTarget> target)
+      : TransactionalSink<T>("to_postgres"),
+        writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWrite>(),
+                                     [this] { return this->is_cancelled(); })) {}
+
+  std::string recover(const std::string& id) override { return writer_->recover(id); }
+  void commit(Transaction<T>& transaction) override {
+    for (auto& [index, error] :
+         writer_->commit(transaction.rows().data(), transaction.rows().size(), transaction.marker()))
+      transaction.refuse(index, std::move(error));
+  }
+
+ private:
+  const std::unique_ptr<PostgresWriter> writer_;
+};
+
+template <class T>
+asio::awaitable<void> emit_postgres_rows(Emitter<T> out, std::shared_ptr<const PostgresQuery> query) {
+  out.set_caught_up(false);
+  const PostgresPosition first = has_position(*query) ? out.position_or(PostgresPosition()) : PostgresPosition();
+  const auto reader = PostgresReader::make(query, shape_of<T, ShapeUse::kRead>(), first, out.loop());
+  for (;;) {
+    const PostgresReader::Step step = co_await reader->next();
+    for (std::size_t i = 0; i < step.rows; ++i) {
+      T row{};
+      if (const std::exception_ptr error = reader->read(i, std::addressof(row))) {
+        out.report(error);
+      } else {
+        co_await out.emit(std::move(row));
+      }
+      if (const PostgresPosition* const position = reader->position_after(i)) out.position(*position);
+    }
+    if (step.last_position != nullptr) out.position(*step.last_position);
+    if (step.is_end) co_return;
+    out.set_caught_up(step.is_caught_up);
+    if (step.pause > Duration::zero()) co_await out.pause(step.pause);
+    if (step.is_caught_up) out.set_caught_up(false);
+  }
+}
+
+}  // namespace detail
+
+// Returns a sink for Stream<T>::pipe() that writes each struct as a row of the table. Throws Error for invalid options.
+inline auto to_postgres(const std::string& connection, const std::string& table,
+                        const ToPostgresOptions& options = {}) {
+  const OutboxOptions outbox{.max_rows = options.max_rows,
+                             .idempotent = !options.key.empty(),
+                             .at_once = options.at_once,
+                             .reconnect = options.reconnect};
+  return [target = detail::postgres_target(connection, table, options), outbox]<class T>(const Stream<T>& stream) {
+    detail::check_postgres_row<T>();
+    return stream.pipe(transactional(std::make_shared<detail::PostgresSink<T>>(target), outbox));
+  };
+}
+
+// Returns a source that emits each row of the result as a struct. Throws Error for invalid options.
+template <class T>
+Source<T> from_postgres(const std::string& connection, const std::string& query,
+                        const FromPostgresOptions& options = {}) {
+  detail::check_postgres_row<T>();
+  return from_coroutine<T>(
+      [checked = detail::postgres_query(connection, query, options)](Emitter<T> out) {
+        return detail::emit_postgres_rows(out, checked);
+      },
+      {.loop = options.loop, .finite = Duration(options.refresh) == Duration::zero(), .kind = "from_postgres"});
+}
+
+}  // namespace penstock

@@ -1,0 +1,16 @@
+# PostgreSQL, with libpq. Public headers do not include its headers.
+# It is built if libpq and penstock::formats are there. -DPENSTOCK_BUILD_POSTGRES=ON requires them, and OFF leaves it out.
+if(DEFINED PENSTOCK_BUILD_POSTGRES AND NOT PENSTOCK_BUILD_POSTGRES)
+  return()
+endif()
+find_package(PostgreSQL QUIET)
+if(NOT PostgreSQL_FOUND OR NOT TARGET penstock_formats)
+  if(PENSTOCK_BUILD_POSTGRES)
+    message(FATAL_ERROR "penstock::postgres needs libpq and penstock::formats")
+  endif()
+  message(STATUS "libpq or penstock::formats not found: penstock::postgres is not built")
+  return()
+endif()
+
+penstock_connector(postgres connection.cpp from_postgres.cpp result_cursor.cpp table.cpp to_postgres.cpp values.cpp)
+target_link_libraries(penstock_postgres PUBLIC penstock_formats PRIVATE PostgreSQL::PostgreSQL absl::time absl::strings)
