@@ -30,7 +30,7 @@ PERSIST = pathlib.Path("runtime/persist/include/penstock")
 
 GROUPS = {
     "Guide": [], "Core": [],
-    "Transform": "map map_async map_batches starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
+    "Transform": "map map_async map_blocking map_batches starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
     "Filter": "filter remove unique slice",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
     "Time and flow": "buffer rate_limit delay latest debounce throttle",
@@ -43,7 +43,8 @@ CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "
         "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
         "loop": "Loop", "virtual_loop": "VirtualLoop",
         "aggregates": "Aggregates", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
-        "run": "run", "saved_state": "SavedState", "persist_options": "PersistOptions", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
+        "run": "run", "saved_state": "SavedState", "stored": "Stored", "transactional_sink": "TransactionalSink",
+        "blocking_threads": "BlockingThreads", "persist_options": "PersistOptions", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
         "codecs/nlohmann_json": "nlohmann::json"}
 EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, session", "event_time/as_of": None,
               "event_time/interval_join": None, "event_time/keyed_process": None,

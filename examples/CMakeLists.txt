@@ -51,10 +51,13 @@ if(NOT PENSTOCK_BUILD_CLUSTER OR NOT TARGET penstock::formats)
   return()
 endif()
 
-# Four applications.
+# Five applications.
 penstock_example(trips "penstock::penstock;penstock::formats")
 if(TARGET penstock::persist)
   penstock_example(web_log "penstock::penstock;penstock::formats;penstock::persist")
+endif()
+if(TARGET penstock::persist AND TARGET penstock::postgres)
+  penstock_example(alerts "penstock::penstock;penstock::net;penstock::mqtt;penstock::postgres;penstock::persist")
 endif()
 
 find_path(OPENCV_INCLUDE_DIR opencv2/imgproc.hpp PATH_SUFFIXES opencv4)

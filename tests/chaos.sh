@@ -14,7 +14,7 @@
 # The silence limit is 2 s. The last two faults need the right to create namespaces.
 #
 # Checks every result, and prints how many elements were lost or duplicated, and how long an emit() waited. BUILD is a
-# folder with all programs (default: build/dev). By default, all faults are injected.
+# folder with all programs (default: build/dev). By default, all faults are injected, except for services.
 #
 # Then a program with persist() runs a job again and again, for at least a quarter of the time, with these faults:
 #
@@ -25,12 +25,19 @@
 # those of an undisturbed run. Without other faults, these jobs get the whole time.
 # PENSTOCK_CHAOS_SEED repeats the random choices of these two faults, but not the timing.
 #
+# This fault runs only if it is named alone, and needs the target example_alerts:
+#
+#   services     sends readings over HTTP and MQTT to examples/alerts.cpp, and kills the program, its workers and PostgreSQL
+#
+# Each confirmed reading must be in its table once, and the alerts must be those of an undisturbed run.
+#
 # PENSTOCK_CHAOS_WORKERS sets the number of workers (default: 3). With fewer, each of them is killed more often.
 # PENSTOCK_CHAOS_LOGS names a folder that gets the logs of all processes. This is the hardest case for stored values:
 #
 #   PENSTOCK_CHAOS_WORKERS=1 tests/chaos.sh 30 build/dev worker scheduler
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+[ "${*:3}" != services ] || exec python3 "$here/chaos/services.py" "$2" "$1"
 run=(python3 "$here/chaos/chaos.py" "${2:-$here/../build/dev}" "${1:?for how many seconds? For example: tests/chaos.sh 60}"
   "${@:3}")
 own_namespaces=(unshare --map-root-user --net --mount)

@@ -76,6 +76,7 @@ void example(penstock::Stream<std::string> source, penstock::Stream<penstock::Fa
   source.map(parse).on_error(ErrorPolicy::skip());
   source.map(parse).on_error(ErrorPolicy::dead_letter(errors));  // errors is a Stream<Failure>
   source.map(fetch).on_error(ErrorPolicy::retry(3, 100ms));
+  source.map(fetch).on_error(ErrorPolicy::wait_out(ErrorPolicy::skip()));
 }
 }  // namespace failure
 
