@@ -6,6 +6,7 @@
 
 #include "runtime/connectors/kafka/message.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
+#include "runtime/connectors/kafka/teardown.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -140,7 +141,7 @@ void Consumer::disconnect(TimePoint deadline) {
   if (inspector_ && inspector_->stop(kFinderTimeout)) inspector_.reset();
   messages_.reset();
   rd_kafka_t* const client = std::exchange(client_, nullptr);
-  if (closed && !finder_ && !inspector_) return rd_kafka_destroy(client);
+  if (closed && !finder_ && !inspector_) return destroy_consumer(client);
   destroy_in_background(client, brokers_, resets_, std::move(finder_), std::move(inspector_));
 }
 

@@ -9,6 +9,7 @@
 #include "penstock/log.hpp"
 #include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
+#include "runtime/connectors/kafka/teardown.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
 
 namespace penstock::kafka {
@@ -78,9 +79,7 @@ void GroupCommits::disconnect() {
   if (client_ == nullptr) return;
   take_answers(Duration::zero());
   answers_.reset();
-  const auto destroy = [client = std::exchange(client_, nullptr)] {
-    rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
-  };
+  const auto destroy = [client = std::exchange(client_, nullptr)] { destroy_consumer(client); };
   std::exchange(in_flight_, 0) == 0 ? destroy() : std::thread(destroy).detach();
 }
 

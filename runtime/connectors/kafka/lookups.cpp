@@ -6,6 +6,7 @@
 
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
+#include "runtime/connectors/kafka/teardown.hpp"
 
 namespace penstock::kafka {
 
@@ -28,7 +29,7 @@ SharedClient make_lookup_client(const ConsumerSetup& setup) {
   rd_kafka_conf_set_log_cb(conf.get(), nullptr);  // the consumer reports the errors of connections
   rd_kafka_t* const client = make_client(setup.call, RD_KAFKA_CONSUMER, std::move(conf));
   rd_kafka_poll_set_consumer(client);
-  return {client, [](rd_kafka_t* last) { rd_kafka_destroy_flags(last, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE); }};
+  return {client, destroy_consumer};
 }
 
 rd_kafka_resp_err_t ask_for_metadata(rd_kafka_t* client, rd_kafka_topic_t* topic, Duration timeout, Metadata& answer,
