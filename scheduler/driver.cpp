@@ -267,14 +267,20 @@ void Driver::execute() {
     std::visit([this](auto& concrete) PENSTOCK_REQUIRES(mutex_) { perform(concrete); }, action);
   }
   actions_.clear();
-  const auto deadline = core_.next_deadline().value_or(TimePoint::max());
-  if (deadline < timer_at_) {
+  if (const TimePoint deadline = next_deadline(); deadline < timer_at_) {
     timer_at_ = deadline;
     timer_changed_.notify_one();
   }
 }
 
+TimePoint Driver::next_deadline() const { return std::min(core_.next_deadline().value_or(held_until_), held_until_); }
+
 Driver::Afterwards Driver::take_afterwards() {
+  // Every thread checks this, because the timer may be busy with heartbeats.
+  if (!held_.empty() && now() >= held_until_) {
+    for (const auto& peer : std::exchange(held_, {})) touch(afterwards_.clients, peer);
+    held_until_ = TimePoint::max();
+  }
   if (std::exchange(heartbeat_due_, false)) {
     for (auto& [id, peer] : clients_) afterwards_.beating_clients.push_back(peer);
     for (auto& [id, peer] : workers_) afterwards_.beating_workers.push_back(peer);
@@ -295,7 +301,7 @@ void Driver::carry_out(Afterwards afterwards) {
 void Driver::run_timer() {
   detail::UniqueLock lock(mutex_);
   while (!stopping_) {
-    timer_at_ = core_.next_deadline().value_or(TimePoint::max());
+    timer_at_ = next_deadline();
     if (timer_at_ > now()) {
       // Waits for a finite time, because waiting until max() overflows in the standard library.
       timer_changed_.wait_until(lock.native(), std::min(timer_at_, now() + std::chrono::hours(1)));
@@ -317,10 +323,11 @@ void Driver::excuse_paused_peers() {
   handle(PeersPaused{options_.paused_workers(), excused_at_ - timer_at_ > options_.core.heartbeat});
 }
 
-ClientPeer* Driver::peer_of(ClientId id) {
+ClientPeer* Driver::peer_of(ClientId id, bool may_wait) {
   const auto it = clients_.find(static_cast<std::uint64_t>(id));
   if (it == clients_.end()) return nullptr;
-  touch(afterwards_.clients, it->second);
+  if (may_wait && held_.empty()) held_until_ = now() + proto_limits::kLongestHold;
+  touch(may_wait ? held_ : afterwards_.clients, it->second);
   return it->second.get();
 }
 
@@ -357,7 +364,7 @@ void Driver::perform(SendCancel& action) {
 }
 
 void Driver::perform(SendOutcome& action) {
-  if (auto* peer = peer_of(action.client)) {
+  if (auto* peer = peer_of(action.client, action.may_wait)) {
     const auto* value = std::get_if<absl::Cord>(&action.result);
     peer->append(kItemBytes + (value != nullptr ? value->size() : std::get<Failure>(action.result).text.size()),
                  [&](auto& inbox) { wire::add(inbox, std::move(action)); });

@@ -130,7 +130,9 @@ class Driver {
   void perform(Log& action) PENSTOCK_REQUIRES(mutex_);
   void answer_host(std::uint64_t report, grpc::Status status, v1::HostOrders orders) PENSTOCK_REQUIRES(mutex_);
 
-  ClientPeer* peer_of(ClientId id) PENSTOCK_REQUIRES(mutex_);
+  TimePoint next_deadline() const PENSTOCK_REQUIRES(mutex_);
+  // The peer is flushed after this event. With `may_wait`, it is flushed at `held_until_` at the latest.
+  ClientPeer* peer_of(ClientId id, bool may_wait = false) PENSTOCK_REQUIRES(mutex_);
   WorkerPeer* peer_of(WorkerId id) PENSTOCK_REQUIRES(mutex_);
 
   DriverOptions options_;
@@ -145,6 +147,8 @@ class Driver {
   std::optional<v1::RevokedNames> revoked_ PENSTOCK_GUARDED_BY(mutex_);  // with TLS
   std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);              // a member, to reuse its memory
   Afterwards afterwards_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<ClientPeer>> held_ PENSTOCK_GUARDED_BY(mutex_);  // to flush at `held_until_`
+  TimePoint held_until_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
   bool heartbeat_due_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::atomic<bool> ending_ = false;
   std::atomic<std::uint64_t> dropped_connections_ = 0;

@@ -8,6 +8,7 @@
 #include "absl/synchronization/mutex.h"
 #include "penstock/detail/mutex.hpp"
 #include "proto/link/callback_thread.hpp"
+#include "proto/link/recent_senders.hpp"
 
 namespace penstock::proto_link {
 
@@ -80,7 +81,8 @@ class Loan {
 
 // Waking a thread on an idle core takes longer than handling a message. So while messages follow each other closely, as
 // in a series of round trips, the thread looks for the next one for a moment before it sleeps. It yields its core to any
-// other thread meanwhile, and stops looking for a while if such a thread has much to do.
+// other thread meanwhile, and stops looking for a while if such a thread has much to do. It does not look
+// if the messages come from many connections, because then other threads need the cores.
 class PollingThread {
  public:
   PollingThread(grpc::CompletionQueue& queue, Loan& loan) : queue_(queue), loan_(loan) { current = this; }
@@ -113,7 +115,7 @@ class PollingThread {
   }
 
   void has_read(std::size_t bytes) {
-    if (bytes <= kLargestHurried) return;
+    if (!senders_.displaces_another(tag_) && bytes <= kLargestHurried) return;
     soon_ = 0;
     loan_.offer(false);
   }
@@ -181,6 +183,7 @@ class PollingThread {
   bool ok_ = false;
   int soon_ = 0;  // the last waits that were short
   Clock::time_point paused_until_;
+  RecentSenders senders_;  // by the tags of their reads
 };
 
 Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue)

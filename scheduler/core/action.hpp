@@ -44,6 +44,7 @@ struct SendOutcome {
   Result result;
   Duration run{};
   bool kept = false;
+  bool may_wait = false;  // for other outcomes: see hold.hpp
 };
 
 // The information about a worker that clients can request.
