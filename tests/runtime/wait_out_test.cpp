@@ -18,7 +18,7 @@ using matchers::ElementsAre;
 
 using Call = std::function<int(int)>;
 
-class Sends : public SendingSink<Sends, int> {
+class Sends : public detail::SendingSink<Sends, int> {
  public:
   Sends(const NodeContext& context, Call call) : SendingSink(context, "sends", 1), call_(std::move(call)) {}
   void send(int value, Sent sent) {

@@ -74,17 +74,26 @@ Conf Connection::configure(const Settings& fixed, const Settings& preset, const 
   return conf;
 }
 
-rd_kafka_t* make_client(const char* call, rd_kafka_type_t type, Conf conf) {
+namespace {
+
+// The client owns the configuration. If rd_kafka_new() fails, it has freed the interceptors, and nobody may free them again.
+rd_kafka_t* new_client(const char* call, rd_kafka_type_t type, Conf conf, bool is_watched) {
   char text[kTextSize];
-  if (type == RD_KAFKA_CONSUMER) watch_coordinator(conf.get());
+  if (is_watched) watch_coordinator(conf.get());
   rd_kafka_t* client = rd_kafka_new(type, conf.get(), text, sizeof text);
+  if (client != nullptr || is_watched) static_cast<void>(conf.release());
   if (client == nullptr) throw Error(std::string(call) + ": " + text);
-  static_cast<void>(conf.release());  // the client owns it now
   return client;
 }
 
+}  // namespace
+
+rd_kafka_t* make_client(const char* call, rd_kafka_type_t type, Conf conf) {
+  return new_client(call, type, std::move(conf), type == RD_KAFKA_CONSUMER);
+}
+
 void try_client(const char* call, rd_kafka_type_t type, Conf conf) {
-  rd_kafka_destroy_flags(make_client(call, type, std::move(conf)), RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+  rd_kafka_destroy_flags(new_client(call, type, std::move(conf), false), RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
 }
 
 std::string text_of(rd_kafka_resp_err_t error) { return rd_kafka_err2str(error); }

@@ -203,6 +203,25 @@ TEST_F(Outbox, RefusesADestinationThatDoesNotFitTheState) {
   EXPECT_THAT(database.rows, ElementsAre(3, 12, 21, 3, 12, 21, 30));
 }
 
+TEST_F(Outbox, SendsTheRowsInTheSampleOfFormat1) {
+  const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE");
+  if (to == nullptr) std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_outbox.db", "state.db");
+  const Stream<long> in(loop);
+  write(in);
+  database.is_down = to != nullptr;
+  const Persistence state = in.persist("state.db");
+  if (to != nullptr) {
+    for (const long row : {1, 2, 3}) {
+      in.emit(row);
+      if (row != 2) state.copy_to(std::string(to) + "/format_1_outbox.db");
+    }
+    GTEST_SKIP() << "wrote the sample";
+  }
+  in.emit(4);
+  in.close();
+  EXPECT_THAT(database.rows, ElementsAre(1, 2, 3, 4));
+}
+
 TEST_F(Outbox, CanRequirePersist) {
   const Stream<long> in(loop);
   write(in, {.needs_persist = true});

@@ -206,10 +206,6 @@ inline const std::vector<Step> kSteps = {
   STEP("buffer and rate_limit", Step::kQueues | Step::kAnyOrder) { return slowly(in, b); }},
   STEP("awaitable map", Step::kQueues | Step::kAnyOrder) { return in.map(after_a_while); }},
   STEP("map_async", Step::kQueues | Step::kAnyOrder) { return in.map_async(after_a_while, 3); }},
-  STEP("map_blocking and wait_out", Step::kQueues | Step::kAnyOrder) {
-    const auto calls = std::make_shared<int>();
-    const auto call = [calls](const Event& e) { return ++*calls % 16 == 0 ? throw Unavailable("down") : e; };
-    return in.map_blocking(call, 2).on_error(ErrorPolicy::wait_out(ErrorPolicy::raise(), b.pause(20))); }},
   STEP("map_batches", Step::kQueues | Step::kAnyOrder) {
     return in.map_batches([](const std::vector<Event>& all) { return all; }, {.size = 4, .timeout = b.pause(25)}); }},
   STEP("retry", Step::kQueues | Step::kAnyOrder) {
@@ -274,6 +270,10 @@ inline const std::vector<Step> kSteps = {
   STEP("look_up", Step::kClock | Step::kJoins) {
     return in.look_up(other).by(key_of, key_of).named(b.name())
         .map([](const std::pair<Event, std::optional<Event>>& pair) { return mixed(pair.second.value_or(Event()), pair.first); }); }},
+  STEP("map_blocking and wait_out", Step::kQueues | Step::kAnyOrder) {
+    const auto calls = std::make_shared<int>();
+    const auto call = [calls](const Event& e) { return ++*calls % 16 == 0 ? throw Unavailable("down") : e; };
+    return in.map_blocking(call, 2).on_error(ErrorPolicy::wait_out(ErrorPolicy::raise(), b.pause(20))); }},
 };
 #undef STEP
 // clang-format on
