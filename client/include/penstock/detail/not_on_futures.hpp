@@ -49,6 +49,11 @@ class NotOnFutures : public RemoteStream {
                   "functions on workers must block and return a value: use map(), which runs many at once anyway");
     return this_stream();
   }
+  template <class F, class... Extra>
+  DistributedStream<T> map_blocking(const F&, const Extra&...) const {
+    static_assert(kNever<F>, "functions on workers may always block: use map(), or call gather() first");
+    return this_stream();
+  }
   template <class Options = TimeOptions>
   DistributedStream<T> buffer(std::size_t, Options) const {
     static_assert(kNever<Options>,

@@ -2,7 +2,7 @@
 //
 //   in     -a-b----c---|
 //   table  ------[ab]---[c]      to_postgres() with persist(): after each snapshot
-//   out    -a-b-c------b'--      from_postgres() with refresh: all rows, and then those that have changed
+//   out    -a-b-c------b---      from_postgres() with refresh: all rows, and then those that have changed
 //
 // Link the program with penstock::postgres. Members match columns by name, as in CSV. formats.hpp lists their types. An empty
 // std::optional is NULL. A std::string can be bytea. Lists are arrays or JSON, and structs and maps are JSON. A timestamp
