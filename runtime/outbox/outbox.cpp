@@ -261,7 +261,11 @@ class BatchOutbox final : public Outbox {
   // Returns false if the outbox has given up.
   bool wait_for_snapshot() {
     if (sender_.is_busy()) return true;
-    if (snapshots_.is_forbidden() || (exit_deadline_ && node_.loop()->now() >= *exit_deadline_)) {
+    if (snapshots_.is_forbidden()) {
+      halt(nullptr);
+    } else if (exit_deadline_ && node_.loop()->now() >= *exit_deadline_) {
+      log(LogLevel::kWarning, "persist",
+          "rows of '" + node_.name() + "' still wait for a snapshot. The next run writes them");
       halt(nullptr);
     } else if (snapshots_.is_hopeless()) {
       halt(std::make_exception_ptr(Unavailable("'" + node_.name() +

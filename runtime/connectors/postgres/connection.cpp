@@ -65,10 +65,12 @@ Address::Address(std::string its_subject, std::string its_text)
   }
 }
 
-// The classes are in appendix A of PostgreSQL's manual. P0 is raised by triggers.
-ServerError::ServerError(const std::string& message, std::string_view code)
+// The classes are in appendix A of PostgreSQL's manual. P0 is raised by triggers. Some faults of a row have the code of a wrong
+// setup: row security, a trigger's own code, and the syntax of values for text search.
+ServerError::ServerError(const std::string& message, std::string_view code, std::string_view origin)
     : Error(message),
-      is_of_row_(has_class(code, {"21", "22", "23", "27", "44", "54000", "P0"})),
+      is_of_row_(has_class(code, {"21", "22", "23", "27", "44", "54", "P0"}) ||
+                 has_class(origin, {"ExecWithCheckOptions", "exec_stmt_raise", "prssyntaxerror"})),
       is_duplicate_(has_class(code, {"23505", "42P07", "42710"})) {}
 
 std::string quoted_name(std::string_view name) {
@@ -89,11 +91,12 @@ void Connection::open() {
   connect();
 }
 
-// Later keywords replace earlier ones. Keep-alives find a server that has vanished.
+// Later keywords replace earlier ones. Keep-alives and the timeout find a server that has vanished.
 void Connection::connect() {
-  constexpr std::array<const char*, 8> kKeys{"fallback_application_name", "keepalives_idle", "keepalives_interval",
-                                             "keepalives_count",          "dbname",          "client_encoding"};
-  const std::array<const char*, 8> values{"penstock", "10", "5", "3", address_.text.c_str(), "UTF8"};
+  constexpr std::array<const char*, 8> kKeys{
+      "fallback_application_name", "keepalives_idle", "keepalives_interval", "keepalives_count",
+      "tcp_user_timeout",          "dbname",          "client_encoding"};
+  const std::array<const char*, 8> values{"penstock", "10", "5", "3", "60000", address_.text.c_str(), "UTF8"};
   link_.reset(PQconnectStartParams(kKeys.data(), values.data(), 1));
   if (!link_) throw std::bad_alloc();
   PQsetErrorVerbosity(link_.get(), PQERRORS_VERBOSE);  // only the message has the code of a refused login
@@ -184,7 +187,7 @@ void Connection::throw_error_of(const Result& result) {
   if (has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"}) ||
       PQstatus(link_.get()) == CONNECTION_BAD)
     fail(text);
-  throw ServerError(message(text), code);
+  throw ServerError(message(text), code, field(PG_DIAG_SOURCE_FUNCTION));
 }
 
 void Connection::run(const std::string& statements) {

@@ -28,7 +28,8 @@ struct Address {
 // An error of a statement, which is not an outage.
 class ServerError : public Error {
  public:
-  ServerError(const std::string& message, std::string_view code);
+  // `origin` is the function of the server that has raised it.
+  ServerError(const std::string& message, std::string_view code, std::string_view origin);
   // Whether the values of a row may have caused it.
   bool is_of_row() const { return is_of_row_; }
   // Whether another session has just created the same thing.

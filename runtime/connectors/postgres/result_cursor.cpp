@@ -15,6 +15,7 @@ constexpr std::size_t kPieceBytes = std::size_t{2} << 20;
 // The numbers of built-in types never change.
 constexpr Oid kByteaType = 17;
 constexpr Oid kTextType = 25;
+constexpr Oid kByteaArrayType = 1001;
 constexpr Oid kVarcharType = 1043;
 
 // Back-pressure can keep the transaction idle. A scan must start at the same row each time.
@@ -37,6 +38,9 @@ void ResultCursor::open(const std::optional<std::string>& after) {
   for (Field& field : fields_) {
     const Oid type = PQftype(empty.get(), static_cast<int>(field.column));
     const bool is_as_json = !is_cell(plain_shape(field)) && type != kTextType && type != kVarcharType;
+    if (type == kByteaArrayType)
+      throw Error(query_.address.subject + ": it cannot read the array of bytea " +
+                  detail::quoted_start(columns[field.column]) + ". Select its items with unnest()");
     field.is_bytes = type == kByteaType;
     select.append(&field == &fields_.front() ? "" : ", ").append(is_as_json ? "pg_catalog.to_json(q." : "(q.");
     select.append(quoted_name(columns[field.column])).append(")");

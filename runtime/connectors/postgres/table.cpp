@@ -100,6 +100,7 @@ void Table::check_types(const Result& columns, const std::string& subject) {
     }
     field->is_bytes = fact(kIsBytes) == "t";
     field->is_array = fact(kCategory) == "A";
+    field->is_time = fact(kCategory) == "D";
     const detail::Shape& shape = plain_shape(*field);
     const bool is_list = shape.kind == detail::Shape::Kind::kList || shape.kind == detail::Shape::Kind::kArray;
     if (unfit_categories(shape).find(fact(kCategory)) != std::string_view::npos ||

@@ -183,7 +183,7 @@ class TableWriter final : public detail::PostgresWriter {
 
   Refused commit(const void* rows, std::size_t count, const std::string& marker) override {
     connection_.run(
-        "BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE; "
+        "BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL statement_timeout = 0; "
         "SELECT pg_catalog.set_config('synchronous_commit', 'on', true) "
         "WHERE pg_catalog.current_setting('synchronous_commit') = 'off'");
     if (!marker.empty()) replace_marker(marker);

@@ -67,6 +67,7 @@ bool write_shape(const Field& field, const Shape& shape, const void* value, std:
     write_text(field, shape.text(value), out);
   } else if (is_cell(shape)) {
     detail::write_cell(shape, value, out);
+    if (field.is_time && out.back() != 'Z') out += " 00:00Z";  // otherwise a day would begin in the server's time zone
   } else if (field.is_array && (shape.kind == Kind::kList || shape.kind == Kind::kArray)) {
     write_array(field, shape, value, out);
   } else {

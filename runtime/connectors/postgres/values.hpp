@@ -18,6 +18,7 @@ struct Field {
   std::size_t column;
   bool is_bytes = false;  // bytea, or an array of it
   bool is_array = false;
+  bool is_time = false;
 };
 
 // Returns a field for each member. Throws Error, which begins with `subject`, if one has no column.

@@ -125,6 +125,29 @@ TEST_F(ToPostgres, FindsRowsThatADeferredConstraintOrATriggerRefuses) {
   EXPECT_EQ(sql("select id from items"), "1");
 }
 
+TEST_F(ToPostgres, FailsARowAloneThatRowSecurityOrATriggerWithItsOwnCodeRefuses) {
+  sql(R"(drop role if exists tenant; create role tenant login; grant usage on schema public to tenant;
+         grant insert on items to tenant; alter table items enable row level security;
+         create policy own on items with check (id <> 2);
+         create function refuse() returns trigger language plpgsql as $$ begin raise 'no' using errcode = 'U0001'; end $$;
+         create trigger refuse before insert on items for each row when (new.id = 3) execute function refuse())");
+  const auto in = from_iterable(numbered(5));
+  in.pipe(to_postgres(db + " user=tenant", "items")).on_error(ErrorPolicy::skip());
+  EXPECT_EQ(run(in), 0) << log.text;
+  EXPECT_EQ(sql("select id from items order by id"), "0;1;4");
+}
+
+TEST_F(ToPostgres, WritesADayAsMidnightInUtc) {
+  struct Day {
+    std::chrono::year_month_day day;
+  };
+  sql("create table days (day timestamptz)");
+  const auto in = from_iterable(std::vector{Day{std::chrono::year{1970} / 1 / 2}});
+  in.pipe(to_postgres(db + " options='-c timezone=Asia/Tokyo'", "days"));
+  EXPECT_EQ(run(in), 0) << log.text;
+  EXPECT_EQ(sql("select extract(epoch from day)::int from days"), "86400");
+}
+
 TEST_F(ToPostgres, ExplainsAWrongSetupAtTheStart) {
   struct Other {
     long id;
