@@ -2,29 +2,16 @@
 
 #include <algorithm>
 #include <charconv>
-#include <random>
 #include <utility>
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/state/random_id.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
-namespace {
 
-std::string random_digits(std::size_t count) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::random_device device;
-  std::string digits;
-  while (digits.size() < count) {
-    for (std::uint32_t bits = device(), left = 8; left > 0; --left, bits >>= 4U) digits += kDigits[bits % 16];
-  }
-  return digits;
-}
-
-}  // namespace
-
-std::string Markers::next() { return id_ + ":" + std::to_string(++last_number_) + ":" + random_digits(16); }
+std::string Markers::next() { return id_ + ":" + std::to_string(++last_number_) + ":" + random_id(16); }
 
 std::uint64_t Markers::number_in(std::string_view marker) {
   marker.remove_prefix(marker.find(':') + 1);
@@ -66,7 +53,7 @@ std::size_t Markers::compare(const std::string& found, std::span<const std::stri
 
 void Markers::saves(SavedState& saved) {
   if (saved.work().is_saving() && id_.empty()) {
-    id_ = random_digits(32);
+    id_ = random_id(32);
     takes_over_ = saved.work().form.is_forgotten;
   }
   saved.text(id_);

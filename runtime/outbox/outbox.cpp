@@ -80,16 +80,6 @@ class BatchOutbox final : public Outbox {
     node_.graph()->watch_for(Graph::Change::kSources, watcher_);
   }
 
-  void begin() override {
-    if (std::exchange(has_begun_, true)) return;
-    if (options_.needs_persist && node_.saving() == nullptr)
-      return halt(
-          std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
-    count_batches();
-    wants_check_ = true;
-    step();
-  }
-
   OutboxRows* open_rows(Delivery& delivery) override {
     if (!has_begun_) [[unlikely]]
       begin();
@@ -180,6 +170,17 @@ class BatchOutbox final : public Outbox {
     Shared<NodeLife> life;
     std::weak_ptr<Loop> loop;
   };
+
+  // Connects, after the first snapshot of persist(), the start of a source, or the first element.
+  void begin() {
+    if (std::exchange(has_begun_, true)) return;
+    if (options_.needs_persist && node_.saving() == nullptr)
+      return halt(
+          std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
+    count_batches();
+    wants_check_ = true;
+    step();
+  }
 
   void on_sources_changed() {
     if ((has_begun_ && !halt_) || node_.life()->is_interrupted() || !any_source_runs(*node_.graph())) return;

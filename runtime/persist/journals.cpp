@@ -30,7 +30,7 @@ std::vector<FoundJournal> journals_beside(const std::string& state_file) {
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(folder_of_journals(real_path(state_file)), error)) {
     const std::string name = entry.path().filename();
-    if (name.size() != kJournalIdLength || name.find_first_not_of("0123456789abcdef") != std::string::npos) continue;
+    if (!is_journal_id(name)) continue;
     const std::filesystem::directory_iterator files(entry.path(), error);
     FoundJournal& journal = journals.emplace_back(FoundJournal{entry.path(), static_cast<bool>(error)});
     for (const auto& file : files) {

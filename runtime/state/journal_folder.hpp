@@ -3,6 +3,9 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
+
+#include "runtime/state/random_id.hpp"
 
 namespace penstock::detail {
 
@@ -10,6 +13,9 @@ namespace penstock::detail {
 inline std::string folder_of_journals(const std::string& state_file) { return state_file + "-messages"; }
 
 inline constexpr std::size_t kJournalIdLength = 16;
+inline bool is_journal_id(std::string_view text) {
+  return text.size() == kJournalIdLength && text.find_first_not_of(kDigitsOfIds) == std::string_view::npos;
+}
 
 // A journal without messages has only this file.
 inline constexpr const char* kJournalHead = "head";

@@ -55,8 +55,7 @@ void Journal::saves(SavedState& saved) {
   saved.text(id_);
   saved.index(position_);
   if (saved.is_loading()) {
-    saved.require(id_.size() == detail::kJournalIdLength &&
-                  id_.find_first_not_of("0123456789abcdef") == std::string::npos);
+    saved.require(detail::is_journal_id(id_));
     load(saved.work().form.state_file);
   } else if (saved.work().is_saving()) {
     save(saved);

@@ -10,7 +10,6 @@
 #include <charconv>
 #include <cstring>
 #include <limits>
-#include <random>
 #include <string_view>
 #include <system_error>
 #include <tuple>
@@ -18,6 +17,7 @@
 #include "penstock/error.hpp"
 #include "runtime/state/checksum.hpp"
 #include "runtime/state/journal_folder.hpp"
+#include "runtime/state/random_id.hpp"
 
 namespace penstock::connectors {
 namespace {
@@ -91,10 +91,7 @@ JournalFiles::Descriptor::~Descriptor() {
   if (number_ >= 0) ::close(number_);
 }
 
-std::string JournalFiles::new_id() {
-  std::random_device device;
-  return hexadecimal(std::uniform_int_distribution<std::uint64_t>()(device));
-}
+std::string JournalFiles::new_id() { return detail::random_id(detail::kJournalIdLength); }
 
 JournalFiles::JournalFiles(std::filesystem::path folder) : path_(std::move(folder)), id_(path_.filename()) {}
 

@@ -23,4 +23,8 @@ inline constexpr const char* kAdviceOnShards =
     "Run one copy of the program for each group. To use several processes, divide the input into shards: give each "
     "process its own topics and its own group";
 
+// The text that a commit carries, whether it is such a mark or not.
+void set_metadata(rd_kafka_topic_partition_t& commit, std::string_view text);
+std::string_view metadata_of(const rd_kafka_topic_partition_t& commit);
+
 }  // namespace penstock::kafka

@@ -32,24 +32,25 @@ void KafkaSinkSetup::check() const {
   kafka::try_client("to_kafka()", RD_KAFKA_PRODUCER, configure());
 }
 
-kafka::Conf KafkaSinkSetup::configure() const {
+namespace {
+
+kafka::Conf configure_producer(const KafkaSinkOptions& options, kafka::Settings fixed, const kafka::Settings& preset) {
   const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect};
-  // Without a timeout, elements wait for the end of an outage.
-  const kafka::Settings preset = {{"enable.idempotence", "true"}, {"message.timeout.ms", "0"}};
-  kafka::Conf conf = connection.configure({{"queue.buffering.max.messages", std::to_string(options.max_in_flight)}},
-                                          preset, options.config);
+  fixed["queue.buffering.max.messages"] = std::to_string(options.max_in_flight);
+  kafka::Conf conf = connection.configure(fixed, preset, options.config);
   rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);
   return conf;
 }
 
+}  // namespace
+
+// Without a timeout, elements wait for the end of an outage.
+kafka::Conf KafkaSinkSetup::configure() const {
+  return configure_producer(options, {}, {{"enable.idempotence", "true"}, {"message.timeout.ms", "0"}});
+}
+
 kafka::Conf KafkaSinkSetup::configure_transactions(const std::string& name) const {
-  const kafka::Connection connection{"to_kafka()", options.brokers, options.reconnect};
-  const kafka::Settings fixed = {{"transactional.id", name},
-                                 {"delivery.report.only.error", "false"},
-                                 {"queue.buffering.max.messages", std::to_string(options.max_in_flight)}};
-  kafka::Conf conf = connection.configure(fixed, {}, options.config);
-  rd_kafka_conf_set_events(conf.get(), RD_KAFKA_EVENT_DR | RD_KAFKA_EVENT_ERROR);
-  return conf;
+  return configure_producer(options, {{"transactional.id", name}, {"delivery.report.only.error", "false"}}, {});
 }
 
 }  // namespace detail

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstring>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/connectors/kafka/records.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
 #include "runtime/connectors/kafka/teardown.hpp"
@@ -67,8 +67,7 @@ class ClientTransactions final : public Transactions {
       const rd_kafka_topic_partition_t& found = list->elems[0];
       if (error == RD_KAFKA_RESP_ERR_NO_ERROR) error = found.err;
       if (error != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_kafka_error_new(error, "%s", rd_kafka_err2str(error));
-      if (found.offset >= 0 && found.metadata != nullptr)
-        marker.assign(static_cast<const char*>(found.metadata), found.metadata_size);
+      if (found.offset >= 0) marker = metadata_of(found);
       return nullptr;
     });
     return marker;
@@ -95,8 +94,7 @@ class ClientTransactions final : public Transactions {
     const PartitionList list = place_of_marker();
     rd_kafka_topic_partition_t& place = list->elems[0];
     place.offset = 0;
-    place.metadata = ::strdup(marker.c_str());  // the list frees it
-    place.metadata_size = marker.size();
+    set_metadata(place, marker);
     const std::unique_ptr<rd_kafka_consumer_group_metadata_t, Destroy<rd_kafka_consumer_group_metadata_destroy>> group(
         rd_kafka_consumer_group_metadata_new(name_.c_str()));
     repeat("cannot write the marker",

@@ -158,7 +158,6 @@ class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing> {
   void end_now(Delivery& delivery) override { outbox_->end(delivery); }
   void before_exit(Delivery& delivery) override { outbox_->before_exit(delivery); }
   void saves(SavedState& saved) override { outbox_->saves(saved, saved.declare(stored_type<T>(), nullptr)); }
-  void on_restored(Delivery& /*delivery*/) override { outbox_->begin(); }
   void dismantle() override { outbox_->dismantle(); }
   NodeBase::Holdup holdup() const override { return outbox_->holdup(); }
 

@@ -116,6 +116,7 @@ TEST_F(OwnParts, ASourceLearnsOfItsLastPositionBeforeASignalEndsTheRun) {
   std::vector<int> durable;
   const auto body = [&durable](Emitter<int> out) -> asio::awaitable<void> {
     out.when_durable<int>([&durable](int position) { durable.push_back(position); });
+    EXPECT_TRUE(out.is_persisted());
     out.position(7);
     std::raise(SIGINT);
     co_await out.pause(1h);

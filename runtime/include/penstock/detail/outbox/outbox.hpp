@@ -71,8 +71,6 @@ class Outbox {
   virtual void added(Delivery& delivery) = 0;
 
   virtual void start() = 0;
-  // Connects. The state has been loaded if there is one.
-  virtual void begin() = 0;
   virtual bool keeps(Mark mark, Delivery& delivery) = 0;
   virtual void end(Delivery& delivery) = 0;
   virtual void before_exit(Delivery& delivery) = 0;
