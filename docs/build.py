@@ -43,7 +43,7 @@ CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "
         "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
         "loop": "Loop", "virtual_loop": "VirtualLoop",
         "aggregates": "Aggregates", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
-        "run": "run", "saved_state": "SavedState", "stored": "Stored", "transactional_sink": "TransactionalSink",
+        "run": "run", "saved_state": "SavedState", "shard": "Shard", "stored": "Stored", "transactional_sink": "TransactionalSink",
         "blocking_threads": "BlockingThreads", "persist_options": "PersistOptions", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
         "codecs/nlohmann_json": "nlohmann::json"}
 EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, session", "event_time/as_of": None,

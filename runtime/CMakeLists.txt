@@ -106,6 +106,7 @@ penstock_public_library(penstock_runtime
   state/output_place.cpp
   state/saved_rows.cpp
   state/saved_state.cpp
+  state/shard.cpp
   tasks/elf_symbols.cpp
   tasks/function_codec.cpp
   tasks/function_name.cpp

@@ -126,8 +126,12 @@ CoroutineNode::CoroutineNode(NodeContext context, const char* kind, const Option
 
 CoroutineNode::~CoroutineNode() = default;
 
+void CoroutineNode::request_snapshot() {
+  if (saving() != nullptr) loop()->post(while_alive([this] { saving()->graph().begin_snapshot(); }));
+}
+
 void CoroutineNode::saves(SavedState& saved) {
-  if (saves_) saves_(saved);
+  if (saves_) return saves_(saved);
   if (!own_position_) return;
   saved.text(own_position_->signature);
   saved.text(own_position_->bytes);
@@ -160,9 +164,15 @@ void CoroutineNode::set_lag(std::function<void(NodeReport&)> add_lag) {
   add_lag_.swap(add_lag);
 }
 
+CoroutineNode::OwnPosition& CoroutineNode::use_own_position() {
+  if (saves_)
+    throw Error("'" + name() + "' has the option saves, so it cannot use position(). Keep the position in saves");
+  own_position_->is_used = true;
+  return *own_position_;
+}
+
 const std::string* CoroutineNode::position(std::string signature) {
-  OwnPosition& own = *own_position_;
-  own.is_used = true;
+  const OwnPosition& own = use_own_position();
   if (own.bytes.empty()) return nullptr;
   if (own.signature == signature) return &own.bytes;
   throw Error("the position of '" + name() + "' has the type " + own.signature + ", and not " + signature +
@@ -170,8 +180,7 @@ const std::string* CoroutineNode::position(std::string signature) {
 }
 
 void CoroutineNode::set_position(std::string (*signature)(), std::string bytes) {
-  OwnPosition& own = *own_position_;
-  own.is_used = true;
+  OwnPosition& own = use_own_position();
   if (std::exchange(own.signature_from, signature) != signature) own.signature = signature();
   own.bytes = std::move(bytes);
   set_position_is_pending(false);

@@ -74,6 +74,31 @@ void check_not_persisted(const NodeBase& node) {
 
 bool SavedState::is_loading() const { return work_.in != nullptr; }
 
+bool SavedState::is_saving() const { return work_.is_saving(); }
+
+const std::string& SavedState::state_file() const { return work_.form.state_file; }
+
+void SavedState::before_commit(std::function<void()> work) {
+  if (work_.is_describing()) work_.form.has_state = true;
+  if (is_saving()) work_.changes->before_commit = std::move(work);
+}
+
+void SavedState::after_commit(std::function<void()> work) {
+  if (work_.is_describing()) work_.form.has_state = true;
+  if (is_saving()) work_.changes->after_commit = std::move(work);
+}
+
+void SavedState::needs_local_files(const std::string& path) {
+  if (work_.is_describing()) work_.form.local_files.push_back(path);
+}
+
+Shard SavedState::shard(Shard own) {
+  if (work_.is_describing()) work_.form.own_shard = own;
+  return work_.form.takes_shard ? work_.form.shard : own;
+}
+
+Shard SavedState::shard() const { return work_.form.shard; }
+
 void SavedState::when_durable(std::function<void()> notice) {
   using Fate = detail::OpenSnapshot::Fate;
   if (work_.is_describing()) {

@@ -49,6 +49,10 @@ struct NodeForm {
   std::vector<FileUse> files;
   std::string state_file;                // absolute; persist() sets it after the node was described
   std::optional<Duration> clock_offset;  // of the wall clock, for SavedState::time()
+  std::vector<std::string> local_files;  // see SavedState::needs_local_files()
+  std::optional<Shard> own_shard;        // the option of a source that can read a share
+  Shard shard;                           // of the graph; persist() sets it after the node was described
+  bool takes_shard = false;              // the source reads that shard instead of its own
 };
 
 struct LoadedRow {

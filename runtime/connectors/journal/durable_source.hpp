@@ -28,21 +28,30 @@ std::string message_of(const T& element) {
 template <class T>
 Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::AfterFailure after_failure,
                               OpenReceiver<T> open, bool starts_behind = false) {
-  const auto journal = std::make_shared<Journal>(after_failure);
+  const auto journal = std::make_shared<Journal>(kind, after_failure);
   auto body = [journal, open = std::move(open), starts_behind](Emitter<T> out) {
     if (starts_behind) out.set_caught_up(false);
     const auto emit = [out](const std::string& message) {
       T element;
-      if (const std::string error = detail::decode_error(message, element); !error.empty())
-        throw Error("a message in the journal of '" + out.node().name() + "' cannot be decoded: " + error);
+      if (const absl::Status status = decode(message, element); !status.ok())
+        throw Error("a message in the journal of '" + out.name() +
+                    "' cannot be decoded: " + std::string(status.message()));
       return out.emit(std::move(element));
     };
+    Journal::Host host{.name = out.name(),
+                       .is_persisted = out.is_persisted(),
+                       .loop = out.loop(),
+                       .flight = [out] { return out.flight(); },
+                       .is_closed = [out] { return out.is_closed(); },
+                       .request_snapshot = [out] { out.request_snapshot(); },
+                       .report = [out](std::exception_ptr error) { out.report(std::move(error)); }};
     return journal->run(
-        out.node(), [&open, out, &of = *journal] { return open(out, of); }, emit);
+        std::move(host), [&open, out, &of = *journal] { return open(out, of); }, emit);
   };
-  return detail::make_coroutine_source<T>(
-      kind, std::move(body),
-      {.loop = loop, .winds_down = true, .saves = [journal](SavedState& saved) { journal->saves(saved); }});
+  return from_coroutine<T>(std::move(body), {.loop = loop,
+                                             .kind = kind,
+                                             .saves = [journal](SavedState& saved) { journal->saves(saved); },
+                                             .winds_down = true});
 }
 
 }  // namespace penstock::connectors

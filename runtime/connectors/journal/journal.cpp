@@ -15,17 +15,13 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/state/journal_folder.hpp"
-#include "runtime/state/state_work.hpp"
 
 namespace penstock::connectors {
 
 // The state of one run(). It lives in the coroutine, so that it is destroyed with the loop.
 struct Journal::Run {
-  Run(Journal& of, detail::CoroutineNode& source)
-      : journal(of),
-        node(source),
-        loop(source.context().domain->shared_loop()),
-        wake(loop->executor(), asio::steady_timer::time_point::max()) {
+  Run(Journal& of, Host source)
+      : journal(of), host(std::move(source)), wake(host.loop->executor(), asio::steady_timer::time_point::max()) {
     journal.run_ = this;
   }
   ~Run() { journal.run_ = nullptr; }
@@ -38,11 +34,10 @@ struct Journal::Run {
   }
 
   Journal& journal;
-  detail::CoroutineNode& node;
-  const std::shared_ptr<Loop> loop;
+  const Host host;
   asio::steady_timer wake;
-  std::deque<Entry> queue;               // includes the entries that are being written; the receiver limits it
-  std::optional<detail::Flight> flight;  // drain() waits for confirmed messages
+  std::deque<Entry> queue;       // includes the entries that are being written; the receiver limits it
+  std::optional<Flight> flight;  // drain() waits for confirmed messages
   std::exception_ptr error;
   bool is_writing = false;
   bool is_pausing = false;
@@ -56,8 +51,8 @@ void Journal::saves(SavedState& saved) {
   saved.index(position_);
   if (saved.is_loading()) {
     saved.require(detail::is_journal_id(id_));
-    load(saved.work().form.state_file);
-  } else if (saved.work().is_saving()) {
+    load(saved.state_file());
+  } else if (saved.is_saving()) {
     save(saved);
   }
 }
@@ -66,18 +61,16 @@ void Journal::load(const std::string& state_file) {
   files_ = std::make_shared<JournalFiles>(std::filesystem::path(detail::folder_of_journals(state_file)) / id_);
   backlog_ = files_->read(position_);
   for (const std::string& message : backlog_) written_bytes_ += weight_of(message);
-  is_loaded_ = true;
 }
 
 // The files change on the thread that writes the snapshot. So the journal is short already when save() returns.
 void Journal::save(SavedState& saved) {
-  const detail::StateWork& work = saved.work();
-  if (work.cut == 0) {
-    const std::filesystem::path journals = detail::folder_of_journals(work.form.state_file);
-    if (!is_loaded_) files_ = std::make_shared<JournalFiles>(journals / id_);
-    work.changes->before_commit = [files = files_] { files->open(); };
+  if (!std::exchange(has_saved_, true)) {
+    const std::filesystem::path journals = detail::folder_of_journals(saved.state_file());
+    if (!files_) files_ = std::make_shared<JournalFiles>(journals / id_);
+    saved.before_commit([files = files_] { files->open(); });
   }
-  work.changes->after_commit = [files = files_, position = position_] { files->release(position); };
+  saved.after_commit([files = files_, position = position_] { files->release(position); });
   cut_bytes_ = emitted_bytes_;
   saved.when_durable([this, bytes = emitted_bytes_] {
     saved_bytes_ = std::max(saved_bytes_, bytes);
@@ -85,14 +78,14 @@ void Journal::save(SavedState& saved) {
   });
 }
 
-asio::awaitable<void> Journal::run(detail::CoroutineNode& node, Open open, Emit emit) {
-  if (node.saving() == nullptr) {
-    throw Error(std::string(node.kind()) +
+asio::awaitable<void> Journal::run(Host host, Open open, Emit emit) {
+  if (!host.is_persisted) {
+    throw Error(std::string(kind_) +
                 "(): the option durable needs persist(), because the journal is beside the state file. Call persist() "
                 "before start(), or remove the option");
   }
-  Run run(*this, node);
-  if (has_backlog()) run.flight.emplace(node.graph());
+  Run run(*this, std::move(host));
+  if (has_backlog()) run.flight.emplace(run.host.flight());
   const std::unique_ptr<Receiver> receiver = open();
   std::exception_ptr cause;
   try {
@@ -116,7 +109,7 @@ asio::awaitable<void> Journal::emit_all(Run& run, Receiver& receiver, const Emit
   const asio::cancellation_state state = co_await asio::this_coro::cancellation_state;
   for (;;) {
     // In both cases, emit() would throw before the element leaves, but after the position has moved.
-    if (state.cancelled() != asio::cancellation_type::none || run.node.life()->closed())
+    if (state.cancelled() != asio::cancellation_type::none || run.host.is_closed())
       throw std::system_error(asio::error::operation_aborted);
     if (has_backlog()) {
       asio::awaitable<void> delivered = emit(backlog_.front());
@@ -137,7 +130,7 @@ void Journal::note_emitted(Run& run) {
   ++position_;
   if (emitted_bytes_ - cut_bytes_ < kSnapshotBytes) return;
   cut_bytes_ = emitted_bytes_;
-  run.loop->post(run.node.while_alive([&node = run.node] { node.saving()->graph().begin_snapshot(); }));
+  run.host.request_snapshot();
 }
 
 void Journal::fail(std::exception_ptr error) {
@@ -168,7 +161,7 @@ void Journal::write_next() {
   if (entries == 0) return;
   run_->is_writing = true;
   thread_.post(
-      run_->loop, [files = files_, messages] { files->append(*messages); },
+      run_->host.loop, [files = files_, messages] { files->append(*messages); },
       [weak = weak_from_this(), messages, entries](const std::exception_ptr& error) {
         const auto self = weak.lock();
         if (self && self->run_ != nullptr) self->wrote(std::move(*messages), entries, error);
@@ -179,8 +172,8 @@ void Journal::wrote(std::vector<std::string> messages, std::size_t entries, cons
   Run& run = *run_;
   run.is_writing = false;
   const bool was_failing = std::exchange(run.is_failing, error != nullptr);
-  if (error && !was_failing) run.node.report(error);
-  if (!error && was_failing) detail::log(LogLevel::kInfo, run.node.name(), "the journal works again");
+  if (error && !was_failing) run.host.report(error);
+  if (!error && was_failing) detail::log(LogLevel::kInfo, run.host.name, "the journal works again");
   if (error && after_failure_ == AfterFailure::kRetry && !run.is_finishing)
     return retry_later(std::move(messages), entries);
   if (!error) {
@@ -188,7 +181,7 @@ void Journal::wrote(std::vector<std::string> messages, std::size_t entries, cons
       written_bytes_ += weight_of(message);
       backlog_.push_back(std::move(message));
     }
-    if (!run.flight) run.flight.emplace(run.node.graph());
+    if (!run.flight) run.flight.emplace(run.host.flight());
   }
   const auto end = run.queue.begin() + static_cast<std::ptrdiff_t>(entries);
   std::vector<Entry> over(std::make_move_iterator(run.queue.begin()), std::make_move_iterator(end));
@@ -204,7 +197,7 @@ void Journal::retry_later(std::vector<std::string> messages, std::size_t entries
     for (std::string& message : run_->queue[i].messages) message = std::move(*next++);
   }
   run_->is_pausing = true;
-  run_->loop->call_at(run_->loop->now() + kRetryPause, [weak = weak_from_this()] {
+  run_->host.loop->call_at(run_->host.loop->now() + kRetryPause, [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (!self || self->run_ == nullptr) return;
     self->run_->is_pausing = false;

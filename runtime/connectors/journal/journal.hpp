@@ -15,7 +15,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/blocking_threads.hpp"
-#include "penstock/detail/sources/coroutine_source.hpp"
+#include "penstock/own_node.hpp"
 #include "penstock/saved_state.hpp"
 #include "runtime/connectors/journal/journal_files.hpp"
 
@@ -60,12 +60,23 @@ class Journal : public std::enable_shared_from_this<Journal> {
   // Throws Error at once if the bytes are invalid. The element leaves when the result is awaited.
   using Emit = std::function<asio::awaitable<void>(const std::string& message)>;
 
-  explicit Journal(AfterFailure after_failure) : after_failure_(after_failure) {}
+  // The parts of an Emitter that do not depend on the type of its elements.
+  struct Host {
+    std::string name;
+    bool is_persisted;
+    std::shared_ptr<Loop> loop;
+    std::function<Flight()> flight;
+    std::function<bool()> is_closed;
+    std::function<void()> request_snapshot;
+    std::function<void(std::exception_ptr)> report;
+  };
+
+  Journal(const char* kind, AfterFailure after_failure) : kind_(kind), after_failure_(after_failure) {}
 
   // ---- for the source ----
   void saves(SavedState& saved);
   // The coroutine of the source. When it is cancelled, it emits nothing more, but completes each append().
-  asio::awaitable<void> run(detail::CoroutineNode& node, Open open, Emit emit);
+  asio::awaitable<void> run(Host host, Open open, Emit emit);
 
   // ---- for the receiver ----
   // All calls that arrive during one write share the next sync.
@@ -90,10 +101,11 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void wrote(std::vector<std::string> messages, std::size_t entries, const std::exception_ptr& error);
   void retry_later(std::vector<std::string> messages, std::size_t entries);
 
+  const char* const kind_;
   const AfterFailure after_failure_;
   std::string id_ = JournalFiles::new_id();
   std::uint64_t position_ = 0;
-  bool is_loaded_ = false;
+  bool has_saved_ = false;
   std::shared_ptr<JournalFiles> files_;
   std::deque<std::string> backlog_;  // on the disk, but not emitted
   // These totals count from persist() on.

@@ -96,6 +96,13 @@ class Emitter {
   }
   // Whether the graph has persist().
   bool is_persisted() const { return source_->saving() != nullptr; }
+  // Lets a snapshot begin soon, for example because too many messages wait for one. Without persist(), it does nothing.
+  void request_snapshot() const { source_->request_snapshot(); }
+
+  // The name of the source, for messages.
+  std::string name() const { return source_->name(); }
+  // Whether the stream was closed. emit() then throws without emitting its element.
+  bool is_closed() const { return source_->life()->closed(); }
 
   // Waits for this time on the loop's clock. On a VirtualLoop, that is virtual time.
   asio::awaitable<void> pause(Interval time) const { return detail::wait_for(loop(), time); }

@@ -33,6 +33,7 @@
 #include "penstock/detail/state/saved_rows.hpp"
 #include "penstock/detail/state/stored_type.hpp"
 #include "penstock/loop.hpp"
+#include "penstock/shard.hpp"
 
 namespace penstock {
 namespace detail {
@@ -54,10 +55,38 @@ class SavedState {
   }
   // Whether keep() loads.
   bool is_loading() const;
+  // Whether keep() saves. In the first call, it neither saves nor loads: persist() only learns the types.
+  bool is_saving() const;
+  // Saves or loads a text.
+  void text(std::string& text);
+  // Saves or loads the number of a source's next element, which `penstock state` shows.
+  void index(std::uint64_t& index);
+  // Refuses a loaded state whose parts contradict each other, with an Error.
+  void require(bool is_consistent) const;
   // Calls `notice` on the node's loop when the snapshot that is being saved is on the disk. If that snapshot fails or is
   // skipped, there is no call, so the notice of a later one must cover it. It does nothing while the node is loaded.
   // persist() refuses the node if its graph has no loop.
   void when_durable(std::function<void()> notice);
+
+  // ---- for nodes that have files of their own ----
+
+  // The absolute path of the state file. It is empty in the first call, and if the state is in PostgreSQL.
+  const std::string& state_file() const;
+  // Calls `work` before this snapshot is written, on the thread that writes it. If `work` throws, the snapshot fails.
+  void before_commit(std::function<void()> work);
+  // Calls `work` on that thread when the snapshot is on the disk. It must not throw. Each snapshot has one function of each
+  // kind for a node. They may outlive the node.
+  void after_commit(std::function<void()> work);
+  // Says that the state is useless without this file or folder, so a standby on another machine needs it too.
+  void needs_local_files(const std::string& path);
+
+  // ---- for shards: see shard.hpp ----
+
+  // Says that this source can read a share of its input. `own` is its option. Returns the share that it must read: `own`, or
+  // the one that persist() has taken. That is known from the second call on, before the source starts.
+  Shard shard(Shard own);
+  // The shard of the graph, from the second call on.
+  Shard shard() const;
 
   // ---- for Penstock's own nodes. Functions with a reference both save and load. ----
 
@@ -91,15 +120,10 @@ class SavedState {
   bool flag(bool now);
   // A number that the clock can move. If nothing else has changed, no snapshot is written for it.
   void watermark(detail::EventNanos& watermark);
-  // A number that is also the position of a source.
-  void index(std::uint64_t& index);
-  void text(std::string& text);
   // The file has it as a time of the wall clock.
   void time(TimePoint& time);
   // The same for a timeout that a program may add or remove. If it was added, it is due at once.
   void due_time(TimePoint& time, bool has_timeout);
-  // Refuses a loaded state whose parts contradict each other, with an Error.
-  void require(bool is_consistent) const;
   void value(std::size_t slot, void* value);
   // Converts a loaded value of an encoded_type() if the program has an upgrade for it.
   std::string upgraded(std::size_t slot, std::string value) const;

@@ -33,6 +33,7 @@
 //       });
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -64,6 +65,11 @@ struct CoroutineOptions {
   bool partitioned = false;
   // Names the source in messages, pictures and the state file. It must be a string literal.
   const char* kind = "from_coroutine";
+  // Saves and loads the source's state, instead of Emitter::position(): see saved_state.hpp. It runs on the loop whenever the
+  // coroutine waits, also in emit(). So count an element as emitted before you await its emit().
+  std::function<void(SavedState&)> saves = {};
+  // Whether close() waits until the cancelled coroutine has ended, for example to answer its peers. Default: false.
+  bool winds_down = false;
 };
 
 // Returns a source that emits what the coroutine body(Emitter<T>) emits.
@@ -78,7 +84,9 @@ Source<T> from_coroutine(Body body, CoroutineOptions options = {}) {
         options.kind, std::move(body),
         {.loop = options.loop,
          .finite = options.finite,
+         .winds_down = options.winds_down,
          .partitions = options.partitioned ? std::make_shared<detail::Partitions>() : nullptr,
+         .saves = options.saves,
          .has_own_position = true});
   }
 }

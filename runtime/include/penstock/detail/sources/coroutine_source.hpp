@@ -84,6 +84,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool has_delivered() const { return !delivering_; }
   const std::exception_ptr& failure() const { return failure_; }
   void report(std::exception_ptr error);
+  void request_snapshot();
   // The id of the partition that the next elements are from.
   void set_partition(std::uint64_t id) { partition_ = id; }
   std::uint64_t partition() const { return partition_; }
@@ -136,6 +137,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   void set_wanted(bool wanted);
   void note_end_of_backlog();
   Token with_alarm(Token token) const;
+  OwnPosition& use_own_position();
   bool awaits_own_position() const;
   virtual asio::awaitable<void> run_body() = 0;
   virtual OutletBase& outlet() = 0;
