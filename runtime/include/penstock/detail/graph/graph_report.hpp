@@ -55,6 +55,21 @@ struct NodeReport {
   bool has_failed = false;  // of a source: an error has stopped it
 };
 
+// The copies of a program that share a state, as their database sees them.
+struct CopiesReport {
+  struct Shard {
+    std::string holder = {};    // the copy that runs it, such as "host:pid"; empty: none
+    std::string previous = {};  // the copy that ran it before the last takeover
+    std::optional<NodeMeter::Clock::time_point> takeover = {};  // the last one
+  };
+
+  std::string name;                        // PersistOptions::name
+  std::size_t own = 0;                     // the shard of this copy
+  std::vector<Shard> shards = {};          // one, if the stream has no shards
+  std::vector<std::string> standbys = {};  // like `holder`
+  std::string split_keys = {};             // says which node has keys that another shard has too, without a full stop
+};
+
 // Of a persisted graph.
 struct SnapshotReport {
   static constexpr std::size_t kMostRecent = 10;
@@ -73,6 +88,7 @@ struct SnapshotReport {
   std::uint64_t file_bytes = 0;
   std::string problem = {};         // why snapshots are stuck or fail, as a sentence without a full stop
   std::vector<Recent> recent = {};  // oldest first
+  std::optional<CopiesReport> copies = {};
 };
 
 struct GraphReport {
