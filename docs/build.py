@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Builds the documentation: a static site from the headers and from docs/guide. See CONTRIBUTING.md.
+"""Builds the documentation: a static site from the headers and the manual. See CONTRIBUTING.md.
 
     docs/build.py OUT
 """
@@ -28,8 +28,9 @@ CONNECTORS = pathlib.Path("runtime/connectors/include/penstock/connectors")
 FORMATS = pathlib.Path("runtime/formats/include/penstock")
 PERSIST = pathlib.Path("runtime/persist/include/penstock")
 
+PARTS = ("Learn", "Do", "Operate", "Look up")  # headings of docs/README.md, which lists their pages in order
 GROUPS = {
-    "Guide": [], "Core": [],
+    **{part: [] for part in PARTS}, "Core": [],
     "Transform": "map map_async map_blocking map_batches starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
     "Filter": "filter remove unique slice",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
@@ -55,12 +56,8 @@ RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": Non
 DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "distributed_event_time": "Event time on distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
                "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",
                "named_task": "Named tasks", "dashboard": "Dashboard", "this_task": "Inside a task", "init": "init", "worker": "Worker"}
-PROJECT = {"README.md": "README", "docs/installing.md": "Installing", "docs/upgrading.md": "Upgrading",
-           "docs/benchmarks.md": "Benchmarks",
-           "docs/differences.md": "Differences from other libraries",
-           "docs/compile-errors.md": "Compiler errors", "docs/state-file.md": "The state file",
-           "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing", "CHANGELOG.md": "Changelog",
-           "docs/README.md": "About these pages"}
+PROJECT = {"README.md": "README", "ARCHITECTURE.md": "Architecture", "CONTRIBUTING.md": "Contributing",
+           "CHANGELOG.md": "Changelog", "docs/README.md": "About these pages"}
 ALIASES = {"union_with": "merge"}
 MORE_TESTS = {"distributed_stream": ["distributed_nodes", "gather_order"], "future": ["futures", "large_values"],
               "task_options": ["futures", "cluster_control"], "this_task": ["cluster_control"],
@@ -78,8 +75,7 @@ class Page:
         self.text = (ROOT / path).read_text()
         header = self.path.suffix == ".hpp" and group != "Files"
         self.title = title or (self.path.stem if header else str(self.path))
-        own_name = header or group == "Guide"
-        self.file = (self.path.stem if own_name else str(self.path).replace("/", "-")) + ".html"
+        self.file = (self.path.stem if header else str(self.path).replace("/", "-")) + ".html"
         self.body, self.summary = "", ""
 
 
@@ -98,10 +94,19 @@ class Site:
 
     # ---- the list of pages ----
 
+    def collect_manual(self) -> None:
+        index = ROOT / "docs/README.md"
+        for part in PARTS:
+            table = index.read_text().partition(f"\n## {part}\n")[2].partition("\n## ")[0]
+            for title, target in re.findall(r"^\| \[(.+?)\]\((.+?)\)", table, re.M):
+                if (path := (index.parent / target).resolve()).exists():  # link() reports the others
+                    self.add(path.relative_to(ROOT), part, title)
+        for path in sorted(index.parent.rglob("*.md")):
+            if path != index and str(path.relative_to(ROOT)) not in self.pages:
+                self.problems.append(f"{path.relative_to(ROOT)} is in no part: add a row for it to docs/README.md")
+
     def collect(self):
-        for path in sorted((ROOT / "docs/guide").glob("*.md"), key=lambda p: int(p.stem.partition("-")[0])):
-            title = re.search(r"^# (.+)", path.read_text(), re.M)[1]
-            self.add(path.relative_to(ROOT), "Guide", title)
+        self.collect_manual()
         for name, title in CORE.items():
             self.add(RUNTIME / f"{name}.hpp", "Core", title)
         self.add(PERSIST / "persist.hpp", "Core", "persist()")
@@ -281,7 +286,7 @@ class Site:
 
     def overview(self):
         parts = ["<h1>Penstock</h1><p>Time-aware streams for C++20, with functions that run on a cluster of worker "
-                 "processes. Start with the guide. The reference has a page for every node, source and sink.</p>"]
+                 "processes. Start with Learn. The reference has a page for every node, source and sink.</p>"]
         for group in GROUPS:
             pages = [page for page in self.pages.values() if page.group == group]
             if pages and group not in ("Files", "Project"):

@@ -59,7 +59,9 @@ def generate(page):
             out.append(functions[-1])
 
     namespace = "page_" + re.sub(r"\W", "_", page.stem)  # several pages are compiled together
-    parts = [*dict.fromkeys(includes), '#include "tests/docs/snippet.hpp"', f"namespace {namespace} {{", "namespace {"]
+    unused = '#pragma GCC diagnostic ignored "-Wunused-function"'  # such as the main() of a whole program
+    parts = [*dict.fromkeys(includes), '#include "tests/docs/snippet.hpp"', unused,
+             f"namespace {namespace} {{", "namespace {"]
     for number, part in enumerate(out):
         if isinstance(part, dict):
             part["name"] = f"snippet_{number}"

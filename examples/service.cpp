@@ -3,7 +3,7 @@
 //   example_service orders.log orders.db
 //
 // After Ctrl-C or SIGTERM, the incomplete batch continues in the next run. After a crash, the service prints the batches of
-// the last second again. Chapters 13 and 21 of the guide explain the parts.
+// the last second again. docs/operate/services.md explains the parts.
 #include <chrono>
 #include <iostream>
 #include <penstock/persist.hpp>

@@ -1,4 +1,4 @@
-# The cluster of ../kubernetes with TLS instead of a token. See docs/guide/16-more-machines.md.
+# The cluster of ../kubernetes with TLS instead of a token. See docs/operate/engines.md.
 #
 #   penstock access create --access cluster --advertise penstock-scheduler.default.svc
 #   kubectl -n default create secret generic penstock-scheduler \

@@ -1,4 +1,4 @@
-# A cluster on Kubernetes, with a token. ../kubernetes-tls adds TLS. See docs/guide/16-more-machines.md.
+# A cluster on Kubernetes, with a token. ../kubernetes-tls adds TLS. See docs/operate/engines.md.
 #
 #   kubectl -n default create secret generic penstock --from-file=token=<(openssl rand -hex 16 | tr -d '\n')
 #   kubectl apply -k deploy/kubernetes

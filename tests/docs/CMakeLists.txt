@@ -11,44 +11,45 @@ add_test(NAME docs
 set_tests_properties(docs PROPERTIES LABELS unit)
 
 # The examples on pages about connectors need all of these libraries.
-set(pages 1-streams 2-time-and-back-pressure 3-windows 4-errors-and-drain 5-metadata-and-commits
-          6-testing-with-virtual-time 7-your-own-node 8-loops 10-distributed-streams
-          11-futures-and-the-client 12-recipes 13-long-running-programs 14-images-and-arrays 15-dashboard
-          16-more-machines 18-models-and-batches 20-event-time)
+set(pages learn/streams learn/back-pressure learn/errors learn/windows
+          do/commits do/testing do/own-nodes do/loops do/distributed-streams do/futures do/recipes
+          do/images-and-arrays do/models-and-batches do/event-time
+          operate/services operate/monitoring operate/engines)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)
-  list(APPEND pages 9-connectors)
+  list(APPEND pages do/connectors)
 endif()
 
 set(formats)
 if(TARGET penstock_formats)
   set(formats penstock::formats)
-  list(APPEND pages 17-records)
+  list(APPEND pages do/records)
 endif()
 
 set(persist)
 if(TARGET penstock_persist)
   set(persist penstock::persist)
-  list(APPEND pages 21-surviving-a-crash)
+  list(APPEND pages learn/surviving-a-crash)
 endif()
 
 set(postgres)
 if(persist AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
   set(postgres penstock::postgres SQLite::SQLite3)
-  list(APPEND pages 22-exactly-once)
+  list(APPEND pages do/exactly-once)
 endif()
 
 set(snippets)
 foreach(page IN LISTS pages)
+  cmake_path(GET page FILENAME name)
   add_custom_command(
-    OUTPUT ${page}.cpp
+    OUTPUT ${name}.cpp
     COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/docs/snippets.py
-            ${PROJECT_SOURCE_DIR}/docs/guide/${page}.md ${page}.cpp
-    DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/${page}.md ${PROJECT_SOURCE_DIR}/docs/snippets.py
+            ${PROJECT_SOURCE_DIR}/docs/${page}.md ${name}.cpp
+    DEPENDS ${PROJECT_SOURCE_DIR}/docs/${page}.md ${PROJECT_SOURCE_DIR}/docs/snippets.py
     VERBATIM)
-  list(APPEND snippets ${page}.cpp)
+  list(APPEND snippets ${name}.cpp)
 endforeach()
 penstock_test_program(docs_snippets run_snippets.cpp ${snippets})
 target_link_libraries(docs_snippets PRIVATE penstock::penstock penstock::dashboard ${connectors} ${formats} ${persist} ${postgres})

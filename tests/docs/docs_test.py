@@ -179,7 +179,7 @@ def check_nothing_comes_from_outside(pages):
 def check_all_code_is_compiled():
     listed = (ROOT / "tests/docs/CMakeLists.txt").read_text()
     for page in sorted((ROOT / "docs").rglob("*.md")):
-        if "```cpp" in page.read_text() and not re.search(rf"\b{re.escape(page.stem)}\b", listed):
+        if "```cpp" in page.read_text() and f"{page.parent.name}/{page.stem}" not in re.split(r"[\s()]", listed):
             problems.append(f"{page.name} has code, but is not in the list of pages in tests/docs/CMakeLists.txt")
 
 
