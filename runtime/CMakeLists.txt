@@ -101,6 +101,7 @@ penstock_public_library(penstock_runtime
   sources/unread_bytes.cpp
   sources/unsaved_files.cpp
   state/file_identity.cpp
+  state/key_samples.cpp
   state/node_changes.cpp
   state/output_ledger.cpp
   state/output_place.cpp

@@ -77,6 +77,7 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
   const std::size_t states = saved.encoded_type(signatures_.state());
   const auto write = [&](Key& key) {
     std::string bytes = *key.bytes;
+    saved.work().note_key(bytes);
     saved.text(bytes);
     saved.numbers(key.last_use);
     if (key.unfinished == 0) return saved.text(key.state);

@@ -25,6 +25,7 @@ class Checksum {
     return *this;
   }
   std::uint32_t value() const { return static_cast<std::uint32_t>(value_); }
+  std::uint64_t all_bits() const { return value_; }
 
  private:
   std::uint64_t value_ = 1;

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/state/key_samples.hpp"
+
 namespace penstock::detail {
 
 // A snapshot that is being taken. Thread-safe.
@@ -86,6 +88,7 @@ struct NodeChanges {
   StateBytes values;       // of the rows
   std::uint64_t keys = 0;  // that the node has
   std::string position;    // for people
+  KeySample key_sample;    // of the keys in `rows`; only with shards
 
   // These run on the writer's thread. The first may throw.
   std::function<void()> before_commit;

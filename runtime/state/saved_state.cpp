@@ -49,6 +49,13 @@ void StateWork::check_input(bool is_at_end) const {
     throw Error("the saved state cannot be decoded: " + (error.empty() ? "it is invalid" : error));
 }
 
+void StateWork::note_key(std::string_view encoded) const {
+  if (form.shard.count == 1) return;
+  KeySample& sample = changes->key_sample;
+  if (sample.hashes.empty()) sample.node = node.name();
+  sample.add(encoded);
+}
+
 // The flight is from the end of the snapshot on, because the elements that hold a snapshot up may wait for a drain().
 void StateWork::when_over(std::function<void(OpenSnapshot::Fate)> notice) const {
   snapshot->tell_fate([life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop()),
@@ -128,6 +135,10 @@ std::size_t SavedState::declare(const detail::StoredType& type, detail::Upstream
   return detail::add_slot(work_, {encoded->element_signature(), type, encoded});
 }
 
+void SavedState::sample_keys(std::size_t slot) {
+  if (work_.is_describing()) work_.form.slots[slot].is_key = true;
+}
+
 std::size_t SavedState::encoded_type(std::string signature) {
   return work_.is_describing() ? detail::add_slot(work_, {std::move(signature)}) : detail::next_slot(work_, nullptr);
 }
@@ -199,7 +210,12 @@ void SavedState::value(std::size_t slot, void* value) {
   if (work_.is_describing()) return;
   const detail::StateSlot& of = work_.form.slots[slot];
   if (of.encoded != nullptr) return of.encoded->transfer(value, *this, slot);
-  if (!is_loading()) return of.type.write(value, work_.out->bytes);
+  if (!is_loading()) {
+    const std::size_t begin = work_.out->bytes.size();
+    of.type.write(value, work_.out->bytes);
+    if (of.is_key) work_.note_key(std::string_view(work_.out->bytes).substr(begin));
+    return;
+  }
   if (of.conversion == nullptr) {
     if (!of.type.read(*work_.in, value)) work_.check_input(false);
     return;

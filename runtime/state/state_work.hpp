@@ -27,6 +27,7 @@ struct StateSlot {
   const Conversion* conversion = nullptr;  // while the node is loaded
   bool is_setting = false;
   bool may_be_missing = false;  // in the file; see SavedState::added_setting()
+  bool is_key = false;          // see SavedState::keys()
 };
 
 // A file that a node reads or writes.
@@ -79,6 +80,8 @@ struct StateWork {
   void when_over(std::function<void(OpenSnapshot::Fate)> notice) const;
   // Throws Error if the loaded bytes were invalid, or with `is_at_end` if some are left.
   void check_input(bool is_at_end) const;
+  // Tells KeySamples about a key that is being saved.
+  void note_key(std::string_view encoded) const;
 
   Mode mode;
   NodeBase& node;

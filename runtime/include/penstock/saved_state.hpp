@@ -95,6 +95,13 @@ class SavedState {
   detail::SavedValues<T> type() {
     return {*this, declare(detail::stored_type<T>(), nullptr)};
   }
+  // The same for keys whose elements must all be in one shard.
+  template <class K>
+  detail::SavedValues<K> keys() {
+    const std::size_t slot = declare(detail::stored_type<K>(), nullptr);
+    if (!std::is_empty_v<K>) sample_keys(slot);
+    return {*this, slot};
+  }
   // The same for the elements of an input.
   template <class T>
   detail::SavedValues<T> elements(detail::Upstreams& inlet) {
@@ -137,6 +144,8 @@ class SavedState {
   std::size_t declare(const detail::StoredType& type, detail::Upstreams* inlet);
 
  private:
+  void sample_keys(std::size_t slot);
+
   detail::StateWork& work_;
 };
 

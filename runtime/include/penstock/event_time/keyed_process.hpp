@@ -148,7 +148,7 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   void saves(SavedState& saved) override {
     figures_.saves(saved);
     const auto elements = saved.type<T>();
-    const auto keys = saved.type<K>();
+    const auto keys = saved.keys<K>();
     const auto states = saved.type<State>();
     waiting_.saves(
         saved, [&](const Item& item) { elements.write(item.value); },

@@ -78,7 +78,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
   }
 
   void saves(SavedState& saved) override {
-    const auto keys = saved.type<Key>();
+    const auto keys = saved.keys<Key>();
     const auto states = saved.type<State>();
     items_.saves(
         saved, keys, [&](RunningState<Item>& item) { states.write(item.get().second); },
@@ -125,7 +125,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
   }
 
   void saves(SavedState& saved) override {
-    const auto keys = saved.type<KeyOf<K, T>>();
+    const auto keys = saved.keys<KeyOf<K, T>>();
     const auto states = saved.type<State>();
     states_.saves(
         saved, keys, [&](State& state) { states.write(state); },

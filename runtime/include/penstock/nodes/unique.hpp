@@ -47,7 +47,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
   void saves(SavedState& saved) override {
     if constexpr (kIsEncodedElement<T>) saved.elements<T>(*this);  // for the type of the keys
     known_.saves(
-        saved, saved.type<KeyOf<Key, T>>(), [](Nothing&) {},
+        saved, saved.keys<KeyOf<Key, T>>(), [](Nothing&) {},
         [&](const KeyOf<Key, T>& key) { known_.use(key, [] { return Nothing{}; }); }, EqualKeys::kMerge);
   }
 

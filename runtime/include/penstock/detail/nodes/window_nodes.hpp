@@ -112,7 +112,7 @@ class WindowOfEachKey {
 
   void saves(SavedState& saved) {
     saved.added_setting("aggregate", aggregate_name(aggregate_));
-    const auto keys = saved.type<Key>();
+    const auto keys = saved.keys<Key>();
     const auto parts = saved.type<typename SlidingAggregate<A, V>::Partial>();
     const auto transfer = [&](Window& window) { window.elements.saves(saved, parts, bounds_); };
     windows_.saves(saved, keys, transfer, [&](const Key& key) {

@@ -122,7 +122,7 @@ class EventWindowNode : public Operator<Derived, T, WindowResultOf<T, Key, F>> {
     saved.added_setting("allowed_lateness in ns", lateness_);
     figures_.saves(saved);
     saved.numbers(created_);
-    return {*this, saved, saved.type<K>(), saved.type<typename F::State>()};
+    return {*this, saved, saved.keys<K>(), saved.type<typename F::State>()};
   }
 
   void require_room(std::size_t windows) const {

@@ -1,0 +1,48 @@
+#include "runtime/state/key_samples.hpp"
+
+#include <algorithm>
+#include <sstream>
+
+#include "penstock/log.hpp"
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/node_changes.hpp"
+
+namespace penstock::detail {
+
+void KeySample::add(std::string_view encoded_key) { add_hash(Checksum().add(encoded_key).add(node).all_bits()); }
+
+void KeySample::add_hash(std::uint64_t hash) {
+  if (hashes.size() == kMostHashes && hash >= hashes.back()) return;
+  const auto next = std::ranges::lower_bound(hashes, hash);
+  if (next != hashes.end() && *next == hash) return;
+  hashes.insert(next, hash);
+  if (hashes.size() > kMostHashes) hashes.pop_back();
+}
+
+std::string KeySamples::update(const std::vector<NodeChanges>& nodes) {
+  for (const NodeChanges& node : nodes) {
+    for (const std::uint64_t hash : node.key_sample.hashes) samples_[node.key_sample.node].add_hash(hash);
+  }
+  std::string text;
+  for (const auto& [node, sample] : samples_) {
+    for (const std::uint64_t hash : sample.hashes) text += std::to_string(hash) + " ";
+  }
+  return text;
+}
+
+void KeySamples::compare(std::size_t other_shard, std::string_view its_text) {
+  std::istringstream in{std::string(its_text)};
+  std::set<std::uint64_t> others;
+  for (std::uint64_t hash = 0; in >> hash;) others.insert(hash);
+  const auto is_shared = [&others](std::uint64_t hash) { return others.contains(hash); };
+  for (const auto& [node, sample] : samples_) {
+    if (std::ranges::none_of(sample.hashes, is_shared) || !warned_.insert(node).second) continue;
+    const std::string text = "'" + node + "' has keys that shard " + std::to_string(other_shard) +
+                             " has too, so each shard computes only a part of their results. Unless you combine these "
+                             "parts later, partition the input by the key of that node";
+    log(LogLevel::kWarning, "persist", text);
+    if (finding_.empty()) finding_ = text;
+  }
+}
+
+}  // namespace penstock::detail
