@@ -64,6 +64,7 @@ penstock_public_library(penstock_runtime
   nodes/text_file.cpp
   nodes/window_tokens.cpp
   nodes/write_burst.cpp
+  outbox/graph_sources.cpp
   outbox/marker.cpp
   outbox/outbox.cpp
   outbox/outbox_room.cpp

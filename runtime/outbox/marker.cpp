@@ -20,9 +20,24 @@ std::uint64_t Markers::number_in(std::string_view marker) {
   return number;
 }
 
+std::string Markers::Receipt::get() {
+  const MutexLock lock(mutex);
+  return marker;
+}
+
+void Markers::has_arrived(std::string marker) {
+  const MutexLock lock(receipt_->mutex);
+  receipt_->marker = arrived_ = std::move(marker);
+}
+
 std::size_t Markers::compare(const std::string& found, std::span<const std::string_view> waiting, bool is_in_doubt,
                              const std::string& node) {
   const bool takes_over = std::exchange(takes_over_, false);
+  if (std::exchange(is_loaded_, false) && may_expire_ && is_in_doubt && found.empty() && arrived_.empty()) {
+    log(LogLevel::kWarning, "persist",
+        "the destination of '" + node + "' has no marker, so the rows that the last run has left are written now. " +
+            "If that run has written them, and its marker has expired since, they are there twice");
+  }
   if (found == arrived_) return 0;
   if (const auto last = std::ranges::find(waiting, found); last != waiting.end())
     return static_cast<std::size_t>(last - waiting.begin()) + 1;
@@ -51,13 +66,30 @@ std::size_t Markers::compare(const std::string& found, std::span<const std::stri
               "or a copy of it was used. Put the newest one back. To accept duplicates, call " + forget);
 }
 
+// Call it just before arrived_ is saved.
+void Markers::offer_amendment(const StateWork& work) const {
+  work.changes->amend = [receipt = receipt_, known = receipt_->get(), offset = work.out->bytes.size(),
+                         size = sizeof(std::uint64_t) + arrived_.size()](std::string& state) {
+    const std::string marker = receipt->get();
+    if (marker == known) return false;
+    std::string bytes;
+    encode(marker, bytes);
+    state.replace(offset, size, bytes);
+    return true;
+  };
+}
+
 void Markers::saves(SavedState& saved) {
-  if (saved.work().is_saving() && id_.empty()) {
+  const StateWork& work = saved.work();
+  is_loaded_ = is_loaded_ || saved.is_loading();
+  if (saved.is_saving() && id_.empty()) {
     id_ = random_id(32);
-    takes_over_ = saved.work().form.is_forgotten;
+    takes_over_ = work.form.is_forgotten;
   }
   saved.text(id_);
   saved.numbers(last_number_);
+  if (may_expire_ && saved.is_saving() && (work.snapshot->is_last() || work.node.life()->is_interrupted()))
+    offer_amendment(work);
   saved.text(arrived_);
   takes_over_ = saved.flag(takes_over_);
 }

@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/saved_state.hpp"
 
 namespace penstock::detail {
@@ -14,12 +16,15 @@ namespace penstock::detail {
 // A marker is "ID:NUMBER:TAG". The tag is random, so two copies of a state never make the same marker.
 class Markers {
  public:
+  explicit Markers(bool may_expire) : may_expire_(may_expire) {}
+
   // Empty until the first saves().
   const std::string& id() const { return id_; }
   std::string next();
   static std::uint64_t number_in(std::string_view marker);
 
-  void has_arrived(std::string marker) { arrived_ = std::move(marker); }
+  void has_arrived(std::string marker);
+  const std::string& arrived() const { return arrived_; }
   // Returns how many of the waiting transactions have arrived, if the destination has the marker `found`. `is_in_doubt` says
   // whether any of them may have been sent. Throws Error if the destination does not fit the state.
   std::size_t compare(const std::string& found, std::span<const std::string_view> waiting, bool is_in_doubt,
@@ -28,9 +33,21 @@ class Markers {
   void saves(SavedState& saved);
 
  private:
+  // The last marker that has arrived in this run. It outlives the node.
+  struct Receipt {
+    std::string get();
+    Mutex mutex;
+    std::string marker PENSTOCK_GUARDED_BY(mutex);
+  };
+
+  void offer_amendment(const StateWork& work) const;
+
+  const bool may_expire_;
+  const std::shared_ptr<Receipt> receipt_ = std::make_shared<Receipt>();
   std::string id_;
   std::uint64_t last_number_ = 0;
   std::string arrived_;
+  bool is_loaded_ = false;   // and not yet compared
   bool takes_over_ = false;  // accepts the marker of another state once, because the program has forgotten that state
 };
 

@@ -15,13 +15,12 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "penstock/transactional_sink.hpp"
 #include "runtime/graph/shortage.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/outbox/graph_sources.hpp"
 #include "runtime/outbox/marker.hpp"
 #include "runtime/outbox/outbox_room.hpp"
 #include "runtime/outbox/sender.hpp"
@@ -45,22 +44,6 @@ struct OutboxBatch {
   std::optional<SavedTable<OutboxBatch*>::Row> saved = {};
 };
 
-bool any_source_runs(Graph& graph) {
-  return std::ranges::any_of(graph.nodes(), [](const NodePtr& node) {
-    const auto* const source = dynamic_cast<SourceControl*>(node.get());
-    return source != nullptr && source->is_running() && !node->life()->closed();
-  });
-}
-
-bool is_fed_by_emit(NodeBase& sink) {
-  const MutexLock lock(shape_mutex());
-  return std::ranges::any_of(walk({&sink}, Direction::kUp), [](NodeBase* node) PENSTOCK_REQUIRES(shape_mutex()) {
-    const bool is_root = std::ranges::all_of(
-        node->inlets(), [](Upstreams* inlet) PENSTOCK_REQUIRES(shape_mutex()) { return inlet->feeders() == 0; });
-    return is_root && dynamic_cast<SourceControl*>(node) == nullptr;
-  });
-}
-
 class BatchOutbox final : public Outbox {
  public:
   BatchOutbox(NodeBase& node, std::shared_ptr<Destination> to, const OutboxOptions& options, MakeRows make_rows)
@@ -68,6 +51,7 @@ class BatchOutbox final : public Outbox {
         options_(options),
         make_rows_(make_rows),
         room_(options.max_rows),
+        markers_(options.markers_expire),
         snapshots_(node, [this] { has_begun_ ? step() : begin(); }),
         sender_(node, std::move(to), options.reconnect) {}
   ~BatchOutbox() override { release_tokens(); }
@@ -177,13 +161,17 @@ class BatchOutbox final : public Outbox {
     if (options_.needs_persist && node_.saving() == nullptr)
       return halt(
           std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
-    count_batches();
+    drop_arrived();
+    for (std::size_t i = 0; i < batches_.size(); ++i) backlog_.entered(node_.graph());
     wants_check_ = true;
     step();
   }
 
   void on_sources_changed() {
-    if ((has_begun_ && !halt_) || node_.life()->is_interrupted() || !any_source_runs(*node_.graph())) return;
+    if (!any_source_runs(*node_.graph())) return;
+    has_source_run_ = true;
+    if ((has_begun_ && !halt_) || node_.life()->is_interrupted()) return;
+    stopped_.start_again(*node_.graph());
     if (halt_ && node_.saving() != nullptr) node_.saving()->graph().set_cut_short(false);
     halt_ = nullptr;
     exit_deadline_.reset();
@@ -216,8 +204,11 @@ class BatchOutbox final : public Outbox {
             "' at the end of its input. If the new elements belong to them, they are written in two parts");
   }
 
-  void count_batches() {
-    for (std::size_t i = 0; i < batches_.size(); ++i) backlog_.entered(node_.graph());
+  // An amended snapshot still has them.
+  void drop_arrived() {
+    if (markers_.arrived().empty()) return;
+    for (; std::ranges::count(batches_, markers_.arrived(), &OutboxBatch::marker) > 0; batches_.pop_front())
+      room_.remove(batches_.front().rows->size());
   }
 
   void wait_for_batches(Mark mark, Delivery& delivery) {
@@ -331,6 +322,10 @@ class BatchOutbox final : public Outbox {
 
   void go_on_after(const std::exception_ptr& error) {
     if (!error || (is_outage(error) && (batches_.empty() || !node_.life()->is_interrupted()))) return step();
+    if (!has_source_run_ && !has_ended_ && batches_.empty() && !is_fed_by_emit(node_)) {
+      has_begun_ = false;  // the start of a source tries again, and would report the error a second time
+      return;
+    }
     if (!is_outage(error)) return halt(error);
     const std::string text = "a signal has stopped '" + node_.name() + "' during an outage: " + text_of_cause(error);
     if (uses_markers() && !has_ended_) {
@@ -391,9 +386,7 @@ class BatchOutbox final : public Outbox {
     if (node_.saving() != nullptr) node_.saving()->graph().set_cut_short(true);
     if (error && node_.meter() != nullptr) node_.meter()->failed(error);
     if (error) node_.graph()->report(error);
-    for (const NodePtr& node : node_.graph()->nodes()) {
-      if (auto* const source = dynamic_cast<SourceControl*>(node.get())) source->stop_source();
-    }
+    stopped_.stop_all(*node_.graph());
     release_tokens();
     open_ = nullptr;
     std::size_t dropped = 0;
@@ -436,10 +429,12 @@ class BatchOutbox final : public Outbox {
   Markers markers_;
   SnapshotWait snapshots_;
   std::shared_ptr<SourceWatcher> watcher_;
+  StoppedSources stopped_;
   std::vector<Delivery> ends_;  // wait for the first recover()
   std::exception_ptr halt_;     // for the elements that come afterwards
   std::optional<TimePoint> exit_deadline_;
   bool has_begun_ = false;
+  bool has_source_run_ = false;
   bool has_ended_ = false;
   bool wants_check_ = false;    // recover() is due, also without rows
   bool is_awaited_ = false;     // a mark waits for the batches

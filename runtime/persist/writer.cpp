@@ -1,5 +1,6 @@
 #include "runtime/persist/writer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "penstock/detail/fork.hpp"
@@ -46,6 +47,7 @@ void Writer::stop() {
   if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
   std::deque<std::shared_ptr<Snapshot>> incomplete;
   const MutexLock file_lock(file_mutex_);
+  write_amendments();
   starts_->clear();
   file_.reset();
   const MutexLock lock(mutex_);
@@ -161,14 +163,32 @@ void Writer::commit(Snapshot& snapshot) {
   uncommitted_.clear();
   if (const Snapshot::Result result = snapshot.result(); !result.error && result.skipped.empty()) {
     try {
+      amendable_.clear();
       if (file_->write(header_, snapshot)) starts_->clear();
       note_saved(snapshot);
+      if (std::ranges::any_of(snapshot.nodes, [](const NodeChanges& node) { return node.amend != nullptr; }))
+        amendable_.swap(snapshot.nodes);
       snapshot.nodes.clear();
     } catch (...) {
       snapshot.fail(std::current_exception());
     }
   }
   uncommitted_ = std::move(snapshot.nodes);
+}
+
+// The state is valid without them.
+void Writer::write_amendments() try {
+  Snapshot again(0, 0, 0, {});
+  again.nodes.swap(amendable_);
+  bool has_changed = false;
+  for (NodeChanges& node : again.nodes) {
+    node.rows.clear();
+    node.before_commit = nullptr;
+    has_changed = (node.amend && node.amend(node.state.bytes)) || has_changed;
+  }
+  if (has_changed) file_->write(header_, again);
+} catch (const std::exception& error) {
+  log(LogLevel::kWarning, "persist", std::string("cannot note that the last rows have arrived: ") + error.what());
 }
 
 void Writer::note_saved(const Snapshot& snapshot) {

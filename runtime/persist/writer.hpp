@@ -53,6 +53,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   void run();
   bool write_next();
   void commit(Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
+  void write_amendments() PENSTOCK_REQUIRES(file_mutex_);
   void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
 
   const FileHeader header_;
@@ -63,6 +64,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
 
   Mutex file_mutex_;
   std::unique_ptr<StateFile> file_ PENSTOCK_GUARDED_BY(file_mutex_);
+  std::vector<NodeChanges> amendable_ PENSTOCK_GUARDED_BY(file_mutex_);  // see NodeChanges::amend
   std::vector<NodeChanges> uncommitted_ PENSTOCK_GUARDED_BY(file_mutex_);
 
   mutable Mutex mutex_;

@@ -9,8 +9,10 @@ template <class T>
 Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
   const KafkaSinkOptions& options = setup->options;
   auto sink = std::make_shared<kafka::ExactlyOnceSink<T>>(kafka::make_transactions(setup), options.transactional_id);
-  return stream.pipe(transactional(
-      std::move(sink), {.max_rows = options.max_in_flight, .needs_persist = true, .reconnect = options.reconnect}));
+  return stream.pipe(transactional(std::move(sink), {.max_rows = options.max_in_flight,
+                                                     .needs_persist = true,
+                                                     .reconnect = options.reconnect,
+                                                     .markers_expire = true}));
 }
 
 }  // namespace

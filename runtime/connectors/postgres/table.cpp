@@ -20,10 +20,11 @@ constexpr const char* kColumnQuery =
     "SELECT a.attname, pg_catalog.format_type(a.atttypid, a.atttypmod), t.typcategory, "
     "'byteaout'::regproc IN (t.typoutput, (SELECT typoutput FROM pg_catalog.pg_type WHERE oid = t.typelem)), "
     "a.attnotnull AND NOT a.atthasdef AND a.attidentity = '' AND t.typdefault IS NULL AND NOT EXISTS "
-    "(SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = a.attrelid AND NOT tgisinternal) "
+    "(SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = a.attrelid AND NOT tgisinternal), "
+    "'D' IN (t.typcategory, (SELECT typcategory FROM pg_catalog.pg_type WHERE oid = t.typelem)) "
     "FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid "
     "WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum";
-enum ColumnFact : std::uint8_t { kName, kType, kCategory, kIsBytes, kIsRequired };
+enum ColumnFact : std::uint8_t { kName, kType, kCategory, kIsBytes, kIsRequired, kIsTime };
 
 // The categories of types in which every value would fail or change its meaning. See "pg_type" in PostgreSQL's manual.
 std::string_view unfit_categories(const detail::Shape& shape) {
@@ -100,7 +101,7 @@ void Table::check_types(const Result& columns, const std::string& subject) {
     }
     field->is_bytes = fact(kIsBytes) == "t";
     field->is_array = fact(kCategory) == "A";
-    field->is_time = fact(kCategory) == "D";
+    field->is_time = fact(kIsTime) == "t";
     const detail::Shape& shape = plain_shape(*field);
     const bool is_list = shape.kind == detail::Shape::Kind::kList || shape.kind == detail::Shape::Kind::kArray;
     if (unfit_categories(shape).find(fact(kCategory)) != std::string_view::npos ||

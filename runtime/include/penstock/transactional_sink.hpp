@@ -64,6 +64,9 @@ struct OutboxOptions {
   bool needs_persist = false;
   // The pauses between attempts during an outage. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
+  // Whether the destination deletes old markers. Then the state notes at the end of a run that its last rows have arrived.
+  // Default: false.
+  bool markers_expire = false;
 };
 
 // The argument of TransactionalSink::commit().

@@ -144,6 +144,51 @@ TEST_F(Outbox, GivesOneErrorForAMissingTableAndWritesAllInTheNextRun) {
   EXPECT_EQ(std::reduce(database.rows.begin(), database.rows.end()), 3000 * 3001 / 2);
 }
 
+TEST_F(Outbox, ReportsAnErrorOnceThatItFindsBeforeTheStart) {
+  database.has_table = false;
+  const auto in = from_periodic([] { return 1L; }, 1s, {.loop = loop}).named("in");
+  write(in);
+  int errors = 0;
+  in.set_error_handler([&](const std::exception_ptr&) { ++errors; });
+  in.persist("state.db");
+  loop.advance(1s);
+  in.start();
+  loop.advance(1min);
+  EXPECT_EQ(errors, 1);
+  EXPECT_THROW(in.drain(), Error);
+}
+
+TEST_F(Outbox, ContinuesAllSourcesAfterAnErrorBetweenTheirStarts) {
+  const auto first = from_iterable(up_to(50), {.loop = loop}).named("first");
+  const auto second = from_iterable(up_to(50), {.loop = loop}).named("second");
+  write(first.rate_limit(1s).union_with(second.rate_limit(1s)).named("both"));
+  first.persist("state.db", {.every = 1s});
+  database.has_table = false;
+  first.start();
+  loop.advance(5s);
+  database.has_table = true;
+  second.start();
+  loop.advance(5min);
+  EXPECT_EQ(database.rows.size(), 100);
+  EXPECT_THROW(first.drain(), Error);
+}
+
+TEST_F(Outbox, NeedsNoMarkerAfterARunThatHasEnded) {
+  for (const long count : {3, 3, 6, 6, 8, 8}) {
+    EXPECT_EQ(run_sums(count, {.markers_expire = true}), 0);
+    database.markers.clear();
+  }
+  EXPECT_THAT(database.rows, ElementsAre(3, 12, 13));
+}
+
+TEST_F(Outbox, WarnsIfTheMarkerOfItsFirstRowsMayHaveExpired) {
+  database.after_commit = [] { throw Error("the program ends"); };
+  EXPECT_EQ(run_sums(3, {.markers_expire = true}), 1);
+  database = Database();
+  EXPECT_EQ(run_sums(3, {.markers_expire = true}), 0);
+  EXPECT_THAT(log.text, HasSubstr("they are there twice"));
+}
+
 TEST_F(Outbox, FailsEachEmitAfterSuchAnError) {
   const Stream<long> in(loop);
   write(in).on_error(ErrorPolicy::skip());
@@ -244,6 +289,22 @@ TEST_F(Outbox, EndsAtASignalDuringAnOutageAndWritesTheRowsInTheNextRun) {
   EXPECT_EQ(database.rows, up_to(30));
 }
 
+TEST_F(Outbox, NeedsNoMarkerAfterASignal) {
+  for (const long last : {9, 29}) {
+    const auto body = [last](Emitter<long> out) -> asio::awaitable<void> {
+      for (long x = out.position_or(0L); x <= last; out.position(++x)) co_await out.emit(x);
+      std::raise(SIGINT);
+      co_await out.pause(1h);
+    };
+    const auto in = from_coroutine<long>(body, {.loop = LoopThread()}).named("in");
+    write(in, {.markers_expire = true});
+    in.persist("state.db", {.every = 1h});
+    EXPECT_EQ(run(in), 0);
+    database.markers.clear();
+  }
+  EXPECT_EQ(database.rows, up_to(30));
+}
+
 // Random graphs, crashes, outages, lost answers, bad rows and small outboxes.
 class OutboxSimulation {
  public:
@@ -264,7 +325,8 @@ class OutboxSimulation {
     errors.map([](const Failure& failure) { return std::to_string(std::any_cast<long>(failure.element)); })
         .sink_to_textfile("bad.txt")
         .named("bad");
-    const OutboxOptions options{.max_rows = 1 + below(40), .idempotent = is_idempotent, .at_once = at_once};
+    const OutboxOptions options{
+        .max_rows = 1 + below(40), .idempotent = is_idempotent, .at_once = at_once, .markers_expire = below(2) == 0};
     shaped(in.rate_limit(10ms))
         .pipe(transactional(std::make_shared<ToModel>(database), options))
         .named("out")

@@ -112,6 +112,32 @@ TEST_F(OwnParts, ASourceLearnsOfEachNewDurablePosition) {
   EXPECT_THAT(durable, ElementsAre(1, 2));
 }
 
+TEST_F(OwnParts, ASourceSavesItselfAndAsksForASnapshot) {
+  std::vector<int> committed;
+  for (int run = 0; run < 2; ++run) {
+    VirtualLoop own;
+    int next = 0;
+    const auto body = [&next](Emitter<int> out) -> asio::awaitable<void> {
+      EXPECT_THAT(refusal_of([&] { out.position(1); }), HasSubstr("'in' has the option saves"));
+      co_await out.emit(next++);
+      out.request_snapshot();
+      co_await out.pause(1h);
+    };
+    const auto saves = [&](SavedState& saved) {
+      saved.keep(next);
+      saved.after_commit([&committed, next] { committed.push_back(next); });
+    };
+    const auto in = from_coroutine<int>(body, {.loop = own, .saves = saves}).named("in");
+    in.sink([](int) {});
+    in.persist("state.db", {.every = 1h});
+    in.start();
+    own.advance(1s);
+    in.stop();
+    in.drain();
+  }
+  EXPECT_THAT(committed, ElementsAre(0, 1, 1, 2));
+}
+
 TEST_F(OwnParts, ASourceLearnsOfItsLastPositionBeforeASignalEndsTheRun) {
   std::vector<int> durable;
   const auto body = [&durable](Emitter<int> out) -> asio::awaitable<void> {

@@ -140,12 +140,13 @@ TEST_F(ToPostgres, FailsARowAloneThatRowSecurityOrATriggerWithItsOwnCodeRefuses)
 TEST_F(ToPostgres, WritesADayAsMidnightInUtc) {
   struct Day {
     std::chrono::year_month_day day;
+    std::vector<std::chrono::year_month_day> more;
   };
-  sql("create table days (day timestamptz)");
-  const auto in = from_iterable(std::vector{Day{std::chrono::year{1970} / 1 / 2}});
+  sql("create table days (day timestamptz, more timestamptz[])");
+  const auto in = from_iterable(std::vector{Day{std::chrono::year{1970} / 1 / 2, {std::chrono::year{1970} / 1 / 2}}});
   in.pipe(to_postgres(db + " options='-c timezone=Asia/Tokyo'", "days"));
   EXPECT_EQ(run(in), 0) << log.text;
-  EXPECT_EQ(sql("select extract(epoch from day)::int from days"), "86400");
+  EXPECT_EQ(sql("select extract(epoch from day)::int from days where more[1] = day"), "86400");
 }
 
 TEST_F(ToPostgres, ExplainsAWrongSetupAtTheStart) {

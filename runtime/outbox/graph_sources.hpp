@@ -1,0 +1,25 @@
+// Lets a sink watch and stop the sources of its graph.
+#pragma once
+
+#include <cstdint>
+#include <set>
+
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock::detail {
+
+bool any_source_runs(Graph& graph);
+// Whether a stream without a source is upstream of the sink.
+bool is_fed_by_emit(NodeBase& sink);
+
+// The sources that an error has stopped. It may come between the starts of two sources, so they continue together.
+class StoppedSources {
+ public:
+  void stop_all(Graph& graph);
+  void start_again(Graph& graph);
+
+ private:
+  std::set<std::uint64_t> ids_;
+};
+
+}  // namespace penstock::detail
