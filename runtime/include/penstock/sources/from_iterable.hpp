@@ -70,6 +70,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
     pace_->set_run(SourcePace::Run::kRunning);
     if (!this->downstreams().anybody_listens()) return stop_source();
     if (loop() == nullptr) return emit_inline();
+    graph()->announce(Graph::Change::kSources);
     need_loop({}).post(while_alive([this, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
       if (pumping_) return;  // started again before the stop was noticed
       pumping_ = true;
