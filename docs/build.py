@@ -32,7 +32,7 @@ PARTS = ("Learn", "Do", "Operate", "Look up")  # headings of docs/README.md, whi
 GROUPS = {
     **{part: [] for part in PARTS}, "Core": [],
     "Transform": "map map_async map_blocking map_batches starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
-    "Filter": "filter remove unique slice",
+    "Filter": "filter remove unique slice take_until",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
     "Time and flow": "buffer rate_limit delay latest debounce throttle",
     "Joins": "zip zip_latest combine_latest look_up union_with",

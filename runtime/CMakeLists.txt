@@ -26,6 +26,7 @@ penstock_public_library(penstock_runtime
   graph/delivery.cpp
   graph/description.cpp
   graph/downstreams.cpp
+  graph/early_end.cpp
   graph/error_log.cpp
   graph/graph.cpp
   graph/graph_report.cpp
@@ -70,6 +71,9 @@ penstock_public_library(penstock_runtime
   outbox/outbox_room.cpp
   outbox/sender.cpp
   outbox/snapshot_wait.cpp
+  progress/job_figures.cpp
+  progress/job_progress.cpp
+  progress/progress_text.cpp
   sources/block.cpp
   sources/byte_stream.cpp
   sources/change_watch.cpp

@@ -13,6 +13,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/utf8.hpp"
 #include "runtime/process_locks.hpp"
+#include "runtime/progress/status_line.hpp"
 
 namespace penstock {
 namespace {
@@ -40,7 +41,8 @@ std::string time_stamp() {
   return std::string(text.data()) + milliseconds.data();
 }
 
-void write_to_stderr(std::string_view line) {
+void write_to_stderr(std::string line) {
+  if (detail::shown_status_lines > 0) line.insert(0, detail::kEraseStatusLine);
   std::fwrite(line.data(), 1, line.size(), stderr);  // one call, so that lines of different threads do not mix
 }
 

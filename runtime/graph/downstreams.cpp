@@ -6,6 +6,7 @@
 #include <unordered_set>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
@@ -234,7 +235,8 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
     if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
   });
   node.pass_to_dead_letter(mark, delivery);
-  if (mark.is_end()) tell_sources(outlet);
+  if (mark.is_end()) tell_of_end(outlet);
+  if (auto* const work = mark.is_cut() ? dynamic_cast<Cancellable*>(&node) : nullptr) work->cancel_if_unneeded();
 }
 
 void Downstreams::Several::add(Upstreams* inlet, bool counted) {

@@ -1,6 +1,7 @@
 // Finds the neighbours of nodes, and removes nodes from their graph.
 #include <unordered_set>
 
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/mutex.hpp"
@@ -108,6 +109,18 @@ void tell_sources(OutletBase& outlet) {
     return unheard_sources({&outlet});
   }();
   stop_all(unheard);
+}
+
+void tell_of_end(OutletBase& outlet) {
+  Nodes unheard;
+  Nodes unneeded;
+  {
+    const MutexLock lock(shape_mutex());
+    unheard = unheard_sources({&outlet});
+    unneeded = Cancellable::mark_before(outlet.node(), !unheard.empty());
+  }
+  stop_all(unheard);
+  for (const NodePtr& node : unneeded) dynamic_cast<Cancellable&>(*node).cancel_if_unneeded();
 }
 
 Nodes upstreams_of(NodeBase& node) {

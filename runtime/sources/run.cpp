@@ -16,6 +16,7 @@
 #include "penstock/log.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/unflushed.hpp"
+#include "runtime/progress/job_progress.hpp"
 #include "runtime/sources/interrupts.hpp"
 
 namespace penstock::detail {
@@ -71,6 +72,13 @@ class Runner {
             "run() was called on the event loop's own thread and would block it forever: use start() there");
       }
     }
+  }
+
+  int run_with_progress() {
+    std::vector<NodePtr> nodes;
+    for (const Start& source : sources_) nodes.push_back(source.node);
+    const JobProgress progress(std::move(nodes));
+    return run();
   }
 
   int run() {
@@ -235,6 +243,9 @@ class Runner {
   const std::shared_ptr<RunBell> bell_ = std::make_shared<RunBell>();
 };
 
-int run_sources(const std::vector<NodeHandle>& nodes) { return Runner(nodes).run(); }
+int run_sources(const std::vector<NodeHandle>& nodes, const RunOptions& options) {
+  Runner runner(nodes);
+  return options.progress ? runner.run_with_progress() : runner.run();
+}
 
 }  // namespace penstock::detail

@@ -129,6 +129,10 @@ void sink_to_vector(penstock::Stream<int> source) {
 }
 
 void parse_row(const std::string& line);
+void take_until(penstock::Stream<std::string> lines) {
+  lines.take_until([](const std::string& line) { return line == "END"; }).sink(parse_row);
+}
+
 void slice(penstock::Stream<std::string> lines) {
   lines.slice(1).sink(parse_row);  // skips the header line
 }

@@ -6,7 +6,7 @@ penstock_test(nodes_test LABEL unit
     look_up_test.cpp map_test.cpp map_async_test.cpp map_batches_test.cpp map_blocking_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
     sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
-    throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp
+    take_until_test.cpp throttle_test.cpp timed_window_test.cpp timed_window_unique_test.cpp unique_test.cpp window_test.cpp
   LIBRARIES penstock_runtime)
 
 # Graphs, joins, sources, loops, and the encoding of values and functions.

@@ -203,6 +203,11 @@ class DistributedStream : public detail::NotOnFutures<T> {
   DistributedStream slice(Size start, std::optional<Size> end = {}, Size step = 1) const {
     return DistributedStream(this->add_slice(start, end, step));
   }
+  // Ends the stream after the first result for which predicate(x, extra...) is true. See nodes/take_until.hpp.
+  template <class F = detail::OverloadedFunctionNeedsALambda, class... Extra>
+  DistributedStream take_until(F predicate, Extra... extra) const {
+    return continued(in_client().take_until(std::move(predicate), std::move(extra)...));
+  }
   // Groups elements into vectors of n (batches, a tumbling window by count). See nodes/partition.hpp.
   DistributedStream<std::vector<T>> partition(Size n, PartitionOptions options = {}) const {
     return DistributedStream<std::vector<T>>(this->add_partition(n, options));

@@ -21,6 +21,7 @@
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/detail/sources/source_progress.hpp"
 #include "penstock/detail/time/partitions.hpp"
 #include "penstock/error.hpp"
 #include "penstock/loop.hpp"
@@ -103,6 +104,12 @@ class Emitter {
   std::string name() const { return source_->name(); }
   // Whether the stream was closed. emit() then throws without emitting its element.
   bool is_closed() const { return source_->life()->closed(); }
+
+  // Tells the progress bar of run() how much of the input has been emitted, including the part of earlier runs. Call it
+  // before the first emit(), and then as often as you like. The total may change, and 0 means that it is unknown.
+  void set_progress(std::uint64_t done, std::uint64_t total, ProgressUnit unit = ProgressUnit::kElements) const {
+    source_->set_progress(done, total, unit);
+  }
 
   // Waits for this time on the loop's clock. On a VirtualLoop, that is virtual time.
   asio::awaitable<void> pause(Interval time) const { return detail::wait_for(loop(), time); }

@@ -8,6 +8,9 @@
 // and windows then continue in the next run.
 //
 // Parameters:
+// - options.progress: shows a bar with the rate and the time left on standard error, as in run({.progress = true}, source).
+//   Without a terminal, it logs these figures at growing intervals, from 2 s to a minute. A last line counts the elements that
+//   this call has read and written, and those that have failed or were late. Default: false.
 // - sources...: sources, or any nodes downstream of them. A Stream that is fed by emit() or by dead letters is closed
 //   after the sources. If a join has another input whose source does not run, run() starts and stops that source too.
 //
@@ -34,6 +37,13 @@
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
+
+// The options of run().
+struct RunOptions {
+  // Shows how far the sources are, and prints a summary at the end.
+  bool progress = false;
+};
+
 namespace detail {
 
 // With this conversion, a program's own function run(stream) is always a better match than penstock::run().
@@ -42,7 +52,7 @@ struct FirstOfRun {
   const NodeHandle& node;
 };
 
-int run_sources(const std::vector<NodeHandle>& nodes);
+int run_sources(const std::vector<NodeHandle>& nodes, const RunOptions& options = {});
 
 }  // namespace detail
 
@@ -50,6 +60,12 @@ int run_sources(const std::vector<NodeHandle>& nodes);
 template <std::derived_from<NodeHandle>... More>
 int run(detail::FirstOfRun source, const More&... more) {
   return detail::run_sources({source.node, more...});
+}
+
+// The same with options, such as {.progress = true}.
+template <std::derived_from<NodeHandle>... More>
+int run(const RunOptions& options, detail::FirstOfRun source, const More&... more) {
+  return detail::run_sources({source.node, more...}, options);
 }
 
 }  // namespace penstock

@@ -61,6 +61,7 @@
 #include "penstock/nodes/slice.hpp"
 #include "penstock/nodes/sliding_window.hpp"
 #include "penstock/nodes/starmap.hpp"
+#include "penstock/nodes/take_until.hpp"
 #include "penstock/nodes/throttle.hpp"
 #include "penstock/nodes/timed_window.hpp"
 #include "penstock/nodes/timed_window_unique.hpp"

@@ -337,6 +337,9 @@ class Stream : public NodeHandle {
   Stream remove(F predicate, Extra... extra) const;
   // Passes every step-th element from number `start` to before `end`, like a slice of a list. See nodes/slice.hpp.
   Stream slice(Size start, std::optional<Size> end = {}, Size step = 1) const;
+  // Passes elements up to the first one for which predicate(x, extra...) is true, then ends. See nodes/take_until.hpp.
+  template <class F = Function, class... Extra>
+  Stream take_until(F predicate, Extra... extra) const;
   // Drops duplicates: passes each distinct element once. See nodes/unique.hpp.
   Stream unique(UniqueOptions options = {}) const;
   // Drops duplicates: passes only the first element with each key(x). See nodes/unique.hpp.

@@ -7,8 +7,8 @@
 // The output ends after element number end - 1: windows and partitions downstream are flushed, and emit() waits for
 // them. If `end` is 0, it ends when the first element arrives.
 //
-// A source stops when all streams downstream of it have ended. Elements that you emit yourself still pass the nodes
-// upstream of the slice, and the slice drops them.
+// A source stops when all streams downstream of it have ended. Tasks on workers are cancelled, unless another branch needs
+// their results. Elements that you emit yourself still pass the local nodes upstream of the slice, and are then dropped.
 //
 // Parameters:
 // - start: the number of the first element that passes.

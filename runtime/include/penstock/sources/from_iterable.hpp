@@ -44,6 +44,7 @@
 #include "penstock/detail/loop/coroutine.hpp"
 #include "penstock/detail/sources/range_digest.hpp"
 #include "penstock/detail/sources/source_pace.hpp"
+#include "penstock/detail/sources/source_progress.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/saved_state.hpp"
@@ -86,6 +87,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   bool is_running() const override { return running_ && !this->life()->refuses(); }
   bool is_finite() const override { return true; }
   std::shared_ptr<SourcePace> pace() const override { return pace_; }
+  const SourceProgress* progress() const override { return &progress_; }
 
   void saves(SavedState& saved) override {
     saved.index(index_);
@@ -171,6 +173,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   void step(Delivery& delivery) {
     if (at_element(delivery)) {
       const std::uint64_t index = index_++;
+      progress_.set_done(index_);
       T element = take();
       if (saving() != nullptr && next_to_compare(index) == index) digest_.add(element);
       return this->push_down(std::move(element), delivery);
@@ -196,6 +199,8 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
       if (next_) {
         ++*next_;
       } else {
+        if constexpr (std::ranges::sized_range<Range>)
+          progress_.set(index_, static_cast<std::uint64_t>(std::ranges::size(range_)), ProgressUnit::kElements);
         next_.emplace(std::ranges::begin(range_));
         for (std::uint64_t skipped = 0; skipped < index_ && *next_ != std::ranges::end(range_); ++skipped) ++*next_;
       }
@@ -211,6 +216,7 @@ class IterableNode : public NodeBase, public Outlet<std::ranges::range_value_t<R
   std::uint64_t index_ = 0;  // of the next element
   RangeDigest digest_;       // of the elements before it
   const std::shared_ptr<SourcePace> pace_ = std::make_shared<SourcePace>(SourcePace::Kind::kRange);
+  SourceProgress progress_;
   std::atomic<bool> running_{false};
   bool exhausted_ = false;
   bool pumping_ = false;

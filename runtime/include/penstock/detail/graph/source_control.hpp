@@ -8,6 +8,7 @@ namespace penstock::detail {
 class Delivery;
 class Partitions;
 class SourcePace;
+class SourceProgress;
 
 class SourceControl {
  public:
@@ -28,6 +29,7 @@ class SourceControl {
   virtual bool is_finite() const = 0;
   virtual bool has_failed() const { return false; }  // since the last start()
   virtual std::shared_ptr<SourcePace> pace() const { return nullptr; }
+  virtual const SourceProgress* progress() const { return nullptr; }
   // Null unless the source has partitions.
   virtual std::shared_ptr<Partitions> partitions() const { return nullptr; }
   // Called by close(), on the thread where elements pass. Returns true if the source has more to do. It then holds the

@@ -15,6 +15,7 @@
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/sources/source_pace.hpp"
 #include "penstock/detail/sources/source_phase.hpp"
+#include "penstock/detail/sources/source_progress.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/emitter.hpp"
@@ -57,6 +58,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool is_finite() const override { return finite_; }
   bool has_failed() const override { return has_failed_; }
   std::shared_ptr<SourcePace> pace() const override { return pace_; }
+  const SourceProgress* progress() const override { return &progress_; }
   std::shared_ptr<Partitions> partitions() const override { return partitions_; }
   bool ends_later(Delivery& delivery) override;
   void dismantle() override;
@@ -84,6 +86,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   bool has_delivered() const { return !delivering_; }
   const std::exception_ptr& failure() const { return failure_; }
   void report(std::exception_ptr error);
+  void set_progress(std::uint64_t done, std::uint64_t total, ProgressUnit unit) { progress_.set(done, total, unit); }
   void request_snapshot();
   // The id of the partition that the next elements are from.
   void set_partition(std::uint64_t id) { partition_ = id; }
@@ -161,6 +164,7 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const std::function<void(SavedState&)> saves_;
   const Owned<OwnPosition> own_position_;
   std::function<void(NodeReport&)> add_lag_;  // protected by shape_mutex()
+  SourceProgress progress_;
   bool is_position_pending_ = false;
   std::uint64_t partition_ = 0;
   std::atomic<bool> wanted_{false};

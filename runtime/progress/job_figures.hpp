@@ -1,0 +1,42 @@
+// Collects the figures that run({.progress = true}) shows.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/sources/source_progress.hpp"
+
+namespace penstock::detail {
+
+struct JobCounts {
+  std::uint64_t read = 0;
+  std::uint64_t written = 0;  // by all sinks, except those of dead letters and late elements
+  std::uint64_t failed = 0;
+  std::uint64_t late = 0;
+};
+
+struct JobFigures {
+  JobCounts counts;
+  std::optional<SourceProgress::Figures> input = {};  // its total is not 0, and not below `done`
+};
+
+// Counts from its construction on. Any one thread may use it.
+class JobMeter {
+ public:
+  explicit JobMeter(std::vector<NodePtr> sources);
+
+  JobFigures figures();
+
+ private:
+  void count();
+  std::optional<SourceProgress::Figures> input() const;
+
+  const std::vector<NodePtr> sources_;
+  std::map<std::uint64_t, JobCounts> of_nodes_;  // by id, at the last look
+  JobCounts sum_;                                // includes nodes that were destroyed since
+};
+
+}  // namespace penstock::detail
