@@ -16,6 +16,7 @@ endif()
 # The five ways to run a stream.
 penstock_example(event_loop penstock::runtime)
 penstock_example(loop_thread penstock::runtime)
+penstock_example(hand_loop penstock::runtime)
 
 if(TARGET penstock::net)
   penstock_example(http_to_websocket penstock::net)

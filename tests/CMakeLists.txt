@@ -1,4 +1,4 @@
-# The folders of the tests correspond to those of the sources. CONTRIBUTING.md lists the labels.
+# The folders of the tests correspond to those of the sources. README.md lists the labels.
 find_package(GTest REQUIRED)
 # Prefers the system's Python, because only that one finds packages such as python3-markdown.
 find_program(Python3_EXECUTABLE python3 HINTS /usr/bin REQUIRED)

@@ -11,10 +11,10 @@ add_test(NAME docs
 set_tests_properties(docs PROPERTIES LABELS unit)
 
 # The examples on pages about connectors need all of these libraries.
-set(pages learn/streams learn/back-pressure learn/errors learn/windows
-          do/commits do/testing do/own-nodes do/loops do/distributed-streams do/futures do/recipes
+set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
+          do/commits do/testing do/loops do/distributed-streams do/futures do/graphs
           do/images-and-arrays do/models-and-batches do/event-time
-          operate/services operate/monitoring operate/engines)
+          operate/services operate/engines look-up/worker-process)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)
@@ -24,13 +24,13 @@ endif()
 set(formats)
 if(TARGET penstock_formats)
   set(formats penstock::formats)
-  list(APPEND pages do/records)
+  list(APPEND pages learn/files learn/workers do/records)
 endif()
 
 set(persist)
 if(TARGET penstock_persist)
   set(persist penstock::persist)
-  list(APPEND pages learn/surviving-a-crash)
+  list(APPEND pages learn/surviving-a-crash do/snapshots do/own-nodes)
 endif()
 
 set(postgres)

@@ -33,6 +33,7 @@ endfunction()
 set(ten "1|2|3|4|5|6|7|8|9|10")
 
 penstock_example_test(example_first_stream_runs example_first_stream --expect "0|4|20|56|120")
+penstock_example_test(example_hand_loop_runs example_hand_loop --expect "1|2|3")
 penstock_example_test(example_own_node_runs example_own_node
                       --expect "cold 2|fine 3|hot 1|fine 1")
 penstock_example_test(example_plugin_node_runs example_plugin_node --expect "HELLO!|AGAIN!|2 lines")
