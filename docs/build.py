@@ -52,6 +52,7 @@ EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, sess
               "event_time/window_result": "WindowResult", "event_time/options": "Options for event time"}
 RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": None, "formats/from_jsonl": None,
            "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
+           "formats/rolled": "rolled_by",
            "formats/times": "Dates and times", "formats/column": "Column and Key", "formats/record_error": "RecordError"}
 DISTRIBUTED = {"distributed_stream": "DistributedStream", "scatter_options": "ScatterOptions and GatherOptions", "distributed_window": "Windows of distributed streams", "distributed_event_time": "Event time on distributed streams", "client": "Client", "future": "Future", "as_completed": "as_completed",
                "broadcast": "Broadcast", "per_worker": "per_worker and per_thread", "task_options": "TaskOptions", "task_error": "TaskError", "task": "Functions on workers",

@@ -46,7 +46,15 @@ penstock_public_library(penstock_formats
   json/keys.cpp
   json/mending.cpp
   json/reader.cpp
-  json/writer.cpp)
+  json/writer.cpp
+  rolled/dataset.cpp
+  rolled/disk.cpp
+  rolled/lines.cpp
+  rolled/open_parts.cpp
+  rolled/output.cpp
+  rolled/path_pattern.cpp
+  rolled/publisher.cpp
+  rolled/spool.cpp)
 target_include_directories(penstock_formats PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_formats

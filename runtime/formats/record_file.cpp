@@ -48,7 +48,8 @@ RecordFile::RecordFile(Setup setup) : setup_(std::move(setup)) {
   setup_.buffer_bytes.at_least(0, kind + "(): buffer_bytes");
   if (setup_.path.ends_with(".gz") || setup_.path.ends_with(".zst")) {
     throw Error(kind + "() does not compress, so it cannot write '" + setup_.path +
-                "'. Write to \"-\", and pipe the output into gzip or zstd");
+                "'. Write to \"-\", and pipe the output into gzip or zstd. Only output with rolled_by() or rolled() is "
+                "compressed");
   }
   file_ = setup_.path == "-" ? std::make_unique<TextFile>(setup_.kind)
                              : std::make_unique<TextFile>(setup_.path, setup_.truncate, setup_.kind);

@@ -32,6 +32,11 @@ if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock_formats AND TARGET penstock::persi
   target_link_libraries(nexmark_queries PRIVATE penstock::persist)
 endif()
 
+if(TARGET penstock::formats AND TARGET penstock::persist)
+  penstock_program(rolled_bench rolled_bench.cpp)
+  target_link_libraries(rolled_bench PRIVATE penstock::formats penstock::persist)
+endif()
+
 if(TARGET penstock::net AND TARGET penstock::persist)
   penstock_program(durable_bench durable_bench.cpp)
   target_link_libraries(durable_bench PRIVATE penstock::net penstock::persist)

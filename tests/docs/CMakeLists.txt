@@ -33,6 +33,10 @@ if(TARGET penstock_persist)
   list(APPEND pages learn/surviving-a-crash do/snapshots do/own-nodes)
 endif()
 
+if(formats AND persist)
+  list(APPEND pages do/datasets)
+endif()
+
 set(postgres)
 if(persist AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)

@@ -27,6 +27,15 @@ void sources() {
   const auto orders = penstock::from_jsonl<Order>("orders.jsonl.gz");
 }
 
+struct Sale {
+  std::chrono::sys_seconds time;
+  std::string shop;
+};
+
+void dataset(const penstock::Stream<Sale>& sales) {
+  sales.pipe(penstock::to_csv("out/shop={key}/%F.csv.gz", penstock::rolled_by(&Sale::time).by(&Sale::shop)));
+}
+
 void sinks(const penstock::Stream<Order>& orders, const penstock::Stream<Order>& totals) {
   orders.map(price).on_error(penstock::dead_letter_file("bad.jsonl"));
   totals.pipe(penstock::to_csv("totals.csv", {.truncate = true}));

@@ -55,6 +55,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk
     set_property(TEST persist_test APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
   endif()
+  add_subdirectory(rolled)
   penstock_test_program(nexmark_answers ../bench/nexmark/queries.cpp)
   target_link_libraries(nexmark_answers PRIVATE penstock::persist)
   set_target_properties(nexmark_answers PROPERTIES OUTPUT_NAME nexmark_queries)

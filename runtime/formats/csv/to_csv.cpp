@@ -148,7 +148,8 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
           writer,
           options.end_of_line,
           options.header ? writer.header() : "",
-          options.byte_order_mark};
+          options.byte_order_mark,
+          writer.header() + ' ' + options.separator + options.decimal + (options.end_of_line == "\n" ? "" : " CRLF")};
 }
 
 }  // namespace penstock::detail

@@ -16,6 +16,7 @@
 // Parameters:
 // - path: the file, or "-" for standard output. pipe() opens or creates it.
 // - columns: the names and members to write, such as to_csv<Booking>(path, {{"Betrag (EUR)", &Booking::amount}}).
+// - how: writes many files, and makes the path a pattern. See rolled.hpp.
 // - options: see ToCsvOptions.
 //
 // Errors: throws Error if a column has options, or if the file cannot be opened or begins with another header. If a record
@@ -34,6 +35,7 @@
 
 #include "penstock/detail/formats/record_file.hpp"
 #include "penstock/formats/column.hpp"
+#include "penstock/formats/rolled.hpp"
 
 namespace penstock {
 
@@ -80,6 +82,28 @@ auto to_csv(const std::string& path, std::initializer_list<Column<T>> columns, c
   if (columns.size() == 0) throw Error("to_csv(): the list of columns is empty");
   return [file = detail::csv_file(path, detail::csv_members_of(columns), options)](const Stream<T>& stream) {
     return stream.template attach_sink<detail::RecordSink<T>>(file);
+  };
+}
+
+// Returns a sink for pipe() that writes many CSV files, each with a header.
+template <class... By>
+auto to_csv(std::string pattern, Rolled<By...> how, ToCsvOptions options = {}) {
+  return [pattern = std::move(pattern), how = std::move(how),
+          options = std::move(options)]<class T>(const Stream<T>& stream) {
+    static_assert(!std::is_empty_v<T>, "to_csv() needs a struct with at least one member");
+    const auto file = detail::csv_file(pattern, detail::csv_members_of<T, true>(), options);
+    return detail::attach_rolled(stream, pattern, how, detail::rolled_lines(file));
+  };
+}
+
+// The same for exactly these columns.
+template <class T, class... By>
+auto to_csv(const std::string& pattern, std::initializer_list<Column<T>> columns, Rolled<By...> how,
+            const ToCsvOptions& options = {}) {
+  if (columns.size() == 0) throw Error("to_csv(): the list of columns is empty");
+  return [file = detail::csv_file(pattern, detail::csv_members_of(columns), options),
+          how = std::move(how)](const Stream<T>& stream) {
+    return detail::attach_rolled(stream, file.path, how, detail::rolled_lines(file));
   };
 }
 

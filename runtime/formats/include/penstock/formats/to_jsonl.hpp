@@ -8,6 +8,7 @@
 //
 // Parameters:
 // - path: the file, or "-" for standard output. pipe() opens or creates it.
+// - how: writes many files, and makes the path a pattern. See rolled.hpp.
 // - options: see ToJsonlOptions.
 //
 // Errors: throws Error if the file cannot be opened. If a record cannot be written, it fails with Unavailable
@@ -25,6 +26,7 @@
 
 #include "penstock/detail/formats/record_file.hpp"
 #include "penstock/detail/formats/shape.hpp"
+#include "penstock/formats/rolled.hpp"
 
 namespace penstock {
 
@@ -45,6 +47,15 @@ inline auto to_jsonl(std::string path, ToJsonlOptions options = {}) {
   return [path = std::move(path), options]<class T>(const Stream<T>& stream) {
     const detail::Shape& shape = detail::shape_of<T, detail::ShapeUse::kWrite>();
     return stream.template attach_sink<detail::RecordSink<T>>(detail::jsonl_file(path, shape, options));
+  };
+}
+
+// Returns a sink for pipe() that writes many JSON Lines files.
+template <class... By>
+auto to_jsonl(std::string pattern, Rolled<By...> how) {
+  return [pattern = std::move(pattern), how = std::move(how)]<class T>(const Stream<T>& stream) {
+    const auto file = detail::jsonl_file(pattern, detail::shape_of<T, detail::ShapeUse::kWrite>(), {});
+    return detail::attach_rolled(stream, pattern, how, detail::rolled_lines(file));
   };
 }
 

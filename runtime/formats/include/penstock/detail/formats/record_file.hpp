@@ -24,6 +24,7 @@ class RecordFile {
     std::string end_of_line = "\n";
     std::string header = {};  // the first line of the file, if it is not empty
     bool byte_order_mark = false;
+    std::string layout = {};  // rows with another one must not be in the same file
   };
 
   // Throws Error if the file cannot be opened, or has another header.

@@ -1,0 +1,37 @@
+// The interface between rolled output and a file format.
+//
+// Rows wait in a spool as bytes. When a file has all its rows, the format writes it in one pass. So no format has to continue a
+// file after a crash.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace penstock::detail {
+
+// Writes one file, on a thread of the sink. After an error, it is destroyed without finish().
+class FileEncoder {
+ public:
+  // Appends to the file. It does not throw: the sink notes an error, and stops after the call of the encoder.
+  using Write = std::function<void(std::string_view bytes)>;
+
+  virtual ~FileEncoder() = default;
+  // `rows` has the results of `count` calls of RolledFormat::encode.
+  virtual void add(std::string_view rows, std::size_t count) = 0;
+  virtual void finish() = 0;
+};
+
+struct RolledFormat {
+  const char* kind;  // of the node; a string literal
+  // Describes the result of `encode`. A restart refuses spooled rows with another signature.
+  std::string signature;
+  // Appends one row. An exception fails only that row.
+  std::function<void(const void* row, std::string& rows)> encode;
+  // An exception of the encoder stops the stream.
+  std::function<std::unique_ptr<FileEncoder>(FileEncoder::Write write)> open;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,111 @@
+// The node of rolled output. It finds the time and the keys of each row, and leaves the rest to RolledOutput.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/formats/record_file.hpp"
+#include "penstock/detail/formats/rolled_format.hpp"
+#include "penstock/detail/formats/shape.hpp"
+
+namespace penstock {
+struct RollOptions;
+}
+
+namespace penstock::detail {
+
+struct RolledTarget {
+  std::string pattern;
+  RolledFormat format;
+  bool is_whole_file = false;  // then the pattern is a plain path
+  bool has_time = false;
+  std::size_t keys = 0;
+};
+
+// Says to which file a row belongs.
+struct RowLabel {
+  template <class V>
+  void add(const V& value) {
+    if constexpr (SystemTime<V>) {
+      seconds = std::chrono::floor<std::chrono::seconds>(value).time_since_epoch().count();
+    } else if constexpr (std::is_convertible_v<const V&, std::string_view>) {
+      add_text(value);
+    } else {
+      static_assert(kIsCell<V>,
+                    "rolled_by() needs a time point of system_clock, or a key such as a string or a number");
+      add_cell(shape_of<V, ShapeUse::kWrite>(), std::addressof(value));
+    }
+  }
+  void add_text(std::string_view key);
+  void add_cell(const Shape& shape, const void* key);
+
+  std::int64_t seconds = 0;  // since 1970
+  std::string keys;          // each is encoded for a path, and ends with a slash
+};
+
+// Its functions are those of its node.
+class RolledOutput {
+ public:
+  static RolledOutput* make(NodeBase& node, const RolledTarget& target, const RollOptions& options);
+  virtual ~RolledOutput() = default;
+
+  virtual void write(const void* row, const RowLabel& label, Delivery& delivery) = 0;
+  virtual void on_watermark(EventNanos watermark) = 0;
+  virtual void end(Delivery& delivery) = 0;
+  virtual void before_exit(Delivery& delivery) = 0;
+  virtual void saves(SavedState& saved) = 0;
+  virtual void dismantle() = 0;
+  virtual NodeBase::Holdup holdup() const = 0;
+};
+
+// Lines of text, compressed if the path asks for it. Throws Error for options that only a single file has.
+RolledFormat rolled_lines(const RecordFile::Setup& setup);
+
+template <class T, class... By>
+class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing> {
+  static_assert((std::is_invocable_v<By&, const T&> && ...),
+                "rolled_by() and by() need a member or a function of the row");
+  static constexpr std::size_t kTimes =
+      (0U + ... + (SystemTime<std::remove_cvref_t<std::invoke_result_t<By&, const T&>>> ? 1U : 0U));
+  static_assert(kTimes <= 1, "rolled output has one time. Convert the other one to a string or a year_month_day");
+
+ public:
+  RolledSink(const NodeContext& context, RolledTarget target, const RollOptions& options, std::tuple<By...> by)
+      : Operator<RolledSink, T, Nothing>(context, target.format.kind), by_(std::move(by)) {
+    target.has_time = kTimes > 0;
+    target.keys = sizeof...(By) - kTimes;
+    output_.reset(RolledOutput::make(*this, target, options));
+  }
+
+  void receive(const T& row, Delivery& delivery) {
+    label_.keys.clear();
+    std::apply([&](By&... by) { (label_.add(std::invoke(by, row)), ...); }, by_);
+    output_->write(std::addressof(row), label_, delivery);
+  }
+
+  void start() override { this->need_loop({}); }
+  EventNanos on_watermark(EventNanos watermark, Delivery& /*delivery*/) override {
+    output_->on_watermark(watermark);
+    return watermark;
+  }
+  void end_now(Delivery& delivery) override { output_->end(delivery); }
+  void before_exit(Delivery& delivery) override { output_->before_exit(delivery); }
+  void saves(SavedState& saved) override { output_->saves(saved); }
+  void dismantle() override { output_->dismantle(); }
+  NodeBase::Holdup holdup() const override { return output_->holdup(); }
+
+ private:
+  std::tuple<By...> by_;
+  RowLabel label_;
+  Owned<RolledOutput> output_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,320 @@
+#include "runtime/formats/rolled/dataset.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail::rolling {
+namespace {
+
+// The buffers grow with their number, so that chunks do not become tiny.
+constexpr std::size_t kLeastFlushBytes = std::size_t{256} << 10;
+constexpr std::size_t kFlushBytesPerPart = std::size_t{8} << 10;
+constexpr std::size_t kMostFlushBytes = std::size_t{16} << 20;
+
+constexpr std::size_t kMostMoves = 1000;
+constexpr std::size_t kMostBuilds = 16;  // each has a descriptor
+constexpr std::uint64_t kEnoughBytesToBuild = std::uint64_t{16} << 20;
+constexpr std::size_t kMostOpenTokens = 1'000'000;
+
+RollOptions checked_options(const RolledTarget& target, RollOptions options) {
+  const std::string call = std::string(target.format.kind) + "(): ";
+  options.max_bytes.at_least(1, call + "max_bytes");
+  if (options.max_rows.at_least(0, call + "max_rows") == 0) options.max_rows = SIZE_MAX;
+  options.max_age.positive(call + "max_age");
+  options.idle.positive(call + "idle");
+  options.max_open_files.at_least(1, call + "max_open_files");
+  options.max_spool_bytes.at_least(1, call + "max_spool_bytes");
+  if (target.is_whole_file) options.max_bytes = options.max_spool_bytes = SIZE_MAX;
+  return options;
+}
+
+void transfer_part(SavedState& saved, Part& part) {
+  saved.text(part.name);
+  saved.text(part.keys);
+  saved.numbers(part.period.start, part.period.end, part.rows, part.bytes, part.first_segment, part.last.segment,
+                part.last.offset, part.is_closed, part.staged, part.number);
+}
+
+}  // namespace
+
+Dataset::Dataset(const RolledTarget& target, const RollOptions& options)
+    : target_(target),
+      options_(checked_options(target, options)),
+      pattern_(target, options.time_zone),
+      layout_("'" + pattern_.below_root() + "' in " + (options.time_zone.empty() ? "UTC" : options.time_zone) +
+              " with rows (" + target.format.signature + ")"),
+      spool_(pattern_.root()),
+      open_(options.idle) {
+  const std::string call = std::string(target.format.kind) + "(): ";
+  try {
+    make_folder(pattern_.root());
+  } catch (const Error& error) {
+    throw Error(call + error.what());
+  }
+  if (::access((pattern_.root() / ".").c_str(), W_OK) != 0 && errno != ENOENT) {
+    const std::string reason = std::generic_category().message(errno);
+    throw Error(call + "cannot write to the folder '" + pattern_.root().string() + "': " + reason);
+  }
+}
+
+// ---- open parts ----
+
+void Dataset::add(const void* row, const RowLabel& label, const Token& token, const Loop& loop) {
+  Part* part = open_.find(label);
+  const std::size_t before = part != nullptr ? part->buffer.size() : 0;
+  bool is_alone = false;  // where the clocks go back over midnight, a row can be outside of its period
+  if (buffered_.size() == buffered_.capacity()) buffered_.reserve(2 * buffered_.size() + 1);
+  if (part == nullptr) {
+    std::string first;
+    target_.format.encode(row, first);
+    const Period period = pattern_.period_of(label.seconds);
+    part = &open_part(period, pattern_.name_of(label), label.keys);
+    part->buffer = std::move(first);
+    part->opened = loop.now();
+    is_alone = !open_.add(*part);
+  } else {
+    try {
+      target_.format.encode(row, part->buffer);
+    } catch (...) {
+      part->buffer.resize(before);
+      throw;
+    }
+  }
+  const std::size_t bytes = part->buffer.size() - before;
+  if (part->buffered_rows++ == 0) buffered_.push_back(part);
+  buffered_bytes_ += bytes;
+  all_bytes_ += bytes;
+  part->bytes += bytes;
+  ++part->rows;
+  if (token) {
+    part->tokens.push_back(token);
+    ++open_tokens_;
+  }
+  if (part->bytes >= options_.max_bytes || part->rows >= options_.max_rows || is_alone) close(*part);
+  while (Part* const oldest = open_.oldest()) {
+    if (open_.size() <= options_.max_open_files && all_bytes_ - oldest->bytes_before <= options_.max_spool_bytes &&
+        open_tokens_ < kMostOpenTokens)
+      break;
+    close(*oldest);
+  }
+}
+
+Part& Dataset::open_part(Period period, const std::string& name, const std::string& keys) {
+  const std::uint64_t id = parts_.empty() ? 1 : parts_.rbegin()->first + 1;
+  Part& part = parts_[id];
+  part.id = id;
+  part.name = name;
+  part.keys = keys;
+  part.period = period;
+  part.bytes_before = all_bytes_;
+  part.saved.emplace(table_, &part);
+  return part;
+}
+
+void Dataset::add_empty_file() {
+  if (!target_.is_whole_file || !parts_.empty() || !numbers_.empty()) return;
+  close(*buffered_.emplace_back(&open_part({}, pattern_.name_of({}), "")));
+}
+
+bool Dataset::wants_flush() const {
+  return buffered_bytes_ >= std::min(kLeastFlushBytes + kFlushBytesPerPart * buffered_.size(), kMostFlushBytes);
+}
+
+void Dataset::flush() {
+  if (buffered_.empty()) return;
+  std::vector<Chunk> chunks;
+  spool_.begin_writing();
+  for (Part* const part : buffered_) {
+    chunks.push_back(spool_.add(part->last, part->buffer, part->buffered_rows));
+    part->saved->change();
+  }
+  spool_.finish_writing();
+  for (std::size_t i = 0; i < chunks.size(); ++i) {
+    Part& part = *buffered_[i];
+    if (part.first_segment == 0) spool_.pin(part.first_segment = chunks[i].segment);
+    part.last = chunks[i];
+    part.buffered_rows = 0;
+    std::string().swap(part.buffer);
+  }
+  buffered_.clear();
+  buffered_bytes_ = 0;
+}
+
+void Dataset::close(Part& part) {
+  part.saved->change();
+  closed_.push_back(&part);
+  open_.remove(part);
+  if (!std::exchange(part.is_closed, true)) open_tokens_ -= part.tokens.size();
+  part.staged = 0;
+  closed_bytes_ += part.bytes;
+}
+
+void Dataset::close_all() {
+  while (Part* const part = open_.oldest()) close(*part);
+}
+
+void Dataset::on_watermark(EventNanos watermark) {
+  for (Part* const part : open_.on_watermark(std::chrono::floor<std::chrono::seconds>(Duration(watermark)).count()))
+    close(*part);
+}
+
+void Dataset::on_time(Duration passed, const Loop& loop) {
+  if (target_.is_whole_file) return;
+  // A source may wait for its tokens, so then the present period is no exception.
+  const bool may_be_stalled = open_tokens_ > 0 && open_.is_quiet();
+  const std::int64_t present = may_be_stalled ? INT64_MAX : std::chrono::system_clock::to_time_t(loop.wall_time());
+  for (Part* const part : open_.on_time(passed, present)) close(*part);
+  while (open_.oldest() != nullptr && loop.now() - open_.oldest()->opened >= Duration(options_.max_age))
+    close(*open_.oldest());
+}
+
+// ---- closed and staged parts ----
+
+DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, bool may_build) {
+  DiskWork work;
+  work.folder = spool_.folder();
+  for (const auto& [save, file] : unused_) {
+    if (!is_durable(save)) break;
+    work.unused.push_back(file);
+  }
+  for (const Part* const part : staged_) {
+    if (!is_durable(part->save) || work.moves.size() == kMostMoves) break;
+    work.moves.push_back({part->staged, pattern_.path_of(part->name, part->number), replaces(part->number)});
+  }
+  if (!work.empty() || !may_build) return work;
+  std::uint64_t bytes = 0;
+  for (const Part* const part : closed_) {
+    if (work.builds.size() == kMostBuilds || bytes >= kEnoughBytesToBuild) break;
+    if (part->buffered_rows > 0 || part->first_segment == 0) flush();
+    work.builds.push_back({part->last, spool_.new_file()});
+    bytes += part->bytes;
+  }
+  return work;
+}
+
+void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
+  unused_.erase(unused_.begin(), unused_.begin() + std::ssize(work.unused));
+  for (std::size_t i = 0; i < work.moved.size(); ++i) {
+    Part& part = *staged_.front();
+    if (work.moved[i] == Moved::kNameIsTaken) {
+      stage(part, part.staged, next_save);
+    } else if (work.moved[i] == Moved::kSourceIsMissing && spool_.is_of_this_run(part.staged) &&
+               (work.moves[i].replaces || !is_taken(work.moves[i].to))) {
+      close(part);  // another program has deleted it
+    } else {
+      forget(part, next_save);
+    }
+    staged_.pop_front();
+  }
+  if (!work.has_built) return;
+  for (const DiskWork::Build& build : work.builds) {
+    stage(*closed_.front(), build.file, next_save);
+    closed_bytes_ -= closed_.front()->bytes;
+    closed_.pop_front();
+  }
+}
+
+void Dataset::stage(Part& part, WorkFile file, std::uint64_t save) {
+  const auto next = [&] { return numbers_.next(part.name, pattern_.repeats_names() ? INT64_MIN : part.period.start); };
+  const std::uint64_t wanted = next();
+  std::uint64_t number = wanted;
+  while (!replaces(number) && is_taken(pattern_.path_of(part.name, number))) number = next();
+  if ((number != wanted || (target_.is_whole_file && number > 1)) && !std::exchange(has_warned_, true)) {
+    log(LogLevel::kWarning, "stream",
+        std::string(target_.format.kind) + "(): further rows go to '" + pattern_.path_of(part.name, number).string() +
+            "', because " +
+            (number == wanted ? "a published file never changes"
+                              : "another run has written the part before it. If that run had the same input, its rows "
+                                "are there twice"));
+  }
+  part.saved->change();
+  staged_.push_back(&part);
+  part.staged = file;
+  part.number = number;
+  part.save = save;
+}
+
+void Dataset::forget(Part& part, std::uint64_t save) {
+  std::ranges::move(part.tokens, std::back_inserter(published_tokens_));
+  const WorkFile first = part.first_segment;
+  parts_.erase(parts_.find(part.id));
+  for (const WorkFile segment : spool_.unpin(first)) unused_.emplace_back(save, segment);
+}
+
+std::vector<Token> Dataset::take_unpublished_tokens() {
+  std::vector<Token> all;
+  for (auto& [id, part] : parts_) std::ranges::move(std::exchange(part.tokens, {}), std::back_inserter(all));
+  open_tokens_ = 0;
+  return all;
+}
+
+void Dataset::remove_folder(bool with_files) const {
+  std::error_code ignored;
+  if (with_files) std::filesystem::remove_all(spool_.folder(), ignored);
+  ::rmdir(spool_.folder().c_str());
+}
+
+// ---- snapshots ----
+
+void Dataset::saves(SavedState& saved) {
+  StateWork& work = saved.work();
+  saved.setting("output", "rolled files, format 1");
+  saved.needs_local_files(pattern_.root());
+  if (work.is_describing()) work.form.files.push_back({.path = pattern_.example(), .is_output = true});
+  if (saved.is_saving() && work.cut == 0) begin_run(saved);
+  std::string layout = layout_;
+  saved.text(layout);
+  spool_.saves(saved);
+  numbers_.saves(saved);
+  const auto write = [&saved](Part* part) {
+    saved.number(part->id);
+    transfer_part(saved, *part);
+  };
+  table_.saves(saved, parts_.size(), write, [&] {
+    const auto [entry, is_new] = parts_.try_emplace(saved.number(0));
+    saved.require(is_new);
+    entry->second.id = entry->first;
+    entry->second.saved.emplace(table_, &entry->second);
+    transfer_part(saved, entry->second);
+  });
+  if (saved.is_loading()) resume(saved, layout);
+}
+
+void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
+  if (!parts_.empty() && saved_layout != layout_) {
+    throw Error("it writes " + layout_ + ", but its incomplete files are " + saved_layout +
+                ". Let the old program complete them" + (target_.is_whole_file ? "" : ", which it does at Ctrl-C"));
+  }
+  spool_.check_files();
+  for (auto& [id, part] : parts_) {
+    saved.require(spool_.has(part.first_segment) && spool_.has(part.last.segment) &&
+                  std::ranges::count(part.name, '\0') == 1);
+    spool_.pin(part.first_segment);
+    all_bytes_ += part.bytes;
+    part.opened = saved.work().node.loop()->now();
+    part.save = 1;
+    if (part.staged != 0) {
+      staged_.push_back(&part);
+    } else if (part.is_closed) {
+      close(part);
+    } else {
+      saved.require(open_.add(part));
+    }
+  }
+}
+
+void Dataset::begin_run(SavedState& saved) {
+  if (saved.shard().count > 1) pattern_.set_shard(saved.shard().index);
+  std::set<WorkFile> left = spool_.begin_run();
+  for (const Part* const part : staged_) left.erase(part->staged);
+  for (const WorkFile file : left) unused_.emplace_back(1, file);
+}
+
+}  // namespace penstock::detail::rolling

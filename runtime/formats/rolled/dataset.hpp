@@ -1,0 +1,94 @@
+// The unpublished files of a sink, and their way to the reader.
+//
+// A staged file is renamed only when a snapshot with its name is durable. The rename is the commit: after a restart, a staged file
+// that is missing was published, wherever it is now. Its rows stay in the spool for one more snapshot. So a hidden folder that was
+// deleted is noticed.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/formats/rolled.hpp"
+#include "runtime/formats/rolled/open_parts.hpp"
+#include "runtime/formats/rolled/part_numbers.hpp"
+#include "runtime/formats/rolled/publisher.hpp"
+
+namespace penstock::detail::rolling {
+
+// Use it on the node's loop. Saves have the numbers of SnapshotWait.
+class Dataset {
+ public:
+  // Throws Error.
+  Dataset(const RolledTarget& target, const RollOptions& options);
+
+  const RolledTarget& target() const { return target_; }
+
+  // Changes nothing if the row is at fault. Holds the token until the file is published.
+  void add(const void* row, const RowLabel& label, const Token& token, const Loop& loop);
+  bool wants_flush() const;
+  // Moves the buffers to the spool, or throws and keeps them.
+  void flush();
+
+  void on_watermark(EventNanos watermark);
+  void on_time(Duration passed, const Loop& loop);
+  void close_all();
+  // Gives a single file its part, if it has never had a row.
+  void add_empty_file();
+
+  // Only one DiskWork may exist. Both functions may throw like flush().
+  DiskWork next_work(absl::FunctionRef<bool(std::uint64_t save)> is_durable, bool may_build);
+  void finish(const DiskWork& work, std::uint64_t next_save);
+  // Returns the tokens of the files that were published since the last call.
+  std::vector<Token> take_tokens() { return std::exchange(published_tokens_, {}); }
+  std::vector<Token> take_unpublished_tokens();
+  void remove_folder(bool with_files) const;
+
+  void saves(SavedState& saved);
+  void check_syncs() const { spool_.check_syncs(); }
+
+  std::size_t open() const { return open_.size(); }
+  std::size_t closed() const { return closed_.size(); }
+  std::size_t staged() const { return staged_.size(); }
+  // The save after which all staged files may be published.
+  std::uint64_t awaited_save() const { return staged_.empty() ? 0 : staged_.back()->save; }
+  bool has_work() const { return !closed_.empty() || !staged_.empty() || !unused_.empty(); }
+  std::uint64_t closed_bytes() const { return closed_bytes_; }
+  std::size_t buffered_bytes() const { return buffered_bytes_; }
+
+ private:
+  Part& open_part(Period period, const std::string& name, const std::string& keys);
+  void close(Part& part);
+  void stage(Part& part, WorkFile file, std::uint64_t save);
+  bool replaces(std::uint64_t number) const { return target_.is_whole_file && number == 1; }
+  void forget(Part& part, std::uint64_t save);
+  void begin_run(SavedState& saved);
+  void resume(SavedState& saved, const std::string& saved_layout);
+
+  const RolledTarget target_;
+  const RollOptions options_;
+  PathPattern pattern_;
+  const std::string layout_;
+  Spool spool_;
+  PartNumbers numbers_;
+  SavedTable<Part*> table_;
+  std::map<std::uint64_t, Part> parts_;  // by id
+  OpenParts open_;
+  std::deque<Part*> closed_;
+  std::deque<Part*> staged_;
+  std::vector<Part*> buffered_;
+  std::deque<std::pair<std::uint64_t, WorkFile>> unused_;  // each with the first save that does not need it
+  std::vector<Token> published_tokens_;
+  std::uint64_t all_bytes_ = 0;
+  std::uint64_t closed_bytes_ = 0;
+  std::size_t buffered_bytes_ = 0;
+  std::size_t open_tokens_ = 0;
+  bool has_warned_ = false;
+};
+
+}  // namespace penstock::detail::rolling

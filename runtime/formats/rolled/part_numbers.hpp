@@ -1,0 +1,73 @@
+// Counts the parts of each name, so that no path is used twice, even if its file was moved away.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "penstock/detail/state/saved_table.hpp"
+
+namespace penstock::detail::rolling {
+
+// It forgets the names of the oldest periods. Names that are as old then continue after the largest forgotten number.
+class PartNumbers {
+ public:
+  explicit PartNumbers(std::size_t most_names = 100'000) : most_names_(most_names) {}
+
+  bool empty() const { return names_.empty(); }
+
+  // Counts from 1. `time` is the start of the name's period.
+  std::uint64_t next(const std::string& name, std::int64_t time) {
+    if (!names_.contains(name)) {
+      if (names_.size() >= most_names_) forget_oldest();
+      add({name, time, time <= forgotten_time_ ? forgotten_number_ : 0});
+    }
+    return ++names_.at(name).change().last;
+  }
+
+  void saves(SavedState& saved) {
+    saved.numbers(forgotten_time_, forgotten_number_);
+    const auto transfer = [&saved](Count& count) {
+      saved.text(count.name);
+      saved.numbers(count.time, count.last);
+    };
+    table_.saves(saved, names_.size(), transfer, [&] {
+      Count count;
+      transfer(count);
+      add(count);
+    });
+  }
+
+ private:
+  struct Count {
+    std::string name;
+    std::int64_t time = 0;
+    std::uint64_t last = 0;
+  };
+
+  void add(const Count& count) {
+    by_time_.emplace(count.time, names_.try_emplace(count.name, table_, count).first->first);
+  }
+
+  void forget_oldest() {
+    const auto oldest = names_.find(by_time_.begin()->second);
+    forgotten_time_ = std::max(forgotten_time_, oldest->second->time);
+    forgotten_number_ = std::max(forgotten_number_, oldest->second->last);
+    by_time_.erase(by_time_.begin());
+    names_.erase(oldest);
+  }
+
+  const std::size_t most_names_;
+  SavedTable<Count> table_;
+  std::map<std::string, SavedTable<Count>::Row, std::less<>> names_;
+  std::set<std::pair<std::int64_t, std::string_view>> by_time_;
+  std::int64_t forgotten_time_ = INT64_MIN;
+  std::uint64_t forgotten_number_ = 0;
+};
+
+}  // namespace penstock::detail::rolling

@@ -1,0 +1,68 @@
+// Turns the time and the keys of a row into the path of its file.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "penstock/detail/formats/rolled_sink.hpp"
+
+namespace penstock::detail::rolling {
+
+// In seconds since 1970. The default is that of a pattern without a time.
+struct Period {
+  bool contains(std::int64_t time) const { return start <= time && time < end; }
+
+  std::int64_t start = INT64_MIN;
+  std::int64_t end = INT64_MAX;
+};
+
+class PathPattern {
+ public:
+  // Throws Error.
+  PathPattern(const RolledTarget& target, const std::string& time_zone);
+
+  // The last folder before the first field. It is absolute.
+  const std::filesystem::path& root() const { return root_; }
+  // The rest of the pattern. It stays the same if the whole folder is moved.
+  const std::string& below_root() const { return below_root_; }
+  // These throw Error if the row can have no file. A name is relative to the root, and has a zero byte for the part's number.
+  Period period_of(std::int64_t seconds) const;
+  std::string name_of(const RowLabel& label) const;
+  std::filesystem::path path_of(std::string name, std::uint64_t part) const;
+  std::filesystem::path example() const;
+  // Whether later periods get the names of earlier ones, as with "%H.csv".
+  bool repeats_names() const;
+
+  void set_shard(std::size_t index) { shard_ = ".shard" + std::to_string(index); }
+
+ private:
+  struct Piece {
+    std::string text = {};  // comes before the field
+    char time = 0;
+    std::size_t key = 0;  // counted from 1
+  };
+
+  void parse(std::string_view pattern);
+  void add_time(std::string_view field);
+  void add_named(std::string_view name);
+  void reserve_number();
+  bool has(const char* fields) const { return times_.find_first_of(fields) != std::string::npos; }
+  [[noreturn]] void refuse(const std::string& why) const;
+
+  std::string subject_;
+  std::filesystem::path root_;
+  std::string below_root_;
+  std::vector<Piece> pieces_;  // the last one has no field
+  std::string times_;
+  std::vector<std::string> keys_;
+  bool has_part_ = false;
+  absl::TimeZone zone_;
+  std::string shard_;
+};
+
+}  // namespace penstock::detail::rolling

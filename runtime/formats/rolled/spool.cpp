@@ -1,0 +1,186 @@
+#include "runtime/formats/rolled/spool.hpp"
+
+#include <charconv>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/error.hpp"
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/output_ledger.hpp"
+#include "runtime/state/random_id.hpp"
+
+namespace penstock::detail::rolling {
+namespace {
+
+constexpr unsigned kRunShift = 32;
+constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} << 20;
+constexpr std::size_t kMostUnsyncedSegments = 16;
+
+struct ChunkHead {
+  std::uint32_t checksum() const {
+    return Checksum().add(previous.segment).add(previous.offset).add(bytes).add(rows).value();
+  }
+
+  Chunk previous;
+  std::uint64_t bytes = 0;
+  std::uint64_t rows = 0;
+  std::uint32_t of_rows = 0;
+  std::uint32_t of_head = 0;
+};
+static_assert(sizeof(ChunkHead) == 40);
+
+}  // namespace
+
+std::filesystem::path path_in(const std::filesystem::path& folder, WorkFile file) {
+  return folder / absl::StrCat(".", absl::Hex(file, absl::kZeroPad16));
+}
+
+void read_chunks(const std::filesystem::path& folder, Chunk last,
+                 absl::FunctionRef<void(std::string_view, std::size_t)> use) {
+  std::optional<DiskFile> file;
+  WorkFile open = 0;
+  const auto segment_of = [&](Chunk chunk) -> DiskFile& {
+    if (std::exchange(open, chunk.segment) != chunk.segment) file.emplace(path_in(folder, open), DiskFile::Mode::kRead);
+    return *file;
+  };
+  const auto check = [&](bool is_intact) {
+    if (!is_intact) throw Error("'" + file->path().string() + "' is damaged, but it has the rows of incomplete files");
+  };
+  std::vector<std::pair<Chunk, ChunkHead>> chain;
+  for (ChunkHead head; last.segment != 0; last = head.previous) {
+    segment_of(last).read(last.offset, &head, sizeof head);
+    check(head.of_head == head.checksum() &&
+          std::pair(head.previous.segment, head.previous.offset) < std::pair(last.segment, last.offset));
+    chain.emplace_back(last, head);
+  }
+  for (std::string rows; !chain.empty(); chain.pop_back()) {
+    const auto& [chunk, head] = chain.back();
+    rows.resize(head.bytes);
+    segment_of(chunk).read(chunk.offset + sizeof head, rows.data(), rows.size());
+    check(head.of_rows == Checksum().add(rows).value());
+    if (head.rows > 0) use(rows, head.rows);
+  }
+}
+
+// The segments that have changed since their last fsync(). Thread-safe.
+class Spool::Syncs {
+ public:
+  // Returns their number.
+  std::size_t add(const std::shared_ptr<DiskFile>& file) {
+    const MutexLock lock(mutex_);
+    if (files_.empty() || files_.back() != file) files_.push_back(file);
+    return files_.size();
+  }
+
+  void run() {
+    const MutexLock one_at_a_time(running_);
+    try {
+      for (const auto& file : take()) {
+        file->sync();
+        if (std::exchange(last_, file->path()) != file->path()) sync_folder(last_.parent_path());
+      }
+    } catch (const std::exception& error) {
+      const MutexLock lock(mutex_);
+      problem_ = error.what();
+    }
+    check();
+  }
+
+  void check() {
+    const MutexLock lock(mutex_);
+    if (!problem_.empty()) throw Error(problem_);
+  }
+
+ private:
+  std::vector<std::shared_ptr<DiskFile>> take() {
+    const MutexLock lock(mutex_);
+    return std::exchange(files_, {});
+  }
+
+  Mutex running_;
+  std::filesystem::path last_ PENSTOCK_GUARDED_BY(running_);
+  Mutex mutex_;
+  std::vector<std::shared_ptr<DiskFile>> files_ PENSTOCK_GUARDED_BY(mutex_);
+  std::string problem_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+Spool::Spool(std::filesystem::path root) : root_(std::move(root)), id_(random_id(16)) {}
+
+bool Spool::is_of_this_run(WorkFile file) const { return file >> kRunShift == last_file_ >> kRunShift; }
+
+void Spool::begin_writing() {
+  unwritten_.clear();
+  if (open_ && segments_.rbegin()->second.size < kSegmentBytes) return open_->check_not_deleted();
+  const WorkFile segment = new_file();
+  std::shared_ptr<DiskFile> file = create_in_folder(path_in(folder(), segment));
+  segments_.try_emplace(segment);
+  open_ = std::move(file);
+}
+
+Chunk Spool::add(Chunk previous, std::string_view rows, std::size_t count) {
+  const Chunk chunk{segments_.rbegin()->first, segments_.rbegin()->second.size + unwritten_.size()};
+  ChunkHead head{previous, rows.size(), count, Checksum().add(rows).value()};
+  head.of_head = head.checksum();
+  unwritten_.append(reinterpret_cast<const char*>(&head), sizeof head).append(rows);
+  return chunk;
+}
+
+void Spool::finish_writing() {
+  open_->append(unwritten_);
+  segments_.rbegin()->second.size += unwritten_.size();
+  if (syncs_ && syncs_->add(open_) > kMostUnsyncedSegments) syncs_->run();
+}
+
+std::vector<WorkFile> Spool::unpin(WorkFile segment) {
+  --segments_.at(segment).pins;
+  std::vector<WorkFile> unused;
+  for (; !segments_.empty() && segments_.begin()->second.pins == 0; segments_.erase(segments_.begin()))
+    unused.push_back(segments_.begin()->first);
+  if (segments_.empty()) open_.reset();
+  return unused;
+}
+
+void Spool::saves(SavedState& saved) {
+  saved.text(id_);
+  saved.require(id_.find_first_not_of(kDigitsOfIds) == std::string::npos);
+  saved.numbers(last_file_);
+  std::size_t count = saved.count(segments_.size());
+  for (const auto& [file, segment] : segments_) {
+    saved.number(file);
+    saved.number(segment.size);
+  }
+  for (; saved.is_loading() && count > 0; --count) saved.numbers(segments_[saved.number(0)].size);
+  saved.before_commit([syncs = syncs_] { syncs->run(); });
+}
+
+void Spool::check_files() const {
+  for (const auto& [file, segment] : segments_) {
+    const std::filesystem::path path = path_in(folder(), file);
+    std::error_code error;
+    if (std::filesystem::file_size(path, error) >= segment.size && !error) continue;
+    throw Error("'" + path.string() + "' has the rows of incomplete files, but it is " +
+                (error ? "missing (" + error.message() + ")" : "too short") + ". Put it back");
+  }
+}
+
+void Spool::check_syncs() const {
+  if (syncs_) syncs_->check();
+}
+
+std::set<WorkFile> Spool::begin_run() {
+  syncs_ = std::make_shared<Syncs>();
+  last_file_ = ((last_file_ >> kRunShift) + 1) << kRunShift;
+  std::set<WorkFile> found;
+  std::error_code missing;
+  for (const auto& entry : std::filesystem::directory_iterator(folder(), missing)) {
+    const std::string name = entry.path().filename();
+    WorkFile file = 0;
+    std::from_chars(name.data() + 1, name.data() + name.size(), file, 16);
+    if (file < last_file_ && !has(file)) found.insert(file);
+  }
+  return found;
+}
+
+}  // namespace penstock::detail::rolling
