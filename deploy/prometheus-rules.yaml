@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: The stream {{ $labels.stream }} saves no snapshots. penstock status says why.
 
+      - alert: PenstockShardVacant
+        expr: penstock_shards_vacant > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No copy runs a shard of {{ $labels.name }}. Start more copies.
+
       - alert: PenstockCertificateExpires
         expr: penstock_certificates_expiring > 0
         for: 5m

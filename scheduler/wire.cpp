@@ -34,6 +34,15 @@ Duration duration_of(std::uint64_t ns) {
   return Duration{static_cast<std::int64_t>(std::min<std::uint64_t>(ns, INT64_MAX / 4))};
 }
 
+StreamCopies copies_of(const v1::CopiesReport& from, TimePoint now) {
+  StreamCopies copies{from.name(), from.own(), {}, {from.standbys().begin(), from.standbys().end()}, from.split_keys()};
+  for (const auto& shard : from.shards()) {
+    copies.shards.push_back({shard.holder(), shard.previous()});
+    if (shard.takeover_age_ns() > 0) copies.shards.back().takeover = now - duration_of(shard.takeover_age_ns());
+  }
+  return copies;
+}
+
 WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   WorkerJoined event{
       worker, std::move(*hello.mutable_name()), hello.threads(), {}, hello.memory_limit(), hello.supervised()};
@@ -103,6 +112,7 @@ StreamReport report_of(v1::StreamReport& from, TimePoint now) {
                      .bytes = last.bytes(),
                      .file_bytes = last.file_bytes(),
                      .problem = std::move(*last.mutable_problem())};
+    if (last.has_copies()) report.copies = copies_of(last.copies(), now);
     for (const auto& each : last.recent()) {
       report.saving->recent.push_back(
           {now - duration_of(each.age_ns()), duration_of(each.duration_ns()), each.bytes(), each.problem()});

@@ -33,6 +33,10 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
                  .bytes = last->bytes,
                  .file_bytes = last->file_bytes,
                  .problem = last->problem};
+    if (const auto& copies = last->copies) {
+      to.copies = {copies->name, copies->own, {}, copies->standbys, copies->split_keys};
+      for (const auto& each : copies->shards) to.copies->shards.push_back({each.holder, each.previous, each.takeover});
+    }
     for (const auto& each : last->recent) {
       to.saving->recent.push_back(
           {each.began, scheduler::Duration{static_cast<std::int64_t>(each.duration_ns)}, each.bytes, each.problem});

@@ -72,6 +72,21 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   in_flight.set_oldest_ns(from.in_flight.oldest_ns);
 }
 
+void encode(const detail::CopiesReport& from, detail::NodeMeter::Clock::time_point now, v1::CopiesReport& to) {
+  to.set_name(shortened(from.name));
+  to.set_own(from.own);
+  to.set_split_keys(shortened(from.split_keys));
+  for (const std::string& standby : from.standbys) to.add_standbys(shortened(standby));
+  for (const detail::CopiesReport::Shard& shard : from.shards) {
+    v1::CopiesReport::Shard& message = *to.add_shards();
+    message.set_holder(shortened(shard.holder));
+    message.set_previous(shortened(shard.previous));
+    if (!shard.takeover) continue;
+    const std::int64_t age = std::chrono::nanoseconds(now - *shard.takeover).count();
+    message.set_takeover_age_ns(static_cast<std::uint64_t>(std::max<std::int64_t>(age, 1)));
+  }
+}
+
 void encode(const detail::SnapshotReport& from, detail::NodeMeter::Clock::time_point now, v1::SnapshotReport& to) {
   to.set_saved(from.saved);
   to.set_failed(from.failed);
@@ -80,6 +95,7 @@ void encode(const detail::SnapshotReport& from, detail::NodeMeter::Clock::time_p
   to.set_bytes(from.bytes);
   to.set_file_bytes(from.file_bytes);
   to.set_problem(shortened(from.problem));
+  if (from.copies) encode(*from.copies, now, *to.mutable_copies());
   for (const detail::SnapshotReport::Recent& snapshot : from.recent) {
     v1::SnapshotReport::Recent& message = *to.add_recent();
     message.set_age_ns(static_cast<std::uint64_t>(std::chrono::nanoseconds(now - snapshot.began).count()));
@@ -177,7 +193,7 @@ void StreamReports::renew() {
   v1::StreamReports reports;
   for (std::size_t i = 0; i < shown; ++i) {
     const detail::GraphReport report = detail::report(*graphs[i]);
-    if (report.nodes.empty()) continue;
+    if (report.nodes.empty() || report.is_standby) continue;
     v1::StreamReport& stream = *reports.add_streams() = encode(report);
     stream.set_reporter(reporter_);
   }
@@ -243,7 +259,7 @@ void StreamReports::deliver_ends() {
   }
   std::vector<detail::GraphReport> ended;
   for (std::size_t i = 0; i < std::min(graphs.size(), kMostStreams); ++i) {
-    if (detail::GraphReport report = detail::report(*graphs[i]); !report.nodes.empty())
+    if (detail::GraphReport report = detail::report(*graphs[i]); !report.nodes.empty() && !report.is_standby)
       ended.push_back(std::move(report));
   }
   {

@@ -38,6 +38,11 @@ std::string failure_of(const NodeReport& node, const NodeLife& life) {
   return node.figures.errors.empty() ? text : text + ": " + node.figures.errors.back().text;
 }
 
+std::set<std::uint64_t>& standby_graphs() PENSTOCK_REQUIRES(shape_mutex()) {
+  static auto* const ids = new std::set<std::uint64_t>;  // clients report during exit()
+  return *ids;
+}
+
 GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   GraphReport report;
   std::vector<NodeBase*> nodes = graph.borrowed_nodes();
@@ -56,11 +61,22 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   }
   if (report.failure.empty() && std::uncaught_exceptions() > 0) report.failure = "an exception has destroyed it";
   report.name = name_of(report.nodes);
+  report.is_standby = !nodes.empty() && standby_graphs().contains(nodes.front()->life()->id());
   if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
   return report;
 }
 
 }  // namespace
+
+StandbyMark::StandbyMark(Graph& graph) : graph_(id_of(graph)) {
+  const MutexLock lock(shape_mutex());
+  standby_graphs().insert(graph_);
+}
+
+StandbyMark::~StandbyMark() {
+  const MutexLock lock(shape_mutex());
+  standby_graphs().erase(graph_);
+}
 
 void watch(NodeBase& node) {
   if (node.meter() != nullptr) return;

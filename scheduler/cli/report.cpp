@@ -117,6 +117,32 @@ std::string snapshots(const json& overview) {
   return rows.size() > 1 ? "\n" + table(std::move(rows)) + snapshot_problems(overview) : "";
 }
 
+// `kind` is "problem" or "split_keys".
+std::string warnings_of_copies(const json& overview, const char* kind) {
+  std::string out;
+  for (const json& group : overview.value("copies", json::array())) {
+    if (!group[kind].is_null()) out += clean(group[kind]) + "\n";
+  }
+  return out;
+}
+
+// Empty if no stream has its state in PostgreSQL.
+std::string copies(const json& overview) {
+  std::vector<Row> rows = {{"STATE", "SHARD", "COPY", "LAST TAKEOVER"}};
+  for (const json& group : overview.value("copies", json::array())) {
+    std::size_t index = 0;
+    for (const json& shard : group["shards"]) {
+      const json& takeover = shard["takeover"];
+      rows.push_back({clean(group["name"]), std::to_string(index++),
+                      shard["holder"].is_null() ? "-" : clean(shard["holder"]),
+                      takeover.is_null() ? "-" : age(overview["at"].get<double>() - takeover.get<double>()) + " ago"});
+    }
+    for (const json& standby : group["standbys"])
+      rows.push_back({clean(group["name"]), "standby", clean(standby), "-"});
+  }
+  return rows.size() > 1 ? "\n" + table(std::move(rows)) + warnings_of_copies(overview, "split_keys") : "";
+}
+
 // Empty if no source knows its lag.
 std::string lags(const json& overview) {
   std::vector<Row> rows = {{"STREAM", "SOURCE", ">UNREAD", "TREND"}};
@@ -282,7 +308,7 @@ std::string streams(const json& overview) {
                     rate(stream["done"]), in_flight["used"].dump(), age(stream["oldest"]), stream["failed"].dump()});
   }
   if (rows.size() == 1) return "No streams. A stream appears after its first scatter().\n" + ended_table(overview);
-  return table(std::move(rows)) + lags(overview) + event_times(overview) + snapshots(overview) +
+  return table(std::move(rows)) + lags(overview) + event_times(overview) + snapshots(overview) + copies(overview) +
          left_out_note(overview) + ended_table(overview);
 }
 
@@ -336,6 +362,7 @@ bool is_well(const json& overview) {
   const json& workers = overview["workers"];
   return (!workers.empty() || overview["is_local"]) && std::none_of(workers.begin(), workers.end(), is_stuck) &&
          std::none_of(all.begin(), all.end(), has_snapshot_problem) &&
+         warnings_of_copies(overview, "problem").empty() &&
          std::ranges::none_of(ended_streams(overview), has_broken_off) &&
          std::all_of(all.begin(), all.end(), [](const json& stream) { return stream["level"] == "good"; });
 }
@@ -355,7 +382,7 @@ std::string summary(const json& overview) {
   for (const json& stream : overview["streams"]) {
     if (stream["level"] != "good") out += clean(stream["text"]) + "\n";
   }
-  out += snapshot_problems(overview);
+  out += snapshot_problems(overview) + warnings_of_copies(overview, "problem");
   for (const json& worker : overview["workers"]) {
     const json& longest = worker["longest"];
     if (is_stuck(worker)) {

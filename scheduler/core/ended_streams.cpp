@@ -39,6 +39,8 @@ bool has_own_name(const StreamSnapshot& stream) {
 int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, TimePoint now) {
   const StreamSnapshot& last = *ended.last;
   if (is_same_run(stream, last)) return 16;
+  // Only the same shard continues a shard. A stream without a state may be about to become a standby.
+  if (last.copies && (stream.copies || !stream.saving)) return !ended.back && stream.has_shard_of(last) ? 15 : 0;
   // A program that makes one short stream after the other has not restarted.
   if (ended.back || last.name != stream.name || (last.program == stream.program && !ended.has_died())) return 0;
   const bool is_same_program = program_in(last.client_name) == program_in(stream.client_name);

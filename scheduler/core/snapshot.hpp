@@ -229,6 +229,20 @@ struct StreamSaving {
   std::vector<Recent> recent = {};  // oldest first
 };
 
+// The copies of a program that share a state: see CopiesReport in streams.proto.
+struct StreamCopies {
+  struct Shard {
+    std::string holder;
+    std::string previous = {};
+    std::optional<TimePoint> takeover = {};
+  };
+  std::string name;
+  std::size_t own = 0;
+  std::vector<Shard> shards = {};
+  std::vector<std::string> standbys = {};
+  std::string split_keys = {};
+};
+
 // The input that waits for a source.
 struct SourceLag {
   enum class Trend { kUnknown, kSteady, kGrows, kShrinks };
@@ -352,7 +366,11 @@ struct StreamSnapshot {
   std::string program;                 // the same on all connections of a client
   std::optional<StreamKey> first_run;  // if it continues the row of a stream that has ended
   std::uint64_t restarts = 0;
+  std::shared_ptr<const StreamCopies> copies;  // only with `saving`; its `own` is one of its shards
 
+  bool has_shard_of(const StreamSnapshot& other) const {
+    return copies && other.copies && copies->name == other.copies->name && copies->own == other.copies->own;
+  }
   StreamKey key() const { return {client, id}; }
   StreamKey row() const { return first_run.value_or(key()); }
 };

@@ -37,6 +37,7 @@ struct StreamReport {
   bool has_ended = false;     // this is its last report
   std::optional<StreamSaving> saving = {};
   std::string failure = {};  // with `has_ended`; empty: it has finished
+  std::optional<StreamCopies> copies = {};
 };
 
 }  // namespace penstock::scheduler

@@ -34,6 +34,7 @@ constexpr std::size_t kMostRunTimes = 64;  // buckets
 
 constexpr std::size_t kLongestProblem = 500;  // bytes
 constexpr std::size_t kMostRecentSnapshots = 10;
+constexpr std::size_t kMostCopies = 4096;  // shards of a stream, and standbys
 
 using How = EndedStream::How;
 
@@ -57,6 +58,16 @@ void apply_limits(StreamSaving& saving) {
   saving.problem = shortened(saving.problem, kLongestProblem);
   saving.recent.resize(std::min(saving.recent.size(), kMostRecentSnapshots));
   for (StreamSaving::Recent& each : saving.recent) each.problem = shortened(each.problem, kLongestProblem);
+}
+
+std::shared_ptr<const StreamCopies> within_limits(StreamCopies copies) {
+  const auto shorten = [](auto&... texts) { ((texts = shortened(texts, kLongestProblem)), ...); };
+  copies.shards.resize(std::min(copies.shards.size(), kMostCopies));
+  copies.standbys.resize(std::min(copies.standbys.size(), kMostCopies));
+  shorten(copies.name, copies.split_keys);
+  for (StreamCopies::Shard& shard : copies.shards) shorten(shard.holder, shard.previous);
+  for (std::string& standby : copies.standbys) shorten(standby);
+  return copies.own < copies.shards.size() ? std::make_shared<const StreamCopies>(std::move(copies)) : nullptr;
 }
 
 }  // namespace
@@ -85,8 +96,10 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
     watched.shown.client_name = name;
     const std::string reporter = std::move(report.reporter);
     watched.shown.program = shortened(reporter.empty() ? name : reporter, kLongestProblem);
-    // A stream that is reported half built gets its name later.
-    if (is_new || (report.name != watched.shown.name && !watched.shown.first_run)) without_row.insert(report.id);
+    // A stream that is reported half built gets its name and its state later.
+    const bool has_changed = report.name != watched.shown.name || (report.saving && !watched.shown.saving) ||
+                             (report.copies && !watched.shown.copies);
+    if (is_new || (has_changed && !watched.shown.first_run)) without_row.insert(report.id);
     const std::optional<std::string> failure = report.has_ended ? std::optional(report.failure) : std::nullopt;
     renew(watched, std::move(report), own, now, threads, tasks);
     errors_.report(watched.shown, reporter, now);
@@ -141,7 +154,16 @@ void Streams::leave_earlier_connections(ClientId client, const std::string& repo
 }
 
 void Streams::end(StreamSnapshot&& stream, How how, const std::string& reason, TimePoint now) {
-  ended_.add({std::make_shared<const StreamSnapshot>(std::move(stream)), how, now, shortened(reason, kLongestProblem)});
+  const auto last = std::make_shared<const StreamSnapshot>(std::move(stream));
+  ended_.add({last, how, now, shortened(reason, kLongestProblem)});
+  if (!last->copies) return;
+  // A copy that was frozen or cut off ends after its successor has begun.
+  for (auto& [client, own] : clients_) {
+    for (auto& [id, watched] : own.streams) {
+      if (watched.shown.has_shard_of(*last))
+        watched.replaced = ended_.continue_row(watched.shown, now, /*ended_since=*/now);
+    }
+  }
 }
 
 // The first node identifies a stream. So a stream that has joined an older one or has lost that node goes on under
@@ -255,6 +277,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   shown.left_out = report.left_out;
   shown.saving = std::move(report.saving);
   if (shown.saving) apply_limits(*shown.saving);
+  shown.copies = shown.saving && report.copies ? within_limits(*std::move(report.copies)) : nullptr;
   shown.nodes.clear();
   shown.in_flight = {};
   shown.oldest = {};

@@ -16,7 +16,7 @@ set(dashboard_files
   ${pages}/icon.svg ${pages}/index.html ${pages}/base.css ${pages}/graph.css ${pages}/pages.css
   ${pages}/app.js ${pages}/overview_page.js ${pages}/stream_page.js ${pages}/errors_page.js
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
-  ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js
+  ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js ${pages}/copies.js
   ${PENSTOCK_CHART_JS})
 
 add_custom_command(
@@ -30,6 +30,7 @@ add_custom_command(
 penstock_library(penstock_dashboard
   ${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
   allowed_hosts.cpp
+  copies.cpp
   ended_json.cpp
   errors_json.cpp
   json.cpp

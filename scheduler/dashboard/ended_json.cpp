@@ -28,7 +28,9 @@ nlohmann::json ended_json(const EndedStream& stream, const Snapshot& snapshot) {
     return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
   };
   const StreamSnapshot& last = *stream.last;
-  const std::string text = "The stream " + last.name + " of " + last.client_name +
+  const std::string shard =
+      last.copies && last.copies->shards.size() > 1 ? " (shard " + std::to_string(last.copies->own) + ")" : "";
+  const std::string text = "The stream " + last.name + shard + " of " + last.client_name +
                            (stream.how == EndedStream::How::kLost ? " was " : " has ") + name_of(stream.how) +
                            (stream.reason.empty() ? "" : ": " + stream.reason) + ".";
   return {{"id", stream_id(last.client, last.id)},

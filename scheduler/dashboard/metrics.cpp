@@ -16,6 +16,7 @@
 
 #include "penstock/detail/utf8.hpp"
 #include "scheduler/core/diagnosis.hpp"
+#include "scheduler/dashboard/copies.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
 
 namespace penstock::scheduler {
@@ -317,6 +318,19 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   }
 }
 
+void add_copies(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
+  MetricFamily vacant = family("penstock_shards_vacant", MetricType::Gauge, "Shards of a stream that no copy runs.");
+  MetricFamily standbys = family("penstock_standbys", MetricType::Gauge, "Copies that wait to take over a stream.");
+  UniqueNames names;
+  for (const CopyGroup& group : copy_groups(snapshot)) {
+    vacant.metric.push_back(metric(vacant.type, static_cast<double>(group.vacant_shards())));
+    standbys.metric.push_back(metric(standbys.type, static_cast<double>(group.view->standbys.size())));
+    const ClientMetric::Label label{"name", names(group.view->name)};
+    vacant.metric.back().label = standbys.metric.back().label = {label};
+  }
+  if (!vacant.metric.empty()) out.insert(out.end(), {vacant, standbys});
+}
+
 void add_ended_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   std::vector<Labelled> totals;
   for (std::size_t how = 0; how < snapshot.ended_total.size(); ++how) {
@@ -388,6 +402,7 @@ std::string metrics_text(const Snapshot& snapshot, const HttpCounters& http) {
   add_stages(snapshot, families);
   add_peers(snapshot, families);
   add_streams(snapshot, families);
+  add_copies(snapshot, families);
   add_ended_streams(snapshot, families);
   add_http(http, families);
   add_certificates(snapshot, families);

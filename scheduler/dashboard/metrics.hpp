@@ -10,6 +10,7 @@
 //   penstock_streams_lost, penstock_stream_lost{client,stream}, penstock_stream_failed{client,stream}   that need attention
 //   penstock_streams_ended_total{state="finished|failed|lost|ended"}
 //   penstock_source_lag_messages{client,stream,node}, penstock_source_lag_bytes{client,stream,node}
+//   penstock_shards_vacant{name}, penstock_standbys{name}         of streams with a state in PostgreSQL
 //   penstock_certificate_expiry_seconds{name,role}, penstock_certificates_expiring   with an access folder
 //   penstock_dropped_messages_total{kind="outcome|submit|other"}, penstock_http_..., and a few more
 #pragma once

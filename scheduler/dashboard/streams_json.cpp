@@ -9,6 +9,7 @@
 
 #include "scheduler/core/diagnosis.hpp"
 #include "scheduler/core/wording.hpp"
+#include "scheduler/dashboard/copies.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
 
@@ -174,6 +175,7 @@ class Writer {
     for (const EndedStream& one : snapshot_.ended) ended.push_back(ended_json(one, snapshot_));
     return {{"streams", std::move(streams)},
             {"ended", std::move(ended)},
+            {"copies", copies_json(snapshot_)},
             {"certificates", certificates_json(snapshot_.certificates)},
             {"streams_left_out", snapshot_.streams_left_out},
             {"workers", std::move(workers)},
@@ -220,6 +222,8 @@ class Writer {
                 {"history", history(one.history, history_step)}};
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);
+    if (one.copies)
+      out["shard"] = {{"name", one.copies->name}, {"index", one.copies->own}, {"count", one.copies->shards.size()}};
     const StreamInFlight& in_flight = one.in_flight;
     if (in_flight.limit == 0) return out;
     out["in_flight"] = {{"used", in_flight.used},       {"limit", in_flight.limit}, {"waiting", in_flight.waiting},
@@ -251,6 +255,9 @@ class Writer {
   json with_graph(const StreamSnapshot& one) const {
     json out = stream(one);
     add_histories(one, out);
+    for (json& group : one.copies ? copies_json(snapshot_) : json::array()) {
+      if (group["name"] == one.copies->name) out["copies"].push_back(std::move(group));
+    }
     json nodes = json::array(), edges = json::array();
     for (const StreamNode& each : one.nodes) nodes.push_back(node(each, one));
     for (const StreamEdge& edge : one.edges) {

@@ -14,9 +14,11 @@
 //                   "in_flight": {"used": .., "limit": .., "waiting": .., "running": .., "held": .., "ready": ..},
 //                   "history": [[at, in, done], ..], "total_in": .., "total_done": ..,
 //                   "row": "1-17", "restarts": ..,           row: the id of its first run, which stays after restarts
+//                   "shard": {"name": .., "index": .., "count": ..},   if its state is in PostgreSQL
 //                   "sources": [{"node": .., "name": .., "lag": .., "unit": "messages|bytes",
 //                                "trend": "unknown|steady|grows|shrinks", "per_second": ..}]}],
 //      "ended": [..],                                      newest first: see ended_json.hpp
+//      "copies": [..],                                     see copies.hpp; a single stream has its own entry
 //      "certificates": [{"name": .., "role": .., "left": .., "text": ..}],   those that must be renewed, the first 100
 //      "workers": [{"name": .., "threads": .., "running": .., "memory": .., "memory_limit": .., "cpu": ..,
 //                   "longest": {"task": .., "stream_id": .., "run": .., "usual": .., "stuck": ..}}],

@@ -375,6 +375,7 @@ TEST_F(StreamEnds, TheMetricsHaveEverySeriesOfTheAlerts) {
   all.nodes[1].lag = {5, false};
   all.nodes[1].shown.event_time = {.watermark = 1};
   all.saving.emplace();
+  all.copies = {.name = "billing", .shards = {{"a"}}};
   join(2);
   report(2, "b", {all, last(running("failed", 3), "bad")});
   certificates_ = {{"mill", "worker", 1, true}};

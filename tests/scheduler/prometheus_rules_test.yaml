@@ -165,6 +165,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="PenstockSnapshotsStuck", stream="orders"}', value: 1}
 
+  - name: a shard that stays vacant alerts
+    interval: 1m
+    input_series:
+      - {series: 'penstock_shards_vacant{name="billing"}', values: 0 1x10}
+      - {series: 'penstock_shards_vacant{name="taken over"}', values: 0x3 1 0x5}
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="PenstockShardVacant", name="billing"}', value: 1}
+
   - name: a certificate that expires alerts
     interval: 1m
     input_series:

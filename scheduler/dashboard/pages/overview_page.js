@@ -1,5 +1,6 @@
 // All streams and workers. Streams that are held up come first, in words.
 
+import {CopiesCards, shard_words} from "./copies.js";
 import {EndedCard, dismiss_button, level_of} from "./ended.js";
 import {short_lag} from "./progress.js";
 import {bar, card, hint, keep_list, link, make, set, set_text, spark} from "./dom.js";
@@ -92,7 +93,7 @@ function stream_row(stream) {
   const oldest = cell(row, "r", "Oldest");
   const failed = cell(row, "r", "Errors");
   row.update = (now) => {
-    set_text(name, now.name);
+    set_text(name, now.name + shard_words(now));
     set_text(client, now.client.name);
     set_text(restarts, now.restarts ? ", " + counted(now.restarts, "restart") : "");
     set(pill, "class", "pill " + now.level);
@@ -165,8 +166,9 @@ export class OverviewPage {
     this.workers = make("div", "tiles");
     this.no_worker = hint("No worker is connected. Start one:", "penstock-worker --scheduler HOST:8786 --app ./YOUR_PROGRAM");
     this.worker_card = card("Workers", "", this.workers, this.no_worker);
+    this.copies = new CopiesCards();
     this.ended = new EndedCard();
-    this.element = make("div", "", this.news_card, this.stream_card, this.worker_card, this.ended.element);
+    this.element = make("div", "", this.news_card, this.copies.element, this.stream_card, this.worker_card, this.ended.element);
   }
 
   accepts() { return true; }
@@ -193,13 +195,15 @@ export class OverviewPage {
     const dead = ended.filter((one) => one.needs_attention);
     const died = dead.map((one) => ({level: level_of(one), text: one.text, href: "#/streams/" + one.row, when: ago(at - one.at), dismiss: one.id}));
     const expiring = certificates.map(({text}) => ({level: "warn", text}));
-    const alerts = [...died, ...held_up, ...unsaved, ...stuck, ...often, ...expiring].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
-    const lines = [...alerts, ...(held_up.length + dead.length ? [] : good_news(data)), ...past].slice(0, kNews);
+    const vacant = data.copies.filter((one) => one.problem).map((one) => ({level: "bad", text: one.problem}));
+    const alerts = [...vacant, ...died, ...held_up, ...unsaved, ...stuck, ...often, ...expiring].sort((a, b) => (b.level === "bad") - (a.level === "bad"));
+    const lines = [...alerts, ...(held_up.length + dead.length + vacant.length ? [] : good_news(data)), ...past].slice(0, kNews);
     this.news_card.hidden = streams.length + workers.length + exits.length + alerts.length === 0;
     [...this.news.children].forEach((line, i) => line.update(lines[i]));
     set_text(this.news_card.note, alerts.length > kNews ? `and ${alerts.length - kNews} more` : "");
     this.all = [...streams, ...dead.map(row_of_dead)].sort((a, b) => a.row.localeCompare(b.row, "en", {numeric: true}));
     this.data = data;
+    this.copies.update(data.copies, at);
     this.table.classList.toggle("no-lag", streams.every((one) => one.sources.length === 0));
     this.worker_card.hidden = data.is_local;
     this.table.hidden = this.all.length === 0;

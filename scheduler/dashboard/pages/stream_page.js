@@ -5,6 +5,7 @@ import {LatencyPlot, RatesPlot, TimePlot} from "./plots.js";
 import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
 import {age, ago, bytes, count, counted, duration, in_flight_text, rate, share} from "./words.js";
 import {dismiss_button, level_of} from "./ended.js";
+import {CopiesCards, shard_words} from "./copies.js";
 import {Graph} from "./graph.js";
 import {ProgressCards} from "./progress.js";
 
@@ -167,6 +168,7 @@ export class StreamPage {
     this.pill = make("span", "pill");
     this.verdict = make("p", "verdict");
     this.dismiss = dismiss_button("Dismiss");
+    this.copies = new CopiesCards();
     this.progress = new ProgressCards();
     this.figures = {in: figure("In", "/s"), done: figure("Done", "/s"), oldest: figure("Oldest"), failed: figure("Errors")};
     this.times = {watermark: figure("Watermark"), behind: figure("Behind"), open: figure("Open windows"), late: figure("Late")};
@@ -191,7 +193,7 @@ export class StreamPage {
     this.graph = new Graph((id) => this.choose(id));
     this.graph_card = card("Where the time goes", "", this.graph.element, legend());
     this.panel = new NodePanel();
-    this.content = make("div", "", head, this.progress.element, this.graph_card, this.panel.element);
+    this.content = make("div", "", head, this.copies.element, this.progress.element, this.graph_card, this.panel.element);
     this.missing = make("p", "message", "The scheduler does not know this stream. It has ended long ago, or the scheduler has restarted. ", link("#/", "Show all streams"));
     this.missing.hidden = true;
     this.element = make("div", "", this.content, this.missing);
@@ -228,7 +230,7 @@ export class StreamPage {
     const is_first = this.slowest === undefined;
     this.slowest = stream.slowest || this.slowest || 0;
     this.title = stream.name;
-    set_text(this.name, stream.name);
+    set_text(this.name, stream.name + shard_words(stream));
     set_text(this.client, stream.client.name + (stream.restarts ? ", " + counted(stream.restarts, "restart") : ""));
     set(this.pill, "class", "pill " + (end ? level_of(end) : stream.level));
     set_text(this.pill, end?.state ?? stream.words);
@@ -241,6 +243,7 @@ export class StreamPage {
     this.show_snapshot(stream.snapshot);
     this.show_window(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - last) / 1000, taken, done]));
+    this.copies.update(stream.copies ?? [], stream.at);
     this.progress.update(stream, last);
     set_text(this.graph_card.note, counted(stream.nodes, "node") + (end || stream.level === "good" || !stream.slowest ? "" : "; the bottleneck is orange"));
     // Where nothing is slow, nothing is filled.

@@ -99,6 +99,19 @@ struct GraphReport {
   std::optional<SnapshotReport> snapshot = {};
   // Why the stream has failed if it ends now, without a full stop. Errors that a policy has handled do not count.
   std::string failure = {};
+  bool is_standby = false;
+};
+
+// While it exists, the reports of the graph say that it waits for its state. Thread-safe.
+class StandbyMark {
+ public:
+  explicit StandbyMark(Graph& graph);
+  ~StandbyMark();
+  StandbyMark(const StandbyMark&) = delete;
+  StandbyMark& operator=(const StandbyMark&) = delete;
+
+ private:
+  const std::uint64_t graph_;
 };
 
 // Larger graphs are too large to look at, and describing them each second would take too long.

@@ -1,0 +1,97 @@
+#include "scheduler/dashboard/copies.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "scheduler/core/wording.hpp"
+#include "scheduler/dashboard/streams_json.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+// Each copy reports all shards, but one that is cut off from the database repeats what it saw last.
+CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
+  const auto freshness = [](const StreamSnapshot* one) {
+    return std::pair(one->saving->problem.empty(), one->saving->began);
+  };
+  const StreamCopies& view = *std::ranges::max(streams, {}, freshness)->copies;
+  CopyGroup group{&view, std::vector<const StreamSnapshot*>(view.shards.size())};
+  for (const StreamSnapshot* stream : streams) {
+    const std::size_t own = stream->copies->own;
+    if (own < view.shards.size() && stream->copies->shards[own].holder == view.shards[own].holder)
+      group.streams[own] = stream;
+  }
+  return group;
+}
+
+nlohmann::json text_or_null(const std::string& text) { return text.empty() ? nlohmann::json() : nlohmann::json(text); }
+
+std::string vacancy_text(const CopyGroup& group) {
+  const std::size_t vacant = group.vacant_shards();
+  if (vacant == 0) return "";
+  const auto& shards = group.view->shards;
+  const auto first = std::ranges::find_if(shards, &std::string::empty, &StreamCopies::Shard::holder) - shards.begin();
+  return "No copy runs shard " + std::to_string(first) +
+         (vacant > 1 ? " and " + counted(vacant - 1, "other shard") : "") + " of " + group.view->name +
+         ". Start more copies.";
+}
+
+std::string split_keys_text(const CopyGroup& group) {
+  for (const StreamSnapshot* stream : group.streams) {
+    if (stream == nullptr || stream->copies->split_keys.empty()) continue;
+    return "In shard " + std::to_string(stream->copies->own) + ", " + stream->copies->split_keys + ".";
+  }
+  return "";
+}
+
+nlohmann::json shard_json(const StreamCopies::Shard& shard, const StreamSnapshot* stream, TimePoint started) {
+  nlohmann::json out = {{"holder", text_or_null(shard.holder)},
+                        {"previous", text_or_null(shard.previous)},
+                        {"takeover", nullptr},
+                        {"stream", nullptr}};
+  if (shard.takeover) out["takeover"] = (*shard.takeover - started) / std::chrono::milliseconds{1};
+  if (stream == nullptr) return out;
+  out["stream"] = {{"row", stream_id(stream->row().first, stream->row().second)},
+                   {"in", stream->in},
+                   {"words", stream->verdict.words},
+                   {"is_held_up", stream->verdict.is_held_up()}};
+  return out;
+}
+
+}  // namespace
+
+std::size_t CopyGroup::vacant_shards() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(view->shards, &std::string::empty, &StreamCopies::Shard::holder));
+}
+
+std::vector<CopyGroup> copy_groups(const Snapshot& snapshot) {
+  std::map<std::string, std::vector<const StreamSnapshot*>> by_name;
+  for (const StreamSnapshot& stream : snapshot.streams) {
+    if (stream.copies) by_name[stream.copies->name].push_back(&stream);
+  }
+  std::vector<CopyGroup> groups;
+  for (const auto& [name, streams] : by_name) groups.push_back(group_of_copies(streams));
+  return groups;
+}
+
+nlohmann::json copies_json(const Snapshot& snapshot) {
+  nlohmann::json out = nlohmann::json::array();
+  for (const CopyGroup& group : copy_groups(snapshot)) {
+    nlohmann::json shards = nlohmann::json::array();
+    for (std::size_t i = 0; i < group.streams.size(); ++i)
+      shards.push_back(shard_json(group.view->shards[i], group.streams[i], snapshot.started));
+    out.push_back({{"name", group.view->name},
+                   {"standbys", group.view->standbys},
+                   {"problem", text_or_null(vacancy_text(group))},
+                   {"split_keys", text_or_null(split_keys_text(group))},
+                   {"shards", std::move(shards)}});
+  }
+  return out;
+}
+
+}  // namespace penstock::scheduler

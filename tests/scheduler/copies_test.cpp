@@ -1,0 +1,109 @@
+// The shards and standbys of a stream: in the core, and on the dashboard.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scheduler/core/streams.hpp"
+#include "scheduler/dashboard/metrics.hpp"
+#include "scheduler/dashboard/streams_json.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+class CopiesOfAStream : public ::testing::Test {
+ protected:
+  StreamReport shard(std::size_t own, const std::vector<std::string>& holders) const {
+    StreamReport made{1, "orders", {{.shown = {.id = 1, .name = "in", .role = "source"}}}, {}};
+    made.saving = {.began = now_};
+    made.copies = {.name = "billing", .own = own};
+    for (const std::string& holder : holders) made.copies->shards.push_back({holder});
+    return made;
+  }
+  void report(std::uint64_t client, StreamReport stream) {
+    const ReportContext context{.reporter = stream.reporter = std::to_string(client)};
+    streams_.report(
+        ClientId{client}, "shop", {std::move(stream)}, now_ += 1s, 4, [](std::uint64_t) { return NodeTasks{}; },
+        [](const StreamSnapshot&, bool) {}, context);
+  }
+  Snapshot all() const {
+    Snapshot snapshot;
+    snapshot.at = now_;
+    streams_.fill(snapshot);
+    return snapshot;
+  }
+  nlohmann::json page(const char* path = "overview") const {
+    return nlohmann::json::parse(streams_json(all(), {}, path).value());
+  }
+
+  TimePoint now_;
+  Streams streams_;
+};
+
+TEST_F(CopiesOfAStream, AreShownTogetherWithTheShardsThatNoCopyRuns) {
+  report(1, shard(2, {"", "", "a", "", ""}));
+  StreamReport second = shard(0, {"b", "", "a", "", "elsewhere"});
+  second.copies->standbys = {"c"};
+  second.copies->shards[0] = {"b", "dead", now_};
+  second.copies->split_keys = "'sum' has keys that shard 2 has too";
+  report(2, second);
+  ASSERT_EQ(page()["copies"].size(), 1U);
+  nlohmann::json copies = page()["copies"][0];
+  EXPECT_EQ(copies["problem"], "No copy runs shard 1 and 1 other shard of billing. Start more copies.");
+  EXPECT_EQ(copies["split_keys"], "In shard 0, 'sum' has keys that shard 2 has too.");
+  EXPECT_EQ(copies["standbys"][0], "c");
+  EXPECT_EQ(copies["shards"][0]["previous"], "dead");
+  EXPECT_EQ(copies["shards"][0]["takeover"], 1000);
+  EXPECT_EQ(copies["shards"][2]["stream"]["row"], "1-1");
+  EXPECT_TRUE(copies["shards"][4]["stream"].is_null());
+  EXPECT_EQ(page("rows/1-1")["copies"][0], copies);
+  EXPECT_THAT(metrics_text(all(), {}), HasSubstr("penstock_shards_vacant{name=\"billing\"} 2\n"));
+  EXPECT_THAT(metrics_text(all(), {}), HasSubstr("penstock_standbys{name=\"billing\"} 1\n"));
+}
+
+TEST_F(CopiesOfAStream, OnlyTheSuccessorOfAShardEndsItsAlarm) {
+  report(1, shard(0, {"a", "b"}));
+  report(2, shard(1, {"a", "b"}));
+  streams_.leave(ClientId{1}, now_, false);
+  streams_.leave(ClientId{2}, now_, false);
+  StreamReport before_persist = shard(0, {});
+  before_persist.saving.reset();
+  report(3, before_persist);
+  EXPECT_TRUE(all().ended.at(1).needs_attention(now_));
+  report(3, shard(0, {"c", ""}));
+  EXPECT_EQ(page()["streams"][0]["row"], "1-1");
+  EXPECT_TRUE(all().ended.at(0).needs_attention(now_));
+  EXPECT_FALSE(all().ended.at(1).needs_attention(now_));
+}
+
+TEST_F(CopiesOfAStream, ACopyThatEndsAfterTheTakeoverRaisesNoAlarm) {
+  StreamReport cut_off = shard(0, {"a"});
+  report(1, cut_off);
+  report(2, shard(0, {"b"}));
+  report(1, cut_off);
+  EXPECT_EQ(page()["copies"][0]["shards"][0]["holder"], "b");
+  cut_off.has_ended = true;
+  cut_off.failure = "it has lost the lock";
+  report(1, cut_off);
+  EXPECT_FALSE(all().ended.at(0).needs_attention(now_));
+  EXPECT_EQ(page()["copies"][0]["shards"][0]["stream"]["row"], "1-1");
+}
+
+TEST_F(CopiesOfAStream, InvalidAndHugeReportsAreLimited) {
+  report(1, shard(1, {"a"}));
+  EXPECT_TRUE(page()["copies"].empty());
+  report(1, shard(7, std::vector<std::string>(5000, std::string(1000, 'x'))));
+  EXPECT_EQ(all().streams.at(0).copies->shards.size(), 4096U);
+  EXPECT_LE(all().streams.at(0).copies->shards[0].holder.size(), 503U);
+  report(2, shard(0, {"b"}));
+  EXPECT_EQ(page()["copies"][0]["shards"].size(), 1U);
+}
+
+}  // namespace
+}  // namespace penstock::scheduler
