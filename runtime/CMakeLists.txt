@@ -84,6 +84,14 @@ penstock_public_library(penstock_runtime
   sources/file_parser.cpp
   sources/file_source.cpp
   sources/filenames.cpp
+  sources/folder/arrivals.cpp
+  sources/folder/file_ledger.cpp
+  sources/folder/file_pattern.cpp
+  sources/folder/file_piece.cpp
+  sources/folder/file_queue.cpp
+  sources/folder/file_reader.cpp
+  sources/folder/file_version.cpp
+  sources/folder/folder_input.cpp
   sources/followed_file.cpp
   sources/from_iterable.cpp
   sources/from_process.cpp

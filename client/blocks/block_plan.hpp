@@ -28,17 +28,14 @@ struct FoldPlan {
 
 // The constants of the task.
 struct BlockPlan {
-  std::string parser;  // FileSetup::parser_from, and its bytes
+  std::string parser;  // FileSetup::setup_from, and its bytes
   std::vector<SentStage> stages;
   std::optional<FoldPlan> fold;
+  std::int64_t file_name = -1;  // see FileNameMember::offset
 };
 
-// The input of the task is this struct, and then the bytes of the block as a string.
+// The input of the task is a BlockHead, and then the bytes of the block as a string.
 // Its output is a BlockReport, and then the results of all parts as a string. These are epochs (epochs.hpp), or else each
 // result is a string with its encoding.
-struct BlockHead {
-  std::string notes;
-  std::optional<FileRange> range;
-};
 
 }  // namespace penstock::detail

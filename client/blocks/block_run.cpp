@@ -15,6 +15,7 @@
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
 #include "runtime/sources/file_parser.hpp"
+#include "runtime/sources/folder/file_reader.hpp"
 
 namespace penstock::detail {
 
@@ -61,37 +62,88 @@ class BlockRun {
   BlockRun(const BoundBlock& bound, BlockStage::Fresh fresh, BlockStage::Output& output)
       : bound_(bound), fresh_(fresh), output_(output) {
     Decoder in(bound.plan.parser);
-    const auto make = reinterpret_cast<decltype(FileSetup::parser_from)>(const_cast<void*>(decode_code(in)));
-    parser_ = make != nullptr ? make(in) : nullptr;
-    if (!parser_) throw BadInput("the parser of a block is invalid: " + in.error());
+    const auto make = reinterpret_cast<decltype(FileSetup::setup_from)>(const_cast<void*>(decode_code(in)));
+    if (make != nullptr) setup_ = make(in);
+    if (!setup_) throw BadInput("the parser of a block is invalid: " + in.error());
+    setup_->file_name.offset = bound.plan.file_name;
     if (bound.plan.fold) epochs_.emplace(*bound.plan.fold, output.results);
     output.work.resize(bound.steps.size());
   }
 
   void run(const BlockStage::Input& input) {
-    const auto begin = std::chrono::steady_clock::now();
+    try {
+      input.head.pieces.empty() ? read_block(input) : read_pieces(input.head.pieces);
+    } catch (const BlockFolder::Spoiled&) {
+      output_.results.resize(results_before_);
+    }
+    output_.report.nanoseconds = std::chrono::nanoseconds(std::chrono::steady_clock::now() - begin_).count();
+  }
+
+ private:
+  enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable, kBusy };
+
+  bool is_at_limit() const { return coarse_time() > deadline_ || output_.results.size() > kMostResultBytesOfBlock; }
+
+  void read_block(const BlockStage::Input& input) {
     const std::optional<FileRange>& range = input.head.range;
     const std::shared_ptr<FollowedFile> file = range ? range->open() : nullptr;
     output_.report.is_unseen = range && !file;
     if (output_.report.is_unseen) return;
+    path_ = input.head.path;
+    parser_ = setup_->make_parser();
     parser_->begin_block(input.head.notes);
     last_ = parser_->progress();
-    try {
-      for (std::uint64_t left = range ? range->size : input.bytes.size(); left > 0;) {
-        const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, FollowedFile::kChunkBytes));
-        const std::string_view bytes = file ? file->read(most) : input.bytes.substr(input.bytes.size() - left, most);
-        left -= bytes.size();
-        if (bytes.empty() || !take(bytes, left == 0)) break;
-      }
-      end_part();
-    } catch (const BlockFolder::Spoiled&) {
-      output_.results.resize(results_before_);
+    for (std::uint64_t left = range ? range->size : input.bytes.size(); left > 0;) {
+      const auto most = static_cast<std::size_t>(std::min<std::uint64_t>(left, FollowedFile::kChunkBytes));
+      const std::string_view bytes = file ? file->read(most) : input.bytes.substr(input.bytes.size() - left, most);
+      left -= bytes.size();
+      if (bytes.empty() || !take(bytes, left == 0)) break;
     }
-    output_.report.nanoseconds = std::chrono::nanoseconds(std::chrono::steady_clock::now() - begin).count();
+    end_part();
   }
 
- private:
-  enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable };
+  void read_pieces(const std::vector<FilePiece>& pieces) {
+    deadline_ = coarse_time() + kLongestTaskOfPieces;
+    output_.report.is_unseen = true;
+    for (const FilePiece& piece : pieces) {
+      if (is_at_limit()) return;
+      const bool ends_file = open(piece) && read_piece(piece);
+      end_part();
+      output_.report.pieces.push_back({output_.report.parts.size(), ends_file});
+    }
+  }
+
+  bool open(const FilePiece& piece) {
+    const std::shared_ptr<FollowedFile> file = piece.open();
+    if (!file) return false;
+    output_.report.is_unseen = false;
+    path_ = piece.path;
+    warnings_ = 0;
+    try {
+      const QuietParsing quiet(warnings_);
+      reader_ = open_reader(*setup_, file);
+      if (piece.first > 0) reader_->skip(piece.first);
+    } catch (const Error&) {
+      return false;
+    }
+    if (piece.first > 0) warnings_ = 0;  // they belong to the start of the file
+    return true;
+  }
+
+  // Returns true at the end of the file, unless the source must get there itself to log a warning.
+  bool read_piece(const FilePiece& piece) {
+    for (std::uint64_t done = 0; done < piece.records && !is_at_limit();) {
+      Value value;
+      const Record record = parse(value);
+      if (record == Record::kBusy) continue;
+      if (record == Record::kNone || record == Record::kUnreadable) return record == Record::kNone && warnings_ == 0;
+      // Smaller pieces would not shorten the way to the first record.
+      if (done++ == 0 && piece.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
+      ++appended_;  // each record counts as a byte
+      count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(value), {});
+    }
+    return false;
+  }
 
   // Returns false if the source must read the rest. No part may end between \r and \n.
   bool take(std::string_view bytes, bool is_last) {
@@ -113,7 +165,7 @@ class BlockRun {
       if (record == Record::kNone) return true;
       const bool is_done = std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(value);
       count(is_done, now);
-      if (coarse_time() > deadline_ || output_.results.size() > kMostResultBytesOfBlock) return false;
+      if (is_at_limit()) return false;
     }
     return false;
   }
@@ -122,7 +174,13 @@ class BlockRun {
     void* const record = fresh_(value);
     try {
       const QuietParsing quiet(warnings_);
-      return parser_->next(record) ? Record::kGood : Record::kNone;
+      using Is = Found::Kind;
+      const Is kind = reader_ ? reader_->next(record).kind : parser_->next(record) ? Is::kElement : Is::kNothing;
+      if (kind != Is::kElement) return kind == Is::kBusy ? Record::kBusy : Record::kNone;
+      setup_->file_name.set(record, path_);
+      return Record::kGood;
+    } catch (const FileError&) {
+      return Record::kUnreadable;
     } catch (const UnreadableFile&) {
       return Record::kUnreadable;
     } catch (const Error&) {
@@ -200,8 +258,12 @@ class BlockRun {
   const BoundBlock& bound_;
   const BlockStage::Fresh fresh_;
   BlockStage::Output& output_;
-  const std::chrono::nanoseconds deadline_ = coarse_time() + kLongestBlock;
+  std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
+  std::chrono::nanoseconds deadline_ = coarse_time() + kLongestBlock;
+  std::optional<FileSetup> setup_;
+  std::string path_;
   std::unique_ptr<FileParser> parser_;
+  std::unique_ptr<FileReader> reader_;  // for pieces, instead of the parser
   std::optional<EpochMaker> epochs_;
 
   std::uint64_t appended_ = 0;

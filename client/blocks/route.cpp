@@ -126,10 +126,8 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   bool is_suitable() const override { return block_sizes().suit_all_streams || nodes_.scatter->gate()->suits_blocks(); }
   std::size_t threads() const override { return std::max(port_->threads(), 1U); }
 
-  std::unique_ptr<BlockTask> submit(const std::string& notes, const std::optional<FileRange>& range,
-                                    const std::string& bytes) override {
-    return std::make_unique<Task>(shared_from_this(),
-                                  port_->submit(plan_, encoded_payload(BlockHead{notes, range}, bytes), Want::kHere));
+  std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) override {
+    return std::make_unique<Task>(shared_from_this(), port_->submit(plan_, encoded_payload(head, bytes), Want::kHere));
   }
 
  private:
@@ -229,8 +227,9 @@ std::shared_ptr<BlockRoute> make_route(NodeBase& source, const FileSetup& setup,
   if (!fold && (functions.stages.empty() || outlet.downstreams().count() == 0 || needs_records)) return nullptr;
 
   BlockPlan plan;
-  encode_code(reinterpret_cast<const void*>(setup.parser_from), plan.parser);
+  encode_code(reinterpret_cast<const void*>(setup.setup_from), plan.parser);
   setup.describe(plan.parser);
+  plan.file_name = setup.file_name.offset;
   std::string identity = std::to_string(fold ? fold->target.window->id() : 0);
   for (const Stage& stage : functions.stages) {
     plan.stages.push_back({stage.module, stage.offset, stage.function, stage.signature, stage.constants});

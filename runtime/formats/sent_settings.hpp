@@ -59,14 +59,14 @@ class SentSettings {
 
   bool one(FromJsonlOptions& options) {
     auto& [encoding, date_order, time_format, time_zone, time_unit, tail, from_end, poll_interval, max_record_bytes,
-           loop, allow_nan] = options;
-    return all(encoding, date_order, time_format, time_zone, time_unit, max_record_bytes, allow_nan);
+           loop, allow_nan, watch, settle_time, shard, shard_by_folder, file_name] = options;
+    return all(encoding, date_order, time_format, time_zone, time_unit, max_record_bytes, allow_nan, file_name.offset);
   }
 
   bool one(FromCsvOptions& options) {
     auto& [header, skip_rows, separator, decimal, encoding, date_order, time_format, time_zone, time_unit,
            guard_formulas, tail, from_end, poll_interval, max_record_bytes, loop, quote, escape, comment, null_marks,
-           units, further_headers] = options;
+           units, further_headers, watch, settle_time, shard, shard_by_folder, file_name] = options;
     return all(header, skip_rows, separator, decimal, encoding, date_order, time_format, time_zone, time_unit,
                guard_formulas, max_record_bytes, quote, escape, comment, null_marks, units, further_headers);
   }

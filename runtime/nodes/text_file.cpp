@@ -218,7 +218,7 @@ void TextFile::saves(SavedState& saved) {
     saved.setting("output", is_file ? "a file" : "a pipe or device");
     work.form.needs_no_name = !is_file;
     if (is_file) work.form.files.push_back({.path = path_, .is_output = true});
-    awaits_snapshot_ = is_file;
+    if (!work.only_lists_files) awaits_snapshot_ = is_file;
     return;
   }
   if (is_file && !ledger_) ledger_ = OutputLedger::join(work, file_, path_);

@@ -1,6 +1,7 @@
 // A block is a part of a file that a worker parses, and to whose records it applies the functions after scatter().
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -11,12 +12,14 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/delivery.hpp"
+#include "runtime/sources/folder/file_piece.hpp"
 #include "runtime/sources/followed_file.hpp"
 
 namespace penstock::detail {
 
 // A worker then leaves the rest of the block to the source.
 inline constexpr std::size_t kMostResultBytesOfBlock = std::size_t{16} << 20;
+inline constexpr std::chrono::nanoseconds kLongestTaskOfPieces = std::chrono::seconds{1};
 
 // Bytes that a worker reads itself, if it sees the same file.
 struct FileRange {
@@ -36,6 +39,14 @@ struct FileRange {
   std::string last_bytes;
 };
 
+// The work of a task: a range or bytes of one text file, or else pieces.
+struct BlockHead {
+  std::string notes;  // of FileParser::block_start()
+  std::optional<FileRange> range;
+  std::string path;  // as the source has found it
+  std::vector<FilePiece> pieces;
+};
+
 struct BlockReport {
   // The worker leaves everything unusual to the source, such as a bad row, a header or a function that throws.
   struct Part {
@@ -50,6 +61,12 @@ struct BlockReport {
       parts;  // from the start of the block. The source reads the rest, or everything if the task has failed.
   std::int64_t nanoseconds = 0;
   bool is_unseen = false;  // the worker does not see the file
+
+  struct Piece {
+    std::uint64_t end_of_parts = 0;
+    bool ends_file = false;  // nothing follows its parts
+  };
+  std::vector<Piece> pieces;  // those that the worker has come to
 };
 
 // Its destructor cancels it.
@@ -73,9 +90,7 @@ class BlockRoute {
   // Whether the elements are quick and small enough for now.
   virtual bool is_suitable() const = 0;
   virtual std::size_t threads() const = 0;  // of all workers
-  // `notes` are those of FileParser::block_start().
-  virtual std::unique_ptr<BlockTask> submit(const std::string& notes, const std::optional<FileRange>& range,
-                                            const std::string& bytes) = 0;
+  virtual std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) = 0;
 };
 
 }  // namespace penstock::detail

@@ -18,6 +18,8 @@ namespace {
 FolderChange::Kind kind_of_change(std::uint32_t mask) {
   if ((mask & (IN_CREATE | IN_MOVED_TO)) != 0) return FolderChange::Kind::kAdded;
   if ((mask & (IN_DELETE | IN_MOVED_FROM)) != 0) return FolderChange::Kind::kRemoved;
+  if ((mask & IN_MODIFY) != 0) return FolderChange::Kind::kWritten;
+  if ((mask & IN_CLOSE_WRITE) != 0) return FolderChange::Kind::kClosed;
   return (mask & IN_Q_OVERFLOW) != 0 ? FolderChange::Kind::kOverflow : FolderChange::Kind::kUnwatched;
 }
 
@@ -29,9 +31,10 @@ ChangeWatch::~ChangeWatch() {
   if (inotify_ >= 0) ::close(inotify_);
 }
 
-int ChangeWatch::note_folder(const std::string& path) {
-  const int watch =
-      ::inotify_add_watch(inotify_, path.c_str(), IN_CREATE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_ONLYDIR);
+int ChangeWatch::note_folder(const std::string& path, bool with_writes) {
+  const std::uint32_t writes = with_writes ? IN_MODIFY | IN_CLOSE_WRITE | IN_EXCL_UNLINK | IN_MOVE_SELF : 0;
+  const int watch = ::inotify_add_watch(inotify_, path.c_str(),
+                                        IN_CREATE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_ONLYDIR | writes);
   if (const auto known = watches_.find(path); known != watches_.end() && known->second == watch) return watch;
   forget_folder(path);
   if (watch < 0) return kNoWatch;

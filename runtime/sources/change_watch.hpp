@@ -23,6 +23,8 @@ struct FolderChange {
     kRemoved,    // deleted, or renamed from this name
     kUnwatched,  // the folder was deleted or unmounted
     kOverflow,   // the kernel has dropped changes of any folder
+    kWritten,    // these two need `with_writes`
+    kClosed,     // by a writer
   };
 
   Kind kind;
@@ -48,7 +50,7 @@ class ChangeWatch {
 
   // Watches for files that appear in this folder or leave it. Returns kNoWatch if that is not possible. Otherwise it
   // returns a number that stays the same as long as the path leads to the same folder.
-  int note_folder(const std::string& path);
+  int note_folder(const std::string& path, bool with_writes = false);
   void forget_folder(const std::string& path);
   // Watches for writes to these open files, instead of the files of the previous call.
   void note_files(const std::vector<int>& files);

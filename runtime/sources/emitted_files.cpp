@@ -51,10 +51,6 @@ fs::path last_parts_of(fs::path path, std::size_t count) {
   return last;
 }
 
-fs::path journal_of(const StateWork& work) {
-  return work.form.state_file + "-files-" + std::to_string(Checksum().add(work.node.name()).value());
-}
-
 std::string first_and_others(const std::vector<fs::path>& paths) {
   return "'" + paths.front().string() + "'" +
          (paths.size() > 1 ? " and " + std::to_string(paths.size() - 1) + " more" : "");
@@ -144,7 +140,8 @@ void EmittedFiles::save(SavedState& saved) {
     Disposal disposal = disposal_;
     if (!disposal.move_to.empty()) disposal.move_to = real_path(disposal.move_to);
     const fs::path absolute = fs::absolute(split_->folder);
-    unsaved_ = std::make_shared<UnsavedFiles>(absolute, journal_of(work), disposal, reporter_of(work.node));
+    unsaved_ =
+        std::make_shared<UnsavedFiles>(absolute, UnsavedFiles::journal_of(work), disposal, reporter_of(work.node));
     // The program may have died between the commit and the move.
     for (const auto& [name, row] : restored_) {
       if (disposal.is_wanted() && split_->finds(absolute / name) && fs::path(name).is_relative())
@@ -221,7 +218,7 @@ void EmittedFiles::load(SavedState& saved, std::vector<std::unique_ptr<Row>> row
 std::string EmittedFiles::lost_files(const SavedState& saved) const {
   const bool is_same_folder = stamp_of_target(split_->folder).is_same_file(folder_.stamp);
   std::vector<fs::path> lost;
-  for (const UnsavedFiles::File& file : UnsavedFiles::read_journal(journal_of(saved.work()))) {
+  for (const UnsavedFiles::File& file : UnsavedFiles::read_journal(UnsavedFiles::journal_of(saved.work()))) {
     if (file.number <= count_) continue;
     const auto now = FileStamp::of(split_->folder / file.name);
     if (!now || (is_same_folder && !now->is_same_file(file.stamp))) lost.push_back(split_->folder / file.name);

@@ -25,6 +25,15 @@ const Magic* magic_of(std::string_view start) {
 
 }  // namespace
 
+// A zero is a part of a line end in UTF-16.
+bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position) {
+  if (position == 0 || !setup.make_parser) return false;
+  const std::string around = file.bytes_at(position - 1, 2);
+  if (around.find_first_of(std::string_view("\r\n\0", 3)) != std::string::npos) return false;
+  const std::optional<char> end = setup.make_parser()->record_end();
+  return end && around.find(*end) == std::string::npos && magic_of(file.bytes_at(0, kMagicBytes)) == nullptr;
+}
+
 const FileContent::Bookmark& FileContent::bookmark(std::uint64_t position) {
   if (form_ != Form::kKnown || decompressor_ || is_skipping_ || to_drop_ > 0) return bookmark_;
   if (auto place = parser_->place()) {

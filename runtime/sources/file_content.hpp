@@ -52,6 +52,11 @@ class FileContent {
   const Bookmark& bookmark(std::uint64_t position);
   // Call it first. It moves the file.
   void resume(FollowedFile& file, const Bookmark& bookmark);
+  // Drops the next elements. It must not be reading ahead.
+  void drop(std::uint64_t elements) {
+    to_drop_ += elements;
+    bookmark_.taken += elements;
+  }
 
  private:
   enum class Form : std::uint8_t { kUnknown, kKnown, kUnreadable };
@@ -79,5 +84,8 @@ class FileContent {
   Bookmark bookmark_;
   std::uint64_t to_drop_ = 0;
 };
+
+// Whether the file is plain text, and has no line end just before or after this position.
+bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position);
 
 }  // namespace penstock::detail

@@ -1,8 +1,10 @@
 // Makes elements of the bytes of one file.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -82,6 +84,27 @@ class QuietParsing {
   ~QuietParsing();
   QuietParsing(const QuietParsing&) = delete;
   QuietParsing& operator=(const QuietParsing&) = delete;
+};
+
+// Limits the warnings that many files have in common.
+class RepeatedWarnings {
+ public:
+  static constexpr std::size_t kMostPerMinute = 5;  // of each kind
+
+  // While it exists, the warnings of this thread are limited.
+  class Scope {
+   public:
+    explicit Scope(RepeatedWarnings& warnings);
+    ~Scope();
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+  };
+
+  void warn(const std::string& text);
+
+ private:
+  std::map<std::string, std::size_t> counts_;
+  std::chrono::steady_clock::time_point until_;
 };
 
 }  // namespace penstock::detail

@@ -1,14 +1,17 @@
 #include "penstock/detail/sources/file_source.hpp"
 
+#include <algorithm>
 #include <any>
 #include <deque>
 #include <mutex>
 #include <optional>
 
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/sources/block_taker.hpp"
 #include "runtime/sources/byte_stream.hpp"
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/file_content.hpp"
+#include "runtime/sources/folder/folder_input.hpp"
 #include "runtime/sources/readable.hpp"
 #include "runtime/sources/saved_files.hpp"
 #include "runtime/sources/tail.hpp"
@@ -87,7 +90,10 @@ asio::awaitable<void> until_ready(BlockTask& task, const std::shared_ptr<Loop>& 
 class FileSource::Input {
  public:
   Input(FileSource& source, FileSetup setup)
-      : setup_(std::move(setup)), content_(std::make_shared<FileContent>(setup_)) {
+      : source_(source),
+        setup_(std::move(setup)),
+        content_(setup_.make_parser ? std::make_shared<FileContent>(setup_) : nullptr) {
+    FolderInput::check_options(setup_);
     setup_.poll_interval.positive(std::string(setup_.kind) + "(): poll_interval");
     setup_.loop = {};  // the graph must not keep it alive
     // Blocks of a pipe would be lost when the source stops, because nobody can read them again.
@@ -96,6 +102,7 @@ class FileSource::Input {
 
   // Runs in the first start(), so that lines written after it, or a file rotated after it, are not missed.
   void open() {
+    if (has_folder()) return folder_->check_outputs();
     std::call_once(opened_, [this] {
       is_stream_ = is_byte_stream(setup_);
       if (is_stream_) return;
@@ -110,6 +117,7 @@ class FileSource::Input {
   }
 
   void saves(SavedState& saved) {
+    if (has_folder()) return folder_->saves(saved);
     if (is_byte_stream(setup_)) {
       saved.setting("input", "a pipe");
       if (saved.work().is_describing()) saved.work().form.needs_no_name = true;
@@ -126,7 +134,10 @@ class FileSource::Input {
 
   asio::awaitable<void> emit(FileSource& source) {
     // In a variable, because GCC 12 destroys the operands of ?: in a co_await expression twice.
-    asio::awaitable<void> emitting = is_stream_ ? emit_stream(source) : tail_ ? emit_tail(source) : emit_file(source);
+    asio::awaitable<void> emitting = folder_      ? emit_folder(source)
+                                     : is_stream_ ? emit_stream(source)
+                                     : tail_      ? emit_tail(source)
+                                                  : emit_file(source);
     try {
       co_await std::move(emitting);
     } catch (const FileError& error) {
@@ -136,11 +147,28 @@ class FileSource::Input {
 
   void note_lag(FileSource& source) {
     next_lag_ = source.loop()->now() + kLagPeriod;
+    if (folder_) {
+      const FolderInput::Bytes bytes = folder_->bytes();
+      if (shows_progress_) source.set_progress(bytes.done, bytes.total, ProgressUnit::kBytes);
+      return source.set_lag(
+          [bytes](NodeReport& report) { report.lag = {.amount = bytes.total - bytes.done, .is_in_bytes = true}; });
+    }
     if (is_stream_) return;
     std::vector<OpenFile> files = tail_ ? tail_->all_files() : std::vector<OpenFile>();
     if (file_) files.push_back({file_, content_});
     for (const auto& file : later_) files.push_back({file});
     source.set_lag(unread_bytes_of(files));
+    if (!shows_progress_) return;
+    FolderInput::Bytes bytes{earlier_bytes_, earlier_bytes_};
+    for (const auto& [file, content] : files) {
+      bytes.done += file->position() - std::min(content ? content->unparsed_bytes() : 0, file->position());
+      bytes.total += std::max(file->status().size, file->position());
+    }
+    source.set_progress(bytes.done, bytes.total, ProgressUnit::kBytes);
+  }
+  // The rate counts from the first figure, so the source must have skipped to its position.
+  void show_progress(FileSource& source) {
+    if (!std::exchange(shows_progress_, true)) note_lag(source);
   }
   void note_lag_if_due(FileSource& source) {
     if (source.loop()->now() >= next_lag_) note_lag(source);
@@ -151,7 +179,34 @@ class FileSource::Input {
     return setup_.has_records ? std::make_exception_ptr(Unavailable(text)) : std::make_exception_ptr(Error(text));
   }
 
+  void add_file_name(void* element) const {
+    if (setup_.file_name.offset >= 0) setup_.file_name.set(element, folder_ ? folder_->path() : setup_.path);
+  }
+
  private:
+  // It decides as late as possible, because the program may create the file or folder after the source.
+  bool has_folder() {
+    std::call_once(chosen_, [this] {
+      const bool needs_many = setup_.make_reader || setup_.watch || setup_.shard.count > 1;
+      if (needs_many || (!setup_.tail && !setup_.from_end && FilePattern::means_many(setup_)))
+        folder_.emplace(source_, setup_);
+    });
+    return folder_.has_value();
+  }
+
+  asio::awaitable<void> emit_folder(FileSource& source) {
+    const auto loop = source.context().domain->shared_loop();
+    const auto next = [this](void* element) { return folder_->next(element); };
+    for (;;) {
+      co_await source.emit_all(next);
+      show_progress(source);
+      if (!setup_.watch) co_return;
+      source.set_is_behind(folder_->expects_more());
+      co_await wait_for(loop, setup_.poll_interval);
+      source.set_is_behind(true);
+    }
+  }
+
   void continue_with(LoadedFiles loaded) {
     std::call_once(opened_, [] {});
     if (setup_.tail) return static_cast<void>(tail_.emplace(setup_, std::move(loaded)));
@@ -175,11 +230,13 @@ class FileSource::Input {
     if (!file_) open_file();
     co_await emit_to_end(source);
     while (!later_.empty()) {
+      earlier_bytes_ += file_->position();
       file_ = std::move(later_.front());
       later_.pop_front();
       content_ = std::make_shared<FileContent>(setup_);
       co_await emit_to_end(source);
     }
+    show_progress(source);
     if (source.saving() == nullptr) file_.reset();
   }
 
@@ -264,7 +321,10 @@ class FileSource::Input {
   static constexpr Duration kLongestWait = std::chrono::minutes{1};
   static constexpr Duration kLagPeriod = std::chrono::milliseconds{100};
 
+  FileSource& source_;
   FileSetup setup_;
+  std::once_flag chosen_;
+  std::optional<FolderInput> folder_;  // instead of the members for one file
   std::once_flag opened_;
   std::optional<Tail> tail_;
   std::shared_ptr<FileContent> content_;             // without a tail
@@ -275,10 +335,12 @@ class FileSource::Input {
   std::optional<ByteStream> stream_;
   bool has_stream_ended_ = false;
   TimePoint next_lag_;
+  bool shows_progress_ = false;
+  std::uint64_t earlier_bytes_ = 0;  // of the files before file_
 };
 
 FileSource::FileSource(const NodeContext& context, FileSetup setup)
-    : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail}),
+    : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail && !setup.watch}),
       input_(std::make_shared<Input>(*this, std::move(setup))) {}
 
 FileSource::~FileSource() = default;
@@ -302,7 +364,7 @@ std::shared_ptr<BlockRoute> FileSource::find_route(const FileSetup& setup) {
   const Downstreams& all = dynamic_cast<OutletBase&>(*this).downstreams();
   auto* const taker = all.count() == 1 && next.size() == 1 ? dynamic_cast<BlockTaker*>(next.front().get()) : nullptr;
   const bool may_ask =
-      taker != nullptr && setup.parser_from != nullptr && !all.is_recorded() && !loop()->has_virtual_time();
+      taker != nullptr && setup.setup_from != nullptr && !all.is_recorded() && !loop()->has_virtual_time();
   return route_ = may_ask ? taker->block_route(*this, setup) : nullptr;
 }
 
@@ -314,7 +376,9 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
     std::any record;
     Found found;
     try {
-      found = next(fresh_element());
+      void* const element = fresh_element();
+      found = next(element);
+      if (found.kind == Found::Kind::kElement) input_->add_file_name(element);
       if (!found) co_return input_->note_lag(*this);
     } catch (const UnreadableFile&) {
       throw;
@@ -326,11 +390,19 @@ asio::awaitable<void> FileSource::emit_all(Next next) {
     } catch (const Error&) {
       error = std::current_exception();
     }
+    if (found.kind == Found::Kind::kBusy) {
+      if (!turn.is_over()) continue;
+      co_await yield_to(*loop());
+      if (is_cancelled()) throw_aborted();
+      turn = Turn(*loop());
+      continue;
+    }
     if (found.kind == Found::Kind::kWait) {
       asio::awaitable<void> ready = until_ready(*found.task, context().domain->shared_loop());
       co_await std::move(ready);
       continue;
     }
+    input_->show_progress(*this);
     begin_emit();
     Delivery delivery;
     guarded(*this, delivery, [&] {

@@ -34,13 +34,14 @@ std::optional<FileStatus> FileStatus::of(const std::filesystem::path& path) {
 }
 
 // O_NONBLOCK, because opening a pipe without a writer would block.
-std::shared_ptr<FollowedFile> FollowedFile::open(const std::string& path, bool may_be_missing) {
+std::shared_ptr<FollowedFile> FollowedFile::open(const std::string& path, bool may_be_missing,
+                                                 const std::string& shown) {
   const int opened = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
   if (opened < 0) {
     if (may_be_missing && (errno == ENOENT || errno == ENOTDIR)) return nullptr;
     throw_file_error("open", path, errno);
   }
-  auto file = std::make_shared<FollowedFile>(path, opened);
+  auto file = std::make_shared<FollowedFile>(shown.empty() ? path : shown, opened);
   struct stat status {};
   if (::fstat(opened, &status) != 0) throw_file_error("look at", path, errno);
   if (!S_ISREG(status.st_mode)) throw_file_error("read", path, S_ISDIR(status.st_mode) ? EISDIR : ESPIPE);
@@ -130,7 +131,7 @@ bool FollowedFile::continue_from(const Samples& samples) {
 }
 
 std::string_view FollowedFile::fetch(std::size_t most) {
-  chunk_.resize(kChunkBytes);
+  chunk_.resize(std::max(chunk_.size(), std::min(most, kChunkBytes)));
   for (;;) {
     const auto got = ::read(file_, chunk_.data(), std::min(most, kChunkBytes));
     if (got >= 0) return {chunk_.data(), static_cast<std::size_t>(got)};

@@ -43,8 +43,9 @@ class FollowedFile {
   static constexpr std::size_t kSampleBytes = 1024;
 
   // Returns null if the file does not exist and `may_be_missing` is true. Throws if it cannot be opened or is not a
-  // regular file.
-  static std::shared_ptr<FollowedFile> open(const std::string& path, bool may_be_missing);
+  // regular file. `shown` replaces the path in the result.
+  static std::shared_ptr<FollowedFile> open(const std::string& path, bool may_be_missing,
+                                            const std::string& shown = "");
   FollowedFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
   ~FollowedFile();
   FollowedFile(const FollowedFile&) = delete;

@@ -119,7 +119,7 @@ void ReadAhead::submit(Block block, const Chance& chance, const std::optional<Fi
   block.setbacks = setbacks_;
   block.own_until = block.size;
   Block& added = blocks_.emplace_back(std::move(block));
-  added.task = added.route->submit(added.notes, range, added.bytes);
+  added.task = added.route->submit({added.notes, range, setup_.path}, added.bytes);
   added.own_until = 0;
 }
 

@@ -27,6 +27,7 @@ struct Found {
     kElement,
     kResults,  // push the part of the task
     kWait,     // until the task is ready
+    kBusy,     // search again, after other work of the loop
   };
   explicit operator bool() const { return kind != Kind::kNothing; }
 

@@ -10,7 +10,9 @@
 #include <system_error>
 #include <utility>
 
+#include "runtime/state/checksum.hpp"
 #include "runtime/state/output_ledger.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -22,6 +24,11 @@ bool move_without_replacing(const std::filesystem::path& from, const std::filesy
 }
 
 }  // namespace
+
+std::filesystem::path UnsavedFiles::journal_of(const StateWork& work) {
+  if (work.form.state_file.empty()) return {};
+  return work.form.state_file + "-files-" + std::to_string(Checksum().add(work.node.name()).value());
+}
 
 std::vector<UnsavedFiles::File> UnsavedFiles::read_journal(const std::filesystem::path& path) {
   std::vector<File> files;

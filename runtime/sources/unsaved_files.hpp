@@ -38,6 +38,8 @@ class UnsavedFiles {
   };
   using Report = std::function<void(const std::string&)>;
 
+  // It is empty if the state is not in a file.
+  static std::filesystem::path journal_of(const StateWork& work);
   // Returns the files of a journal. Only is_same_file() applies to their stamps.
   static std::vector<File> read_journal(const std::filesystem::path& path);
 

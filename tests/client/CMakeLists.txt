@@ -17,7 +17,7 @@ if(TARGET penstock::persist)
 endif()
 
 if(TARGET penstock::persist AND TARGET penstock::formats)
-  penstock_test(blocks_test LABEL integration BUSY SOURCES blocks_test.cpp folded_windows_test.cpp ../support/cluster_main.cpp
+  penstock_test(blocks_test LABEL integration BUSY SOURCES blocks_test.cpp folder_blocks_test.cpp folded_windows_test.cpp ../support/cluster_main.cpp
                 LIBRARIES penstock::penstock penstock::persist penstock::formats)
 endif()
 

@@ -37,6 +37,10 @@ if(formats AND persist)
   list(APPEND pages do/datasets)
 endif()
 
+if(formats AND persist)
+  list(APPEND pages do/folders)
+endif()
+
 set(postgres)
 if(persist AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)

@@ -184,10 +184,6 @@ TEST_F(FromTextfile, AMissingFileIsAnErrorAndTheNextStartTriesAgain) {
 }
 
 TEST_F(FromTextfile, RefusesOtherThanRegularFiles) {
-  fs::create_directory(folder / "file");
-  error_expected = "from_textfile(): cannot read '" + (folder / "file").string() + "': Is a directory";
-  EXPECT_THAT(read(), IsEmpty());
-  fs::remove(folder / "file");
   ASSERT_EQ(mkfifo((folder / "file").c_str(), 0600), 0);
   error_expected = "from_textfile(): cannot read '" + (folder / "file").string() +
                    "': it is not a regular file; use from_process({\"cat\", path}) instead";

@@ -11,12 +11,12 @@
 namespace penstock::detail {
 namespace {
 
-std::unique_ptr<FileParser> csv_parser_from(Decoder& in) {
+std::optional<FileSetup> csv_setup_from(Decoder& in) {
   std::string path;
   CsvMembers members;
   FromCsvOptions options;
-  if (!SentSettings(in).all(path, members, options)) return nullptr;
-  return csv_setup(path, std::move(members), {}, options).make_parser();
+  if (!SentSettings(in).all(path, members, options)) return std::nullopt;
+  return csv_setup(path, std::move(members), {}, options);
 }
 
 }  // namespace
@@ -46,17 +46,26 @@ FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMember
   for (const CsvMember& member : unlisted) {
     if (std::ranges::find(members, member.offset, &CsvMember::offset) == members.end()) members.push_back(member);
   }
+  setup.set_folder_options(options);
+  const auto is_file_name = [&](const CsvMember& member) { return member.offset == options.file_name.offset; };
+  if (std::erase_if(members, is_file_name) > 0 && members.empty())
+    throw Error(subject + ": the record needs another member besides that of the option file_name");
   const auto settings =
       std::make_shared<CsvSettings>(CsvSettings{{subject, path, "column"}, std::move(members), options});
   for (const CsvMember& member : settings->members)
     settings->spellings.push_back(has_own_spelling(member) ? Spelling(subject, options, true, member.options) : usual);
   settings->options.loop = {};  // the graph must not keep it alive
   setup.make_parser = [settings] { return make_csv_parser(settings); };
+  setup.parser_for = [settings](const std::string& file) {
+    const auto own = std::make_shared<CsvSettings>(*settings);
+    own->origin = {"from_csv('" + file + "')", file, "column"};
+    return make_csv_parser(own);
+  };
   setup.describe = [settings](std::string& out) {
     CsvSettings sent = *settings;
     SentSettings(out).all(sent.origin.file, sent.members, sent.options);
   };
-  setup.parser_from = &csv_parser_from;
+  setup.setup_from = &csv_setup_from;
   return setup;
 }
 

@@ -178,13 +178,13 @@ class JsonlParser final : public FileParser {
   bool is_overlong_ = false;  // the rest of a line is being skipped
 };
 
-std::unique_ptr<FileParser> jsonl_parser_from(Decoder& in) {
+std::optional<FileSetup> jsonl_setup_from(Decoder& in) {
   std::string path;
   ShapeOf shape_of_type = nullptr;
   FromJsonlOptions options;
   CsvMembers keys;
-  if (!SentSettings(in).all(path, shape_of_type, options, keys)) return nullptr;
-  return jsonl_setup(path, shape_of_type, options, keys).make_parser();
+  if (!SentSettings(in).all(path, shape_of_type, options, keys)) return std::nullopt;
+  return jsonl_setup(path, shape_of_type, options, keys);
 }
 
 }  // namespace
@@ -199,12 +199,18 @@ FileSetup jsonl_setup(const std::string& path, ShapeOf shape_of_type, const From
       JsonlSettings{origin, shape, std::make_shared<const JsonKeys>(subject, shape, keys, options, true),
                     options.encoding, options.max_record_bytes.at_least(1, subject + ": max_record_bytes")});
   setup.make_parser = [settings] { return std::make_unique<JsonlParser>(settings); };
+  setup.parser_for = [settings](const std::string& file) {
+    const auto own = std::make_shared<JsonlSettings>(*settings);
+    own->origin = {"from_jsonl('" + file + "')", file, "key"};
+    return std::make_unique<JsonlParser>(own);
+  };
+  setup.set_folder_options(options);
   FromJsonlOptions sent = options;
   sent.loop = {};  // the graph must not keep it alive
   setup.describe = [name = path, shape_of_type, sent, listed = keys](std::string& out) mutable {
     SentSettings(out).all(name, shape_of_type, sent, listed);
   };
-  setup.parser_from = &jsonl_parser_from;
+  setup.setup_from = &jsonl_setup_from;
   return setup;
 }
 

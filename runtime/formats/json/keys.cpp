@@ -7,11 +7,24 @@
 
 namespace penstock::detail {
 
+void JsonKeys::copy_members(const Shape& shape) {
+  if (!members_.empty() || shape.kind != Shape::Kind::kStruct) return;
+  members_.assign(shape.members().begin(), shape.members().end());
+  spellings_.assign(members_.size(), usual_);
+}
+
+void JsonKeys::leave_out(const std::string& subject, const Shape& shape, std::ptrdiff_t offset) {
+  if (offset < 0) return;
+  copy_members(shape);
+  const auto member = std::ranges::find(members_, offset, &MemberShape::offset);
+  if (member == members_.end() || members_.size() == 1)
+    throw Error(subject + ": the option file_name needs a plain struct with at least one other member");
+  spellings_.erase(spellings_.begin() + (member - members_.begin()));
+  members_.erase(member);
+}
+
 void JsonKeys::rename(const std::string& subject, const Shape& shape, const CsvMember& key, Spelling spelling) {
-  if (members_.empty() && shape.kind == Shape::Kind::kStruct) {
-    members_.assign(shape.members().begin(), shape.members().end());
-    spellings_.assign(members_.size(), usual_);
-  }
+  copy_members(shape);
   const auto member = std::ranges::find(members_, key.offset, &MemberShape::offset);
   if (member == members_.end())
     throw Error(subject + ": the key " + quoted_start(key.name) + " needs a member of a plain struct");

@@ -19,6 +19,7 @@ class JsonKeys {
   JsonKeys(const std::string& subject, const Shape& shape, const CsvMembers& listed, const Options& options, bool warns)
       : usual_(subject, options, warns), listed_(listed) {
     for (const CsvMember& key : listed_) rename(subject, shape, key, Spelling(subject, options, warns, key.options));
+    if constexpr (requires { options.file_name; }) leave_out(subject, shape, options.file_name.offset);
   }
   JsonKeys(const JsonKeys&) = delete;
   JsonKeys& operator=(const JsonKeys&) = delete;
@@ -31,6 +32,8 @@ class JsonKeys {
   const Spelling& spelling(std::size_t member) const { return spellings_.empty() ? usual_ : spellings_[member]; }
 
  private:
+  void copy_members(const Shape& shape);
+  void leave_out(const std::string& subject, const Shape& shape, std::ptrdiff_t offset);
   void rename(const std::string& subject, const Shape& shape, const CsvMember& key, Spelling spelling);
 
   Spelling usual_;

@@ -61,14 +61,16 @@ class RandomGraph {
 
   std::size_t add_source() {
     const std::uint64_t seed = 2 * seed_ + sources.size();
-    const std::size_t kind = follows_clock ? 0 : pick(3);
+    const std::size_t kind = follows_clock ? 0 : pick(4);
     std::vector<Event> all;
     for (std::int64_t i = 0; i < kEvents; ++i) all.push_back(event_at(seed, i));
-    if (kind == 2) {
+    if (kind >= 2) {
       const std::string path = "input" + std::to_string(seed);
-      if (std::ofstream file; !std::filesystem::exists(path)) {
-        file.open(path);
-        for (const Event& event : all) file << line_of(event) << "\n";
+      if (!std::filesystem::exists(path)) {
+        if (kind == 3) std::filesystem::create_directory(path);
+        for (std::size_t i = 0; i < all.size(); ++i)
+          std::ofstream(kind == 3 ? path + "/" + std::to_string(100 + i / 7) : path, std::ios::app)
+              << line_of(all[i]) << "\n";
       }
       sources.push_back(
           from_textfile(path, {.loop = bench_.loop}).named(bench_.name()).map([](const std::string& line) {

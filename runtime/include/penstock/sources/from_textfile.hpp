@@ -33,8 +33,23 @@
 // stop() takes effect before the next line, and start() continues there. The position is lost with the source. At most
 // one line and 64 KiB of each file that is being read are in memory.
 //
+// The path may also be a folder, or a pattern with *, ?, [0-9] and ** for any number of folders. A path that names an existing
+// file is never a pattern. The source then reads complete files, in the order of the bytes of their names:
+//
+// - A folder stands for the files directly in it. ** does not follow symbolic links to folders.
+// - Wildcards skip names that begin with a dot or ~$, markers such as _SUCCESS, and the endings .tmp, .temp, .part, .partial,
+//   .filepart, .crdownload, ._COPYING_ and ~. A pattern such as "*.part" that spells them out finds them.
+// - With {.watch = true}, new files follow. A file is read when no process has it open for writing, and it has not changed for
+//   settle_time. If it ends within a line, it waits five times as long. An incomplete file holds later names back for five
+//   settle times at most. The source sees no writers on other machines. For files of other users, it sees only the writers that
+//   have written since start().
+// - The source remembers the files that it has read, as long as they exist. It continues a file that has grown, and reads a
+//   replaced one from the start. It compares the size and 4 KiB at each end.
+// - The source stops at a file that it cannot read, whatever its policy. Without watch, it also fails if it has never found a
+//   file. start() throws Error if the pattern matches the output of a sink after the source.
+//
 // Parameters:
-// - path: the file. start() opens it.
+// - path: the file, folder or pattern. start() opens it.
 // - options.delimiter: ends a line. Default: "\n" or "\r\n", in decoded text.
 // - options.tail: waits for more lines at the end of the file. Default: false.
 // - options.from_end: skips the lines that exist at the first start(). If the writer is in the middle of a line, the
@@ -43,6 +58,7 @@
 //   network file systems. Others report changes through inotify. Default: 100 ms.
 // - options.max_line_bytes: the length limit of a line, without the delimiter. Default: 1 MiB.
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
+// - options.watch, options.settle_time, options.shard: for many files. See FromTextfileOptions.
 //
 // Errors: from_textfile() throws Error for invalid options. The source's ErrorPolicy handles the following errors:
 // - The file is missing, cannot be read, or is not a regular file. The source then stops until the next start(). A tail
@@ -64,12 +80,14 @@
 //   lines.drain();                                  // waits for the end of the file
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <initializer_list>
 #include <string>
 #include <type_traits>
 #include <utility>
 
+#include "penstock/shard.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {
@@ -136,9 +154,35 @@ struct FromTextfileOptions {
   Size max_line_bytes = 1 << 20;
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // For a folder or a pattern: waits for new files after the existing ones. Default: false.
+  bool watch = false;
+  // With watch, a file is read when it is closed and has not changed for this time. Default: 1 s.
+  Interval settle_time = std::chrono::seconds{1};
+  // Reads only this share of the files, by a hash of their names. Default: all, or the shard that persist() has taken.
+  Shard shard = {};
+  // Gives all files below one folder to the same shard: SHOP decides for "in/SHOP/1.csv" of "in/**". Default: false.
+  bool shard_by_folder = false;
 };
 
 // Returns a source that emits the lines of a file. start() opens the file.
 Source<std::string> from_textfile(const std::string& path, FromTextfileOptions options = {});
+
+// A line and its file.
+struct TextLine {
+  // The line, without its delimiter.
+  std::string text;
+  // The path of the file.
+  std::string file;
+};
+
+namespace detail {
+Source<TextLine> from_text_lines(const std::string& path, const FromTextfileOptions& options);
+}  // namespace detail
+
+// from_textfile<TextLine>(path) emits each line with the path of its file.
+template <std::same_as<TextLine> Line>
+Source<Line> from_textfile(const std::string& path, const FromTextfileOptions& options = {}) {
+  return detail::from_text_lines(path, options);
+}
 
 }  // namespace penstock

@@ -34,7 +34,7 @@
 // Each rotated file begins with its own header.
 //
 // Parameters:
-// - path: the file or pipe. start() opens it.
+// - path: a file, a pipe, a folder or a pattern such as "in/**/*.csv.gz": see from_textfile.hpp. start() opens it.
 // - columns: other names for members, such as {{"Betrag (EUR)", &Booking::amount}}. A member that is not listed is read
 //   if the file has a column with its name. A column can have its own spelling: see column.hpp.
 // - options: see FromCsvOptions.
@@ -59,9 +59,11 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/file_name_member.hpp"
 #include "penstock/formats/column.hpp"
 #include "penstock/formats/record_error.hpp"
 #include "penstock/formats/times.hpp"
+#include "penstock/shard.hpp"
 
 namespace penstock {
 
@@ -109,6 +111,16 @@ struct FromCsvOptions {
   std::vector<std::string> units = {};
   // Whether a row with the names of the columns is a header. Default: it is, if it cannot be a record.
   std::optional<bool> further_headers = {};
+  // For a folder or a pattern: waits for new files after the existing ones. Default: false.
+  bool watch = false;
+  // With watch, a file is read when it is closed and has not changed for this time. Default: 1 s.
+  Interval settle_time = std::chrono::seconds{1};
+  // Reads only this share of the files, by a hash of their names. Default: all, or the shard that persist() has taken.
+  Shard shard = {};
+  // Gives all files below one folder to the same shard: SHOP decides for "in/SHOP/1.csv" of "in/**". Default: false.
+  bool shard_by_folder = false;
+  // The member that gets the path of the file, such as &Row::file. Default: none.
+  FileNameMember file_name = {};
 };
 
 namespace detail {

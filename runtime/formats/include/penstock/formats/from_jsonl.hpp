@@ -10,7 +10,7 @@
 // found an optional member in the first 1,000 records, although they have other keys.
 //
 // Parameters:
-// - path: the file or pipe. start() opens it.
+// - path: a file, a pipe, a folder or a pattern such as "in/**/*.jsonl.gz": see from_textfile.hpp. start() opens it.
 // - keys: other names for members of T, such as {{"@t", &Entry::time}}. A key can have its own spelling: see column.hpp.
 // - options: see FromJsonlOptions.
 //
@@ -29,9 +29,11 @@
 #include <initializer_list>
 #include <string>
 
+#include "penstock/file_name_member.hpp"
 #include "penstock/formats/column.hpp"
 #include "penstock/formats/record_error.hpp"
 #include "penstock/formats/times.hpp"
+#include "penstock/shard.hpp"
 
 namespace penstock {
 
@@ -59,6 +61,16 @@ struct FromJsonlOptions {
   LoopRef loop = {};
   // Accepts NaN, Infinity and -Infinity without quotes, as Python writes them. Default: false.
   bool allow_nan = false;
+  // For a folder or a pattern: waits for new files after the existing ones. Default: false.
+  bool watch = false;
+  // With watch, a file is read when it is closed and has not changed for this time. Default: 1 s.
+  Interval settle_time = std::chrono::seconds{1};
+  // Reads only this share of the files, by a hash of their names. Default: all, or the shard that persist() has taken.
+  Shard shard = {};
+  // Gives all files below one folder to the same shard: SHOP decides for "in/SHOP/1.csv" of "in/**". Default: false.
+  bool shard_by_folder = false;
+  // The member that gets the path of the file, such as &Row::file. Default: none.
+  FileNameMember file_name = {};
 };
 
 namespace detail {

@@ -8,12 +8,16 @@
 #include <utility>
 
 #include "penstock/detail/sources/coroutine_source.hpp"
+#include "penstock/file_name_member.hpp"
+#include "penstock/shard.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock::detail {
 
 class BlockRoute;
 class FileParser;
+class FileReader;
+class FollowedFile;
 struct Found;
 
 struct FileSetup {
@@ -28,13 +32,32 @@ struct FileSetup {
   bool has_records = false;
   bool may_stay_compressed = false;        // in a program that cannot decompress it
   void (*renew)(void* element) = nullptr;  // replaces it with a fresh one
-  // For a worker: describe() encodes the arguments, and parser_from() makes a parser of them or returns null.
+  // For a worker: describe() encodes the arguments, and setup_from() decodes them or returns nothing.
   std::function<void(std::string& out)> describe = {};
-  std::unique_ptr<FileParser> (*parser_from)(Decoder& in) = nullptr;
+  std::optional<FileSetup> (*setup_from)(Decoder& in) = nullptr;
   std::function<std::shared_ptr<BlockRoute>()> find_route = {};  // the source sets it: see BlockTaker
 
+  // For a folder or a pattern. A format with random access has make_reader instead of parsers, also for one file.
+  std::function<std::unique_ptr<FileParser>(const std::string& file)> parser_for = {};
+  std::function<std::unique_ptr<FileReader>(const std::shared_ptr<FollowedFile>&)> make_reader = {};
+  bool watch = false;
+  Interval settle_time = {};
+  Shard shard = {};
+  bool shard_by_folder = false;
+  FileNameMember file_name = {};
+
+  template <class Options>
+  void set_folder_options(const Options& options) {
+    watch = options.watch;
+    settle_time = options.settle_time;
+    shard = options.shard;
+    shard_by_folder = options.shard_by_folder;
+    if constexpr (requires { options.file_name; }) file_name = options.file_name;
+  }
+
   // The start of error messages, such as "from_csv('a.csv')".
-  std::string subject() const { return std::string(kind) + "('" + path + "')"; }
+  std::string subject() const { return subject_of(path); }
+  std::string subject_of(const std::string& file) const { return std::string(kind) + "('" + file + "')"; }
 };
 
 class FileSource : public CoroutineNode {
@@ -80,6 +103,9 @@ class FileNode final : public FileSource, public Outlet<T> {
 
 template <class T>
 Source<T> make_file_source(FileSetup setup) {
+  if (setup.file_name.owner != nullptr && *setup.file_name.owner != typeid(T))
+    throw Error(setup.subject() +
+                ": the option file_name is a member of another type. Use a member of the record itself");
   setup.renew = [](void* element) {
     T fresh = T();
     std::destroy_at(static_cast<T*>(element));

@@ -1,0 +1,215 @@
+#include "runtime/sources/folder/arrivals.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "runtime/sources/file_content.hpp"
+
+namespace penstock::detail {
+
+Arrivals::Arrivals(const FileSetup& setup, const FilePattern& pattern, Shard shard, FileLedger& ledger,
+                   const Loop& loop)
+    : setup_(setup), pattern_(pattern), shard_(shard), ledger_(ledger), loop_(loop), now_(loop.now()) {
+  if (pattern.is_one_file()) FollowedFile::open(setup.path, false);  // for its error
+  if (setup.watch) watch_.emplace();
+  SeenFiles seen;
+  const FilePattern::Listing listing = list(seen);
+  const std::string folder = pattern.path_of("");
+  if (!listing.skipped_folder.empty()) {
+    warn_of_input(setup.subject() + ": it skips folders such as '" + listing.skipped_folder + "'. Use the pattern \"" +
+                  folder + "**\" to read them, or \"" + folder + "*\" to confirm this");
+  }
+  if (!FileStamp::of(folder)) {
+    const std::string text =
+        setup.subject() + ": no file matches, because the folder '" + real_path(folder).string() + "' does not exist";
+    if (!setup.watch) throw UnreadableFile(text);
+    warn_of_input(text + " yet");
+  } else if (listing.names.empty() && !setup.watch) {
+    const std::string text = setup.subject() + ": no file matches in '" + real_path(folder).string() + "'";
+    if (!ledger.has_read_any())
+      throw UnreadableFile(text + ". Check the path, or set the option watch to wait for files");
+    warn_of_input(text);
+  }
+  note_all(seen);
+  for (const std::string& name : listing.names) {
+    const FileLedger::File* const known = ledger.find(name);
+    if (known != nullptr && !ready_.contains(name) && !settling_.contains(name)) earlier_bytes_ += known->version.size;
+  }
+}
+
+void Arrivals::look() {
+  if (!watch_ || loop_.now() < now_ + setup_.poll_interval) return;
+  now_ = loop_.now();
+  SeenFiles seen;
+  add_changes(seen);
+  if (now_ >= (lacks_folders_ ? may_list_ : must_list_)) list(seen);
+  note_all(seen);
+}
+
+FilePattern::Listing Arrivals::list(SeenFiles& seen) {
+  std::map<std::string, std::string> old = std::exchange(folders_, {});
+  bool is_watched = is_local_ = true;
+  FilePattern::Listing listing = pattern_.list([&](const std::string& name) {
+    const std::string path = pattern_.path_of(name);
+    is_local_ = is_local_ && reports_all_changes(path);
+    if (!watch_) return;
+    if (watch_->note_folder(path, true) == ChangeWatch::kNoWatch) is_watched = false;
+    folders_[path] = name;
+    old.erase(path);
+  });
+  for (const auto& [path, name] : old) watch_->forget_folder(path);
+  const Duration pause =
+      std::max<Duration>(setup_.poll_interval, kPausePerEntry * static_cast<std::int64_t>(listing.entries));
+  may_list_ = now_ + pause;
+  must_list_ = now_ + (is_local_ && is_watched ? std::min<Duration>(pause, std::chrono::hours{1}) * kTrust : pause);
+  lacks_folders_ = false;
+  for (const std::string& name : listing.names) {
+    if (is_own(name)) seen[name] = FileVersion::of(pattern_.path_of(name));
+  }
+  ledger_.add_known(seen);
+  std::erase_if(unclosed_, [&](const std::string& name) { return !seen.contains(name); });
+  return listing;
+}
+
+// A change only says which name to look at. Returns false if there was none.
+bool Arrivals::add_changes(SeenFiles& seen) {
+  using Is = FolderChange::Kind;
+  std::set<std::string> names;
+  for (const FolderChange& change : watch_->take()) {
+    if (change.kind == Is::kOverflow) unclosed_.clear();
+    if (change.kind == Is::kOverflow || change.kind == Is::kUnwatched) {
+      lacks_folders_ = true;
+    } else if (const std::string name = folders_.at(change.folder) + change.name; change.is_folder) {
+      lacks_folders_ = lacks_folders_ || pattern_.enters(name);
+    } else if (pattern_.matches(name) && is_own(name)) {
+      unclosed_.erase(name);
+      if (change.kind == Is::kWritten) unclosed_.insert(name);
+      names.insert(name);
+    }
+  }
+  for (const std::string& name : names) seen[name] = FileVersion::of(pattern_.path_of(name));
+  return !names.empty();
+}
+
+// The ledger must see both names of a file that has moved, also if that happens now, or into a new folder.
+void Arrivals::note_all(SeenFiles& seen) {
+  constexpr int kMostRounds = 4;
+  const auto has_left = [this](const auto& file) {
+    const FileLedger::File* const known = ledger_.find(file.first);
+    return known != nullptr && (!file.second || file.second->inode != known->version.inode);
+  };
+  for (int round = 0; watch_ && round < kMostRounds && (add_changes(seen) || lacks_folders_); ++round) {
+    if (lacks_folders_ && std::ranges::any_of(seen, has_left)) list(seen);
+  }
+  ledger_.follow(seen);
+  for (const auto& [name, version] : seen) note(name, version);
+  promote();
+}
+
+void Arrivals::note(const std::string& name, const std::optional<FileVersion>& version) {
+  if (taken_.contains(name)) return;
+  const FileLedger::File* const known = ledger_.find(name);
+  const bool is_unchanged = known != nullptr && known->version == version;
+  if (const auto ready = ready_.find(name); ready != ready_.end()) {
+    if (!version || ready->second == version) return;  // confirm() reports a file that is gone
+    ready_bytes_ -= ready->second.size;
+    ready_.erase(ready);
+  }
+  if (!version || (is_unchanged && known->stage == FileLedger::Stage::kFinished) ||
+      (known != nullptr && !pattern_.matches(name))) {
+    settling_.erase(name);
+    return;
+  }
+  if (known != nullptr && known->stage == FileLedger::Stage::kBegun) begun_ = name;
+  if (!watch_ || is_unchanged) return add_ready(name, *version);
+  const auto [file, is_new] = settling_.try_emplace(name, Settling{.seen = now_});
+  if (is_new || file->second.version != *version) set_version(file->second, *version);
+}
+
+// The time of a file on a server is from another clock.
+void Arrivals::set_version(Settling& file, const FileVersion& version) const {
+  const bool is_first = std::exchange(file.version, version) == FileVersion();
+  file.changed = loop_.now();
+  if (!is_first || !is_local_ || loop_.has_virtual_time() || version.modified < 0) return;
+  file.changed -= std::max<Duration>(
+      std::chrono::system_clock::now().time_since_epoch() - std::chrono::nanoseconds(version.modified),
+      Duration::zero());
+}
+
+void Arrivals::add_ready(const std::string& name, const FileVersion& version) {
+  if (ready_.emplace(name, version).second) ready_bytes_ += version.size;
+}
+
+// A file waits only for those that were there when it came. So a steady flow of new files holds none back for long.
+void Arrivals::promote() {
+  TimePoint held_from = TimePoint::max();
+  for (auto next = settling_.begin(); next != settling_.end();) {
+    const auto at = next++;
+    Settling& file = at->second;
+    if (file.seen >= held_from) continue;
+    if (is_complete(at->first, file)) {
+      if (file.version.size > 0) add_ready(at->first, file.version);
+      settling_.erase(at);
+    } else if ((now_ - file.seen) / kPatience <= setup_.settle_time) {
+      held_from = file.seen;
+    }
+  }
+  expects_more_ = held_from != TimePoint::max();
+}
+
+// A file that is gone counts as complete and empty.
+bool Arrivals::is_complete(const std::string& name, Settling& file) const {
+  const Duration quiet = loop_.now() - file.changed;
+  if (quiet < setup_.settle_time) return false;
+  const bool is_overdue = quiet / kPatience >= setup_.settle_time;
+  std::shared_ptr<FollowedFile> open;
+  try {
+    open = FollowedFile::open(pattern_.path_of(name), true);
+  } catch (const FileError&) {  // a copy may get its permissions last
+    return is_overdue && !unclosed_.contains(name);
+  }
+  if (const FileVersion version = open ? FileVersion::of(*open) : FileVersion(); version != file.version) {
+    set_version(file, version);
+    return !open;
+  }
+  if (!is_written(name, *open)) return is_overdue || !is_within_a_line(setup_, *open, file.version.size);
+  if (std::min<Duration>(quiet, now_ - file.seen) >= kStallWarning && !std::exchange(file.has_warned, true)) {
+    warn_of_input(
+        setup_.subject_of(open->path()) +
+        ": the file has not changed for a minute, but is still open for writing. It is read when it is closed");
+  }
+  return false;
+}
+
+bool Arrivals::is_written(const std::string& name, const FollowedFile& file) const {
+  return (is_local_ ? has_writer(file) : std::nullopt).value_or(unclosed_.contains(name));
+}
+
+std::optional<ArrivedFile> Arrivals::take() {
+  if (ready_.empty()) return std::nullopt;
+  const auto begun = begun_.empty() ? ready_.end() : ready_.find(std::exchange(begun_, {}));
+  auto file = ready_.extract(begun != ready_.end() ? begun : ready_.begin());
+  ready_bytes_ -= file.mapped().size;
+  taken_.insert(file.key());
+  return ArrivedFile{std::move(file.key()), file.mapped()};
+}
+
+bool Arrivals::confirm(const ArrivedFile& taken, const FollowedFile* file) {
+  taken_.erase(taken.name);
+  if (file == nullptr) {
+    warn_of_input(setup_.subject_of(pattern_.path_of(taken.name)) +
+                  ": the file was moved or deleted before its turn, and is skipped");
+    return false;
+  }
+  const bool is_open = is_written(taken.name, *file);
+  if (is_open && !watch_)
+    warn_of_input(
+        setup_.subject_of(file->path()) +
+        ": the file is still open for writing, so it may be incomplete. The option watch waits for such files");
+  if (!watch_ || (!is_open && FileVersion::of(*file) == taken.version)) return true;
+  settling_[taken.name] = {FileVersion::of(*file), now_, loop_.now()};
+  return false;
+}
+
+}  // namespace penstock::detail

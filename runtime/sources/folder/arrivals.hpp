@@ -1,0 +1,93 @@
+// Finds the files that a source has yet to read, and decides when they are complete.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "runtime/sources/change_watch.hpp"
+#include "runtime/sources/folder/file_ledger.hpp"
+
+namespace penstock::detail {
+
+struct ArrivedFile {
+  std::string name;
+  FileVersion version;
+};
+
+// Without the option watch, it lists the files once, and all of them are ready. Not thread-safe. Throws FileError.
+class Arrivals {
+ public:
+  // A file that ends within a line settles for so many settle times. An incomplete file holds later names back as long.
+  static constexpr int kPatience = 5;
+  static constexpr Duration kStallWarning = std::chrono::minutes{1};
+  // The pause between two listings grows with the folder.
+  static constexpr Duration kPausePerEntry = std::chrono::microseconds{50};
+  // It is so many times longer if the kernel reports changes. The listing then finds those behind symbolic links.
+  static constexpr int kTrust = 50;
+
+  // The references must outlive it. Throws UnreadableFile if nothing matches, and nothing will.
+  Arrivals(const FileSetup& setup, const FilePattern& pattern, Shard shard, FileLedger& ledger, const Loop& loop);
+
+  // Does nothing before the poll interval has passed. No file may be open in the ledger.
+  void look();
+  // Returns the ready file that was begun, or else the one with the first name.
+  std::optional<ArrivedFile> take();
+  // Call it at the file's turn. If it returns false, the file is gone, or take() returns it again later. `file` may be null.
+  bool confirm(const ArrivedFile& taken, const FollowedFile* file);
+
+  // Whether a file will probably be ready soon.
+  bool expects_more() const { return expects_more_; }
+  std::uint64_t ready_bytes() const { return ready_bytes_; }
+  // Of the files that were finished before it was made.
+  std::uint64_t earlier_bytes() const { return earlier_bytes_; }
+
+ private:
+  struct Settling {
+    FileVersion version;
+    TimePoint seen;
+    TimePoint changed;
+    bool has_warned = false;
+  };
+
+  bool is_own(std::string_view name) const {
+    return shard_of_file(setup_.shard_by_folder ? name.substr(0, name.find('/')) : name, shard_.count) == shard_.index;
+  }
+  FilePattern::Listing list(SeenFiles& seen);
+  bool add_changes(SeenFiles& seen);
+  void note_all(SeenFiles& seen);
+  void note(const std::string& name, const std::optional<FileVersion>& version);
+  void set_version(Settling& file, const FileVersion& version) const;
+  void add_ready(const std::string& name, const FileVersion& version);
+  void promote();
+  bool is_complete(const std::string& name, Settling& file) const;
+  bool is_written(const std::string& name, const FollowedFile& file) const;
+
+  const FileSetup& setup_;
+  const FilePattern& pattern_;
+  const Shard shard_;
+  FileLedger& ledger_;
+  const Loop& loop_;
+  TimePoint now_;  // of the last look
+
+  std::optional<ChangeWatch> watch_;
+  std::map<std::string, std::string> folders_;  // the names of the watched paths
+  std::set<std::string> unclosed_;              // files that were written, as the watch has seen
+  bool is_local_ = true;
+  TimePoint may_list_;
+  TimePoint must_list_;
+  bool lacks_folders_ = false;  // they have changed since the last listing
+
+  std::map<std::string, Settling> settling_;
+  std::map<std::string, FileVersion> ready_;
+  std::set<std::string> taken_;  // and not yet confirmed
+  std::string begun_;
+  bool expects_more_ = false;
+  std::uint64_t ready_bytes_ = 0;
+  std::uint64_t earlier_bytes_ = 0;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,203 @@
+#include "runtime/sources/folder/file_ledger.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "penstock/log.hpp"
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+void transfer_ledger_row(SavedState& saved, FileLedger::File& file) {
+  saved.text(file.name);
+  saved.numbers(file.version.inode, file.version.size, file.version.modified, file.born, file.sample, file.stage,
+                file.division, file.records, file.place.records);
+  saved.text(file.place.notes);
+  saved.require(file.stage <= FileLedger::Stage::kLost && file.place.records <= file.records);
+}
+
+bool begins_as_before(const FileLedger::File& known, const FollowedFile& file) {
+  return file.status().size >= known.version.size && sample_of_ends(file, known.version.size) == known.sample;
+}
+
+}  // namespace
+
+FileLedger::FileLedger(const FileSetup& setup, const FilePattern& pattern)
+    : setup_(setup),
+      pattern_(pattern),
+      division_(setup.make_parser ? Checksum().add(setup.make_parser()->division()).value() : 0) {}
+
+const FileLedger::File* FileLedger::find(const std::string& name) const {
+  const auto row = rows_.find(name);
+  return row != rows_.end() ? &**row->second : nullptr;
+}
+
+void FileLedger::add_known(SeenFiles& seen) {
+  const std::uint64_t folder = stamp_of_target(pattern_.path_of("")).inode;
+  if (seen.empty() && folder != folder_) return;
+  folder_ = folder;
+  for (const auto& [name, row] : rows_) {
+    if (!seen.contains(name)) seen[name] = FileVersion::of(pattern_.path_of(name));
+  }
+}
+
+// A rotation renames several files at once, so all of them leave their names first.
+void FileLedger::follow(const SeenFiles& seen) {
+  std::unordered_map<std::uint64_t, std::string> by_inode;
+  std::vector<std::string> left;
+  for (const auto& [name, version] : seen) {
+    const File* const known = find(name);
+    if (known == nullptr || (version && version->inode == known->version.inode)) continue;
+    by_inode.emplace(known->version.inode, name);
+    left.push_back(name);
+  }
+  if (left.empty()) return;
+  std::vector<std::pair<std::string, std::string>> renames;
+  for (const auto& [name, version] : seen) {
+    const auto old = version ? by_inode.find(version->inode) : by_inode.end();
+    if (old == by_inode.end() || !was_renamed_to(*find(old->second), name)) continue;
+    renames.emplace_back(old->second, name);
+    by_inode.erase(old);
+  }
+  Rows moved;
+  for (const auto& [from, to] : renames) moved[to] = std::move(rows_.extract(from).mapped());
+  for (auto& [name, row] : moved) {
+    row->change().name = name;
+    rows_[name] = std::move(row);
+  }
+  for (const std::string& name : left) {
+    if (seen.at(name) || !rows_.contains(name)) continue;  // begin() compares a file that has replaced it
+    std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
+    if (!follow_compression(row) && (*row)->stage != Stage::kFinished) note_loss(std::move(row));
+  }
+}
+
+// A new file may get the inode of a deleted one.
+bool FileLedger::was_renamed_to(const File& known, const std::string& name) const {
+  const auto file = FollowedFile::open(pattern_.path_of(name), true);
+  return file && (known.born != 0 ? birth_of(*file) == known.born : FileVersion::of(*file) == known.version) &&
+         begins_as_before(known, *file);
+}
+
+// gzip, zstd and their opposites keep the time of a file.
+bool FileLedger::follow_compression(std::unique_ptr<Row>& row) {
+  const std::string old = (*row)->name;
+  for (const std::string ending : {".gz", ".zst"}) {
+    const std::string name = old.ends_with(ending) ? old.substr(0, old.size() - ending.size()) : old + ending;
+    const auto version = rows_.contains(name) ? std::nullopt : FileVersion::of(pattern_.path_of(name));
+    if (!version || version->modified != (*row)->version.modified || !pattern_.matches(name)) continue;
+    const auto file = FollowedFile::open(pattern_.path_of(name), true);
+    if (!file) continue;
+    File& known = row->change();
+    known.name = name;
+    known.version = *version;
+    known.born = birth_of(*file);
+    known.sample = sample_of_ends(*file, version->size);
+    known.place = {.records = known.records};
+    rows_[name] = std::move(row);
+    return true;
+  }
+  return false;
+}
+
+void FileLedger::note_loss(std::unique_ptr<Row> row) {
+  const std::string name = (*row)->name;
+  if ((*row)->stage == Stage::kBegun) {
+    log(LogLevel::kWarning, "stream",
+        subject_of(name) + ": the file is gone after " + std::to_string((*row)->records) +
+            " of its records were read. To get the others, put it back");
+    const auto is_lost = [](const auto& each) { return (*each.second)->stage == Stage::kLost; };
+    if (std::cmp_greater_equal(std::ranges::count_if(rows_, is_lost), kMostLost))
+      rows_.erase(std::ranges::find_if(rows_, is_lost));
+    row->change().stage = Stage::kLost;
+  }
+  rows_[name] = std::move(row);
+}
+
+FileLedger::Row* FileLedger::begin(const std::string& name, const FollowedFile& file) {
+  const File* const known = find(name);
+  File now = known != nullptr ? *known : File{.name = name};
+  const bool is_wanted = known == nullptr || has_news(now, file);
+  now.version = FileVersion::of(file);
+  now.born = birth_of(file);
+  now.sample = sample_of_ends(file, now.version.size);
+  if (is_wanted) {
+    now.stage = Stage::kBegun;
+    now.division = division_;
+    ++begun_;
+    if (unsaved_) unsaved_->add({begun_, name});
+  }
+  Row* const row = (rows_[name] = std::make_unique<Row>(table_, std::move(now))).get();
+  return is_wanted ? row : nullptr;
+}
+
+// Moves `known` back to the start if the file is another one.
+bool FileLedger::has_news(File& known, const FollowedFile& file) const {
+  const FileVersion now = FileVersion::of(file);
+  const std::string subject = subject_of(known.name);
+  const std::string records = std::to_string(known.records);
+  if (!begins_as_before(known, file)) {
+    if (known.records > 0 && known.stage == Stage::kBegun) {
+      throw UnreadableFile(subject + ": the file was replaced after " + records +
+                           " of its records were read. Put the old file "
+                           "back, or give the new one another name to read it from the start");
+    }
+    if (known.records > 0)
+      warn_of_input(subject + ": the file was replaced, and is read from the start. The " + records +
+                    " records of the old one stay in the results");
+    known.records = 0;
+    known.place = {};
+    return true;
+  }
+  if (known.stage == Stage::kFinished && now.size == known.version.size) {
+    if (now.modified != known.version.modified)
+      warn_of_input(subject +
+                    ": the file was written again, but is skipped because it has the same size, start and end. To read "
+                    "it again, copy it to another name");
+    return false;
+  }
+  if (known.place.records > 0 && known.division != division_) {
+    throw UnreadableFile(
+        subject +
+        ": it finds its position by counting records, but options such as separator, quote or skip_rows "
+        "have changed. Use the old options until this file has been read");
+  }
+  return true;
+}
+
+void FileLedger::saves(SavedState& saved) {
+  saved.numbers(begun_, folder_);
+  const auto write = [&](File& file) { transfer_ledger_row(saved, file); };
+  const auto read = [&] {
+    File file;
+    transfer_ledger_row(saved, file);
+    if (auto& row = rows_[file.name]; !row) row = std::make_unique<Row>(table_, std::move(file));
+  };
+  table_.saves(saved, rows_.size(), write, read);
+  if (saved.is_loading()) has_loaded_ = true;
+  if (saved.is_saving() && !saved.state_file().empty()) keep_journal(saved);
+}
+
+// No snapshot knows the files that were begun after the last one.
+void FileLedger::keep_journal(SavedState& saved) {
+  if (!unsaved_) {
+    const std::filesystem::path journal = UnsavedFiles::journal_of(saved.work());
+    std::vector<UnsavedFiles::File> lost = UnsavedFiles::read_journal(journal);
+    std::erase_if(lost, [this](const auto& file) {
+      return file.number <= begun_ || FileStatus::of(pattern_.path_of(file.name));
+    });
+    if (has_loaded_ && !lost.empty()) {
+      log(LogLevel::kWarning, "persist",
+          setup_.subject() + " has lost the records of '" + pattern_.path_of(lost.front().name) + "'" +
+              (lost.size() > 1 ? " and " + std::to_string(lost.size() - 1) + " more" : "") +
+              ". These files were read after the last snapshot, and are gone. Put them back");
+    }
+    unsaved_ = std::make_shared<UnsavedFiles>(pattern_.path_of(""), journal, Disposal(), nullptr);
+  }
+  saved.after_commit([unsaved = unsaved_, begun = begun_] { unsaved->committed(begun); });
+}
+
+}  // namespace penstock::detail

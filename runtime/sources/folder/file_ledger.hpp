@@ -1,0 +1,81 @@
+// The files that a source has read or begun, as long as they exist. docs/state-file.md has the format.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "penstock/detail/state/saved_table.hpp"
+#include "runtime/sources/folder/file_pattern.hpp"
+#include "runtime/sources/folder/file_reader.hpp"
+#include "runtime/sources/folder/file_version.hpp"
+#include "runtime/sources/unsaved_files.hpp"
+
+namespace penstock::detail {
+
+// Names with their present files. A name without a file has no version.
+using SeenFiles = std::map<std::string, std::optional<FileVersion>>;
+
+// Not thread-safe. Throws FileError.
+class FileLedger {
+ public:
+  // So many files that have vanished in the middle are remembered, in case they come back.
+  static constexpr std::size_t kMostLost = 16;
+
+  enum class Stage : std::uint8_t { kBegun = 0, kFinished = 1, kLost = 2 };
+  struct File {
+    std::string name;
+    FileVersion version;
+    std::int64_t born = 0;
+    std::uint64_t sample = 0;
+    Stage stage = Stage::kBegun;
+    std::uint64_t division = 0;  // a checksum of FileParser::division()
+    std::uint64_t records = 0;   // that were emitted
+    FileReader::Place place;     // after them
+  };
+  using Row = SavedTable<File>::Row;
+
+  // Both must outlive it.
+  FileLedger(const FileSetup& setup, const FilePattern& pattern);
+
+  // Returns null for an unknown name.
+  const File* find(const std::string& name) const;
+  bool has_read_any() const { return begun_ > 0; }
+
+  // Call it with all files that match. Adds the other known names, unless the folder seems not to be mounted.
+  void add_known(SeenFiles& seen);
+  // Follows the known files among these to their new names, and forgets those that are gone.
+  void follow(const SeenFiles& seen);
+
+  // Returns where to continue, or null if the file has nothing new. The row is valid until the next follow(). Throws
+  // UnreadableFile if records would be repeated or lost.
+  Row* begin(const std::string& name, const FollowedFile& file);
+
+  void saves(SavedState& saved);
+
+ private:
+  using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;
+
+  std::string subject_of(const std::string& name) const { return setup_.subject_of(pattern_.path_of(name)); }
+  bool was_renamed_to(const File& known, const std::string& name) const;
+  bool follow_compression(std::unique_ptr<Row>& row);
+  void note_loss(std::unique_ptr<Row> row);
+  bool has_news(File& known, const FollowedFile& file) const;
+  void keep_journal(SavedState& saved);
+
+  const FileSetup& setup_;
+  const FilePattern& pattern_;
+  const std::uint64_t division_;
+  SavedTable<File> table_;
+  Rows rows_;
+  std::uint64_t begun_ = 0;   // files, in all runs
+  std::uint64_t folder_ = 0;  // its inode, when it last had files
+  bool has_loaded_ = false;
+  std::shared_ptr<UnsavedFiles> unsaved_;
+};
+
+}  // namespace penstock::detail

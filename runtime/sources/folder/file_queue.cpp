@@ -1,0 +1,185 @@
+#include "runtime/sources/folder/file_queue.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <filesystem>
+#include <numeric>
+#include <system_error>
+#include <utility>
+
+namespace penstock::detail {
+namespace {
+
+constexpr double kLoadOfBatch = 1.0 / 16;
+constexpr double kMostLoadAhead = 32;
+constexpr std::size_t kBatchesPerThread = 3;
+constexpr std::size_t kMostPiecesInBatch = 256;
+constexpr std::size_t kMostQueuedFiles = 65'536;
+constexpr double kBytesOfOpening = 2048;  // a file costs as much as reading these
+constexpr double kMostUnmeasuredRecords = 65'536;
+
+}  // namespace
+
+const ArrivedFile* FileQueue::front() { return !files_.empty() || add_file() ? &files_.front() : nullptr; }
+
+bool FileQueue::add_file() {
+  std::optional<ArrivedFile> file = files_.size() < kMostQueuedFiles ? arrivals_.take() : std::nullopt;
+  if (!file) return false;
+  bytes_ += file->version.size;
+  files_.push_back({*std::move(file)});
+  return true;
+}
+
+void FileQueue::set_version(const FileVersion& version) {
+  File& file = files_.front();
+  if (file.version == version) return;
+  drop_pieces();
+  bytes_ += version.size - file.version.size;
+  file.version = version;
+  file.ends.clear();
+}
+
+void FileQueue::pop() {
+  drop_pieces();
+  bytes_ -= files_.front().version.size;
+  files_.pop_front();
+  if (submitted_ > 0) --submitted_;
+}
+
+// The later results of a task may depend on the event times of the earlier ones.
+void FileQueue::drop_pieces() {
+  for (const Piece& piece : std::exchange(files_.front().pieces, {})) piece.batch->task.reset();
+}
+
+void FileQueue::set_groups(File& file, const FileReader& reader) {
+  file.ends = reader.groups();
+  std::partial_sum(file.ends.begin(), file.ends.end(), file.ends.begin());
+}
+
+void FileQueue::submit(std::uint64_t records, bool is_untouched) {
+  const std::shared_ptr<BlockRoute> route = setup_.find_route();
+  if (!route || !route->is_suitable()) return;
+  files_.front().submitted = std::max(files_.front().submitted, records);
+  for (bool has_more = true; has_more && has_room(route->threads());) {
+    const auto batch = std::make_shared<Batch>();
+    std::vector<FilePiece> pieces;
+    while (has_more && batch->load < kLoadOfBatch && pieces.size() < kMostPiecesInBatch)
+      has_more = add_piece(batch, pieces, is_untouched);
+    if (pieces.empty()) return;
+    std::error_code unknown;
+    const std::string folder = std::filesystem::current_path(unknown);
+    for (FilePiece& piece : pieces) piece.folder = folder;
+    batches_.push_back(batch);
+    batch->route = route;
+    batch->task = route->submit({.pieces = std::move(pieces)}, "");
+  }
+}
+
+bool FileQueue::has_room(std::size_t threads) {
+  std::erase_if(batches_, [](const auto& batch) { return batch.expired(); });
+  if (batches_.size() >= kBatchesPerThread * threads) return false;
+  double load = 0;
+  for (const auto& batch : batches_) load += load_per_byte_ ? batch.lock()->load : 2;
+  return load < kMostLoadAhead;
+}
+
+// Returns false at a file that must wait for its turn, or if no file is left.
+bool FileQueue::add_piece(const std::shared_ptr<Batch>& batch, std::vector<FilePiece>& pieces, bool is_untouched) {
+  if (submitted_ == files_.size() && !add_file()) return false;
+  File& file = files_[submitted_];
+  const bool is_first = submitted_ == 0;
+  if (!is_first && ledger_.find(file.name) != nullptr) return false;
+  std::optional<FilePiece> piece;
+  try {
+    piece = next_piece(file, file.submitted == 0 && (is_untouched || !is_first));
+    if (!piece && !is_first) return false;
+  } catch (const Error&) {  // the source gets it again at the file's turn
+    piece.reset();
+  }
+  if (!piece || piece->records == FilePiece::kAll) ++submitted_;
+  if (!piece) return true;
+  auto bytes = static_cast<double>(file.version.size);
+  if (file.submitted > 0)
+    bytes *= static_cast<double>(file.submitted - piece->first) / static_cast<double>(file.ends.back());
+  batch->load += load_of(batch->bytes.emplace_back(bytes + kBytesOfOpening));
+  file.pieces.push_back({batch, pieces.size(), piece->first});
+  pieces.push_back(*std::move(piece));
+  return true;
+}
+
+std::optional<FilePiece> FileQueue::next_piece(File& file, bool is_untouched) const {
+  FilePiece piece{.path = pattern_.path_of(file.name), .version = file.version, .first = file.submitted};
+  const auto open = [&piece] {
+    auto opened = piece.open();
+    if (!opened) throw FileError("'" + piece.path + "' has changed");
+    return opened;
+  };
+  const bool has_groups = setup_.make_reader && !sends_content_;
+  const double load = load_of(static_cast<double>(file.version.size));
+  if (is_untouched && load <= (has_groups ? kLoadOfBatch : 1)) {
+    if (sends_content_) piece.content = open()->bytes_at(0, file.version.size);
+    return piece;
+  }
+  if (!has_groups) return std::nullopt;
+  if (file.ends.empty()) set_groups(file, *open_reader(setup_, open()));
+  const auto end = std::ranges::upper_bound(file.ends, piece.first);
+  if (end == file.ends.end()) return std::nullopt;
+  double most = static_cast<double>(file.ends.back()) / load;
+  if (!load_per_byte_) most = std::min(most, kMostUnmeasuredRecords);
+  const std::uint64_t left = *end - piece.first;
+  file.submitted += left / std::clamp<std::uint64_t>(
+                               static_cast<std::uint64_t>(std::ceil(static_cast<double>(left) / most)), 1, left);
+  if (file.submitted < file.ends.back()) piece.records = file.submitted - piece.first;
+  return piece;
+}
+
+// A worker reads only some columns of a file with groups, so its size is no limit.
+double FileQueue::load_of(double bytes) const {
+  const auto block = static_cast<double>(block_sizes().most);
+  if (!load_per_byte_) return bytes / (2 * block);
+  return bytes * (setup_.make_reader && !sends_content_ ? *load_per_byte_ : std::max(*load_per_byte_, 1 / (8 * block)));
+}
+
+std::optional<Found> FileQueue::next(std::uint64_t& records) {
+  std::list<Piece>& pieces = files_.front().pieces;
+  if (pieces.empty() || records < pieces.front().from) return std::nullopt;
+  Piece& piece = pieces.front();
+  Batch& batch = *piece.batch;
+  if (records > piece.from || batch.route != setup_.find_route()) batch.task.reset();
+  bool is_at_end = false;
+  if (batch.task) {
+    if (!batch.task->is_ready()) return Found{Found::Kind::kWait, batch.task.get()};
+    if (!std::exchange(batch.is_reviewed, true)) review(batch);
+    const BlockReport& report = batch.task->report();
+    const BlockReport::Piece done =
+        piece.index < report.pieces.size() ? report.pieces[piece.index] : BlockReport::Piece();
+    if (batch.part < std::min<std::uint64_t>(done.end_of_parts, report.parts.size())) {
+      const BlockReport::Part& part = report.parts[batch.part++];
+      piece.from += part.records;
+      if (!part.is_done) return std::nullopt;
+      records = piece.from;
+      return Found{Found::Kind::kResults, batch.task.get(), batch.part - 1};
+    }
+    is_at_end = done.ends_file;
+  }
+  pieces.pop_front();
+  if (is_at_end) return Found();
+  submit(records, false);
+  return Found{Found::Kind::kBusy};
+}
+
+void FileQueue::review(Batch& batch) {
+  const BlockReport& report = batch.task->report();
+  if (report.is_unseen) sends_content_ = true;
+  const std::size_t pieces = std::min(report.pieces.size(), batch.bytes.size());
+  if (pieces == 0 || report.parts.empty()) return;
+  double results = 0;
+  for (const BlockReport::Part& part : report.parts) results += static_cast<double>(part.result_bytes);
+  const double of_limits =
+      std::max(results / kMostResultBytesOfBlock, static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) /
+                                                      static_cast<double>(kLongestTaskOfPieces.count()));
+  load_per_byte_ = 2 * of_limits /
+                   std::accumulate(batch.bytes.begin(), batch.bytes.begin() + static_cast<std::ptrdiff_t>(pieces), 0.0);
+}
+
+}  // namespace penstock::detail

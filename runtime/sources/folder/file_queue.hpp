@@ -1,0 +1,86 @@
+// The next files of a source. Before scatter(), workers read them ahead.
+//
+// A task gets several small files, one medium file, or a range of the records of a file with groups. A large text file is left to
+// its ReadAhead. As there, the source itself reads each record that a worker has not done.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "runtime/sources/folder/arrivals.hpp"
+
+namespace penstock::detail {
+
+// Not thread-safe.
+class FileQueue {
+ public:
+  // All must outlive it.
+  FileQueue(const FileSetup& setup, const FilePattern& pattern, const FileLedger& ledger, Arrivals& arrivals)
+      : setup_(setup), pattern_(pattern), ledger_(ledger), arrivals_(arrivals) {}
+
+  // Returns null if no file is ready.
+  const ArrivedFile* front();
+  // The first file was opened with this version.
+  void set_version(const FileVersion& version);
+  void pop();
+  std::uint64_t bytes() const { return bytes_; }
+
+  // For the following functions, `records` counts those of the first file that were emitted.
+
+  // Gives the workers more tasks. `is_untouched` says that the source has not begun to read the first file.
+  void submit(std::uint64_t records, bool is_untouched);
+  bool has_pieces() const { return !files_.front().pieces.empty(); }
+  // Returns no value if the source must read the next record, and kNothing at the end of the file.
+  std::optional<Found> next(std::uint64_t& records);
+  // Of the first file, or 0 if it has no groups or they are not known.
+  std::uint64_t all_records() const { return files_.front().ends.empty() ? 0 : files_.front().ends.back(); }
+  void set_groups(const FileReader& reader) { set_groups(files_.front(), reader); }
+
+ private:
+  // A load of 1 is the most time or the most results that a task should have.
+  struct Batch {
+    std::shared_ptr<BlockRoute> route;
+    std::unique_ptr<BlockTask> task;  // null if its results cannot be used
+    std::vector<double> bytes;        // of each piece
+    double load = 0;
+    bool is_reviewed = false;
+    std::size_t part = 0;  // the next one
+  };
+  struct Piece {
+    std::shared_ptr<Batch> batch;
+    std::size_t index;
+    std::uint64_t from;  // the source reads the records before this one
+  };
+  struct File : ArrivedFile {
+    std::vector<std::uint64_t> ends = {};  // of its groups
+    std::uint64_t submitted = 0;           // records
+    std::list<Piece> pieces = {};
+  };
+
+  bool add_file();
+  static void set_groups(File& file, const FileReader& reader);
+  void drop_pieces();
+  bool has_room(std::size_t threads);
+  bool add_piece(const std::shared_ptr<Batch>& batch, std::vector<FilePiece>& pieces, bool is_untouched);
+  std::optional<FilePiece> next_piece(File& file, bool is_untouched) const;
+  double load_of(double bytes) const;
+  void review(Batch& batch);
+
+  const FileSetup& setup_;
+  const FilePattern& pattern_;
+  const FileLedger& ledger_;
+  Arrivals& arrivals_;
+  std::deque<File> files_;
+  std::size_t submitted_ = 0;  // so many of them get no more pieces
+  std::uint64_t bytes_ = 0;
+  std::deque<std::weak_ptr<Batch>> batches_;
+  std::optional<double> load_per_byte_;
+  bool sends_content_ = false;
+};
+
+}  // namespace penstock::detail

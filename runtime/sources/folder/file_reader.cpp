@@ -1,0 +1,77 @@
+#include "runtime/sources/folder/file_reader.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "penstock/detail/codec/encoding.hpp"
+#include "runtime/sources/file_content.hpp"
+
+namespace penstock::detail {
+namespace {
+
+class TextFileReader final : public FileReader {
+ public:
+  TextFileReader(const FileSetup& source, std::shared_ptr<FollowedFile> file)
+      : source_(source), file_(std::move(file)), setup_(setup_of_file()), content_(setup_) {}
+
+  Found next(void* element) override {
+    if (const Found found = content_.next(element); found || has_ended_) return found;
+    feed();
+    return {Found::Kind::kBusy};
+  }
+  void skip(std::uint64_t records) override { content_.drop(records); }
+
+  std::optional<Place> place() override {
+    const FileContent::Bookmark& bookmark = content_.bookmark(file_->position());
+    Place place{.records = bookmark.taken};
+    if (!bookmark.notes.empty()) encode(Notes(bookmark.offset, bookmark.notes), place.notes);
+    return place;
+  }
+  void resume(std::string_view bytes) override {
+    Notes notes;
+    if (!decode_error(bytes, notes).empty()) throw Error("its position cannot be decoded");
+    content_.resume(*file_, {.offset = std::get<0>(notes), .notes = std::get<1>(notes)});
+  }
+  std::uint64_t done_bytes() const override {
+    return file_->position() - std::min(content_.unparsed_bytes(), file_->position());
+  }
+  void allow_blocks() override { setup_.find_route = source_.find_route; }
+
+ private:
+  using Notes = std::tuple<std::uint64_t, std::string>;
+
+  FileSetup setup_of_file() const {
+    FileSetup setup{source_.kind, file_->path(), [this] { return source_.parser_for(file_->path()); }};
+    setup.may_stay_compressed = source_.may_stay_compressed;
+    setup.renew = source_.renew;
+    return setup;
+  }
+
+  void feed() {
+    if (content_.skip_in(file_)) return;
+    if (file_->position() >= file_->status().size) {
+      has_ended_ = true;
+      return content_.end();
+    }
+    const std::string_view bytes = file_->read(file_->status().size - file_->position());
+    if (bytes.empty())
+      throw UnreadableFile(setup_.subject() + ": lost bytes, because the file was truncated before they were read");
+    content_.append(bytes);
+  }
+
+  const FileSetup& source_;
+  const std::shared_ptr<FollowedFile> file_;
+  FileSetup setup_;
+  FileContent content_;
+  bool has_ended_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file) {
+  if (setup.make_reader) return setup.make_reader(file);
+  return std::make_unique<TextFileReader>(setup, file);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,47 @@
+// Reads the records of one complete file, in the client or on a worker.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/sources/read_ahead.hpp"
+
+namespace penstock::detail {
+
+// A record that fails counts like any other. All functions may throw FileError, or UnreadableFile with the path.
+// Not thread-safe.
+class FileReader {
+ public:
+  virtual ~FileReader() = default;
+
+  // Fills a fresh element and returns kElement, or returns kNothing at the end of the file. Throws Error for one record.
+  // It may return kBusy instead of working for long.
+  virtual Found next(void* element) = 0;
+  // Skips the next records. They may be all that are left.
+  virtual void skip(std::uint64_t records) = 0;
+
+  // For a file with random access: the number of records in each of its groups. Workers then read the groups.
+  virtual std::vector<std::uint64_t> groups() const { return {}; }
+
+  // ---- for files without groups, in which skip() is slow
+
+  // Another run continues with resume(notes), unless they are empty, and then skip(records).
+  struct Place {
+    std::string notes;
+    std::uint64_t records = 0;
+  };
+  virtual std::optional<Place> place() { return std::nullopt; }
+  virtual void resume(std::string_view /*notes*/) {}
+  virtual std::uint64_t done_bytes() const { return 0; }
+  // From now on, next() may also return the results of blocks.
+  virtual void allow_blocks() {}
+};
+
+// Calls FileSetup::make_reader, or else reads the file as text, up to its size at open(). `setup` must outlive the result.
+std::unique_ptr<FileReader> open_reader(const FileSetup& setup, const std::shared_ptr<FollowedFile>& file);
+
+}  // namespace penstock::detail

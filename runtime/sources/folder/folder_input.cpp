@@ -1,0 +1,228 @@
+#include "runtime/sources/folder/folder_input.hpp"
+
+#include <algorithm>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "runtime/sources/file_content.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// scatter() knows whether blocks suit it only after some records.
+constexpr std::uint64_t kRecordsBetweenSubmits = 256;
+
+std::vector<FileUse> files_of_sink(NodeBase& node) {
+  const std::string_view kind = node.kind();
+  if (kind != "to_csv" && kind != "to_jsonl" && kind != "to_parquet" && kind != "sink_to_textfile") return {};
+  NodeForm form;
+  NodeChanges ignored;
+  StateWork work{
+      .mode = StateWork::Mode::kDescribe, .node = node, .form = form, .changes = &ignored, .out = &ignored.state};
+  work.only_lists_files = true;
+  SavedState saved(work);
+  node.saves(saved);
+  return std::move(form.files);
+}
+
+}  // namespace
+
+void FolderInput::check_options(const FileSetup& setup) {
+  const std::string subject = setup.subject();
+  setup.settle_time.not_negative(subject + ": settle_time");
+  setup.shard.check(subject.c_str());
+  const bool is_many = !FilePattern(setup).is_one_file();
+  if ((is_many || setup.watch) && (setup.tail || setup.from_end))
+    throw Error(
+        subject +
+        ": the options tail and from_end are for one file. For a folder or a pattern, set only the option watch");
+  if (!is_many && (setup.watch || setup.shard.count > 1))
+    throw Error(subject + ": the option " + (setup.watch ? "watch" : "shard") +
+                " needs a folder, or a pattern such as \"in/*\"");
+}
+
+FolderInput::FolderInput(NodeBase& source, const FileSetup& setup)
+    : source_(source), setup_(setup), pattern_(setup), shard_(setup.shard), ledger_(setup, pattern_) {}
+
+void FolderInput::check_outputs() {
+  if (has_checked_outputs_) return;
+  std::unordered_set<const NodeBase*> seen;
+  for (std::vector<NodePtr> left = downstreams_of(source_); !left.empty();) {
+    const NodePtr node = std::move(left.back());
+    left.pop_back();
+    if (!seen.insert(node.get()).second) continue;
+    for (const FileUse& file : files_of_sink(*node)) refuse_if_found(file.path, "the output of '" + node->name() + "'");
+    for (NodePtr& next : downstreams_of(*node)) left.push_back(std::move(next));
+  }
+  has_checked_outputs_ = true;
+}
+
+void FolderInput::refuse_if_found(const std::string& path, const std::string& role) const {
+  if (!pattern_.finds(path)) return;
+  throw Error(setup_.subject() + " would read '" + path + "', which is " + role +
+              ". Move it to another folder, or use a pattern that does not match it");
+}
+
+Found FolderInput::next(void* element) {
+  const RepeatedWarnings::Scope limited(warnings_);
+  try {
+    return step(element);
+  } catch (const UnreadableFile&) {
+    give_up();
+    throw;
+  } catch (const FileError& error) {
+    give_up();
+    throw UnreadableFile(setup_.subject() + ": " + error.what());
+  }
+}
+
+void FolderInput::give_up() {
+  note_position();
+  current_.reset();
+  queue_.reset();
+  arrivals_.reset();
+}
+
+Found FolderInput::step(void* element) {
+  if (!current_) return {begin_file() ? Found::Kind::kBusy : Found::Kind::kNothing};
+  const std::optional<Found> ahead = queue_->next(current_->records);
+  if (const Found found = ahead ? *ahead : read(element)) return found;
+  finish_file();
+  return {Found::Kind::kBusy};
+}
+
+// Returns false if no file is ready.
+bool FolderInput::begin_file() {
+  if (!arrivals_) {
+    arrivals_.emplace(setup_, pattern_, shard_, ledger_, *source_.loop());
+    queue_.emplace(setup_, pattern_, ledger_, *arrivals_);
+    done_bytes_ = arrivals_->earlier_bytes();
+  }
+  arrivals_->look();
+  const ArrivedFile* const next = queue_->front();
+  if (next == nullptr) return false;
+  const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
+  const FileLedger::File* const known = ledger_.find(next->name);
+  const std::uint64_t old_end =
+      known != nullptr && known->stage == FileLedger::Stage::kFinished ? known->version.size : 0;
+  FileLedger::Row* const row = arrivals_->confirm(*next, file.get()) ? ledger_.begin(next->name, *file) : nullptr;
+  if (row == nullptr) {
+    queue_->pop();
+    return true;
+  }
+  current_ = Current{file, row, (*row)->records};
+  queue_->set_version((*row)->version);
+  queue_->submit(current_->records, true);
+  if (current_->records > 0 && is_within_a_line(setup_, *file, old_end)) {
+    throw Error(setup_.subject_of(file->path()) + ": record " + std::to_string(current_->records) +
+                " was read in part, because the "
+                "file has grown afterwards. Write files under a name that ends in .tmp and rename them, or raise the "
+                "option settle_time");
+  }
+  return true;
+}
+
+Found FolderInput::read(void* element) {
+  Current& now = *current_;
+  if (now.records >= now.submits_at) {
+    now.submits_at = now.records + kRecordsBetweenSubmits;
+    queue_->submit(now.records, false);
+    return {Found::Kind::kBusy};
+  }
+  if (!now.reader || now.read < now.records) prepare_reader();
+  if (!now.has_blocks && (now.has_blocks = !queue_->has_pieces())) now.reader->allow_blocks();
+  Found found;
+  try {
+    found = now.reader->next(element);
+  } catch (const Error& error) {
+    if (dynamic_cast<const UnreadableFile*>(&error) == nullptr && dynamic_cast<const FileError*>(&error) == nullptr)
+      now.read = ++now.records;
+    throw;
+  }
+  if (found.kind == Found::Kind::kElement) ++now.records;
+  if (found.kind == Found::Kind::kResults) now.records += found.task->report().parts[found.part].records;
+  now.read = now.records;
+  return found;
+}
+
+void FolderInput::prepare_reader() {
+  Current& now = *current_;
+  try {
+    if (!now.reader) {
+      const FileLedger::File& saved = **now.row;
+      std::unique_ptr<FileReader> reader = open_reader(setup_, now.file);
+      if (!saved.place.notes.empty()) reader->resume(saved.place.notes);
+      queue_->set_groups(*reader);
+      now.reader = std::move(reader);
+      now.read = saved.records - saved.place.records;
+    }
+    if (now.read < now.records) now.reader->skip(now.records - now.read);
+    now.read = now.records;
+  } catch (const UnreadableFile&) {
+    throw;
+  } catch (const Error& error) {
+    throw UnreadableFile(setup_.subject_of(now.file->path()) + ": " + error.what());
+  }
+}
+
+// The notes of a place can be long. A file seldom grows, and then its records are counted again.
+void FolderInput::finish_file() {
+  const FollowedFile& file = *current_->file;
+  FileLedger::File& row = current_->row->change();
+  if (file.status_now().modified != file.status().modified && sample_of_ends(file, row.version.size) != row.sample)
+    throw UnreadableFile(setup_.subject_of(file.path()) +
+                         ": the file was overwritten while it was read. Give new files new names");
+  row.stage = FileLedger::Stage::kFinished;
+  row.records = current_->records;
+  row.place = {.records = row.records};
+  done_bytes_ += row.version.size;
+  current_.reset();
+  queue_->pop();
+}
+
+void FolderInput::note_position() {
+  if (!current_ || (*current_->row)->records == current_->records) return;
+  FileLedger::File& row = current_->row->change();
+  if (auto place = current_->reader ? current_->reader->place() : std::nullopt) {
+    row.place = *std::move(place);
+    row.records = current_->read;
+  }
+  row.place.records += current_->records - row.records;
+  row.records = current_->records;
+}
+
+FolderInput::Bytes FolderInput::bytes() const {
+  if (!queue_) return {};
+  Bytes bytes{done_bytes_, done_bytes_ + queue_->bytes() + arrivals_->ready_bytes()};
+  if (!current_) return bytes;
+  if (const std::uint64_t all = queue_->all_records(); all > 0) {
+    const double share = std::min(static_cast<double>(current_->records) / static_cast<double>(all), 1.0);
+    bytes.done += static_cast<std::uint64_t>(share * static_cast<double>(current_->file->status().size));
+  } else if (current_->reader) {
+    bytes.done += current_->reader->done_bytes();
+  }
+  return bytes;
+}
+
+void FolderInput::saves(SavedState& saved) {
+  StateWork& work = saved.work();
+  saved.setting("input", setup_.shard_by_folder ? "complete files, with shard_by_folder" : "complete files");
+  if (!pattern_.is_one_file()) shard_ = saved.shard(setup_.shard);
+  if (work.is_describing()) {
+    check_outputs();
+    work.form.files.push_back({.path = setup_.path, .is_output = false, .is_pattern = !pattern_.is_one_file()});
+  } else if (work.cut == 0 && !saved.state_file().empty()) {
+    refuse_if_found(saved.state_file(), "the state file");
+  }
+  if (work.is_saving()) {
+    note_position();
+    work.changes->position =
+        current_ ? current_->file->path() + ", " + std::to_string(current_->records) + " elements" : setup_.path;
+  }
+  ledger_.saves(saved);
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,156 @@
+// The source of a folder across restarts.
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <random>
+
+#include "penstock/formats.hpp"
+#include "tests/runtime/persist/support.hpp"
+
+namespace penstock::persist_tests {
+
+struct FolderRow {
+  int id = 0;
+};
+
+namespace {
+
+using ::testing::HasSubstr;
+
+struct FolderState : PersistCase {
+  FolderState() { std::filesystem::create_directory("in"); }
+
+  static void shell(const std::string& command) { ASSERT_EQ(std::system(command.c_str()), 0); }
+  void put(const std::string& name, int first, int last) const {
+    std::string text = "other;id\n";
+    for (int id = first; id <= last; ++id) text += "x;" + std::to_string(id) + "\n";
+    folder.write("in/" + name, text);
+  }
+
+  // Reads one record in each second, and then crashes. Returns the output of all runs.
+  std::string read_for(Duration time, FromCsvOptions options = {}, const std::string& path = "in/**") {
+    VirtualLoop loop;
+    options.loop = loop;
+    const auto rows = from_csv<FolderRow>(path, options).named("in");
+    rows.map(&FolderRow::id)
+        .rate_limit(1s)
+        .accumulate([](const std::string& text, int id) { return text + std::to_string(id) + " "; }, std::string())
+        .named("all")
+        .sink([this](const std::string& text) { output = text; });
+    rows.persist("state.db", {.every = every});
+    rows.start();
+    loop.advance(time);
+    return output;
+  }
+
+  static int saved_rows() {
+    sqlite3* database = nullptr;
+    sqlite3_open("state.db", &database);
+    int rows = 0;
+    const auto count = [](void* sum, int /*columns*/, char** /*values*/, char** /*names*/) {
+      return ++*static_cast<int*>(sum), 0;
+    };
+    EXPECT_EQ(sqlite3_exec(database, "select * from entry", count, &rows, nullptr), SQLITE_OK);
+    sqlite3_close(database);
+    return rows;
+  }
+
+  Duration every = 300ms;
+  std::string output;
+  LoggedProblems problems;
+};
+
+TEST_F(FolderState, EachRecordIsReadOnceWhileFilesArriveAndTheProgramCrashes) {
+  std::mt19937 random(from_environment("PENSTOCK_CRASH_FIRST", 1));
+  int next = 1000;
+  for (int run = 0; run < 60; ++run) {
+    const std::string name = std::to_string(random());
+    const int first = std::exchange(next, next + static_cast<int>(random() % 6));
+    put(name, first, next - 1);
+    if (random() % 3 == 0) shell("gzip in/" + name);
+    read_for(std::chrono::milliseconds(random() % 6000), {.watch = random() % 4 != 0});
+  }
+  read_for(10min);
+  EXPECT_EQ(output.size(), 5U * static_cast<std::size_t>(next - 1000));
+  for (int id = 1000; id < next; ++id) EXPECT_THAT(output, HasSubstr(std::to_string(id)));
+  EXPECT_EQ(problems.text, "");
+}
+
+TEST_F(FolderState, TheBegunFileComesFirstAlsoInACopyOfTheFolder) {
+  put("b", 1, 1);
+  put("c", 2, 6);
+  EXPECT_EQ(read_for(2500ms), "1 2 3 ");
+  put("a", 7, 7);
+  shell("cp -r in copy && rm -r in");
+  EXPECT_EQ(read_for(1min, {}, "copy"), "1 2 3 4 5 6 7 ");
+}
+
+TEST_F(FolderState, FilesMayGrowMoveOrBeReplacedBetweenRuns) {
+  for (int i = 1; i <= 4; ++i) put(std::to_string(i), i, i);
+  read_for(1min);
+  folder.append("in/1", "x;5\n");
+  put("2", 6, 7);
+  shell("mkdir in/done && mv in/3 in/done && gzip in/4");
+  EXPECT_EQ(read_for(1min), "1 2 3 4 5 6 7 ");
+  EXPECT_THAT(problems.text, HasSubstr("in/2'): the file was replaced"));
+}
+
+TEST_F(FolderState, ABegunFileMustNotBeReplacedAndMayComeBack) {
+  put("a", 1, 5);
+  put("b", 9, 9);
+  read_for(2500ms);
+  folder.rename("in/a", "a");
+  put("a", 11, 19);
+  EXPECT_EQ(read_for(1min), "1 2 3 ");
+  EXPECT_THAT(problems.text, HasSubstr("replaced after 3 of its records"));
+  folder.remove("in/a");
+  EXPECT_EQ(read_for(1min), "1 2 3 9 ");
+  EXPECT_THAT(problems.text, HasSubstr("gone after 3 of its records"));
+  folder.rename("a", "in/a");
+  EXPECT_EQ(read_for(1min), "1 2 3 9 4 5 ");
+}
+
+TEST_F(FolderState, AFileThatWasDeletedBeforeItsSnapshotIsNamed) {
+  put("a", 1, 1);
+  every = 1h;
+  EXPECT_EQ(read_for(5s, {.watch = true}), "1 ");
+  folder.remove("in/a");
+  read_for(5s, {.watch = true});
+  EXPECT_THAT(problems.text, HasSubstr("has lost the records of 'in/a'"));
+}
+
+TEST_F(FolderState, FilesThatAreGoneLeaveTheStateUnlessTheFolderIsNotMounted) {
+  for (int i = 0; i < 20; ++i) put(std::to_string(i), i, i);
+  read_for(1min);
+  shell("mv in away && mkdir in");
+  read_for(5s, {.watch = true});
+  EXPECT_EQ(saved_rows(), 20);
+  shell("rmdir in && mv away in && rm in/1*");
+  read_for(5s, {.watch = true});
+  EXPECT_EQ(saved_rows(), 9);
+  shell("rm in/*");
+  read_for(5s);
+  EXPECT_EQ(saved_rows(), 0);
+}
+
+TEST_F(FolderState, ChangesThatWouldMoveThePositionAreRefused) {
+  put("a", 1, 9);
+  shell("gzip in/a");
+  read_for(2500ms);
+  EXPECT_EQ(read_for(1min, {.comment = '#'}), "1 2 3 ");
+  EXPECT_THAT(problems.text, HasSubstr("by counting records"));
+  EXPECT_THAT(refusal_of([&] { read_for(1s, {}, "in/a.gz"); }), HasSubstr("complete files"));
+  EXPECT_THAT(refusal_of([&] { read_for(1s, {}, "**/*"); }), HasSubstr("the state file"));
+}
+
+// The sample is the state of read_for(3500ms).
+TEST_F(FolderState, TheFirstFormatStillOpens) {
+  put("a", 1, 2);
+  put("b", 3, 6);
+  std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_folder.db", "state.db");
+  EXPECT_EQ(read_for(1500ms), "1 2 3 4 5 6 ");
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests
