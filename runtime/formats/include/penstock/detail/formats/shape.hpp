@@ -68,6 +68,7 @@ struct Shape {
   void (*parse)(void* value, std::string_view text) = nullptr;
   const std::type_info* type = nullptr;            // for kOther
   std::span<const EnumName> (*names)() = nullptr;  // for an enum that is read
+  std::int64_t unit = 0;                           // of a duration, in nanoseconds; 0 unless that is a whole number
 };
 
 // kDescribe is for dead letters: it accepts every type.
@@ -205,6 +206,10 @@ consteval Shape make_shape() {
   Shape shape{kKind, sizeof(T)};
   if constexpr (std::is_enum_v<T> && kUse == ShapeUse::kRead) {
     shape.names = &enum_names<T>;
+  } else if constexpr (kIsDuration<T> && kKind != Is::kOther) {
+    constexpr std::int64_t kSecond = std::nano::den;
+    if constexpr (kSecond % T::period::den == 0 && T::period::num <= INT64_MAX / kSecond)
+      shape.unit = kSecond / T::period::den * T::period::num;
   } else if constexpr (kKind == Is::kTime) {
     shape.count = std::ratio_divide<typename T::period, std::nano>::num;
   } else if constexpr (kKind == Is::kArray) {
