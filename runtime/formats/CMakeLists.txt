@@ -45,6 +45,7 @@ penstock_public_library(penstock_formats
   json/from_jsonl.cpp
   json/keys.cpp
   json/mending.cpp
+  json/private_simdjson.cpp
   json/reader.cpp
   json/writer.cpp
   rolled/dataset.cpp
@@ -59,8 +60,22 @@ target_include_directories(penstock_formats PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_formats
   PUBLIC penstock_runtime
-  PRIVATE simdjson::simdjson $<BUILD_INTERFACE:FastFloat::fast_float> ZLIB::ZLIB PkgConfig::penstock_libzstd
+  PRIVATE $<BUILD_INTERFACE:FastFloat::fast_float> ZLIB::ZLIB PkgConfig::penstock_libzstd
           Iconv::Iconv absl::time absl::strings)
+get_target_property(simdjson_type simdjson::simdjson TYPE)
+if(simdjson_type STREQUAL "SHARED_LIBRARY")  # see json/private_simdjson.hpp
+  target_include_directories(penstock_formats SYSTEM PRIVATE
+    $<TARGET_PROPERTY:simdjson::simdjson,INTERFACE_INCLUDE_DIRECTORIES>)
+  target_compile_definitions(penstock_formats PRIVATE $<TARGET_PROPERTY:simdjson::simdjson,INTERFACE_COMPILE_DEFINITIONS>
+    PENSTOCK_SHARED_SIMDJSON="$<TARGET_SONAME_FILE:simdjson::simdjson>")
+  # The objects of the library have other type names than the inline code expects.
+  target_compile_options(penstock_formats PRIVATE -fno-sanitize=vptr)
+  # For programs that call simdjson themselves.
+  target_link_libraries(penstock_formats INTERFACE
+    -Wl,--push-state,--as-needed,$<TARGET_LINKER_FILE:simdjson::simdjson>,--pop-state)
+else()
+  target_link_libraries(penstock_formats PRIVATE simdjson::simdjson)
+endif()
 # Lets from_textfile() decompress, also in a program that uses nothing else of this library.
 target_link_options(penstock_formats INTERFACE LINKER:--undefined=penstock_new_decompressor)
 set_target_properties(penstock_formats PROPERTIES EXPORT_NAME formats)

@@ -1,7 +1,5 @@
 #include "runtime/formats/json/reader.hpp"
 
-#include <simdjson.h>
-
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -12,6 +10,7 @@
 #include "penstock/formats/json.hpp"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/json/mending.hpp"
+#include "runtime/formats/json/private_simdjson.hpp"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/record_text.hpp"
 
@@ -274,7 +273,7 @@ std::string why_invalid(simdjson::error_code error, const JsonReader::Text& text
 
 struct JsonReader::Parser : dom::parser {};
 
-JsonReader::JsonReader() : parser_(std::make_unique<Parser>()) {}
+JsonReader::JsonReader() : parser_(std::make_unique<Parser>()) { load_simdjson(); }
 JsonReader::~JsonReader() = default;
 
 void JsonReader::read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing) {
