@@ -24,17 +24,21 @@ fi
 options=("$@")
 configure() {
   cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
-    -DPENSTOCK_BUILD_PERSIST=ON -DPENSTOCK_BUILD_POSTGRES=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
+    -DPENSTOCK_BUILD_PERSIST=ON -DPENSTOCK_BUILD_POSTGRES=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime" \
+    -DPENSTOCK_BUILD_PARQUET="$parquet"
 }
 selects() { [[ $(ctest --preset dev -N -FA '.*' -L "$1" "${options[@]}" 2>/dev/null) != *'Total Tests: 0'* ]]; }
 
 say "installing missing packages"
 deploy/install-packages.sh build test lint
 tests/lint/install.sh
+parquet=ON
+deploy/install-arrow.sh --tests || { parquet=OFF; say "without Arrow, Parquet is neither built nor tested"; }
 configure
 targets=(all)
 if selects deploy; then deploy/install-packages.sh deploy; fi
 if selects thorough; then
+  [ $parquet = ON ] || { echo "the thorough tests need Arrow: see the error of deploy/install-arrow.sh above" >&2; exit 1; }
   deploy/install-packages.sh thorough
   tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"
   configure

@@ -26,6 +26,7 @@ CLIENT = pathlib.Path("client/include/penstock")
 WORKER = pathlib.Path("worker/include/penstock")
 CONNECTORS = pathlib.Path("runtime/connectors/include/penstock/connectors")
 FORMATS = pathlib.Path("runtime/formats/include/penstock")
+PARQUET = pathlib.Path("runtime/parquet/include/penstock")
 PERSIST = pathlib.Path("runtime/persist/include/penstock")
 
 PARTS = ("Learn", "Do", "Operate", "Look up")  # headings of docs/README.md, which lists their pages in order
@@ -124,6 +125,8 @@ class Site:
             self.add(RUNTIME / f"{name}.hpp", "Event time", title)
         for name, title in RECORDS.items():
             self.add(FORMATS / f"{name}.hpp", "Records", title)
+        for name, title in {"parquet": "Parquet", "parquet/from_parquet": None, "parquet/to_parquet": None}.items():
+            self.add(PARQUET / f"{name}.hpp", "Records", title)
         for name, title in DISTRIBUTED.items():
             folder = next(each for each in (CLIENT, WORKER, RUNTIME) if (ROOT / each / f"{name}.hpp").exists())
             self.add(folder / f"{name}.hpp", "Distributed", title)

@@ -3,6 +3,11 @@ find_package(GTest REQUIRED)
 # Prefers the system's Python, because only that one finds packages such as python3-markdown.
 find_program(Python3_EXECUTABLE python3 HINTS /usr/bin REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+# A Python with pyarrow, DuckDB and Polars: see `deploy/install-arrow.sh --tests`.
+file(GLOB duckdb "${PENSTOCK_ARROW_ROOT}/lib*/python3*/site-packages/duckdb")
+if(duckdb)
+  find_program(PENSTOCK_ARROW_PYTHON python PATHS ${PENSTOCK_ARROW_ROOT}/bin NO_DEFAULT_PATH)
+endif()
 include(programs.cmake)
 include(single_files.cmake)
 
@@ -104,6 +109,7 @@ endfunction()
 add_subdirectory(compile_fail)
 add_subdirectory(runtime)
 add_subdirectory(runtime/connectors)  # not in runtime/, because coverage.sh builds all tests there
+add_subdirectory(runtime/parquet)
 add_subdirectory(runtime/postgres)
 add_subdirectory(soak)
 add_subdirectory(examples)

@@ -49,6 +49,11 @@ if(TARGET penstock::postgres AND TARGET penstock::persist)
   target_link_libraries(postgres_bench PRIVATE penstock::postgres penstock::persist)
 endif()
 
+if(TARGET penstock::parquet)
+  penstock_program(parquet_bench parquet_bench.cpp)
+  target_link_libraries(parquet_bench PRIVATE penstock::parquet)
+endif()
+
 penstock_program(idle_bench idle_bench.cpp)
 target_link_libraries(idle_bench PRIVATE penstock_runtime)
 

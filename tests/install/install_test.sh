@@ -34,6 +34,11 @@ if [ -e "$work/prefix/include/penstock/formats.hpp" ]; then
   expect formats_consumer "$(printf 'Price;Product\n3,5;tea\n' | gzip | "$work/build/formats_consumer")" '{"product":"tea","price":3.5}'
   expect "the network libraries of formats_consumer" "$(ldd "$work/build/formats_consumer" | grep -E 'grpc|protobuf')" ""
 fi
+if [ -e "$work/prefix/include/penstock/parquet.hpp" ]; then
+  sale='{"product":"tea","price":3.5}'
+  expect parquet_consumer "$(echo "$sale" | "$work/build/parquet_consumer" "$work/sales.parquet")" "$sale"
+  expect "the Arrow of formats_consumer" "$(ldd "$work/build/formats_consumer" | grep libarrow)" ""
+fi
 if [ -e "$work/prefix/include/penstock/persist.hpp" ]; then
   rm -rf "$work"/state.db* "$work/without_sqlite"
   for total in "21 " "42 "; do

@@ -1,0 +1,399 @@
+// The readers of numbers, times and texts.
+#include <arrow/array.h>
+#include <arrow/extension_type.h>
+#include <arrow/util/binary_view_util.h>
+#include <arrow/util/decimal.h>
+#include <arrow/util/float16.h>
+#include <parquet/exception.h>
+#include <parquet/schema.h>
+
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <cmath>
+#include <cstring>
+#include <limits>
+#include <utility>
+
+#include "absl/strings/charconv.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/formats/cells.hpp"
+#include "runtime/formats/numbers.hpp"
+#include "runtime/parquet/column_reader.hpp"
+#include "runtime/parquet/row_layout.hpp"
+
+namespace penstock::detail {
+namespace {
+
+using CellReader = std::unique_ptr<ColumnReader>;
+
+constexpr char kWouldBeRounded[] =
+    "is more precise than its member. Use a more precise type, or set the option allow_rounding";
+
+bool is_integer_member(const Shape& shape) {
+  return shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
+}
+
+class FixedWidthReader : public ColumnReader {
+ protected:
+  void bind_values(const arrow::ArrayData& array) override { bytes_ = array.GetValues<std::uint8_t>(1, 0); }
+
+  template <class T>
+  T at(std::int64_t index) const {
+    T value;
+    std::memcpy(&value, bytes_ + static_cast<std::size_t>(index) * sizeof value, sizeof value);
+    return value;
+  }
+
+  const std::uint8_t* bytes_ = nullptr;
+};
+
+class BoolCellReader final : public FixedWidthReader {
+  void read_value(std::int64_t index, void* to) override {
+    *static_cast<bool*>(to) = arrow::bit_util::GetBit(bytes_, static_cast<std::uint64_t>(index));
+  }
+};
+
+template <std::size_t kBytes>
+class CopyingReader final : public FixedWidthReader {
+  void read_value(std::int64_t index, void* to) override {
+    std::memcpy(to, bytes_ + static_cast<std::size_t>(index) * kBytes, kBytes);
+  }
+};
+
+template <class T>
+class IntegerCellReader final : public FixedWidthReader {
+  void read_value(std::int64_t index, void* to) override {
+    const T value = at<T>(index);
+    if (const Refusal why = store_integer(value, *shape, to)) refuse(std::to_string(value), why);
+    if (shape->kind == Shape::Kind::kFloat && !may_round && static_cast<WideInteger>(load_real(*shape, to)) != value)
+      refuse(std::to_string(value), kWouldBeRounded);
+  }
+};
+
+template <class T>
+class RealCellReader final : public FixedWidthReader {
+  void read_value(std::int64_t index, void* to) override {
+    const auto value = static_cast<double>(at<T>(index));
+    if (const Refusal why = store_real(value, *shape, to)) refuse(absl::StrCat(value), why);
+  }
+};
+
+// The digits of a number without its exponent, and without zeros at both ends.
+std::string significant_digits(std::string_view number) {
+  std::string digits;
+  for (const char c : number.substr(0, number.find('e'))) {
+    if (c >= (digits.empty() ? '1' : '0') && c <= '9') digits += c;
+  }
+  digits.erase(digits.find_last_not_of('0') + 1);
+  return digits;
+}
+
+class DecimalCellReader final : public FixedWidthReader {
+ public:
+  explicit DecimalCellReader(const arrow::DecimalType& type)
+      : width_(type.byte_width()),
+        scale_(static_cast<std::size_t>(type.scale())),
+        divisor_(std::pow(10.0, type.scale())) {}
+
+ private:
+  // A double has all integers of 15 digits and the powers of ten up to this one, so their quotient is rounded only once.
+  static constexpr std::size_t kLargestExactScale = 22;
+  static constexpr std::int64_t kSixteenDigits = 1'000'000'000'000'000;
+
+  void read_value(std::int64_t index, void* to) override {
+    const bool is_double = shape->kind == Shape::Kind::kFloat && shape->size == sizeof(double);
+    if (is_double && width_ == sizeof(WideInteger) && scale_ <= kLargestExactScale) {
+      if (const auto value = at<WideInteger>(index); value > -kSixteenDigits && value < kSixteenDigits) {
+        *static_cast<double*>(to) = static_cast<double>(static_cast<std::int64_t>(value)) / divisor_;
+        return;
+      }
+    }
+    const std::string text = text_at(index);
+    if (shape->kind == Shape::Kind::kFloat) return is_double ? read_real<double>(text, to) : read_real<float>(text, to);
+    Habits habits;
+    if (const Refusal why = read_cell(text, *shape, to, spelling_, habits)) refuse(text, why);
+  }
+
+  std::string text_at(std::int64_t index) const {
+    const std::uint8_t* const first = bytes_ + index * width_;
+    const bool is_negative = first[width_ - 1] >= 0x80;
+    std::array<std::uint8_t, sizeof(arrow::Decimal256)> wide{};
+    wide.fill(is_negative ? 0xFF : 0);
+    std::copy_n(first, width_, wide.begin());
+    std::string digits = arrow::Decimal256(wide.data()).ToIntegerString().substr(is_negative ? 1 : 0);
+    if (digits.size() <= scale_) digits.insert(0, scale_ + 1 - digits.size(), '0');
+    if (scale_ > 0) digits.insert(digits.size() - scale_, ".");
+    return (is_negative ? "-" : "") + digits;
+  }
+
+  // No digit is lost if the member prints as the same number.
+  template <class Real>
+  void read_real(const std::string& text, void* to) const {
+    Real& value = *static_cast<Real*>(to);
+    if (absl::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) refuse(text, kOutOfRange);
+    std::array<char, 32> printed{};
+    std::to_chars(printed.data(), &printed.back(), value, std::chars_format::scientific);
+    if (!may_round && significant_digits(printed.data()) != significant_digits(text)) refuse(text, kWouldBeRounded);
+  }
+
+  const int width_;
+  const std::size_t scale_;
+  const double divisor_;
+  Spelling spelling_;
+};
+
+// In nanoseconds. It is 0 unless the member is a time or a duration.
+std::int64_t tick_of_member(const Shape& shape) {
+  return shape.kind == Shape::Kind::kDate   ? kNanosOfParquetDay
+         : shape.kind == Shape::Kind::kTime ? shape.count
+                                            : shape.unit;
+}
+
+class TickReader : public FixedWidthReader {
+ protected:
+  void store(WideInteger nanoseconds, void* to) const {
+    if (const Refusal why = try_to_store(nanoseconds, to)) {
+      constexpr std::int64_t kSecond = std::nano::den;
+      const absl::Duration time = absl::Seconds(static_cast<std::int64_t>(nanoseconds / kSecond)) +
+                                  absl::Nanoseconds(static_cast<std::int64_t>(nanoseconds % kSecond));
+      refuse(shape->unit != 0 ? absl::FormatDuration(time)
+                              : absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", absl::UnixEpoch() + time, absl::UTCTimeZone()),
+             why);
+    }
+  }
+
+ private:
+  Refusal try_to_store(WideInteger nanoseconds, void* to) const {
+    namespace chrono = std::chrono;
+    const std::int64_t tick = tick_of_member(*shape);
+    if (shape->kind == Shape::Kind::kFloat)
+      return store_real(static_cast<double>(nanoseconds) / static_cast<double>(tick), *shape, to);
+    const auto narrow = static_cast<std::int64_t>(nanoseconds);  // its division is much faster
+    WideInteger ticks = narrow == nanoseconds ? narrow / tick : nanoseconds / tick;
+    if (ticks * tick != nanoseconds) {
+      if (!may_round) return kWouldBeRounded;
+      if (nanoseconds < 0) --ticks;
+    }
+    if (shape->kind != Shape::Kind::kDate) return store_integer(ticks, *shape, to);
+    constexpr chrono::sys_days kFirst = chrono::year::min() / 1 / 1;
+    constexpr chrono::sys_days kLast = chrono::year::max() / 12 / 31;
+    if (ticks < kFirst.time_since_epoch().count() || ticks > kLast.time_since_epoch().count()) return kOutOfRange;
+    *static_cast<chrono::year_month_day*>(to) = chrono::sys_days(chrono::days(static_cast<std::int64_t>(ticks)));
+    return nullptr;
+  }
+};
+
+template <class T>
+class TimeCellReader final : public TickReader {
+ public:
+  explicit TimeCellReader(std::int64_t unit) : unit_(unit) {}
+
+ private:
+  void read_value(std::int64_t index, void* to) override { store(WideInteger{at<T>(index)} * unit_, to); }
+
+  const std::int64_t unit_;
+};
+
+// For the timestamps of Spark and Impala. Arrow cuts them to 64 bits without a check, so the file is read twice. This reader
+// is bound first to the milliseconds, and then to the low bits of the nanoseconds.
+class Int96CellReader final : public TickReader {
+  void bind_values(const arrow::ArrayData& array) override {
+    milliseconds_ = reinterpret_cast<const std::int64_t*>(bytes_);
+    TickReader::bind_values(array);
+  }
+  void read_value(std::int64_t index, void* to) override {
+    const WideInteger coarse = WideInteger{milliseconds_[index]} * 1'000'000;
+    store(coarse + static_cast<std::int64_t>(at<std::uint64_t>(index) - static_cast<std::uint64_t>(coarse)), to);
+  }
+
+  const std::int64_t* milliseconds_ = nullptr;
+};
+
+class IntervalCellReader final : public TickReader {
+  void read_value(std::int64_t index, void* to) override {
+    const auto [months, days, milliseconds] = at<std::array<std::uint32_t, 3>>(index);
+    if (months != 0) refuse("an interval of " + std::to_string(months) + " months", "has no fixed length");
+    store(WideInteger{days} * kNanosOfParquetDay + WideInteger{milliseconds} * 1'000'000, to);
+  }
+};
+
+class UuidCellReader final : public FixedWidthReader {
+  void read_value(std::int64_t index, void* to) override {
+    const auto bytes = at<std::array<char, 16>>(index);
+    std::string& text = *static_cast<std::string*>(to) = absl::BytesToHexString({bytes.data(), bytes.size()});
+    for (const std::size_t hyphen : {8U, 13U, 18U, 23U}) text.insert(hyphen, "-");
+  }
+};
+
+class TextCellReader final : public ColumnReader {
+  void bind_values(const arrow::ArrayData& array) override {
+    indices_.clear();
+    if (array.dictionary) bind_indices(array);
+    texts_ = array.dictionary ? array.dictionary.get() : &array;
+    type_ = &storage_of(*texts_->type);
+    offsets_ = arrow::is_binary_like(type_->id()) ? texts_->GetValues<std::int32_t>(1, 0) : nullptr;
+    letters_ = texts_->buffers.size() > 2 ? texts_->GetValues<char>(2, 0) : nullptr;
+  }
+
+  void bind_indices(const arrow::ArrayData& array) {
+    const std::shared_ptr<arrow::ArrayData> plain = array.Copy();
+    plain->type = storage_of(*array.type).GetSharedPtr();
+    const arrow::DictionaryArray coded(plain);
+    indices_.resize(static_cast<std::size_t>(array.offset));
+    for (std::int64_t row = 0; row < array.length; ++row) {
+      const std::int64_t index = coded.GetValueIndex(row);
+      if ((index < 0 || index >= array.dictionary->length) && coded.IsValid(row))
+        throw parquet::ParquetException("an index is outside of its dictionary");
+      indices_.push_back(array.dictionary->offset + index);
+    }
+  }
+
+  std::string_view text_at(std::int64_t index) const {
+    if (offsets_ != nullptr) return {letters_ + offsets_[index], letters_ + offsets_[index + 1]};
+    if (arrow::is_large_binary_like(type_->id())) {
+      const auto* const ends = texts_->GetValues<std::int64_t>(1, index);
+      return {letters_ + ends[0], letters_ + ends[1]};
+    }
+    if (type_->id() == arrow::Type::FIXED_SIZE_BINARY)
+      return {texts_->GetValues<char>(1, index * type_->byte_width()), static_cast<std::size_t>(type_->byte_width())};
+    return arrow::util::FromBinaryView(texts_->GetValues<arrow::BinaryViewType::c_type>(1, 0)[index],
+                                       texts_->buffers.data() + 2);
+  }
+
+  void read_value(std::int64_t index, void* to) override {
+    const std::string_view text = text_at(indices_.empty() ? index : indices_[static_cast<std::size_t>(index)]);
+    if (shape->kind != Shape::Kind::kString) return convert(text, to);
+    static_cast<std::string*>(to)->clear();
+    static_cast<std::string*>(to)->append(text);  // faster than assign()
+  }
+
+  void convert(std::string_view text, void* to) const {
+    if (shape->kind == Shape::Kind::kList) {
+      shape->clear(to);
+      for (const char byte : text) shape->add(to, [byte](void*, void* item) { *static_cast<char*>(item) = byte; });
+    } else if (shape->kind == Shape::Kind::kJson) {
+      try {
+        shape->parse(to, text);
+      } catch (const std::bad_alloc&) {
+        throw;
+      } catch (const std::exception&) {
+        refuse(quoted_start(text), "is not valid JSON");
+      }
+    } else if (Habits habits; const Refusal why = read_cell(text, *shape, to, spelling_, habits)) {
+      refuse(quoted_start(text), why);
+    }
+  }
+
+  const arrow::ArrayData* texts_ = nullptr;
+  const arrow::DataType* type_ = nullptr;
+  const std::int32_t* offsets_ = nullptr;
+  const char* letters_ = nullptr;
+  std::vector<std::int64_t> indices_;  // if the array has a dictionary
+  Spelling spelling_;
+};
+
+template <class T>
+CellReader integer_reader(const Shape& shape) {
+  if (shape.kind == shape_kind<T>() && shape.size == sizeof(T)) return std::make_unique<CopyingReader<sizeof(T)>>();
+  return is_integer_member(shape) || shape.kind == Shape::Kind::kFloat ? std::make_unique<IntegerCellReader<T>>()
+                                                                       : nullptr;
+}
+
+template <class T>
+CellReader real_reader(const Shape& shape, bool may_round) {
+  if (shape.kind != Shape::Kind::kFloat || (shape.size < sizeof(T) && !may_round)) return nullptr;
+  if (shape.size == sizeof(T)) return std::make_unique<CopyingReader<sizeof(T)>>();
+  return std::make_unique<RealCellReader<T>>();
+}
+
+CellReader decimal_reader(const arrow::DecimalType& type, const Shape& shape) {
+  const bool fits = shape.kind == Shape::Kind::kFloat || shape.kind == Shape::Kind::kString ||
+                    (is_integer_member(shape) && type.scale() == 0);
+  return fits && type.scale() >= 0 && type.scale() <= type.precision() ? std::make_unique<DecimalCellReader>(type)
+                                                                       : nullptr;
+}
+
+CellReader time_reader(const arrow::DataType& type, std::int64_t unit, const Shape& shape) {
+  if (type.byte_width() == sizeof(std::int32_t)) return std::make_unique<TimeCellReader<std::int32_t>>(unit);
+  const bool is_int64 =
+      shape.size == sizeof unit && (shape.kind == Shape::Kind::kTime || shape.kind == Shape::Kind::kSigned);
+  if (is_int64 && unit == tick_of_member(shape)) return std::make_unique<CopyingReader<sizeof unit>>();
+  return std::make_unique<TimeCellReader<std::int64_t>>(unit);
+}
+
+template <class Type>
+std::int64_t unit_of_column(const arrow::DataType& type) {
+  return std::array{1'000'000'000, 1'000'000, 1'000, 1}.at(static_cast<const Type&>(type).unit());
+}
+
+CellReader bytes_reader(const parquet::LogicalType& logical, const Shape& shape) {
+  if (logical.is_interval()) return shape.unit != 0 ? std::make_unique<IntervalCellReader>() : nullptr;
+  if (logical.is_UUID() && shape.kind == Shape::Kind::kString) return std::make_unique<UuidCellReader>();
+  const bool takes_bytes = shape.kind == Shape::Kind::kList && !logical.is_string() && shape.item().size == 1 &&
+                           (is_integer_member(shape.item()) || shape.item().kind == Shape::Kind::kChar);
+  const bool fits = takes_bytes || is_text(shape) || shape.kind == Shape::Kind::kJson || shape.names != nullptr;
+  return fits ? std::make_unique<TextCellReader>() : nullptr;
+}
+
+}  // namespace
+
+const arrow::DataType& storage_of(const arrow::DataType& type) {
+  return type.id() == arrow::Type::EXTENSION
+             ? storage_of(*static_cast<const arrow::ExtensionType&>(type).storage_type())
+             : type;
+}
+
+std::unique_ptr<ColumnReader> cell_reader(const arrow::DataType& type, const parquet::ColumnDescriptor& column,
+                                          const Shape& shape, bool may_round) {
+  using Id = arrow::Type;
+  const bool is_time = shape.kind == Shape::Kind::kTime || shape.kind == Shape::Kind::kDate;
+  switch (type.id()) {
+    case Id::BOOL:
+      return shape.kind == Shape::Kind::kBool ? std::make_unique<BoolCellReader>() : nullptr;
+    case Id::INT8:
+      return integer_reader<std::int8_t>(shape);
+    case Id::INT16:
+      return integer_reader<std::int16_t>(shape);
+    case Id::INT32:
+      return integer_reader<std::int32_t>(shape);
+    case Id::INT64:
+      return integer_reader<std::int64_t>(shape);
+    case Id::UINT8:
+      return integer_reader<std::uint8_t>(shape);
+    case Id::UINT16:
+      return integer_reader<std::uint16_t>(shape);
+    case Id::UINT32:
+      return integer_reader<std::uint32_t>(shape);
+    case Id::UINT64:
+      return integer_reader<std::uint64_t>(shape);
+    case Id::HALF_FLOAT:
+      return real_reader<arrow::util::Float16>(shape, may_round);
+    case Id::FLOAT:
+      return real_reader<float>(shape, may_round);
+    case Id::DOUBLE:
+      return real_reader<double>(shape, may_round);
+    case Id::DATE32:
+    case Id::DATE64:
+      return is_time ? time_reader(type, type.id() == Id::DATE32 ? kNanosOfParquetDay : 1'000'000, shape) : nullptr;
+    case Id::TIMESTAMP:
+      if (is_time && column.physical_type() == parquet::Type::INT96) return std::make_unique<Int96CellReader>();
+      return is_time ? time_reader(type, unit_of_column<arrow::TimestampType>(type), shape) : nullptr;
+    case Id::TIME32:
+    case Id::TIME64:
+      return shape.unit != 0 ? time_reader(type, unit_of_column<arrow::TimeType>(type), shape) : nullptr;
+    case Id::DURATION:
+      return shape.unit != 0 ? time_reader(type, unit_of_column<arrow::DurationType>(type), shape) : nullptr;
+    default:
+      break;
+  }
+  if (arrow::is_decimal(type.id())) return decimal_reader(static_cast<const arrow::DecimalType&>(type), shape);
+  const Id::type id =
+      type.id() == Id::DICTIONARY ? static_cast<const arrow::DictionaryType&>(type).value_type()->id() : type.id();
+  const bool has_bytes =
+      arrow::is_base_binary_like(id) || arrow::is_binary_view_like(id) || type.id() == Id::FIXED_SIZE_BINARY;
+  return has_bytes ? bytes_reader(*column.logical_type(), shape) : nullptr;
+}
+
+}  // namespace penstock::detail

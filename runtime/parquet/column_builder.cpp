@@ -1,0 +1,146 @@
+#include "runtime/parquet/column_builder.hpp"
+
+#include <arrow/array/data.h>
+#include <arrow/memory_pool.h>
+#include <arrow/type.h>
+#include <parquet/exception.h>
+
+#include <array>
+#include <bit>
+#include <cstring>
+#include <utility>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::shared_ptr<arrow::DataType> arrow_number(const Shape& shape) {
+  const auto step = static_cast<std::size_t>(std::countr_zero(shape.size));
+  if (shape.kind == Shape::Kind::kFloat) return shape.size == sizeof(float) ? arrow::float32() : arrow::float64();
+  if (shape.kind == Shape::Kind::kSigned)
+    return std::array{arrow::int8(), arrow::int16(), arrow::int32(), arrow::int64()}[step];
+  return std::array{arrow::uint8(), arrow::uint16(), arrow::uint32(), arrow::uint64()}[step];
+}
+
+std::shared_ptr<arrow::DataType> arrow_type(const RowLayout& layout, const arrow::FieldVector& parts) {
+  using Type = RowLayout::Type;
+  using Unit = arrow::TimeUnit;
+  switch (layout.type) {
+    case Type::kBool:
+      return arrow::boolean();
+    case Type::kNumber:
+      return arrow_number(*layout.shape);
+    case Type::kDate:
+      return arrow::date32();
+    case Type::kTimestamp:
+      return arrow::timestamp(layout.unit == 1 ? Unit::NANO : layout.unit == 1'000 ? Unit::MICRO : Unit::MILLI, "UTC");
+    case Type::kText:
+      return arrow::utf8();
+    case Type::kList:
+      return arrow::list(parts[0]);
+    case Type::kMap:
+      return std::make_shared<arrow::MapType>(parts[0]);
+    default:
+      return arrow::struct_(parts);
+  }
+}
+
+[[noreturn]] void fail_short_row() { throw Error("a spooled row is damaged"); }
+
+const char* take_spooled(std::string_view& bytes, std::size_t size) {
+  if (size > bytes.size()) fail_short_row();
+  bytes.remove_prefix(size);
+  return bytes.data() - size;
+}
+
+[[gnu::noinline]] void grow_column(arrow::BufferBuilder& values, std::int64_t more) {
+  PARQUET_THROW_NOT_OK(values.Reserve(more));
+}
+
+inline void move_spooled(std::string_view& bytes, std::size_t size, arrow::BufferBuilder& values) {
+  const char* const from = take_spooled(bytes, size);
+  const auto length = static_cast<std::int64_t>(size);
+  if (values.length() + length > values.capacity()) grow_column(values, length);
+  size == 8   ? values.UnsafeAppend(from, 8)
+  : size == 4 ? values.UnsafeAppend(from, 4)
+              : values.UnsafeAppend(from, length);
+}
+
+std::shared_ptr<arrow::Buffer> bitmap_of(const std::uint8_t* bytes, std::int64_t count) {
+  arrow::TypedBufferBuilder<bool> bits(arrow::system_memory_pool());
+  PARQUET_THROW_NOT_OK(bits.Append(bytes, count));
+  PARQUET_ASSIGN_OR_THROW(auto buffer, bits.Finish());
+  return buffer;
+}
+
+}  // namespace
+
+ColumnBuilder::ColumnBuilder(const RowLayout& layout) : layout_(layout), values_(arrow::system_memory_pool()) {
+  arrow::FieldVector fields;
+  for (const RowLayout& part : layout.parts) fields.push_back(parts_.emplace_back(part).field());
+  field_ = arrow::field(layout.name, arrow_type(layout, fields), layout.optional != nullptr);
+}
+
+void ColumnBuilder::take(std::string_view& bytes) {
+  if (layout_.optional != nullptr) {
+    if (*take_spooled(bytes, 1) == 0) return add_null();
+    present_.push_back(1);
+  }
+  ++length_;
+  if (layout_.width != 0) return move_spooled(bytes, layout_.width, values_);
+  if (layout_.type != RowLayout::Type::kStruct) return take_items(bytes);
+  for (ColumnBuilder& part : parts_) part.take(bytes);
+}
+
+void ColumnBuilder::take_items(std::string_view& bytes) {
+  std::uint32_t count = 0;
+  std::memcpy(&count, take_spooled(bytes, sizeof count), sizeof count);
+  if (layout_.type == RowLayout::Type::kText) {
+    move_spooled(bytes, count, values_);
+  } else {
+    for (; count > 0; --count) parts_[0].take(bytes);
+  }
+  add_offset();
+}
+
+// The members of a null struct need a value too, which nobody reads.
+void ColumnBuilder::add_null() {
+  ++length_;
+  if (layout_.optional != nullptr) present_.push_back(0);
+  if (layout_.width != 0) {
+    PARQUET_THROW_NOT_OK(values_.Append(static_cast<std::int64_t>(layout_.width), 0));
+  } else if (layout_.type == RowLayout::Type::kStruct) {
+    for (ColumnBuilder& part : parts_) part.add_null();
+  } else {
+    add_offset();
+  }
+}
+
+void ColumnBuilder::add_offset() {
+  offsets_.push_back(static_cast<std::int32_t>(parts_.empty() ? values_.length() : parts_[0].length_));
+}
+
+std::shared_ptr<arrow::ArrayData> ColumnBuilder::view() const {
+  using Type = RowLayout::Type;
+  arrow::BufferVector buffers{layout_.optional != nullptr ? bitmap_of(present_.data(), length_) : nullptr};
+  if (layout_.width == 0 && layout_.type != Type::kStruct) buffers.push_back(arrow::Buffer::Wrap(offsets_));
+  if (layout_.type == Type::kBool) {
+    buffers.push_back(bitmap_of(values_.data(), length_));
+  } else if (parts_.empty()) {
+    buffers.push_back(arrow::Buffer::Wrap(values_.data(), values_.length()));
+  }
+  arrow::ArrayDataVector children;
+  for (const ColumnBuilder& part : parts_) children.push_back(part.view());
+  return arrow::ArrayData::Make(field_->type(), length_, std::move(buffers), std::move(children));
+}
+
+void ColumnBuilder::clear() {
+  length_ = 0;
+  present_.clear();
+  offsets_.resize(1);
+  values_.Rewind(0);
+  for (ColumnBuilder& part : parts_) part.clear();
+}
+
+}  // namespace penstock::detail

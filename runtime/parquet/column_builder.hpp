@@ -1,0 +1,45 @@
+// Collects encoded rows as arrays of Arrow.
+#pragma once
+
+#include <arrow/buffer_builder.h>
+#include <arrow/type_fwd.h>
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "runtime/parquet/row_layout.hpp"
+
+namespace penstock::detail {
+
+// Keeps its memory between row groups. Not thread-safe.
+class ColumnBuilder {
+ public:
+  // The layout must outlive it.
+  explicit ColumnBuilder(const RowLayout& layout);
+
+  const std::shared_ptr<arrow::Field>& field() const { return field_; }
+  std::int64_t length() const { return length_; }
+
+  // Moves one value from the start of `bytes` to the column. Throws Error if they end too early.
+  void take(std::string_view& bytes);
+  // The result refers to the memory of the builder, and is valid until its next change.
+  std::shared_ptr<arrow::ArrayData> view() const;
+  void clear();
+
+ private:
+  void take_items(std::string_view& bytes);
+  void add_null();
+  void add_offset();
+
+  const RowLayout& layout_;
+  std::vector<ColumnBuilder> parts_;
+  std::shared_ptr<arrow::Field> field_;
+  std::int64_t length_ = 0;
+  std::vector<std::uint8_t> present_;  // a byte for each value
+  std::vector<std::int32_t> offsets_ = {0};
+  arrow::BufferBuilder values_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,75 @@
+// Copies the values of Arrow's arrays into the members of a struct.
+#pragma once
+
+#include <arrow/array/data.h>
+#include <arrow/util/bit_util.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "penstock/detail/formats/shape.hpp"
+
+namespace parquet {
+class ColumnDescriptor;
+}
+
+namespace penstock::detail {
+
+// A value or a whole column does not fit its member.
+struct Misfit {
+  std::string column;  // such as "items.price"
+  std::string why;
+};
+
+// Reads one column into members of one type. Not thread-safe.
+class ColumnReader {
+ public:
+  virtual ~ColumnReader() = default;
+
+  // The array must live until the next call. Throws std::exception if it is damaged.
+  void bind(const arrow::ArrayData& array) {
+    present_ = array.MayHaveNulls() ? array.buffers[0]->data() : nullptr;
+    first_ = array.offset;
+    bind_values(array);
+  }
+
+  // Throws Misfit.
+  void read(std::int64_t row, void* to) {
+    present_ == nullptr || arrow::bit_util::GetBit(present_, static_cast<std::uint64_t>(first_ + row))
+        ? read_value(first_ + row, to)
+        : read_null(to);
+  }
+
+  // `index` counts from the start of the array's buffers.
+  virtual void read_value(std::int64_t index, void* to) = 0;
+
+  const Shape* shape = nullptr;
+  std::string column;
+  bool may_round = false;
+
+ protected:
+  virtual void bind_values(const arrow::ArrayData& array) = 0;
+
+  void read_null(void* to) const {
+    if (shape->kind == Shape::Kind::kOptional) return shape->clear(to);
+    if (shape->kind == Shape::Kind::kJson) return shape->parse(to, "null");
+    refuse("null", "is not allowed. To allow it, make the member a std::optional");
+  }
+  [[noreturn]] void refuse(const std::string& value, const std::string& why) const {
+    throw Misfit{column, value + " " + why};
+  }
+
+ private:
+  const std::uint8_t* present_ = nullptr;
+  std::int64_t first_ = 0;
+};
+
+// The type of the buffers, also for an extension type.
+const arrow::DataType& storage_of(const arrow::DataType& type);
+
+// For a column without parts. Returns null if the member cannot take its values.
+std::unique_ptr<ColumnReader> cell_reader(const arrow::DataType& type, const parquet::ColumnDescriptor& column,
+                                          const Shape& shape, bool may_round);
+
+}  // namespace penstock::detail

@@ -1,0 +1,129 @@
+#include <arrow/array/util.h>
+#include <arrow/io/interfaces.h>
+#include <arrow/memory_pool.h>
+#include <arrow/type.h>
+#include <parquet/arrow/writer.h>
+
+#include <memory>
+#include <utility>
+
+#include "penstock/parquet/to_parquet.hpp"
+#include "runtime/parquet/column_builder.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::size_t kMostRowGroupBytes = std::size_t{64} << 20;
+// A column with more distinct values continues without a dictionary. Arrow's default would hash all values of a row group.
+constexpr std::int64_t kMostDictionaryBytes = std::int64_t{128} << 10;
+
+class EncoderOutput final : public arrow::io::OutputStream {
+ public:
+  explicit EncoderOutput(FileEncoder::Write write) : write_(std::move(write)) {}
+
+  void detach() { write_ = nullptr; }
+
+  arrow::Status Write(const void* data, std::int64_t size) override {
+    if (write_) write_({static_cast<const char*>(data), static_cast<std::size_t>(size)});
+    position_ += size;
+    return arrow::Status::OK();
+  }
+  using OutputStream::Write;
+  arrow::Result<std::int64_t> Tell() const override { return position_; }
+  arrow::Status Close() override { return arrow::Status::OK(); }
+  bool closed() const override { return false; }
+
+ private:
+  FileEncoder::Write write_;
+  std::int64_t position_ = 0;
+};
+
+struct ParquetWriting {
+  RowLayout layout;
+  std::size_t group_rows = 0;
+  std::shared_ptr<parquet::WriterProperties> properties;
+};
+
+class ParquetEncoder final : public FileEncoder {
+ public:
+  ParquetEncoder(std::shared_ptr<const ParquetWriting> writing, Write write)
+      : writing_(std::move(writing)),
+        rows_(writing_->layout),
+        output_(std::make_shared<EncoderOutput>(std::move(write))) {
+    const arrow::Schema schema(rows_.field()->type()->fields());
+    PARQUET_ASSIGN_OR_THROW(
+        writer_, parquet::arrow::FileWriter::Open(schema, arrow::system_memory_pool(), output_, writing_->properties));
+  }
+  // The destructor of the writer would give an unfinished file a valid footer.
+  ~ParquetEncoder() override { output_->detach(); }
+
+  void add(std::string_view rows, std::size_t count) override {
+    for (; count > 0; --count) {
+      const std::size_t before = rows.size();
+      rows_.take(rows);
+      bytes_ += before - rows.size();
+      if (std::cmp_equal(rows_.length(), writing_->group_rows) || bytes_ >= kMostRowGroupBytes) write_group();
+    }
+  }
+
+  void finish() override {
+    if (rows_.length() > 0) write_group();
+    PARQUET_THROW_NOT_OK(writer_->Close());
+  }
+
+ private:
+  void write_group() {
+    PARQUET_THROW_NOT_OK(writer_->NewRowGroup());
+    const std::shared_ptr<arrow::ArrayData> all = rows_.view();
+    for (const auto& column : all->child_data)
+      PARQUET_THROW_NOT_OK(writer_->WriteColumnChunk(*arrow::MakeArray(column)));
+    rows_.clear();
+    bytes_ = 0;
+  }
+
+  const std::shared_ptr<const ParquetWriting> writing_;
+  ColumnBuilder rows_;
+  std::size_t bytes_ = 0;
+  const std::shared_ptr<EncoderOutput> output_;
+  std::unique_ptr<parquet::arrow::FileWriter> writer_;
+};
+
+arrow::Compression::type codec_named(const std::string& name) {
+  using Codec = arrow::Compression;
+  for (const auto& [known, codec] : {std::pair{"snappy", Codec::SNAPPY},
+                                     {"zstd", Codec::ZSTD},
+                                     {"gzip", Codec::GZIP},
+                                     {"lz4", Codec::LZ4},
+                                     {"brotli", Codec::BROTLI},
+                                     {"none", Codec::UNCOMPRESSED}}) {
+    if (name != known) continue;
+    if (!arrow::util::Codec::IsAvailable(codec))
+      throw Error("to_parquet(): this build of Arrow lacks the compression " + name);
+    return codec;
+  }
+  throw Error("to_parquet(): compression must be snappy, zstd, gzip, lz4, brotli or none, not '" + name + "'");
+}
+
+}  // namespace
+
+RolledFormat parquet_format(const std::string& path, const Shape& shape, const ToParquetOptions& options) {
+  if (path.ends_with(".gz") || path.ends_with(".zst")) {
+    throw Error(
+        "to_parquet(): cannot write '" + path +
+        "', because a Parquet file is compressed inside. End the name with .parquet, and set the option compression");
+  }
+  const auto writing = std::make_shared<ParquetWriting>();
+  writing->layout = RowLayout::of(shape);
+  writing->group_rows = options.row_group_rows.at_least(1, "to_parquet(): row_group_rows");
+  writing->properties = parquet::WriterProperties::Builder()
+                            .memory_pool(arrow::system_memory_pool())
+                            ->compression(codec_named(options.compression))
+                            ->dictionary_pagesize_limit(kMostDictionaryBytes)
+                            ->enable_page_checksum()
+                            ->build();
+  return {"to_parquet", "parquet 1 " + writing->layout.signature(),
+          [writing](const void* row, std::string& rows) { writing->layout.encode(row, rows); },
+          [writing](FileEncoder::Write write) { return std::make_unique<ParquetEncoder>(writing, std::move(write)); }};
+}
+
+}  // namespace penstock::detail

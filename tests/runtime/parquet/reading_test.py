@@ -1,0 +1,198 @@
+"""from_parquet() reads the files of pyarrow, DuckDB and Polars."""
+
+import random
+import unittest
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from pathlib import Path
+
+import polars as pl
+import pyarrow as pa
+import pyarrow.parquet as pq
+from parquet_case import SQL, ParquetCase, everything
+
+ROUNDED = "bad: is more precise than its member"
+TOO_LARGE = "bad: out of the range"
+WRONG_TYPE = ["stop: does not fit the member"]
+
+
+def from_duckdb(*values):
+    SQL.sql(f"copy (select unnest([{', '.join(values)}]) v) to 'a.parquet'")
+
+
+class Reading(ParquetCase):
+    def test_each_writer_and_compression_gives_the_same_rows(self):
+        rows = [everything(n) for n in range(60)]
+        self.write(rows, "ours.parquet")
+        table = pq.read_table("ours.parquet")
+        for number, codec in enumerate(["snappy", "zstd", "gzip", "lz4", "brotli", "uncompressed"]):
+            version = number % 2 + 1
+            pq.write_table(table.select(table.column_names[::-1]), "arrow", compression=codec.replace("uncompressed", "none"),
+                           data_page_version=f"{version}.0", row_group_size=25, use_dictionary=number < 3)
+            SQL.sql(f"copy (from 'ours.parquet') to 'duckdb' (format parquet, compression {codec}, parquet_version v{version})")
+            pl.read_parquet("ours.parquet").write_parquet("polars", compression=codec)
+            for path in "arrow", "duckdb", "polars":
+                with self.subTest(path=path, codec=codec):
+                    self.expect_rows(self.read("everything", path), rows)
+
+    def test_a_number_is_never_narrowed_or_rounded_silently(self):
+        self.column([-1, 2**31, None, 2**53 + 1])
+        self.expect("int", [-1, "bad: row 2, column 'v': 2147483648 is out of", "bad: std::optional | {v: null}", TOO_LARGE])
+        self.expect("uint64", [TOO_LARGE, 2**31, "bad: null", 2**53 + 1])
+        self.expect("double", [-1, 2**31, "bad: null", ROUNDED])
+        self.expect("double", [-1, 2**31, "bad: null", 2**53], rounds=True)
+        self.column([2**32 - 1], pa.uint32())
+        self.expect("int", [TOO_LARGE])
+        self.column([0.1, 1e300, float("nan")])
+        self.expect("float", ["stop: allow_rounding"])
+        self.expect("float", [0.1, TOO_LARGE, "NaN"], rounds=True)
+        for kind in pa.float16(), pa.float32():
+            self.column([1.5], kind)
+            self.expect("double", [1.5])
+
+    def test_decimals_keep_their_digits(self):
+        values = [Decimal("19.99"), Decimal("-0.07"), Decimal("0.00")]
+        writers = [lambda kind=kind: self.column(values, kind(9, 2)) for kind in (pa.decimal32, pa.decimal64, pa.decimal128, pa.decimal256)]
+        writers += [lambda size=size: from_duckdb(*(f"({v})::decimal({size}, 2)" for v in values)) for size in (4, 18, 38)]
+        for write in *writers, lambda: pl.DataFrame({"v": values}).write_parquet("a.parquet"):
+            write()
+            self.expect("double", [19.99, -0.07, 0])
+            self.expect("float", [19.99, -0.07, 0])
+            self.expect("string", ["19.99", "-0.07", "0.00"])
+            self.expect("int", WRONG_TYPE)
+        self.column([Decimal("19.99"), Decimal("1.000000000000000001")], pa.decimal128(38, 18))
+        self.expect("double", [19.99, ROUNDED])
+        self.expect("double", [19.99, 1], rounds=True)
+        self.column([2**64 - 1, 2**64, -1], pa.decimal128(38, 0))
+        self.expect("uint64", [2**64 - 1, TOO_LARGE, TOO_LARGE])
+
+    def test_timestamps_of_each_unit_and_zone_are_the_same_instant(self):
+        for power, unit in enumerate(["s", "ms", "us", "ns"]):
+            for zone in None, "UTC", "Europe/Berlin":
+                self.column([-(1000**power)], pa.timestamp(unit, zone))
+                self.expect("nanos", ["1969-12-31T23:59:59Z"])
+                self.expect("seconds", ["1969-12-31T23:59:59Z"])
+        for kind in "timestamp", "timestamp_s", "timestamp_ms", "timestamp_ns", "timestamptz":
+            from_duckdb(f"'2026-03-04 10:20:30+00'::{kind}")
+            self.expect("nanos", ["2026-03-04T10:20:30Z"])
+        pl.DataFrame({"v": pl.Series([datetime(2026, 3, 4, 1)]).dt.replace_time_zone("Europe/Berlin")}).write_parquet("a.parquet")
+        self.expect("date", ["2026-03-04"])
+        for kind in pa.date32(), pa.date64():
+            self.column([date(1969, 3, 4)], kind)
+            self.expect("seconds", ["1969-03-04T00:00:00Z"])
+
+    def test_a_time_is_never_cut_or_wrapped_silently(self):
+        for as_spark in False, True:
+            self.column([datetime(1969, 12, 31, 23, 59, 59, 1), datetime(9999, 12, 31)], use_deprecated_int96_timestamps=as_spark)
+            self.expect("nanos", ["1969-12-31T23:59:59.000001Z", "bad: 9999-12-31T00:00:00Z is out of the range"])
+            self.expect("seconds", [ROUNDED, "9999-12-31T00:00:00Z"])
+            self.expect("date", ["1969-12-31", "9999-12-31"], rounds=True)
+            self.column([1], pa.timestamp("ns"), use_deprecated_int96_timestamps=as_spark)
+            self.expect("nanos", ["1970-01-01T00:00:00.000000001Z"])
+        from_duckdb("'infinity'::date")
+        self.expect("date", [TOO_LARGE])
+
+    def test_durations_and_times_of_day_are_converted_to_the_unit_of_the_member(self):
+        for values in [timedelta(seconds=2), timedelta(microseconds=1)], [time(0, 0, 2), time(0, 0, 0, 1)]:
+            self.column(values)
+            self.expect("wait", [2000, ROUNDED])
+            pl.DataFrame({"v": values}).write_parquet("a.parquet")
+            self.expect("wait", [2000, ROUNDED])
+            self.expect("uint64", WRONG_TYPE)
+        from_duckdb("interval '1 day 2 seconds'", "interval '1 month'")
+        self.expect("wait", [86_402_000, "bad: no fixed length"])
+        self.expect("string", ["stop: its type interval"])
+
+    def test_each_kind_of_string_and_dictionary_is_a_string_or_an_enum(self):
+        values = ["partly paid", None, "open", "", "a text that is too long for a view"]
+        kinds = pa.string(), pa.large_string(), pa.string_view(), pa.binary(), pa.json_(), pa.dictionary(pa.int8(), pa.string())
+        writers = [lambda kind=kind: self.column(values, kind, row_group_size=2) for kind in kinds]
+        writers += [lambda kind=kind: pl.DataFrame({"v": pl.Series(values, dtype=kind)}).write_parquet("a.parquet")
+                    for kind in (pl.String, pl.Categorical, pl.Enum([v for v in values if v is not None]))]
+        for write in writers:
+            write()
+            self.expect("string", values)
+            self.expect("enum", [1, "bad: null", 0, "bad: empty", "bad: enum"])
+        many = [str(n * n % 5003) for n in range(10_000)]
+        self.column(many, pa.dictionary(pa.int32(), pa.string()))
+        self.expect("string", many)
+        self.column(pa.array([7, 7]).dictionary_encode())
+        self.expect("int", [7, 7])
+        from_duckdb("'open'::enum('x', 'open')")
+        self.expect("enum", [0])
+        from_duckdb("'f0112233-4455-6677-8899-aabbccddeeff'::uuid")
+        self.expect("string", ["f0112233-4455-6677-8899-aabbccddeeff"])
+        self.column([b"ab", b"\0\xff"], pa.binary(2))
+        self.expect("bytes", [[97, 98], [0, 255]])
+
+    def test_each_kind_of_list_is_a_container_or_an_array(self):
+        for kind in pa.list_, pa.large_list, pa.list_view, pa.large_list_view, lambda item: pa.list_(item, 2):
+            self.column([[1, 2], [3, None], [5, 6]], kind(pa.int64()))
+            self.expect("bytes", [[1, 2], "bad: column 'v[]': null", [5, 6]])
+            self.expect("array", [[1, 2], "bad: {v: [3, null]}", [5, 6]])
+        self.column([[], None])
+        self.expect("items", [[], "bad: null"])
+        self.expect("array", ["bad: a list of 0 items", "bad: null"])
+        self.column([None])
+        self.expect("string", [None])
+        self.expect("int", ["bad: null"])
+
+    def test_other_columns_are_not_even_read(self):
+        item = {"unused": "MARK", "Price": 1.5, "more": ["MARK"], "NAME": "tea"}
+        wanted = {"name": "tea", "price": 1.5}
+        as_map = pa.array([[("k", item)]], pa.map_(pa.string(), pa.scalar(item).type))
+        for kind, values, expected in ("items", [[item]], [wanted]), ("map", as_map, {"k": wanted}):
+            pq.write_table(pa.table({"other": ["MARK"], "v": values}), "a.parquet", compression="none", write_page_checksum=True)
+            Path("a.parquet").write_bytes(Path("a.parquet").read_bytes().replace(b"MARK", b"LOST"))
+            self.expect(kind, [expected])
+
+    def test_a_wrong_type_or_a_missing_column_is_one_error(self):
+        for values, kind in ([1.0], "int"), (["1"], "int"), ([1], "string"), ([1], "seconds"), ([[1]], "int"), ([1], "items"):
+            self.column(values * 3)
+            self.expect(kind, WRONG_TYPE)
+        self.expect("sale", ["stop: 'a.parquet'): column 'id': it is missing. The columns are 'v'"])
+        self.column([[{"price": 1.0}]])
+        self.expect("items", ["stop: column 'v[].name': it is missing"])
+        self.column([[{"name": "tea"}]])
+        self.expect("items", [[{"name": "tea", "price": None}]])
+        pq.write_table(pa.table({"V": [1], "v_": [2]}), "a.parquet")
+        self.expect("int", ["stop: ambiguous"])
+        pq.write_table(pa.table({"children": [[{"children": []}]]}), "a.parquet")
+        self.expect("string", ["stop: no member of the struct has a column"])
+        self.assertEqual(self.read("tree"), [{"children": [{"children": []}]}])
+
+    def test_reading_continues_at_any_row(self):
+        table = pa.table({"v": range(10_000)})
+        with pq.ParquetWriter("a.parquet", table.schema) as writer:
+            for part in table[:0], table[:9000], table[:0], table[9000:], table[:0]:
+                writer.write_table(part)
+        for skipped in 0, 4096, 8999, 9000, 9001, 10_000, 10_001:
+            self.expect("int", range(skipped, 10_000), skipped=skipped)
+
+    def test_a_truncated_or_damaged_file_is_named(self):
+        rows = [everything(n) for n in range(12)]
+        self.write(rows, compression="none", group=6)
+        good = Path("a.parquet").read_bytes()
+        for content in *(good[:size] for size in range(0, len(good), 301)), good[:-1], b"id,name\n1,tea\n":
+            Path("a.parquet").write_bytes(content)
+            self.expect("everything", ["stop: 'a.parquet'): the file is damaged, incomplete or not Parquet"])
+        Path("a.parquet").write_bytes(good.replace(b"item 5", b"item 9"))
+        self.assertRegex(self.read("everything")[-1], "^stop: .*a.parquet.*damaged.*checksum")
+
+    def test_no_changed_byte_crashes_the_program_or_drops_rows_silently(self):
+        self.write([everything(n) for n in range(12)])
+        table = pq.read_table("a.parquet")
+        table = table.set_column(7, "text", table["text"].dictionary_encode())
+        pq.write_table(table, "a.parquet", compression="none", write_statistics=False)
+        good = Path("a.parquet").read_bytes()
+        dice = random.Random(1)
+        for _ in range(600):
+            content = bytearray(good)
+            content[dice.randrange(len(good))] ^= 1 << dice.randrange(8)
+            Path("a.parquet").write_bytes(content)
+            rows = self.read("everything")
+            self.assertTrue(len(rows) == 12 or rows[-1].startswith("stop: from_parquet('a.parquet')"), rows)
+
+
+if __name__ == "__main__":
+    unittest.main()

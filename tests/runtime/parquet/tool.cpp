@@ -1,0 +1,151 @@
+// The program that the Python tests of this folder run. main() lists its commands.
+#include <dlfcn.h>
+
+#include <csignal>
+#include <iostream>
+#include <penstock/parquet.hpp>
+#include <penstock/persist.hpp>
+#include <penstock/runtime.hpp>
+#include <sstream>
+
+#include "runtime/sources/folder/file_reader.hpp"
+#include "tests/runtime/parquet/rows.hpp"
+
+namespace parquet_rows {
+
+namespace chrono = std::chrono;
+namespace detail = penstock::detail;
+
+template <class T>
+struct One {
+  T v{};
+};
+struct Tree {
+  std::vector<Tree> children;
+};
+
+// Prints each row or its error. It uses no stream, so that many types compile quickly.
+template <class T>
+void print_rows(const std::string& path, bool allow_rounding, std::uint64_t skipped) {
+  const auto setup = detail::parquet_setup(path, &detail::shape_of<T, detail::ShapeUse::kRead>,
+                                           {.allow_rounding = allow_rounding}, {});
+  const auto reader = setup.make_reader(detail::FollowedFile::open(path, false));
+  for (reader->skip(skipped);;) {
+    try {
+      T row;
+      if (!reader->next(&row)) return;
+      std::cout << penstock::to_json(row) << '\n';
+    } catch (const penstock::RecordError& error) {
+      std::cout << "bad: " << error.what() << " | " << error.record() << '\n';
+    }
+  }
+}
+
+// Each line of the input is "TYPE ROUNDS SKIPPED PATH", and each answer ends with an empty line.
+void answer_requests() {
+  const std::map<std::string, decltype(&print_rows<Sale>)> printers{
+      {"everything", print_rows<Everything>},
+      {"sale", print_rows<Sale>},
+      {"int", print_rows<One<int>>},
+      {"uint64", print_rows<One<std::uint64_t>>},
+      {"float", print_rows<One<float>>},
+      {"double", print_rows<One<double>>},
+      {"string", print_rows<One<std::optional<std::string>>>},
+      {"enum", print_rows<One<State>>},
+      {"bytes", print_rows<One<std::vector<std::uint8_t>>>},
+      {"nanos", print_rows<One<chrono::sys_time<chrono::nanoseconds>>>},
+      {"seconds", print_rows<One<chrono::sys_seconds>>},
+      {"date", print_rows<One<chrono::year_month_day>>},
+      {"wait", print_rows<One<chrono::milliseconds>>},
+      {"array", print_rows<One<std::array<double, 2>>>},
+      {"items", print_rows<One<std::vector<Item>>>},
+      {"map", print_rows<One<std::map<std::string, Item>>>},
+      {"tree", print_rows<Tree>}};
+  std::string type;
+  std::string path;
+  bool rounds = false;
+  for (std::uint64_t skipped = 0; std::getline(std::cin >> type >> rounds >> skipped >> std::ws, path);) {
+    try {
+      printers.at(type)(path, rounds, skipped);
+    } catch (const detail::UnreadableFile& error) {
+      std::cout << "stop: " << error.what() << '\n';
+    }
+    std::cout << std::endl;
+  }
+}
+
+// Three ids stand for values that JSON cannot express.
+Everything with_faults(Everything row) {
+  if (row.id == -1) row.items.push_back({"caf\xE9"});
+  if (row.id == -2) row.date = chrono::February / 30 / 2026;
+  if (row.id == -3) row.second = chrono::sys_seconds::max();
+  return row;
+}
+
+int write_rows(const std::string& path, const penstock::ToParquetOptions& options) {
+  const auto rows = penstock::from_jsonl<Everything>("-");
+  const penstock::Stream<penstock::Failure> failures;
+  failures.sink([](const penstock::Failure& failure) { std::cout << failure.message() << '\n'; });
+  rows.map(with_faults)
+      .pipe(penstock::to_parquet(path, options))
+      .on_error(penstock::ErrorPolicy::dead_letter(failures));
+  return penstock::run(rows);
+}
+
+// Copies the folder "in" to "out", and kills itself at a row.
+int copy_dataset(std::int64_t fatal_id) {
+  const auto sales = penstock::from_parquet<Sale>("in").named("in");
+  const auto survives = [fatal_id](const Sale& sale) { return sale.id != fatal_id || std::raise(SIGKILL) != 0; };
+  sales.on_error(penstock::ErrorPolicy::skip());
+  sales.filter(survives)
+      .pipe(penstock::to_parquet("out/day=%F/shop={key}/{part}.parquet",
+                                 penstock::rolled_by(&Sale::day, {.max_rows = 9000}).by(&Sale::shop)))
+      .named("out");
+  sales.persist("state.db", {.every = chrono::milliseconds{5}});
+  return penstock::run(sales);
+}
+
+int watch_items(const std::string& pattern) {
+  const auto items =
+      penstock::from_parquet<Item>(pattern, {{"cost", &Item::price}},
+                                   {.watch = true, .settle_time = chrono::milliseconds{10}, .file_name = &Item::name});
+  items.sink([](const Item& item) { std::cout << penstock::to_json(item) << std::endl; });
+  return penstock::run(items);
+}
+
+// The input is the signature in one line, and then the spooled rows.
+int unspool(std::size_t count) {
+  const auto format = detail::parquet_format("", detail::parquet_row<Everything>(), {});
+  std::string signature;
+  std::getline(std::cin, signature);
+  if (signature != format.signature) throw penstock::Error("the signature is now " + format.signature);
+  const auto encoder = format.open([](std::string_view bytes) { std::cout << bytes; });
+  encoder->add((std::ostringstream() << std::cin.rdbuf()).str(), count);
+  encoder->finish();
+  return 0;
+}
+
+int print_library_of(const std::string& symbol) {
+  Dl_info found{};
+  if (::dladdr(::dlsym(RTLD_DEFAULT, symbol.c_str()), &found) != 0) std::cout << found.dli_fname;
+  return 0;
+}
+
+}  // namespace parquet_rows
+
+int main(int argc, char** argv) try {
+  using namespace parquet_rows;
+  const std::vector<std::string> words(argv + 1, argv + argc);
+  const std::string& command = words.at(0);
+  if (command == "read") return answer_requests(), 0;
+  if (command == "write") return write_rows(words.at(1), {words.at(2), std::stoi(words.at(3))});
+  if (command == "write_tree") return detail::parquet_format("", detail::parquet_row<Tree>(), {}), 0;
+  if (command == "copy") return copy_dataset(std::stol(words.at(1)));
+  if (command == "watch") return watch_items(words.at(1));
+  if (command == "unspool") return unspool(std::stoul(words.at(1)));
+  if (command == "library_of") return print_library_of(words.at(1));
+  return 2;
+} catch (const std::exception& error) {
+  std::cerr << error.what() << '\n';
+  return 1;
+}

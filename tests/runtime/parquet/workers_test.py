@@ -1,0 +1,40 @@
+"""Before scatter(), worker processes read the row groups."""
+
+import unittest
+from pathlib import Path
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+from parquet_case import ParquetCase, run
+
+ROWS = 200_000
+
+
+class Workers(ParquetCase):
+    def setUp(self):
+        super().setUp()
+        self.path = Path("in/shop=a/0.parquet")
+        self.path.parent.mkdir(parents=True)
+
+    def test_workers_read_most_rows_and_bad_rows_fail_alone(self):
+        numbers = [None if n in (70_000, 150_001) else n for n in range(ROWS)]
+        for group, path in (5000, "in"), (ROWS, self.path):
+            pq.write_table(pa.table({"number": numbers}), self.path, row_group_size=group)
+            done = run(path)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            *lines, by_client = done.stdout.splitlines()
+            self.expect_rows([line for line in lines if line[0] == "a"], [f"a{n}" for n in numbers if n is not None])
+            self.assertEqual([line.split()[3] for line in lines if line[0] != "a"], ["70001,", "150002,"])
+            self.assertLess(int(by_client), ROWS / 2)
+
+    def test_a_damaged_row_group_stops_the_stream(self):
+        pq.write_table(pa.table({"number": range(ROWS)}), self.path, row_group_size=5000, compression="none", write_page_checksum=True)
+        self.path.write_bytes(self.path.read_bytes().replace((100_007).to_bytes(8, "little"), bytes(8)))
+        done = run("in")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(f"from_parquet('{self.path}'): the file is damaged or unreadable after row 100000", done.stderr)
+        self.expect_rows(done.stdout.splitlines()[:-1], [f"a{n}" for n in range(100_000)])
+
+
+if __name__ == "__main__":
+    unittest.main()
