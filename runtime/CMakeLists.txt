@@ -115,6 +115,7 @@ penstock_public_library(penstock_runtime
   sources/unsaved_files.cpp
   state/file_identity.cpp
   state/key_samples.cpp
+  state/lease.cpp
   state/node_changes.cpp
   state/output_ledger.cpp
   state/output_place.cpp

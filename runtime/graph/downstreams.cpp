@@ -304,8 +304,9 @@ void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& cal
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
     if (closes_cycle) [[unlikely]]
       return push_in_next_round(inlet, node(), value, last && may_move, calls, delivery);
-    if (downstreams_.is_recorded()) [[unlikely]]
-      inlet.node().saving()->element_enters(inlet, node(), value, delivery);
+    if (downstreams_.is_recorded()) [[unlikely]] {
+      if (!inlet.node().saving()->element_enters(inlet, node(), value, delivery)) return;
+    }
     NodeMeter* const meter = watched ? inlet.node().meter() : nullptr;
     if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
     const NodeRun run(*meter);

@@ -99,7 +99,8 @@ void push_in_next_round(Upstreams& inlet, NodeBase& from, void* value, bool last
                       std::unique_ptr<void, void (*)(void*)>(calls.keep(value, last), calls.free)](Delivery& later) {
       if (inlet.destroyed()) return;
       ++inlet.passage().returns;
-      if (Saving* const saving = inlet.node().saving()) saving->element_enters(inlet, from, element.get(), later);
+      Saving* const saving = inlet.node().saving();
+      if (saving != nullptr && !saving->element_enters(inlet, from, element.get(), later)) return;
       std::optional<NodeRun> run;
       if (NodeMeter* const meter = inlet.node().meter()) run.emplace(*meter);
       push(inlet, element.get(), true, later);
@@ -222,7 +223,8 @@ void NodeBase::send_dead_letter(Failure failure, Delivery& delivery) {
   if (care_.load()->closes_cycle) {
     return push_in_next_round(*inlet, *this, &failure, true, kElementCalls<Failure>, delivery);
   }
-  if (Saving* const saving = inlet->node().saving()) saving->element_enters(*inlet, *this, &failure, delivery);
+  Saving* const next = inlet->node().saving();
+  if (next != nullptr && !next->element_enters(*inlet, *this, &failure, delivery)) return;
   inlet->push(std::move(failure), delivery);
 }
 

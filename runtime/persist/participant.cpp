@@ -100,10 +100,11 @@ void Participant::count_elements(std::uint64_t& counter) {
   downstreams.show_to_saving();
 }
 
-void Participant::element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) {
+bool Participant::element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) {
   if (const auto& sender = static_cast<const Participant&>(*from.saving()); sender.counted_inlet_ == &inlet)
     ++*sender.counter_;
   if (plan_.is_meeting() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
+  return true;
 }
 
 void Participant::watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) {

@@ -28,7 +28,7 @@ class Participant final : public Saving {
   bool cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) override;
   void cut_leaves(Mark cut) override;
   std::int64_t last_cut() const override { return left_; }
-  void element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) override;
+  bool element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) override;
   void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) override;
   void spoil_until(std::int64_t cut, const std::string& why) override;
   void element_is_lost(const std::exception_ptr& error) override;

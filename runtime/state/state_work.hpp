@@ -19,6 +19,8 @@
 
 namespace penstock::detail {
 
+class Lease;
+
 // A type or a setting that a node has declared.
 struct StateSlot {
   std::string signature;
@@ -54,6 +56,8 @@ struct NodeForm {
   std::optional<Shard> own_shard;        // the option of a source that can read a share
   Shard shard;                           // of the graph; persist() sets it after the node was described
   bool takes_shard = false;              // the source reads that shard instead of its own
+  std::shared_ptr<Lease> lease;          // set like `shard`; null with a state file
+  bool checks_lease = false;             // a sink that does so itself gets elements while the lease is in doubt
 };
 
 struct LoadedRow {

@@ -59,7 +59,8 @@ class Saving {
   virtual void cut_leaves(Mark cut) = 0;
   // The number of the last cut that has left.
   virtual std::int64_t last_cut() const = 0;
-  virtual void element_enters(Upstreams& inlet, const NodeBase& from, void* element, const Delivery& delivery) = 0;
+  // Returns false if the node must not get the element, because another copy of the program has taken over.
+  virtual bool element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) = 0;
   virtual void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) = 0;
   // An element has bypassed the recording. The snapshots that this node has not reached yet cannot be used.
   virtual void spoil_until(std::int64_t cut, const std::string& why) = 0;

@@ -1,0 +1,95 @@
+#include "runtime/state/lease.hpp"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <ctime>
+#include <utility>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+
+Lease::~Lease() { doubt(""); }
+
+std::chrono::nanoseconds Lease::now() {
+  timespec time{};
+  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
+  return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
+}
+
+bool Lease::is_certain() const {
+  pollfd closed{socket_, POLLRDHUP, 0};
+  return ::poll(&closed, 1, 0) <= 0 && is_held();
+}
+
+void Lease::confirm() const {
+  const MutexLock lock(mutex_);
+  if (!loss_.empty()) throw Error(loss_);
+  if (!is_certain()) throw Unavailable("PostgreSQL has not confirmed that this copy still runs '" + report_.name + "'");
+}
+
+bool Lease::wait() const {
+  UniqueLock lock(mutex_);
+  changed_.wait(lock.native(), [this]() PENSTOCK_REQUIRES(mutex_) { return !loss_.empty() || is_certain(); });
+  return loss_.empty();
+}
+
+std::string Lease::loss() const {
+  const MutexLock lock(mutex_);
+  return loss_;
+}
+
+std::string Lease::problem() const {
+  const MutexLock lock(mutex_);
+  if (!loss_.empty() || is_held()) return loss_;
+  return "the output waits for PostgreSQL: " + (doubt_.empty() ? "the server does not answer" : doubt_);
+}
+
+CopiesReport Lease::report() const {
+  const MutexLock lock(mutex_);
+  return report_;
+}
+
+void Lease::when_lost(std::function<void()> notice) {
+  const MutexLock lock(mutex_);
+  when_lost_.swap(notice);
+}
+
+// It has its own descriptor, because the store's may be closed and used again at any time.
+void Lease::attach(int socket) {
+  doubt("");
+  const MutexLock lock(mutex_);
+  socket_ = ::fcntl(socket, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+}
+
+void Lease::renew(std::chrono::nanoseconds until) {
+  const MutexLock lock(mutex_);
+  if (loss_.empty()) until_ = until;
+  changed_.notify_all();
+}
+
+void Lease::doubt(const std::string& why) {
+  const MutexLock lock(mutex_);
+  until_ = std::chrono::nanoseconds::zero();
+  if (socket_ >= 0) ::close(std::exchange(socket_, -1));
+  doubt_ = why;
+}
+
+void Lease::lose(const std::string& why) {
+  doubt(why);
+  UniqueLock lock(mutex_);
+  if (loss_.empty()) loss_ = why;
+  changed_.notify_all();
+  const std::function<void()> notice = when_lost_;
+  lock.unlock();
+  if (notice) notice();
+}
+
+void Lease::set_report(CopiesReport report) {
+  const MutexLock lock(mutex_);
+  report_ = std::move(report);
+}
+
+}  // namespace penstock::detail

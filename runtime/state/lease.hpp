@@ -1,0 +1,69 @@
+// The right of one copy of a program to publish output, while other copies wait for the same state.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <string>
+
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/mutex.hpp"
+
+namespace penstock::detail {
+
+// A lease is held, in doubt, or lost. It comes into doubt by itself, before the server gives the lock to another copy. Thread-safe.
+class Lease {
+ public:
+  Lease() = default;
+  ~Lease();
+  Lease(const Lease&) = delete;
+  Lease& operator=(const Lease&) = delete;
+
+  // ---- for sinks ----
+  // Cheap enough for each element. The next two also notice at once that the server has closed the connection.
+  bool is_held() const { return now() < until_.load(std::memory_order_relaxed); }
+  // Throws Unavailable while it is in doubt, and Error if it is lost.
+  void confirm() const;
+  // Blocks while it is in doubt. Returns false if it is lost.
+  bool wait() const;
+  // Why it is lost, or nothing.
+  std::string loss() const;
+
+  // ---- for persist() ----
+  // Why it is not held, or nothing.
+  std::string problem() const;
+  CopiesReport report() const;
+  // `notice` runs in each lose(), and must not block.
+  void when_lost(std::function<void()> notice);
+  // The program ends, so the store should not wait out an outage.
+  void hurry() { is_hurried_ = true; }
+  bool is_hurried() const { return is_hurried_; }
+
+  // ---- for the store ----
+  // A steady clock that may be 10 ms behind.
+  static std::chrono::nanoseconds now();
+  // The lock lasts only while this socket is connected.
+  void attach(int socket);
+  void renew(std::chrono::nanoseconds until);
+  // Releases the socket.
+  void doubt(const std::string& why);
+  // The first reason stays.
+  void lose(const std::string& why);
+  void set_report(CopiesReport report);
+
+ private:
+  bool is_certain() const PENSTOCK_REQUIRES(mutex_);
+
+  std::atomic<std::chrono::nanoseconds> until_{};
+  std::atomic<bool> is_hurried_{false};
+  mutable Mutex mutex_;
+  mutable std::condition_variable changed_;
+  int socket_ PENSTOCK_GUARDED_BY(mutex_) = -1;
+  std::string loss_ PENSTOCK_GUARDED_BY(mutex_);
+  std::string doubt_ PENSTOCK_GUARDED_BY(mutex_);
+  CopiesReport report_ PENSTOCK_GUARDED_BY(mutex_);
+  std::function<void()> when_lost_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::detail
