@@ -122,6 +122,7 @@ penstock_public_library(penstock_runtime
   state/saved_rows.cpp
   state/saved_state.cpp
   state/shard.cpp
+  state/state_store.cpp
   tasks/elf_symbols.cpp
   tasks/function_codec.cpp
   tasks/function_name.cpp

@@ -110,6 +110,8 @@ class BatchOutbox final : public Outbox {
       has_saved_flush_ = has_saved_flush_ || snapshots_.is_further();
     }
     markers_.saves(saved);
+    if (saved.work().is_describing()) saved.work().form.checks_lease = true;
+    if (saved.is_saving() && saved.work().cut == 0) sender_.join(saved.work().form, markers_.id());
     has_saved_flush_ = saved.flag(has_saved_flush_);
     const auto transfer = [&](OutboxBatch* batch) {
       saved.text(batch->marker);

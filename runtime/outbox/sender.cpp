@@ -5,6 +5,7 @@
 
 #include "penstock/error.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -21,6 +22,10 @@ void Shipment::refuse(std::size_t index, std::size_t rows, std::exception_ptr er
   refused.try_emplace(index, std::move(error));
 }
 
+void Destination::check_in_charge() const {
+  if (lease_) lease_->confirm();
+}
+
 Sender::Sender(NodeBase& node, std::shared_ptr<Destination> to, ReconnectOptions reconnect)
     : node_(node), to_(std::move(to)), reconnect_(std::move(reconnect)), backoff_(reconnect_) {
   if (to_->is_attached_.exchange(true))
@@ -30,7 +35,14 @@ Sender::Sender(NodeBase& node, std::shared_ptr<Destination> to, ReconnectOptions
 Sender::~Sender() {
   to_->is_cancelled_ = true;
   { const BlockingThreads joined = std::move(thread_); }
+  join({}, "");
   to_->is_attached_ = false;
+}
+
+void Sender::join(const NodeForm& form, const std::string& id) {
+  to_->lease_ = form.lease;
+  to_->shard_ = form.shard;
+  to_->id_among_copies_ = form.lease ? id : "";
 }
 
 bool Sender::is_ready() {
@@ -38,7 +50,9 @@ bool Sender::is_ready() {
   const bool is_interrupted = node_.life()->is_interrupted();
   if (!is_interrupted) patient_since_ = now;
   if (is_busy_ && now - patient_since_ > kPatienceAfterSignal) to_->is_cancelled_ = true;
-  return !is_busy_ && (is_interrupted || now >= paused_until_);
+  const bool is_replaced = to_->lease_ && !to_->lease_->is_held() && !to_->lease_->loss().empty();
+  if (is_replaced) to_->is_cancelled_ = true;
+  return !is_busy_ && (is_interrupted || is_replaced || now >= paused_until_);
 }
 
 void Sender::recover(std::string id, std::function<void(const std::string&)> use, Then then) {
@@ -71,15 +85,20 @@ void Sender::call(Loop::Callback work, Then then) {
   is_busy_ = true;
   to_->is_cancelled_ = false;
   patient_since_ = node_.loop()->now();
-  thread_.post(node_.context().domain->shared_loop(), std::move(work),
-               [this, life = node_.life(), flight = Flight(node_.graph()),
-                then = std::move(then)](const std::exception_ptr& error) {
-                 WhileAlive(life, [&] {
-                   is_busy_ = false;
-                   if (is_outage(error)) note_outage(error);
-                   then(error);
-                 })();
-               });
+  thread_.post(
+      node_.context().domain->shared_loop(),
+      [to = to_, work = std::move(work)]() mutable {
+        to->check_in_charge();
+        work();
+      },
+      [this, life = node_.life(), flight = Flight(node_.graph()),
+       then = std::move(then)](const std::exception_ptr& error) {
+        WhileAlive(life, [&] {
+          is_busy_ = false;
+          if (is_outage(error)) note_outage(error);
+          then(error);
+        })();
+      });
 }
 
 void Sender::note_outage(const std::exception_ptr& error) {

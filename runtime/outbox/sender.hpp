@@ -9,6 +9,7 @@
 #include "penstock/blocking_threads.hpp"
 #include "penstock/detail/outbox/outbox.hpp"
 #include "penstock/reconnect.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
 
@@ -24,6 +25,8 @@ class Sender {
   Sender(const Sender&) = delete;
   Sender& operator=(const Sender&) = delete;
 
+  // Tells the destination about the other copies of the program. Call it before the first call.
+  void join(const NodeForm& form, const std::string& id);
   // Whether no call runs and no pause lasts. After a signal, it cancels a call that takes long.
   bool is_ready();
   bool is_busy() const { return is_busy_; }

@@ -11,6 +11,8 @@ if(NOT SQLite3_FOUND)
 endif()
 
 penstock_public_library(penstock_persist
+  copies/server.cpp
+  copies/shards.cpp
   database.cpp
   file_roles.cpp
   journals.cpp

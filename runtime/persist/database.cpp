@@ -100,10 +100,6 @@ std::uint64_t Database::number(const char* sql) const {
   return query.next() ? query.number(0) : 0;
 }
 
-std::size_t Database::longest_row() const {
-  return static_cast<std::size_t>(sqlite3_limit(database_.get(), SQLITE_LIMIT_LENGTH, -1));
-}
-
 void Database::adopt() { sqlite3_db_config(database_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, nullptr); }
 
 void Database::roll_back() { sqlite3_exec(database_.get(), "ROLLBACK", nullptr, nullptr, nullptr); }

@@ -59,8 +59,6 @@ class Database {
   Statement prepare(const char* sql) const { return {database_.get(), sql}; }
   // The first column of the first row.
   std::uint64_t number(const char* sql) const;
-  // In bytes.
-  std::size_t longest_row() const;
   // From now on, closing moves the log into the file.
   void adopt();
   // Does nothing outside of a transaction, and does not throw.

@@ -32,22 +32,26 @@ void check_two_roles(const std::string& subject, const FileRole& output, const F
   if (is_one_file(output.use.path, other.use.path)) throw Error(start + other.role + ". Give each its own file");
 }
 
+void check_is_no_state(const std::string& subject, const std::string& state_file, const FileRole& role) {
+  check_two_roles(subject, {{state_file, true}, "the state file"}, role);
+  for (const char* const suffix : {"-wal", "-journal", "-starts", "-files-0", "-messages"}) {
+    for (const std::string& path : {state_file, real_path(state_file).string()})
+      check_two_roles(subject, {{path + suffix, true}, "a part of the state file"}, role);
+  }
+}
+
 }  // namespace
 
 void check_file_roles(const std::string& subject, const std::string& state_file, Survey& survey) {
   std::vector<FileRole> roles;
-  const std::string real_state_file = real_path(state_file);
+  const std::string real_state_file = state_file.empty() ? "" : real_path(state_file).string();
   for (NodePlan& plan : survey.plans) {
     for (const FileUse& use : plan.form.files)
       roles.push_back({use, (use.is_output ? "the output of " : "the input of ") + plan.title()});
     plan.form.state_file = real_state_file;
   }
   for (const FileRole& role : roles) {
-    check_two_roles(subject, {{state_file, true}, "the state file"}, role);
-    for (const char* const suffix : {"-wal", "-journal", "-starts", "-files-0", "-messages"}) {
-      for (const std::string& path : {state_file, real_path(state_file).string()})
-        check_two_roles(subject, {{path + suffix, true}, "a part of the state file"}, role);
-    }
+    if (!state_file.empty()) check_is_no_state(subject, state_file, role);
     for (const FileRole& output : roles) {
       if (output.use.is_output && !role.use.is_output) check_two_roles(subject, output, role);
     }

@@ -27,6 +27,7 @@ struct FoundJournal {
 
 std::vector<FoundJournal> journals_beside(const std::string& state_file) {
   std::vector<FoundJournal> journals;
+  if (state_file.empty()) return journals;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(folder_of_journals(real_path(state_file)), error)) {
     const std::string name = entry.path().filename();
@@ -79,17 +80,25 @@ void remove_unused_journals(const std::string& state_file, const Snapshot& first
   }
 }
 
+bool has_journal_messages(const std::string& state_file) {
+  return std::ranges::any_of(journals_beside(state_file), &FoundJournal::has_messages);
+}
+
+bool can_be_durable(const NodePlan& plan) {
+  const std::string_view kind = plan.node->kind();
+  return kind == "from_http_server" || kind == "from_mqtt" || kind == "from_websocket";
+}
+
 void warn_of_sources_without_journal(const Survey& survey) {
   std::string sources;
   for (const NodePlan& plan : survey.plans) {
-    const std::string_view kind = plan.node->kind();
-    if (!plan.form.has_state && (kind == "from_http_server" || kind == "from_mqtt" || kind == "from_websocket"))
-      sources += (sources.empty() ? "" : ", ") + plan.title();
+    if (!plan.form.has_state && can_be_durable(plan)) sources += (sources.empty() ? "" : ", ") + plan.title();
   }
   if (sources.empty()) return;
   log(LogLevel::kWarning, "persist",
-      "a crash loses the messages of " + sources +
-          " since the last snapshot. To keep them, give each such source a name and the option {.durable = true}");
+      "a crash loses the messages of " + sources + " since the last snapshot. To keep them, " +
+          (survey.plans.front().form.lease ? "send them through Kafka or a table"
+                                           : "give each such source a name and the option {.durable = true}"));
 }
 
 }  // namespace penstock::detail

@@ -9,6 +9,7 @@
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/persist/snapshots.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -104,7 +105,10 @@ bool Participant::element_enters(Upstreams& inlet, const NodeBase& from, void* e
   if (const auto& sender = static_cast<const Participant&>(*from.saving()); sender.counted_inlet_ == &inlet)
     ++*sender.counter_;
   if (plan_.is_meeting() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
-  return true;
+  if (!plan_.is_fenced() || plan_.form.lease->is_held() || plan_.form.lease->wait()) return true;
+  delivery.token().mark_not_done();
+  if (!snapshots_->step_down()) delivery.fail(std::make_exception_ptr(Unavailable(plan_.form.lease->loss())));
+  return false;
 }
 
 void Participant::watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) {

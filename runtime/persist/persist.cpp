@@ -1,10 +1,13 @@
 #include "penstock/persist.hpp"
 
 #include <new>
+#include <optional>
 #include <utility>
 
 #include "penstock/error.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/persist/copies/server.hpp"
+#include "runtime/persist/copies/shards.hpp"
 #include "runtime/persist/file_roles.hpp"
 #include "runtime/persist/journals.hpp"
 #include "runtime/persist/loop_pause.hpp"
@@ -21,29 +24,52 @@ void Persistence::save() const { snapshots_->save(); }
 
 void Persistence::copy_to(const std::string& path) const { snapshots_->copy_to(path); }
 
+Shard Persistence::shard() const { return snapshots_->shard(); }
+
 Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string& path, const PersistOptions& options) {
-  const std::string subject = "persist('" + path + "')";
+  const bool is_on_server = is_server_address(path);
+  const std::string file = is_on_server ? "" : path;
+  const std::string subject = is_on_server ? "persist(PostgreSQL)" : "persist('" + file + "')";
   options.every.positive(subject + ": every");
   const std::vector<NodePtr> nodes = node.pin()->graph()->nodes();
   prepare_nodes(subject, nodes);
   prepare_for_no_memory();
-  const LoopPause pause(nodes);
+  std::optional<StandbyMark> standby;
+  if (is_on_server) standby.emplace(*nodes.front()->graph());
+  std::optional<LoopPause> pause(std::in_place, nodes);
   try {
     Survey survey(subject, nodes);
-    check_file_roles(subject, path, survey);
-    auto file = std::make_unique<StateFile>(path);
-    StoredState stored = file->read();
+    check_file_roles(subject, file, survey);
+    const std::optional<Shard> fixed = divide_sources(subject, survey, options, is_on_server);
+    std::unique_ptr<StateStore> store;
+    if (is_on_server) {
+      check_can_move(subject, survey, options);
+      pause.reset();  // the loops may have other work while this copy is a standby
+      store = wait_for_state(subject, path, options, fixed, *nodes.front());
+      pause.emplace(nodes);
+    } else {
+      store = std::make_unique<StateFile>(file);
+    }
+    StoredState stored = store->read();
+    const Shard shard = fixed.value_or(stored.shard);
+    check_same_shard(subject, shard, stored);
+    for (NodePlan& plan : survey.plans) {
+      plan.form.shard = shard;
+      plan.form.lease = store->lease();
+    }
     match_spellings(survey, stored);
-    check_journals(subject, path, survey, stored, options);
+    check_journals(subject, file, survey, stored, options);
     Restoration restoration(subject, survey, options, std::move(stored));
     restoration.load();
     const auto first = restoration.accept();
-    file->write(restoration.header(), *first);
-    remove_unused_journals(path, *first);
+    FileHeader header = restoration.header();
+    header.shard = shard;
+    store->write(header, *first);
+    remove_unused_journals(file, *first);
     warn_of_sources_without_journal(survey);
-    const auto starts = std::make_shared<Starts>(path, file->number() - 1);
-    auto snapshots = Snapshots::start(std::move(survey), restoration.take_replay(), std::move(file),
-                                      restoration.header(), *first, starts, options.every);
+    const auto starts = std::make_shared<Starts>(file, store->number() - 1);
+    auto snapshots = Snapshots::start(std::move(survey), restoration.take_replay(), std::move(store), std::move(header),
+                                      *first, starts, options.every);
     first->set_over();
     return {node, std::move(snapshots)};
   } catch (const std::bad_alloc&) {

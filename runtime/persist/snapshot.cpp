@@ -16,7 +16,10 @@ std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& c
 }
 
 Snapshot::Snapshot(std::int64_t its_cut, std::size_t node_count, std::size_t parts, std::function<void()> completed)
-    : cut(its_cut), nodes(node_count), open_parts_(parts), completed_(std::move(completed)) {}
+    : SnapshotContent{std::vector<NodeChanges>(node_count)},
+      cut(its_cut),
+      open_parts_(parts),
+      completed_(std::move(completed)) {}
 
 void Snapshot::finish_part() {
   if (--open_parts_ == 0) completed_();

@@ -15,6 +15,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "runtime/persist/survey.hpp"
 #include "runtime/state/node_changes.hpp"
+#include "runtime/state/state_store.hpp"
 
 namespace penstock::detail {
 
@@ -26,7 +27,7 @@ struct RecordedHead {
 };
 
 // Thread-safe. Each node changes only its own entry of `nodes`, and only until it has finished its parts.
-class Snapshot final : public OpenSnapshot, public std::enable_shared_from_this<Snapshot> {
+class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::enable_shared_from_this<Snapshot> {
  public:
   // Why it was not committed. Both are empty if it was.
   struct Result {
@@ -59,10 +60,7 @@ class Snapshot final : public OpenSnapshot, public std::enable_shared_from_this<
 
   const std::int64_t cut;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
-  const std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
-  bool is_periodic = false;        // nobody has asked for it; set before its cuts start
-  bool is_at_end = false;          // the same
-  std::vector<NodeChanges> nodes;  // in the order of the plans
+  bool is_at_end = false;  // set before its cuts start
 
  private:
   std::atomic<std::size_t> open_parts_;

@@ -11,7 +11,9 @@
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/participant.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -54,7 +56,7 @@ std::function<void(std::exception_ptr)> reporter_for(NodeBase& node) {
 
 }  // namespace
 
-std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::unique_ptr<StateFile> file,
+std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::unique_ptr<StateStore> file,
                                             FileHeader header, const Snapshot& first,
                                             const std::shared_ptr<Starts>& starts, Duration every) {
   const std::shared_ptr<Snapshots> self(new Snapshots(std::move(survey), every));
@@ -70,6 +72,7 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
   if (std::ranges::all_of(self->roots_, [&](std::size_t i) { return plans[i].node->loop() != nullptr; }))
     self->clock_ = &root;
   self->due_ = std::chrono::steady_clock::now() + every;
+  self->lease_ = file->lease();
   self->writer_ =
       Writer::start(std::move(file), std::move(header), first, starts, !has_virtual_time, reporter_for(root));
   {
@@ -80,7 +83,8 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
     const MutexLock lock(shape_mutex());
     for (std::size_t i = 0; i < plans.size(); ++i) plans[i].node->set_saving(new Participant(self, plans[i], i));
     for (const NodePlan& plan : plans) {
-      for (const Upstreams* const inlet : plan.is_meeting() ? plan.inlets : std::vector<Upstreams*>()) {
+      for (const Upstreams* const inlet :
+           plan.is_meeting() || plan.is_fenced() ? plan.inlets : std::vector<Upstreams*>()) {
         for (OutletBase* const from : inlet->from()) from->downstreams().show_to_saving();
       }
     }
@@ -90,12 +94,14 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
         "the option every has no effect, because '" + root.name() +
             "' has no loop. Call save() between emits, or give the stream a loop");
   }
+  self->watch_lease();
   self->explain_crashes(*starts, first);
   self->replay_and_begin(std::move(replay));
   return self;
 }
 
 Snapshots::~Snapshots() {
+  if (lease_) lease_->hurry();
   if (writer_) writer_->stop();
 }
 
@@ -217,6 +223,7 @@ bool Snapshots::save_within(std::optional<Duration> limit) {
 }
 
 void Snapshots::copy_to(const std::string& path) {
+  if (is_server_address(path)) throw Error("copy_to() writes only files. Move the file with `penstock state copy`");
   save();
   writer_->copy_to(path);
 }
@@ -254,9 +261,37 @@ void Snapshots::give_up(const NodePlan& plan, const std::exception_ptr& error) {
       ". The sources stop. When that is mended, restart the program to continue from the last snapshot";
   writer_->refuse_all(std::make_exception_ptr(Unavailable(text)));
   log(LogLevel::kError, "persist", text);
+  stop_sources();
+}
+
+bool Snapshots::stop_sources() {
+  bool are_all_sources = true;
   for (const std::size_t root : roots_) {
-    if (auto* const source = dynamic_cast<SourceControl*>(plans_[root].node)) source->stop_source();
+    auto* const source = dynamic_cast<SourceControl*>(plans_[root].node);
+    if (source != nullptr) source->stop_source();
+    are_all_sources = are_all_sources && source != nullptr;
   }
+  return are_all_sources;
+}
+
+// Without a loop, the next element or save() notices the loss.
+void Snapshots::watch_lease() {
+  const auto with_loop =
+      std::ranges::find_if(plans_, [](const NodePlan& plan) { return plan.node->loop() != nullptr; });
+  if (!lease_ || with_loop == plans_.end()) return;
+  NodeBase& node = *with_loop->node;
+  lease_->when_lost([this, life = node.life(), weak = std::weak_ptr(node.context().domain->shared_loop())] {
+    if (const std::shared_ptr<Loop> loop = weak.lock()) loop->post(WhileAlive(life, [this] { step_down(); }));
+  });
+}
+
+bool Snapshots::step_down() {
+  if (!has_given_up_.exchange(true)) {
+    const auto error = std::make_exception_ptr(Unavailable(lease_->loss()));
+    writer_->refuse_all(error);
+    plans_.front().node->graph()->report(error);
+  }
+  return stop_sources();
 }
 
 void Snapshots::tick_later() {
@@ -288,6 +323,7 @@ std::string Snapshots::waits_for(std::int64_t cut) const {
 
 // With shape_mutex() or on a loop of the graph, so that the nodes exist.
 std::string Snapshots::problem() const {
+  if (std::string doubt = lease_ ? lease_->problem() : ""; !doubt.empty()) return doubt;
   const std::string failure = writer_->report().problem;
   if (!failure.empty()) return "snapshots fail: " + failure;
   const std::int64_t open = writer_->oldest_open();
@@ -297,7 +333,9 @@ std::string Snapshots::problem() const {
 
 SnapshotReport Snapshots::report() const {
   SnapshotReport report = writer_->report();
-  if (!report.problem.empty() || (ticks_without_snapshot_ > kTicksUntilStuck && report.saved == saved_at_tick_))
+  if (lease_) report.copies = lease_->report();
+  if (!report.problem.empty() || (lease_ && !lease_->is_held()) ||
+      (ticks_without_snapshot_ > kTicksUntilStuck && report.saved == saved_at_tick_))
     report.problem = problem();
   return report;
 }

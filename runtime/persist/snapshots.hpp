@@ -23,7 +23,7 @@ class Participant;
 class Snapshots final : public GraphSaving, public std::enable_shared_from_this<Snapshots> {
  public:
   // The loops must be paused. `first` is in the file already.
-  static std::shared_ptr<Snapshots> start(Survey survey, Replay replay, std::unique_ptr<StateFile> file,
+  static std::shared_ptr<Snapshots> start(Survey survey, Replay replay, std::unique_ptr<StateStore> file,
                                           FileHeader header, const Snapshot& first,
                                           const std::shared_ptr<Starts>& starts, Duration every);
   ~Snapshots();
@@ -38,6 +38,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   void save_before_exit() override;
   void save() { save_within(std::nullopt); }
   void copy_to(const std::string& path);
+  Shard shard() const { return plans_.front().form.shard; }
   SnapshotReport report() const override;
   Duration period() const override { return every_; }
 
@@ -47,6 +48,8 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   void take_if_due();
   void input_ends(Participant& root, bool is_new, Delivery* delivery);
   void give_up(const NodePlan& plan, const std::exception_ptr& error);
+  // Ends the run after the loss of the lease. Returns false if the program emits elements itself, so that they must fail.
+  bool step_down();
 
  private:
   Snapshots(Survey survey, Duration every) : plans_(std::move(survey.plans)), every_(every) {}
@@ -60,6 +63,9 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::shared_ptr<Snapshot> take(Reason reason);
   // Returns false if the time is over.
   bool save_within(std::optional<Duration> limit);
+  void watch_lease();
+  // Returns whether all roots are sources.
+  bool stop_sources();
   void tick_later();
   void tick();
   std::string waits_for(std::int64_t cut) const;
@@ -71,6 +77,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::size_t parts_ = 0;      // of each snapshot
   NodeBase* clock_ = nullptr;  // the node that has the timer; null unless all roots have loops
   std::shared_ptr<Writer> writer_;
+  std::shared_ptr<Lease> lease_;  // null with a state file
 
   mutable Mutex mutex_;
   std::size_t open_roots_ PENSTOCK_GUARDED_BY(mutex_) = 0;

@@ -12,6 +12,7 @@ namespace penstock::detail {
 
 Starts::Starts(const std::string& state_file, std::uint64_t loaded) {
   constexpr auto kSize = static_cast<ssize_t>(sizeof(Page));
+  if (state_file.empty()) return;
   std::error_code ignored;
   const std::string path = std::filesystem::absolute(state_file + "-starts", ignored);
   const int file = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);

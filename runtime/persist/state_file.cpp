@@ -4,10 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <bit>
 #include <cerrno>
 #include <filesystem>
-#include <map>
 #include <new>
 #include <thread>
 #include <utility>
@@ -20,7 +18,6 @@ namespace penstock::detail {
 namespace {
 
 constexpr std::uint64_t kApplicationId = 0x50656E73;  // "Pens"
-constexpr unsigned kKeyBits = 40;                     // of a row within its node
 constexpr std::size_t kBlockBytes = std::size_t{1} << 20;
 
 constexpr const char* kTables =
@@ -43,25 +40,6 @@ std::uint32_t checksum_of_node(const FileNodeHeader& header, std::string_view po
 
 void require_sound(bool is_sound, const std::string& what) {
   if (!is_sound) throw DatabaseError(DatabaseError::Kind::kDamaged, what);
-}
-
-// Leaves out the rows, and the watermarks that the clock can move.
-std::size_t digest_of(const Snapshot& snapshot) {
-  std::size_t digest = 0;
-  const auto add = [&digest](std::string_view bytes) {
-    digest = std::rotl(digest, 23) * 0x9E3779B97F4A7C15 + std::hash<std::string_view>()(bytes);
-  };
-  for (const NodeChanges& node : snapshot.nodes) {
-    const std::string_view state = node.state.bytes;
-    std::size_t next = 0;
-    for (const std::size_t watermark : node.watermarks_in_state) {
-      add(state.substr(next, watermark - next));
-      next = watermark + sizeof(EventNanos);
-    }
-    add(state.substr(next));
-    add(node.recorded.bytes);
-  }
-  return digest;
 }
 
 void write_node(Statement& put, const FileNodeHeader& header, const NodeChanges& node) {
@@ -157,6 +135,7 @@ StoredState StateFile::read() {
     require_sound(verdict == "ok", "its pages do not fit together");
     read_nodes(state);
     read_rows(state);
+    read_shard(state);
   } catch (const DatabaseError& error) {
     refuse(error.kind() == DatabaseError::Kind::kOther ? DatabaseError(DatabaseError::Kind::kDamaged, error.what())
                                                        : error);
@@ -211,16 +190,20 @@ void StateFile::read_rows(StoredState& state) {
   for (const StoredNode& each : state.nodes) require_sound(each.rows.size() == each.keys, "entries are missing");
 }
 
-bool StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
+void StateFile::read_shard(StoredState& state) {
+  if (database_->number("SELECT count(*) FROM sqlite_master WHERE name = 'shard'") == 0) return;
+  Statement row = database_->prepare("SELECT shard, shards, checksum FROM shard");
+  require_sound(row.next() && row.number(2) == Checksum().add(row.number(0)).add(row.number(1)).value(),
+                "its shard has a wrong checksum");
+  state.shard = {row.number(0), row.number(1)};
+}
+
+void StateFile::check_owned() {
   if (is_deleted(claim_.file())) throw Unavailable("the state file '" + shown_ + "' was deleted");
-  for (const NodeChanges& node : snapshot.nodes) {
-    if (node.before_commit) node.before_commit();
-  }
-  const std::size_t digest = digest_of(snapshot);
-  const auto has_rows = [](const NodeChanges& node) { return !node.rows.empty(); };
-  if (snapshot.is_periodic && digest == digest_ && std::ranges::none_of(snapshot.nodes, has_rows)) return false;
-  check_sizes(header, snapshot);
-  digest_.reset();  // a failed commit may have reached the disk
+}
+
+void StateFile::commit(const FileHeader& header, const SnapshotContent& snapshot,
+                       const std::vector<std::size_t>& stored) {
   try {
     if (!is_adopted_) {
       database_->run(
@@ -228,7 +211,7 @@ bool StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
           "= 67108864");
       database_->adopt();
     }
-    write_all(header, snapshot);
+    write_all(header, snapshot, stored);
     // Otherwise the tables may be only in the log, and the file alone would look like a new one.
     if (!is_adopted_) database_->run("PRAGMA wal_checkpoint(TRUNCATE)");
   } catch (const DatabaseError& error) {
@@ -240,24 +223,7 @@ bool StateFile::write(const FileHeader& header, const Snapshot& snapshot) {
   }
   if (std::exchange(is_new_, false)) sync_folder_of(path_);
   is_adopted_ = true;
-  ++number_;
-  digest_ = digest;
   shrink();
-  return true;
-}
-
-void StateFile::check_sizes(const FileHeader& header, const Snapshot& snapshot) const {
-  constexpr std::size_t kOtherColumns = std::size_t{1} << 20;
-  const std::size_t limit = database_->longest_row() - kOtherColumns;
-  for (std::size_t i = 0; i < header.nodes.size(); ++i) {
-    const NodeChanges& node = snapshot.nodes[i];
-    std::size_t largest = node.state.bytes.size() + node.recorded.bytes.size();
-    for (const RowChange& row : node.rows) largest = std::max(largest, row.size);
-    if (largest <= limit) continue;
-    throw Error("cannot save '" + header.nodes[i].name + "': one state has " + std::to_string(largest) +
-                " bytes, but the limit is " + std::to_string(limit) +
-                ". Divide it by a key, as keyed_accumulate() does");
-  }
 }
 
 // It costs as much as the pages that are in use, which are fewer than those that were freed.
@@ -274,12 +240,21 @@ void StateFile::shrink() {
   }
 }
 
-void StateFile::write_all(const FileHeader& header, const Snapshot& snapshot) {
+void StateFile::write_all(const FileHeader& header, const SnapshotContent& snapshot,
+                          const std::vector<std::size_t>& stored) {
   Database& database = *database_;
   database.run("BEGIN");
   if (is_new_) {
     database.run("PRAGMA application_id = " + std::to_string(kApplicationId) +
                  "; PRAGMA user_version = " + std::to_string(kStateFormat) + ";" + kTables);
+  }
+  if (const std::size_t index = header.shard.index, count = header.shard.count; is_new_ && count > 1) {
+    database.run("CREATE TABLE shard(shard INTEGER, shards INTEGER, checksum INTEGER)");
+    database.prepare("INSERT INTO shard VALUES(?, ?, ?)")
+        .add(index)
+        .add(count)
+        .add(Checksum().add(index).add(count).value())
+        .run();
   }
   for (const std::uint64_t id : is_adopted_ ? std::vector<std::uint64_t>() : header.dropped) {
     database.prepare("DELETE FROM node WHERE id = ?").add(id).run();
@@ -292,13 +267,9 @@ void StateFile::write_all(const FileHeader& header, const Snapshot& snapshot) {
   Statement put_node = database.prepare("REPLACE INTO node VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
   Statement put = database.prepare("REPLACE INTO entry VALUES(?, ?, ?, ?)");
   Statement erase = database.prepare("DELETE FROM entry WHERE key = ?");
-  std::map<std::uint64_t, std::size_t> written;  // the sizes of the states, by id
-  for (std::size_t i = 0; i < header.nodes.size(); ++i) {
+  for (const std::size_t i : stored) {
     const NodeChanges& node = snapshot.nodes[i];
     const std::uint64_t id = header.nodes[i].id;
-    if (id == 0 || (written.contains(id) && written[id] >= node.state.bytes.size()))
-      continue;  // see NodeForm::shared_name
-    written[id] = node.state.bytes.size();
     write_node(put_node, header.nodes[i], node);
     for (const RowChange& row : node.rows) {
       const std::uint64_t key = (id << kKeyBits) + row.key;
@@ -313,28 +284,32 @@ void StateFile::write_all(const FileHeader& header, const Snapshot& snapshot) {
   database.prepare("REPLACE INTO snapshot(rowid, number, taken_at, nodes, checksum) VALUES(1, ?, ?, ?, ?)")
       .add(number_ + 1)
       .add(time)
-      .add(written.size())
-      .add(Checksum().add(number_ + 1).add(time).add(written.size()).value())
+      .add(stored.size())
+      .add(Checksum().add(number_ + 1).add(time).add(stored.size()).value())
       .run();
   database.run("COMMIT");
 }
 
 void StateFile::copy_to(const std::string& path) {
+  if (std::error_code error; std::filesystem::equivalent(path, path_, error))
+    throw Error("copy_to(): '" + path + "' is the state file itself");
+  replace(path, [this](const std::string& to) { database_->prepare("VACUUM INTO ?").add_text(to).run(); });
+}
+
+void StateFile::replace(const std::string& path, const std::function<void(const std::string&)>& write) {
   const std::string partial = std::filesystem::absolute(path + ".partial");
   std::error_code error;
-  if (std::filesystem::equivalent(path, path_, error))
-    throw Error("copy_to(): '" + path + "' is the state file itself");
   if (std::filesystem::exists(path, error)) static_cast<void>(StateFile(path));  // refuses other files
   std::filesystem::remove(partial, error);
   try {
-    database_->prepare("VACUUM INTO ?").add_text(partial).run();
+    write(partial);
     const std::unique_ptr<FILE, int (*)(FILE*)> copy(std::fopen(partial.c_str(), "re"), &std::fclose);
     sync_file(copy ? ::fileno(copy.get()) : -1, partial);
     std::filesystem::remove(path + "-wal");  // SQLite would apply it to the new file
     std::filesystem::rename(partial, path);
   } catch (const std::runtime_error& failure) {
     std::filesystem::remove(partial, error);
-    throw Error("copy_to(): cannot write '" + path + "': " + failure.what());
+    throw Error("cannot write '" + path + "': " + failure.what());
   }
   sync_folder_of(path);
 }

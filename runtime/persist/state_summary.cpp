@@ -1,12 +1,15 @@
 #include "runtime/persist/state_summary.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
-#include <tuple>
+#include <utility>
 
+#include "runtime/persist/copies/server.hpp"
+#include "runtime/persist/journals.hpp"
 #include "runtime/persist/state_file.hpp"
 
 namespace penstock::detail {
@@ -52,9 +55,10 @@ bool copy_with_log(const std::string& path, const std::string& copy) {
   return header == header_of_log(path);
 }
 
-}  // namespace
-
-StateSummary summary_of_state_file(const std::string& path) {
+// Also returns the size of the file.
+std::pair<StoredState, std::uint64_t> peek_at_file(const std::string& path) {
+  if (std::error_code unknown; std::filesystem::is_directory(path, unknown))
+    throw Error("'" + path + "' is a folder. Name the file that the program passes to persist()");
   constexpr int kMostCopies = 20;
   const TemporaryFolder folder;
   const std::string copy = folder.path() + "/state";
@@ -64,9 +68,13 @@ StateSummary summary_of_state_file(const std::string& path) {
     if (copies == kMostCopies) throw Error("'" + path + "' changes too often to be read. Look at a savepoint instead");
   }
   StateFile file(copy, path);
-  const StoredState stored = file.read();
+  StoredState stored = file.read();
   if (stored.number == 0) throw Error("'" + path + "' has no snapshot");
-  StateSummary summary{kStateFormat, stored.number, stored.taken_at, file.size(), {}};
+  return {std::move(stored), file.size()};
+}
+
+StateSummary summary_of_stored(const StoredState& stored, std::uint64_t size) {
+  StateSummary summary{kStateFormat, stored.number, stored.taken_at, size, {}, stored.shard.index, stored.shard.count};
   for (const StoredNode& node : stored.nodes) {
     std::uint64_t bytes = node.state.size() + node.recorded.size();
     for (const LoadedRow& row : node.rows) bytes += row.value.size();
@@ -74,6 +82,86 @@ StateSummary summary_of_state_file(const std::string& path) {
         {node.header.name, node.header.kind, node.keys, bytes, node.position, node.header.signature});
   }
   return summary;
+}
+
+bool is_chosen_state(const StateServer::Entry& entry, const StateChoice& choice) {
+  return entry.number > 0 && (choice.name.empty() || entry.name == choice.name) &&
+         (!choice.shard || entry.shard.index == *choice.shard);
+}
+
+std::vector<StateServer::Entry> chosen_states(const std::string& address, const StateChoice& choice) {
+  std::vector<StateServer::Entry> entries = state_server().list(address);
+  std::erase_if(entries, [&](const StateServer::Entry& entry) { return !is_chosen_state(entry, choice); });
+  if (!entries.empty()) return entries;
+  throw Error("the database has no snapshot" + (choice.shard ? " of shard " + std::to_string(*choice.shard) : "") +
+              (choice.name.empty() ? "" : " of '" + choice.name + "'") + ". Check the address, --name and --shard");
+}
+
+// Completes the name.
+StoredState state_to_copy(const std::string& from, StateChoice& choice) {
+  if (is_server_address(from)) {
+    const std::vector<StateServer::Entry> entries = chosen_states(from, choice);
+    if (entries.size() > 1)
+      throw Error("the database has " + std::to_string(entries.size()) +
+                  " such states. Choose one with --name and --shard");
+    choice.name = entries.front().name;
+    return state_server().peek(from, entries.front());
+  }
+  if (has_journal_messages(from))
+    throw Error("the journal of '" + from +
+                "' has messages that a copy would lack. Let the program emit them, and stop it");
+  StoredState state = peek_at_file(from).first;
+  if (choice.shard && state.shard.index != *choice.shard)
+    throw Error("'" + from + "' is not the state of shard " + std::to_string(*choice.shard) + ". Omit --shard");
+  return state;
+}
+
+void copy_to_server(const StoredState& state, const std::string& address, const std::string& name) {
+  if (name.empty()) throw Error("a state in PostgreSQL needs a name. Add --name with the option .name of persist()");
+  check_state_name("--name", name);
+  const StateChoice own{name, static_cast<std::size_t>(state.shard.index)};
+  const auto is_own = [&own](const StateServer::Entry& entry) { return is_chosen_state(entry, own); };
+  if (std::ranges::none_of(state_server().list(address), is_own)) {
+    const auto store = state_server().take({.subject = "PostgreSQL",
+                                            .address = address,
+                                            .name = name,
+                                            .shard = own.shard,
+                                            .shards = state.shard.count,
+                                            .is_program = false});
+    if (store->read().number == 0) return store->fill(state);
+  }
+  throw Error("the database has a state '" + name +
+              "' already. Use another name, or delete its rows from the table penstock_states");
+}
+
+}  // namespace
+
+StateSummary summary_of_state_file(const std::string& path) {
+  const auto [stored, size] = peek_at_file(path);
+  return summary_of_stored(stored, size);
+}
+
+std::vector<StateSummary> summaries_of_states(const std::string& location, const StateChoice& choice) {
+  if (!is_server_address(location)) return {summary_of_state_file(location)};
+  std::vector<StateSummary> all;
+  for (const StateServer::Entry& entry : chosen_states(location, choice)) {
+    StateSummary& summary = all.emplace_back(summary_of_stored(state_server().peek(location, entry), entry.bytes));
+    summary.name = entry.name;
+    summary.holder = entry.holder;
+  }
+  return all;
+}
+
+std::uint64_t copy_state(const std::string& from, const std::string& to, StateChoice choice) {
+  const StoredState state = state_to_copy(from, choice);
+  if (is_server_address(to)) {
+    copy_to_server(state, to, choice.name);
+  } else if (std::error_code unknown; std::filesystem::exists(to, unknown)) {
+    throw Error("'" + to + "' exists already. Use another path, or remove it");
+  } else {
+    StateFile::replace(to, [&state](const std::string& partial) { StateFile(partial).fill(state); });
+  }
+  return state.number;
 }
 
 }  // namespace penstock::detail

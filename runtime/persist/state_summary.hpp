@@ -1,8 +1,9 @@
-// Describes a state file, for the command `penstock state`.
+// Describes and copies states, for the command `penstock state`.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,22 @@ struct StateSummary {
   std::chrono::system_clock::time_point taken_at;
   std::uint64_t file_bytes = 0;
   std::vector<Node> nodes;
+  std::size_t shard = 0;
+  std::size_t shards = 1;
+  std::string name = {};    // only in PostgreSQL
+  std::string holder = {};  // the same; empty if nobody runs it
 };
+
+// Chooses among the states of a database.
+struct StateChoice {
+  std::string name = {};
+  std::optional<std::size_t> shard = {};
+};
+
+// Describes a state file, or the chosen states of a database. There is at least one. Throws Error.
+std::vector<StateSummary> summaries_of_states(const std::string& location, const StateChoice& choice);
+// Each location is a file or a database. It replaces no state. Returns the number of the snapshot. Throws Error.
+std::uint64_t copy_state(const std::string& from, const std::string& to, StateChoice choice);
 
 // Reads a temporary copy, so that it neither needs the lock of a running program nor keeps one from starting. Throws
 // Error. Do not call it in that program: closing the file would release its lock.

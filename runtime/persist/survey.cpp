@@ -23,6 +23,8 @@ PlanOf indices_of(const std::vector<NodePlan>& plans) {
 
 NodePlan plan_with_edges(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
   NodePlan plan{&node, node.inlets()};
+  auto* const outlet = dynamic_cast<OutletBase*>(&node);
+  plan.is_last = outlet == nullptr || outlet->downstreams().count() == 0;
   for (std::size_t i = 0; i < plan.inlets.size(); ++i) {
     const auto add = [&](NodeBase& from, bool closes_cycle) {
       const auto is_same = [&](const NodePlan::Edge& edge) { return edge.from == &from && edge.inlet == i; };

@@ -22,6 +22,8 @@ struct NodePlan {
   // Whether a cut comes more than once, so that elements have to be recorded.
   bool is_meeting() const { return edges.size() + (is_root ? 1 : 0) > 1; }
   bool is_stored() const { return !name.empty(); }
+  // Whether it is a sink that must get no element while the lease is not held.
+  bool is_fenced() const { return form.lease && !form.checks_lease && is_last; }
   // For messages.
   std::string title() const;
 
@@ -34,6 +36,7 @@ struct NodePlan {
   NodeForm recorded = {};
   std::string name = {};  // in the file
   bool is_named_by_user = false;
+  bool is_last = false;  // it has no downstream node
 };
 
 // Gives each source its loop. Throws Error if persist() comes too late, or for the second time.

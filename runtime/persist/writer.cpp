@@ -20,10 +20,10 @@ void add_recent(SnapshotReport& figures, SnapshotReport::Recent snapshot) {
 
 }  // namespace
 
-Writer::Writer(std::unique_ptr<StateFile> file, FileHeader header, std::shared_ptr<Starts> starts, Report report)
+Writer::Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<Starts> starts, Report report)
     : header_(std::move(header)), starts_(std::move(starts)), report_(std::move(report)), file_(std::move(file)) {}
 
-std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateFile> file, FileHeader header, const Snapshot& first,
+std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
                                       std::shared_ptr<Starts> starts, bool has_thread, Report report) {
   const std::shared_ptr<Writer> self(
       new Writer(std::move(file), std::move(header), std::move(starts), std::move(report)));
@@ -84,7 +84,10 @@ void Writer::refuse_all(std::exception_ptr error) {
 
 void Writer::copy_to(const std::string& path) {
   const MutexLock lock(file_mutex_);
-  file_->copy_to(path);
+  if (auto* const file = dynamic_cast<StateFile*>(file_.get())) return file->copy_to(path);
+  StateFile::replace(path, [state = std::make_shared<StoredState>(file_->read())](const std::string& partial) {
+    StateFile(partial).fill(*state);
+  });
 }
 
 SnapshotReport Writer::report() const {

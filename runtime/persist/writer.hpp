@@ -27,7 +27,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
 
   // Without a thread, the node that completes a snapshot writes it, so that tests in virtual time are repeatable. `report`
   // gets the first error after each success.
-  static std::shared_ptr<Writer> start(std::unique_ptr<StateFile> file, FileHeader header, const Snapshot& first,
+  static std::shared_ptr<Writer> start(std::unique_ptr<StateStore> file, FileHeader header, const Snapshot& first,
                                        std::shared_ptr<Starts> starts, bool has_thread, Report report);
   // Writes the snapshots that are complete, and closes the file.
   void stop();
@@ -48,7 +48,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   std::string last_skipped() const;
 
  private:
-  Writer(std::unique_ptr<StateFile> file, FileHeader header, std::shared_ptr<Starts> starts, Report report);
+  Writer(std::unique_ptr<StateStore> file, FileHeader header, std::shared_ptr<Starts> starts, Report report);
   void completed();
   void run();
   bool write_next();
@@ -63,7 +63,7 @@ class Writer : public std::enable_shared_from_this<Writer> {
   std::thread thread_;
 
   Mutex file_mutex_;
-  std::unique_ptr<StateFile> file_ PENSTOCK_GUARDED_BY(file_mutex_);
+  std::unique_ptr<StateStore> file_ PENSTOCK_GUARDED_BY(file_mutex_);
   std::vector<NodeChanges> amendable_ PENSTOCK_GUARDED_BY(file_mutex_);  // see NodeChanges::amend
   std::vector<NodeChanges> uncommitted_ PENSTOCK_GUARDED_BY(file_mutex_);
 

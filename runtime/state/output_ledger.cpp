@@ -12,6 +12,7 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/state/lease.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -58,17 +59,18 @@ std::shared_ptr<OutputLedger> OutputLedger::join(StateWork& work, int file, cons
   struct stat status {};
   if (::fstat(file, &status) != 0) throw_output_error("look at", path);
   auto& known = (*work.shared)["output " + std::to_string(status.st_dev) + " " + std::to_string(status.st_ino)];
-  if (!known) known = std::make_shared<OutputLedger>(file, path, work.form.state_file);
+  if (!known) known = std::make_shared<OutputLedger>(file, path, work.form);
   auto ledger = std::static_pointer_cast<OutputLedger>(known);
   const MutexLock lock(ledger->mutex_);
   ++ledger->sinks_;
   return ledger;
 }
 
-OutputLedger::OutputLedger(int file, std::string path, const std::string& state_file)
+OutputLedger::OutputLedger(int file, std::string path, const NodeForm& form)
     : path_(std::move(path)),
       absolute_(std::filesystem::absolute(path_)),
-      place_(OutputPlace::of(path_, state_file)),
+      place_(OutputPlace::of(path_, form.state_file)),
+      lease_(form.lease),
       file_(::fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)),
       reader_(file_ < 0 ? -1 : ::open(path_.c_str(), O_RDONLY | O_CLOEXEC)) {
   if (file_ < 0) throw_output_error("open", path_);
@@ -86,6 +88,7 @@ OutputLedger::~OutputLedger() {
 }
 
 bool OutputLedger::write(std::string_view bytes, std::int64_t last_cut) {
+  if (lease_ && !lease_->wait()) return true;  // the copy that has taken over writes these lines
   const MutexLock lock(mutex_);
   for (std::size_t written = 0; written < bytes.size();) {
     const auto wrote = ::write(file_, bytes.data() + written, bytes.size() - written);
@@ -180,6 +183,7 @@ bool OutputLedger::load(SavedState& saved) {
 }
 
 void OutputLedger::roll_back() {
+  if (lease_ && !lease_->wait()) throw Error(lease_->loss());
   UniqueLock lock(mutex_);
   const AtCut loaded = std::exchange(loaded_, {});
   if (loaded.sinks == 0) return;  // another sink has done it

@@ -18,12 +18,15 @@
 
 namespace penstock::detail {
 
+class Lease;
+struct NodeForm;
+
 // Thread-safe.
 class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
  public:
   // Returns the ledger of this open file, and counts one more sink of it.
   static std::shared_ptr<OutputLedger> join(StateWork& work, int file, const std::string& path);
-  OutputLedger(int file, std::string path, const std::string& state_file);
+  OutputLedger(int file, std::string path, const NodeForm& form);
   ~OutputLedger();  // logs a warning if the file has fewer lines than before the restart
   OutputLedger(const OutputLedger&) = delete;
   OutputLedger& operator=(const OutputLedger&) = delete;
@@ -63,6 +66,7 @@ class OutputLedger : public std::enable_shared_from_this<OutputLedger> {
   const std::string path_;
   const std::string absolute_;
   const OutputPlace place_;
+  const std::shared_ptr<Lease> lease_;
   const int file_;
   const int reader_;  // -1 if the program may only write the file
   Mutex mutex_;

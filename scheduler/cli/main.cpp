@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -83,16 +84,25 @@ std::string dismiss(Dashboard& dashboard, const std::string& name) {
                            "' is lost or has failed. Run `penstock status` to list those streams");
 }
 
-int show_state(const std::string& path, bool as_json) {
-  if (path.empty()) throw std::runtime_error("no state file was given. Run `penstock state FILE`");
-  json file;
+int run_state(const std::vector<std::string>& words, const StateOptions& options, bool as_json) {
+  if (words.empty() || words[0].empty()) throw std::runtime_error("no state file was given. Run `penstock state FILE`");
+  if (words.size() != (words[0] == "copy" ? 3U : 1U))
+    throw std::runtime_error("run `penstock state FILE` or `penstock state copy FROM TO`. Put an address in quotes");
+  std::string out;
   try {
-    file = read_state_file(path);
+    if (words[0] == "copy") {
+      const std::uint64_t number = copy_state(words[1], words[2], options);
+      out = as_json ? json{{"snapshot", number}}.dump(1) + "\n" : "Copied snapshot " + std::to_string(number) + ".\n";
+    } else if (const json all = read_states(words[0], options); as_json) {
+      out = (all.size() == 1 ? all.front() : all).dump(1) + "\n";
+    } else {
+      for (const json& one : all) out += (out.empty() ? "" : "\n") + state(one);
+    }
   } catch (const std::exception& error) {
     std::cerr << "penstock: " << printable(error.what()) << "\n";
     return kUnreadableState;
   }
-  print(as_json ? file.dump(1) + "\n" : state(file));
+  print(out);
   return 0;
 }
 
@@ -105,7 +115,8 @@ int run(int argc, char** argv) {
   bool as_json = false;
   std::uint64_t id = 0;
   unsigned seconds = 10;
-  std::string state_file;
+  std::vector<std::string> state_words;
+  StateOptions state_options;
   std::string stream;
   bool all_streams = false;
   line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD",
@@ -135,9 +146,19 @@ int run(int argc, char** argv) {
       line.add_subcommand("trace", "Print what the worker threads run, for Perfetto or chrome://tracing");
   of_trace.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, seconds, 1, 3600);
   const CommandLine of_save = line.add_subcommand("save", "Print an HTML page with the present state");
-  CommandLine of_state = with_json("state", "List the nodes in a state file of persist(). Needs no cluster");
-  of_state.add_text({.name = "file", .value = "FILE", .help = "The state file. Its program may be running"},
-                    state_file);
+  CommandLine of_state = with_json("state", "List the nodes in a state of persist(), or copy it. Needs no cluster");
+  of_state.add_arguments({.name = "state",
+                          .value = "STATE | copy FROM TO",
+                          .help = "A state file, or the address of a PostgreSQL database. Its program may be running"},
+                         state_words);
+  of_state.add_text({.name = "--name", .value = "NAME", .help = "The name of the state in the database"},
+                    state_options.name);
+  of_state.add_custom({.name = "--shard", .value = "N", .help = "The shard of that state, from 0"}, "",
+                      [&](const std::string& text) {
+                        const char* const end = text.data() + text.size();
+                        const auto read = std::from_chars(text.data(), end, state_options.shard.emplace());
+                        return read.ec == std::errc() && read.ptr == end ? "" : "must be a number from 0";
+                      });
   const CommandLine of_dashboard =
       line.add_subcommand("dashboard", "Print the link to the dashboard. A login link works once, within five minutes");
   AccessCommands access(line);
@@ -147,7 +168,7 @@ int run(int argc, char** argv) {
     return *code;
   }
 
-  if (of_state.is_chosen()) return show_state(state_file, as_json);
+  if (of_state.is_chosen()) return run_state(state_words, state_options, as_json);
   if (access.is_chosen()) {
     print(access.run(where.access));
     return 0;

@@ -350,7 +350,13 @@ std::string state(const json& file) {
                     position.empty() ? "-" : position});
   }
   const double ago = file["age"];
-  return fmt::format("snapshot: {}\ntaken:    {:%FT%TZ}, {}\nformat:   {}\nsize:     {}\n\n", file["snapshot"].dump(),
+  const std::string name = clean(file["name"]);
+  const std::string holder = clean(file["holder"]);
+  std::string whose;
+  if (!name.empty()) whose = fmt::format("name:     {}\nrun by:   {}\n", name, holder.empty() ? "nobody" : holder);
+  if (file["shards"] > 1) whose += fmt::format("shard:    {} of {}\n", file["shard"].dump(), file["shards"].dump());
+  return whose +
+         fmt::format("snapshot: {}\ntaken:    {:%FT%TZ}, {}\nformat:   {}\nsize:     {}\n\n", file["snapshot"].dump(),
                      fmt::gmtime(file["unix_ms"].get<std::time_t>() / 1000),
                      ago < 0 ? "ahead of this machine's clock" : age(ago) + " ago", file["format"].dump(),
                      size_text(file["file_bytes"])) +

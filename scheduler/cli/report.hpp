@@ -17,7 +17,7 @@ std::string summary(const json& overview);
 // There are workers, no stream is held up or lost, no source has failed, and no snapshot is stuck.
 bool is_well(const json& overview);
 
-// `file` is the result of read_state_file().
+// `file` is an element of read_states().
 std::string state(const json& file);
 
 // One file for a browser, with all of the above.

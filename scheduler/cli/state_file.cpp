@@ -1,9 +1,7 @@
 #include "scheduler/cli/state_file.hpp"
 
 #include <chrono>
-#include <filesystem>
 #include <stdexcept>
-#include <system_error>
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
@@ -13,10 +11,9 @@ namespace penstock::cli {
 
 #if PENSTOCK_HAS_PERSIST
 
-nlohmann::json read_state_file(const std::string& path) {
-  if (std::error_code unknown; std::filesystem::is_directory(path, unknown))
-    throw std::runtime_error("'" + path + "' is a folder. Name the file that the program passes to persist()");
-  const detail::StateSummary summary = detail::summary_of_state_file(path);
+namespace {
+
+nlohmann::json json_of_state(const detail::StateSummary& summary) {
   nlohmann::json nodes = nlohmann::json::array();
   for (const detail::StateSummary::Node& node : summary.nodes) {
     nodes.push_back({{"name", detail::valid_utf8(node.name)},
@@ -34,15 +31,35 @@ nlohmann::json read_state_file(const std::string& path) {
           {"unix_ms", unix_ms(summary.taken_at)},
           {"age", unix_ms(std::chrono::system_clock::now()) - unix_ms(summary.taken_at)},
           {"file_bytes", summary.file_bytes},
+          {"name", detail::valid_utf8(summary.name)},
+          {"shard", summary.shard},
+          {"shards", summary.shards},
+          {"holder", detail::valid_utf8(summary.holder)},
           {"nodes", std::move(nodes)}};
+}
+
+}  // namespace
+
+nlohmann::json read_states(const std::string& location, const StateOptions& options) {
+  nlohmann::json all = nlohmann::json::array();
+  for (const detail::StateSummary& summary : detail::summaries_of_states(location, {options.name, options.shard}))
+    all.push_back(json_of_state(summary));
+  return all;
+}
+
+std::uint64_t copy_state(const std::string& from, const std::string& to, const StateOptions& options) {
+  return detail::copy_state(from, to, {options.name, options.shard});
 }
 
 #else
 
-nlohmann::json read_state_file(const std::string& path) {
-  throw std::runtime_error("cannot read '" + path +
-                           "': this program was built without penstock::persist. Install SQLite, and build it with "
-                           "-DPENSTOCK_BUILD_PERSIST=ON");
+constexpr const char* kLacksPersist =
+    "this program was built without penstock::persist. Install SQLite, and build it with -DPENSTOCK_BUILD_PERSIST=ON";
+
+nlohmann::json read_states(const std::string&, const StateOptions&) { throw std::runtime_error(kLacksPersist); }
+
+std::uint64_t copy_state(const std::string&, const std::string&, const StateOptions&) {
+  throw std::runtime_error(kLacksPersist);
 }
 
 #endif

@@ -24,6 +24,8 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
 
   std::string recover(const std::string& id) override {
     name_ = given_name_.empty() ? "penstock-" + id : given_name_;
+    if (const Shard own = this->shard(); own.count > 1)
+      name_ += "-" + std::to_string(static_cast<std::size_t>(own.index));
     guarded([&] { marker_ = start_anew(); });
     return marker_;
   }
@@ -40,6 +42,7 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
       }
       for (const auto& [index, error] : rejection.records) transaction.refuse(index, error);
       if (transaction.has_refused()) return kafka_->abandon();
+      this->check_in_charge();
       kafka_->commit(transaction.marker());
       marker_ = transaction.marker();
       fences_ = 0;
@@ -49,6 +52,7 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
  private:
   // The marker is final only after init(), which ends the transaction of an earlier client.
   std::string start_anew() {
+    this->check_in_charge();  // init() would fence the copy that has taken over
     kafka_->init(name_, [this] { return this->is_cancelled(); });
     return kafka_->read_marker();
   }

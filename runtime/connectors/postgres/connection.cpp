@@ -93,10 +93,13 @@ void Connection::open() {
 
 // Later keywords replace earlier ones. Keep-alives and the timeout find a server that has vanished.
 void Connection::connect() {
-  constexpr std::array<const char*, 8> kKeys{
-      "fallback_application_name", "keepalives_idle", "keepalives_interval", "keepalives_count",
-      "tcp_user_timeout",          "dbname",          "client_encoding"};
-  const std::array<const char*, 8> values{"penstock", "10", "5", "3", "60000", address_.text.c_str(), "UTF8"};
+  constexpr std::array<const char*, 9> kKeys{
+      "fallback_application_name", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout",
+      "target_session_attrs",      "dbname",          "client_encoding"};
+  const bool locks = address_.lock_timeout.has_value();
+  const std::string timeout = std::to_string(address_.lock_timeout.value_or(std::chrono::minutes{1}).count());
+  const std::array<const char*, 9> values{"penstock",      locks ? "1" : "10",        locks ? "1" : "5",     "3",
+                                          timeout.c_str(), locks ? "read-write" : "", address_.text.c_str(), "UTF8"};
   link_.reset(PQconnectStartParams(kKeys.data(), values.data(), 1));
   if (!link_) throw std::bad_alloc();
   PQsetErrorVerbosity(link_.get(), PQERRORS_VERBOSE);  // only the message has the code of a refused login
@@ -184,7 +187,7 @@ void Connection::throw_error_of(const Result& result) {
   if (code.empty()) fail(PQresultErrorMessage(result.get()));
   const std::string detail = field(PG_DIAG_MESSAGE_DETAIL);
   const std::string text = field(PG_DIAG_MESSAGE_PRIMARY) + " (" + code + ")" + (detail.empty() ? "" : ". " + detail);
-  if (has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"}) ||
+  if ((!address_.lock_timeout && has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"})) ||
       PQstatus(link_.get()) == CONNECTION_BAD)
     fail(text);
   throw ServerError(message(text), code, field(PG_DIAG_SOURCE_FUNCTION));
@@ -195,9 +198,9 @@ void Connection::run(const std::string& statements) {
   last_result();
 }
 
-Result Connection::ask(const std::string& statement, std::span<const char* const> parameters) {
+Result Connection::ask(const std::string& statement, std::span<const char* const> parameters, bool wants_binary) {
   check(PQsendQueryParams(link_.get(), statement.c_str(), static_cast<int>(parameters.size()), nullptr,
-                          parameters.data(), nullptr, nullptr, 0));
+                          parameters.data(), nullptr, nullptr, wants_binary ? 1 : 0));
   return last_result();
 }
 

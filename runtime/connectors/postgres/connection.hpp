@@ -3,8 +3,10 @@
 
 #include <libpq-fe.h>
 
+#include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,6 +25,8 @@ struct Address {
   std::string text;
   std::string password;
   int connect_seconds = 10;
+  // For a session with a lock, how long the server may be unreachable. It needs a primary, and survives failed statements.
+  std::optional<std::chrono::milliseconds> lock_timeout;
 };
 
 // An error of a statement, which is not an outage.
@@ -61,11 +65,14 @@ class Connection {
   // Makes sure that there is a connection without an open transaction. Throws Error if the first login is refused.
   void open();
   void close() { link_.reset(); }
+  int socket() const { return PQsocket(link_.get()); }
+  // The id of the server's process. A pooler makes one up.
+  int announced_process() const { return PQbackendPID(link_.get()); }
 
   // Runs several statements.
   void run(const std::string& statements);
   // Runs one statement. A null parameter is NULL.
-  Result ask(const std::string& statement, std::span<const char* const> parameters = {});
+  Result ask(const std::string& statement, std::span<const char* const> parameters = {}, bool wants_binary = false);
   // Runs COPY FROM STDIN. fill() appends to the text, and returns false for the last piece.
   void copy(const std::string& statement, absl::FunctionRef<bool(std::string&)> fill);
 

@@ -156,25 +156,22 @@ class RowWriter {
 class TableWriter final : public detail::PostgresWriter {
  public:
   TableWriter(std::shared_ptr<const detail::PostgresTarget> target, const detail::Shape& row,
-              std::function<bool()> is_cancelled)
-      : target_(std::move(target)), row_(row), connection_(target_->address, std::move(is_cancelled)) {}
+              const detail::Destination& sink)
+      : target_(std::move(target)),
+        row_(row),
+        sink_(sink),
+        connection_(target_->address, [&sink] { return sink.is_cancelled(); }) {}
 
   // A transaction whose connection has broken may still lock the marker.
   std::string recover(const std::string& id) override {
     connection_.open();
     table_ = std::make_unique<Table>(connection_, *target_, row_);
     id_ = id;
+    end_transactions_of(id.empty() ? sink_.id_among_copies() : id);
     if (id.empty()) return "";
     markers_ = table_->schema() + ".penstock_markers";
     create_markers();
     const std::array own{id_.c_str()};
-    try {
-      connection_.ask(
-          "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity "
-          "WHERE application_name = 'penstock ' || $1 AND pid <> pg_catalog.pg_backend_pid()",
-          own);
-    } catch (const ServerError&) {  // without the permission, the next statement waits until that transaction ends
-    }
     const Result found = connection_.ask(
         "INSERT INTO " + markers_ + " VALUES ($1, '') ON CONFLICT (id) DO UPDATE SET id = excluded.id RETURNING marker",
         own);
@@ -187,13 +184,39 @@ class TableWriter final : public detail::PostgresWriter {
         "SELECT pg_catalog.set_config('synchronous_commit', 'on', true) "
         "WHERE pg_catalog.current_setting('synchronous_commit') = 'off'");
     if (!marker.empty()) replace_marker(marker);
+    if (const std::string& id = sink_.id_among_copies(); marker.empty() && !id.empty())
+      connection_.ask("SELECT pg_catalog.set_config('application_name', 'penstock ' || $1, true)",
+                      std::array{id.c_str()});
     Refused refused = RowWriter(connection_, *table_, rows, row_.size).write(count);
+    check_in_charge();
     connection_.run(refused.empty() ? "COMMIT" : "ROLLBACK");
     if (refused.empty() && !marker.empty()) marker_ = marker;
     return refused;
   }
 
  private:
+  // The rows are locked by now. So a copy that takes over after this check writes its newer values after these.
+  void check_in_charge() {
+    try {
+      sink_.check_in_charge();
+    } catch (const Error&) {
+      connection_.close();
+      throw;
+    }
+  }
+
+  void end_transactions_of(const std::string& id) {
+    if (id.empty()) return;
+    sink_.check_in_charge();
+    try {
+      connection_.ask(
+          "SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity "
+          "WHERE application_name = 'penstock ' || $1 AND pid <> pg_catalog.pg_backend_pid()",
+          std::array{id.c_str()});
+    } catch (const ServerError&) {  // without the permission, the next statement waits until that transaction ends
+    }
+  }
+
   void create_markers() {
     const Result exists =
         connection_.ask("SELECT pg_catalog.to_regclass($1) IS NOT NULL", std::array{markers_.c_str()});
@@ -221,6 +244,7 @@ class TableWriter final : public detail::PostgresWriter {
 
   const std::shared_ptr<const detail::PostgresTarget> target_;
   const detail::Shape& row_;
+  const detail::Destination& sink_;
   Connection connection_;
   std::unique_ptr<Table> table_;
   std::string markers_;  // the name of their table
@@ -247,8 +271,8 @@ std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connect
 }
 
 std::unique_ptr<PostgresWriter> PostgresWriter::make(std::shared_ptr<const PostgresTarget> target, const Shape& row,
-                                                     std::function<bool()> is_cancelled) {
-  return std::make_unique<postgres::TableWriter>(std::move(target), row, std::move(is_cancelled));
+                                                     const Destination& sink) {
+  return std::make_unique<postgres::TableWriter>(std::move(target), row, sink);
 }
 
 }  // namespace penstock::detail

@@ -110,6 +110,10 @@ class TransactionalSink : public detail::Destination {
 
   // Whether the program ends. A call that waits should then throw Unavailable. Thread-safe.
   using Destination::is_cancelled;
+  // Throws if a standby may have taken over (persist.hpp). It runs before each call. Call it again just before you commit.
+  using Destination::check_in_charge;
+  // The shard that this copy runs (shard.hpp).
+  using Destination::shard;
 };
 
 namespace detail {

@@ -13,8 +13,13 @@
 // The last snapshot is taken when the last source ends, before incomplete batches and windows are flushed. drain() and
 // close() wait for it. A graph without a loop has no timer: call save() between emits.
 //
+// With the address of a PostgreSQL database and options.name, the state is in that database. Link penstock::postgres too. One copy
+// of the program runs each shard. In the others, persist() blocks until they can take over, and SIGINT or SIGTERM exits the
+// process with 0, without destructors. While the server is unreachable, snapshots wait, and an element that reaches a sink
+// without an outbox blocks its thread. If another copy has taken over, the sources stop, and run() returns 1.
+//
 // Parameters:
-// - path: the state file. Only one program can use it at a time.
+// - path: the state file, which only one program can use at a time. Or "postgresql://user@host/database", or "host=... dbname=...".
 // - options: see persist_options.hpp.
 //
 // Returns: a Persistence. You need not keep it, because the snapshots belong to the graph.
@@ -60,6 +65,8 @@ class Persistence {
   // Makes a savepoint: takes a snapshot, and copies it to a file that persist() can open. It replaces only a state file
   // that is not in use. Throws like save().
   void copy_to(const std::string& path) const;
+  // The shard that this copy runs.
+  Shard shard() const;
 
  private:
   friend struct detail::PersistDoor;

@@ -85,8 +85,7 @@ class PostgresSink final : public TransactionalSink<T> {
  public:
   explicit PostgresSink(std::shared_ptr<const PostgresTarget> target)
       : TransactionalSink<T>("to_postgres"),
-        writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWrite>(),
-                                     [this] { return this->is_cancelled(); })) {}
+        writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWrite>(), *this)) {}
 
   std::string recover(const std::string& id) override { return writer_->recover(id); }
   void commit(Transaction<T>& transaction) override {

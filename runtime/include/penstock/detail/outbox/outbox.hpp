@@ -10,12 +10,15 @@
 #include <string>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/shard.hpp"
 
 namespace penstock {
 struct OutboxOptions;
 }
 
 namespace penstock::detail {
+
+class Lease;
 
 // See TransactionalSink.
 class Destination {
@@ -28,12 +31,19 @@ class Destination {
   virtual std::string recover(const std::string& id) = 0;
   const char* kind() const { return kind_; }
   bool is_cancelled() const { return is_cancelled_; }
+  void check_in_charge() const;
+  Shard shard() const { return shard_; }
+  // The id of the node in its state, also without markers. Empty unless another copy can take over.
+  const std::string& id_among_copies() const { return id_among_copies_; }
 
  private:
   friend class Sender;
   const char* const kind_;
   std::atomic<bool> is_cancelled_{false};
   std::atomic<bool> is_attached_{false};
+  std::shared_ptr<Lease> lease_;
+  Shard shard_;
+  std::string id_among_copies_;
 };
 
 // One call of commit().

@@ -21,6 +21,8 @@ struct ToPostgresOptions;
 
 namespace penstock::detail {
 
+class Destination;
+
 struct PostgresQuery;
 struct PostgresTarget;
 
@@ -43,7 +45,7 @@ class PostgresWriter {
  public:
   using Refused = std::map<std::size_t, std::exception_ptr>;
   static std::unique_ptr<PostgresWriter> make(std::shared_ptr<const PostgresTarget> target, const Shape& row,
-                                              std::function<bool()> is_cancelled);
+                                              const Destination& sink);
   virtual ~PostgresWriter() = default;
 
   virtual std::string recover(const std::string& id) = 0;

@@ -1,0 +1,273 @@
+#include "runtime/connectors/postgres/state/lock.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "penstock/log.hpp"
+#include "runtime/connectors/postgres/state/tables.hpp"
+#include "runtime/state/random_id.hpp"
+
+namespace penstock::postgres {
+namespace {
+
+constexpr Duration kStandbyPause = std::chrono::milliseconds{100};
+constexpr Duration kLongestHeartbeatPause = std::chrono::milliseconds{250};
+// Docker kills a container 10 s after its signal.
+constexpr Duration kPatienceWithServer = std::chrono::seconds{5};
+constexpr int kMostBrokenTransactions = 5;
+
+// A restart of the server frees all locks, although their holders may be well and their leases valid. So these have
+// takeover_after to come back. The shard that has rested longest comes first, so that finite jobs get to all shards.
+constexpr const char* kTakeFreeShard =
+    "WITH free AS MATERIALIZED (SELECT s.tableoid::int AS space, id, shard FROM penstock_states s, "
+    "greatest(pg_postmaster_start_time(), to_timestamp($3::float8)) AS restart "
+    "WHERE name = $1 AND $2::int IN (shard, -1) AND shards = $4 "
+    "AND (token = '' OR locked_at > restart OR now() > restart + takeover_after) "
+    "ORDER BY locked_at NULLS FIRST, shard) "
+    "SELECT id, shard FROM free WHERE pg_try_advisory_lock(space, id) LIMIT 1";
+
+constexpr const char* kNoteHolder =
+    "UPDATE penstock_states s SET token = $2, holder = $3, locked_at = now(), takeover_after = $4, "
+    "previous_holder = CASE WHEN is_takeover THEN holder ELSE previous_holder END, "
+    "taken_over_at = CASE WHEN is_takeover THEN now() ELSE taken_over_at END "
+    "FROM (SELECT token <> '' OR ($5 AND holder <> '') AS is_takeover FROM penstock_states WHERE id = $1) AS earlier "
+    "WHERE id = $1 RETURNING snapshot, is_takeover, previous_holder";
+
+std::chrono::milliseconds timeout_of_claim(const detail::StateClaim& claim) {
+  return std::chrono::ceil<std::chrono::milliseconds>(claim.takeover_after);
+}
+
+Address address_of_claim(const detail::StateClaim& claim) {
+  Address address(claim.subject, claim.address);
+  address.lock_timeout = timeout_of_claim(claim);
+  return address;
+}
+
+}  // namespace
+
+// The lease is a fifth shorter than the timeout, because a sink needs time after its check.
+StateLock::StateLock(detail::StateClaim claim)
+    : claim_(std::move(claim)),
+      token_(detail::random_id(32)),
+      session_(
+          address_of_claim(claim_), [this] { return is_out_of_patience(); },
+          [this](Duration sent) {
+            if (!has_lock_) return;
+            lease_->renew(sent + claim_.takeover_after / 5 * 4);
+            patient_since_ = detail::Lease::now();
+          }) {
+  wait_as_standby();
+  keeper_ = std::thread([this] { keep(); });
+}
+
+StateLock::~StateLock() {
+  is_closing_ = true;
+  {
+    const detail::MutexLock lock(mutex_);
+    closing_.notify_all();
+  }
+  keeper_.join();
+  lease_->when_lost(nullptr);
+  try {
+    if (has_lock_ && claim_.shards > 1) census_.take(session_, shard_, true);
+    if (has_lock_) {
+      session_.run("BEGIN; UPDATE penstock_states SET token = '' WHERE token = '" + token_ +
+                   "'; COMMIT; SELECT pg_advisory_unlock_all()");
+    }
+  } catch (const std::exception&) {  // the end of the session frees the lock too
+  }
+  lease_->lose("the state of " + title() + " is closed");
+}
+
+std::string StateLock::title() const {
+  const std::string name = "'" + claim_.name + "'";
+  return claim_.shards == 1
+             ? name
+             : "shard " + std::to_string(shard_) + " of " + std::to_string(claim_.shards) + " of " + name;
+}
+
+void StateLock::tell(const std::string& news) const {
+  if (claim_.is_program) detail::log(LogLevel::kInfo, "persist", "this copy " + news);
+}
+
+void StateLock::wait_as_standby() {
+  constexpr unsigned kAttemptsPerCheck = 5;
+  bool has_waited = false;
+  for (std::string outage;; std::this_thread::sleep_for(kLongestHeartbeatPause)) {
+    try {
+      session_.open();
+      register_state(session_, claim_);
+      const std::string reconnected_at(
+          std::exchange(outage, "").empty() ? "0" : cell_of(session_.ask("SELECT extract(epoch FROM now())"), 0, 0));
+      if (try_to_take(has_waited, reconnected_at)) return;
+      if (!claim_.is_program) throw Error(session_.message("a program runs '" + claim_.name + "'. Stop it first"));
+      session_.ask(
+          "SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0",
+          {claim_.name});
+      if (!std::exchange(has_waited, true)) tell("waits as a standby for '" + claim_.name + "'");
+      for (unsigned attempt = 1; !try_to_take(true, reconnected_at); ++attempt) {
+        std::this_thread::sleep_for(std::min(kStandbyPause, claim_.takeover_after / 5));
+        if (attempt % kAttemptsPerCheck == 0) end_stalled_holders();
+      }
+      return;
+    } catch (const Unavailable& error) {
+      if (!claim_.is_program) throw;
+      has_lock_ = false;
+      lease_->doubt(error.what());
+      if (std::exchange(outage, error.what()).empty())
+        detail::log(LogLevel::kWarning, "persist", "'" + claim_.name + "' waits for the end of an outage: " + outage);
+    }
+  }
+}
+
+bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) {
+  const Result taken = session_.ask(kTakeFreeShard, {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1",
+                                                     reconnected_at, std::to_string(claim_.shards)});
+  if (PQntuples(taken.get()) == 0) return false;
+  id_ = number_in_cell(taken, 0, 0);
+  shard_ = number_in_cell(taken, 0, 1);
+  const Result noted =
+      session_.ask(kNoteHolder, {std::to_string(id_), token_, StateSession::name_of_copy(),
+                                 std::to_string(timeout_of_claim(claim_).count()) + " ms", has_waited ? "t" : "f"});
+  if (PQntuples(noted.get()) == 0) return false;
+  committed_ = number_in_cell(noted, 0, 0);
+  if (has_waited) {
+    session_.ask("SELECT pg_advisory_unlock_shared('penstock_states'::regclass::int, key) FROM " + state_locks() +
+                 "WHERE key < 0 AND pid = pg_backend_pid()");
+  }
+  hold();
+  tell(cell_of(noted, 0, 1) == "t" ? "takes over " + title() + " from " + std::string(cell_of(noted, 0, 2))
+                                   : "runs " + title());
+  return true;
+}
+
+// The timeouts of the server do not apply while it waits for the rest of a statement or of a COPY.
+void StateLock::end_stalled_holders() {
+  try {
+    session_.ask("SELECT pg_terminate_backend(pid) FROM penstock_states JOIN " + state_locks() +
+                     "ON key = id JOIN pg_stat_activity USING (pid) "
+                     "WHERE name = $1 AND wait_event_type = 'Client' AND state_change < now() - takeover_after",
+                 {claim_.name});
+  } catch (const ServerError&) {  // the holder is another user
+  }
+}
+
+void StateLock::hold() {
+  lease_->attach(session_.socket());
+  has_lock_ = true;
+  lease_->set_report(census_.take(session_, shard_));
+}
+
+void StateLock::keep() {
+  const Duration pause = std::min(kLongestHeartbeatPause, claim_.takeover_after / 5);
+  detail::UniqueLock lock(mutex_);
+  while (!closing_.wait_for(lock.native(), pause, [this] { return is_closing_.load(); })) {
+    try {
+      if (const std::string loss = lease_->loss(); !loss.empty()) {
+        lease_->lose(loss);  // also stops sources that have started since
+      } else if (has_lock_) {
+        session_.ping();
+        if (census_.is_due()) lease_->set_report(census_.take(session_, shard_));
+      } else if (is_out_of_patience()) {
+        lose("it was stopped during an outage of PostgreSQL. The next run continues from the last snapshot");
+      } else {
+        take_again();
+      }
+    } catch (const Unavailable& error) {
+      note_outage(error.what());
+    } catch (const ServerError& error) {
+      if (!has_lock_) lose(error.what());
+    } catch (const std::exception& error) {
+      lose(error.what());
+    }
+  }
+}
+
+// The earlier session of this copy may still have the lock.
+void StateLock::take_again() {
+  session_.open();
+  const std::string id = std::to_string(id_);
+  end_stalled_holders();
+  const Result locked = session_.ask(
+      "SELECT pg_try_advisory_lock(tableoid::int, id) FROM penstock_states WHERE id = $1 AND token = $2", {id, token_});
+  if (PQntuples(locked.get()) == 1 && cell_of(locked, 0, 0) != "t") return session_.close();
+  const Result row = session_.ask("SELECT snapshot, token, holder FROM penstock_states WHERE id = $1", {id});
+  if (PQntuples(row.get()) == 0) return lose("its state was deleted");
+  if (number_in_cell(row, 0, 0) < committed_) {
+    return lose(
+        "the server has lost snapshot " + std::to_string(committed_.load()) +
+        ", as after a failover to an asynchronous replica. Restart the program to continue from an earlier one");
+  }
+  if (cell_of(row, 0, 1) != token_)
+    return lose(std::string(cell_of(row, 0, 2)) + " has taken over. Restart this program to make it a standby");
+  session_.ask("UPDATE penstock_states SET locked_at = now() WHERE id = $1", {id});
+  hold();
+  tell("has the lock of " + title() + " again");
+}
+
+void StateLock::note_outage(const std::string& why) {
+  lease_->doubt(why);
+  session_.close();
+  if (std::exchange(has_lock_, false) && !is_closing_)
+    detail::log(LogLevel::kWarning, "persist",
+                "the snapshots and the output of " + title() + " wait for the end of an outage: " + why);
+}
+
+void StateLock::lose(const std::string& why) {
+  has_lock_ = false;
+  lease_->lose("this copy has lost the lock of " + title() + ", and writes nothing more: " + why);
+  session_.close();
+}
+
+bool StateLock::is_out_of_patience() {
+  if (is_closing_ && !lease_->is_held()) return true;
+  const Duration now = detail::Lease::now();
+  const bool is_ending =
+      is_closing_ || lease_->is_hurried() || claim_.is_interrupted() || (!claim_.is_program && !has_lock_);
+  if (!is_ending) patient_since_ = now;
+  return now - patient_since_ > kPatienceWithServer;
+}
+
+void StateLock::transact(Work work) {
+  for (int broken = 0;;) {
+    if (!lease_->wait()) throw Unavailable(lease_->loss());
+    const detail::MutexLock lock(mutex_);
+    if (!has_lock_) continue;
+    try {
+      try {
+        session_.run("BEGIN");
+        work(session_);
+        return session_.run("COMMIT");
+      } catch (...) {
+        if (session_.socket() >= 0) session_.run("ROLLBACK");
+        throw;
+      }
+    } catch (const Unavailable& error) {
+      note_outage(error.what());
+      if (++broken == kMostBrokenTransactions) throw;
+    }
+  }
+}
+
+void StateLock::commit(std::uint64_t number, const detail::SnapshotContent& snapshot, Work work) {
+  try {
+    transact([&](StateSession& session) {
+      const std::string id = std::to_string(id_);
+      const Result own =
+          session.ask("SELECT FROM penstock_states WHERE id = $1 AND token = $2 FOR UPDATE", {id, token_});
+      if (PQntuples(own.get()) == 0) {
+        lose("its state was deleted or replaced");
+        throw Unavailable(lease_->loss());
+      }
+      work(session);
+      session.ask("UPDATE penstock_states SET snapshot = $2, key_sample = $3 WHERE id = $1",
+                  {id, std::to_string(number), census_.samples().update(snapshot.nodes)});
+    });
+  } catch (const ServerError& error) {
+    throw Unavailable("cannot write a snapshot of " + title() + ": " + error.what());
+  }
+  committed_ = number;
+}
+
+}  // namespace penstock::postgres

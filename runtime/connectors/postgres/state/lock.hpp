@@ -1,0 +1,73 @@
+// Takes the lock of a state, keeps it, and takes it again after an outage.
+//
+// The lock is an advisory lock of the session. The server ends a session that is silent for takeover_after. So each answer
+// proves that no other copy can take over until that time after the statement was sent, and renews the Lease.
+//
+// Each copy that takes the lock writes a random token into the row of the state. After an outage, the token tells whether
+// another copy has had the state in between.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "absl/functional/function_ref.h"
+#include "runtime/connectors/postgres/state/census.hpp"
+#include "runtime/state/lease.hpp"
+
+namespace penstock::postgres {
+
+// Use it on one thread at a time. It shares the session with a thread of its own.
+class StateLock {
+ public:
+  using Work = absl::FunctionRef<void(StateSession&)>;
+
+  // Blocks as a standby. Throws Error.
+  explicit StateLock(detail::StateClaim claim);
+  ~StateLock();
+  StateLock(const StateLock&) = delete;
+  StateLock& operator=(const StateLock&) = delete;
+
+  std::uint64_t id() const { return id_; }
+  Shard shard() const { return {shard_, claim_.shards}; }
+  const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
+
+  // Runs `work` in a transaction. If the connection breaks, it waits for the lock and runs it again. Throws Error.
+  void transact(Work work);
+  // The same for the snapshot with this number.
+  void commit(std::uint64_t number, const detail::SnapshotContent& snapshot, Work work);
+
+ private:
+  void wait_as_standby();
+  bool try_to_take(bool has_waited, const std::string& reconnected_at);
+  void end_stalled_holders();
+  void hold();
+  void keep();
+  void take_again();
+  void note_outage(const std::string& why);
+  void lose(const std::string& why);
+  bool is_out_of_patience();
+  void tell(const std::string& news) const;
+  std::string title() const;
+
+  const detail::StateClaim claim_;
+  const std::string token_;
+  const std::shared_ptr<detail::Lease> lease_ = std::make_shared<detail::Lease>();
+  std::uint64_t id_ = 0;
+  std::size_t shard_ = 0;
+  std::atomic<bool> is_closing_{false};
+  std::atomic<std::uint64_t> committed_{0};  // the number of the last snapshot
+
+  detail::Mutex mutex_;  // for the members below, while the thread runs
+  std::condition_variable closing_;
+  StateSession session_;
+  Census census_{claim_};
+  bool has_lock_ = false;
+  Duration patient_since_ = detail::Lease::now();
+  std::thread keeper_;
+};
+
+}  // namespace penstock::postgres

@@ -1,0 +1,58 @@
+// Reads and writes one state in the table penstock_pages.
+//
+// A row for each key would cost the server more time than the stream needs to change that key. So a page has up to 4,096 keys, and
+// a snapshot appends the changed ones to it. A page is written again when most of it is out of date.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "runtime/connectors/postgres/state/session.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::postgres {
+
+// Use it within transactions. Its functions throw Error. Not thread-safe.
+class StatePages {
+ public:
+  explicit StatePages(std::uint64_t state) : state_(state) {}
+
+  detail::StoredState read(StateSession& session);
+  // It needs a read() first, and again after each write() that may not have been committed.
+  void write(StateSession& session, std::uint64_t number, const detail::FileHeader& header,
+             const detail::SnapshotContent& snapshot, const std::vector<std::size_t>& stored);
+  std::uint64_t bytes() const;
+
+ private:
+  struct Page {
+    void set_size(std::size_t slot, std::size_t size);
+
+    std::vector<std::uint32_t> sizes;  // of the present entries, by slot
+    std::uint64_t present_bytes = 0;   // their sum
+    std::uint64_t bytes = 0;
+    std::uint64_t pieces = 0;
+  };
+  using Visit = absl::FunctionRef<void(std::uint64_t page, std::uint64_t pieces, std::string& content)>;
+
+  void fetch(StateSession& session, const std::string& condition, Visit visit) const;
+  void read_entries(std::uint64_t number, std::string_view content, detail::StoredState& state);
+  void write_page(StateSession& session, std::uint64_t number, const detail::NodeChanges& node,
+                  std::span<const detail::RowChange> rows);
+  void clear(std::uint64_t number);
+  void append(StateSession& session, std::uint64_t number, std::string_view content);
+  void flush(StateSession& session);
+  std::uint64_t pieces_of_entries() const;
+
+  const std::uint64_t state_;
+  std::map<std::uint64_t, Page> pages_;
+  // These wait for flush().
+  std::string cleared_;  // the numbers of pages, with commas
+  std::string rows_;     // for COPY
+};
+
+}  // namespace penstock::postgres

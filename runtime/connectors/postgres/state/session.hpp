@@ -1,0 +1,53 @@
+// The one connection that has the lock of a state and also writes it. So a copy without the lock cannot commit.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/connectors/postgres/connection.hpp"
+
+namespace penstock::postgres {
+
+std::uint64_t number_in_cell(const Result& result, int row, int column);
+
+// Its functions throw like those of Connection. Not thread-safe.
+class StateSession {
+ public:
+  // Gets the time of Lease::now() when a statement was sent that has now succeeded.
+  using Answered = std::function<void(std::chrono::nanoseconds sent)>;
+
+  StateSession(const Address& address, std::function<bool()> is_cancelled, Answered answered);
+
+  // Makes a new connection. If the address has a lock_timeout, it refuses a pooler, and the server ends a silent session.
+  void open();
+  void close() { connection_.close(); }
+  int socket() const { return connection_.socket(); }
+  std::string message(std::string_view text) const { return connection_.message(text); }
+
+  void run(const std::string& statements);
+  Result ask(const std::string& statement, const std::vector<std::string>& parameters = {}, bool wants_binary = false);
+  void copy(const std::string& statement, std::string bytes);
+  // Throws Error if a pooler has given the connection to another process of the server.
+  void ping();
+
+  // "host:pid".
+  static std::string name_of_copy();
+
+ private:
+  bool is_late() const;
+  void check_pooler();
+  [[noreturn]] void refuse_pooler();
+
+  const Address address_;
+  const std::function<bool()> is_cancelled_;
+  const Answered answered_;
+  std::chrono::nanoseconds sent_{};
+  std::uint64_t process_ = 0;
+  Connection connection_;
+};
+
+}  // namespace penstock::postgres

@@ -1,0 +1,99 @@
+// The store of persist() for a state in PostgreSQL.
+#include <memory>
+#include <utility>
+
+#include "runtime/connectors/postgres/state/lock.hpp"
+#include "runtime/connectors/postgres/state/pages.hpp"
+#include "runtime/connectors/postgres/state/tables.hpp"
+
+namespace penstock::postgres {
+namespace {
+
+class PostgresStore final : public detail::StateStore {
+ public:
+  explicit PostgresStore(detail::StateClaim claim) : lock_(std::move(claim)), pages_(lock_.id()) {}
+
+  detail::StoredState read() override {
+    detail::StoredState state;
+    knows_pages_ = false;
+    lock_.transact([&](StateSession& session) { state = pages_.read(session); });
+    knows_pages_ = true;
+    state.shard = lock_.shard();
+    number_ = state.number;
+    return state;
+  }
+  std::uint64_t size() const override { return pages_.bytes(); }
+  std::shared_ptr<detail::Lease> lease() const override { return lock_.lease(); }
+
+ private:
+  void check_owned() override {
+    if (!lease()->wait()) throw Unavailable(lease()->loss());
+  }
+
+  // A commit whose answer was lost may have happened. Writing the same changes again does no harm.
+  void commit(const detail::FileHeader& header, const detail::SnapshotContent& snapshot,
+              const std::vector<std::size_t>& stored) override {
+    lock_.commit(number_ + 1, snapshot, [&](StateSession& session) {
+      if (!std::exchange(knows_pages_, false)) pages_.read(session);
+      pages_.write(session, number_ + 1, header, snapshot, stored);
+    });
+    knows_pages_ = true;
+  }
+
+  StateLock lock_;
+  StatePages pages_;
+  bool knows_pages_ = false;
+};
+
+// Sees one snapshot while a program writes the next.
+struct StateViewer : StateSession {
+  explicit StateViewer(const std::string& address)
+      : StateSession(
+            {"PostgreSQL", address}, [] { return false; }, [](Duration /*sent*/) {}) {
+    open();
+    run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
+  }
+};
+
+class PostgresStates final : public detail::StateServer {
+ public:
+  std::unique_ptr<detail::StateStore> take(detail::StateClaim claim) const override {
+    return std::make_unique<PostgresStore>(std::move(claim));
+  }
+
+  std::vector<Entry> list(const std::string& address) const override {
+    StateViewer session(address);
+    if (!has_state_tables(session)) return {};
+    const Result rows = session.ask(
+        "SELECT name, shard, shards, snapshot, (SELECT sum(length(bytes)) FROM penstock_pages WHERE state = id), " +
+        present_holder() + "FROM penstock_states ORDER BY name, shard");
+    std::vector<Entry> entries;
+    for (int row = 0; row < PQntuples(rows.get()); ++row) {
+      const auto number = [&](int column) { return number_in_cell(rows, row, column); };
+      entries.push_back({std::string(cell_of(rows, row, 0)),
+                         {number(1), number(2)},
+                         number(3),
+                         number(4),
+                         std::string(cell_of(rows, row, 5))});
+    }
+    return entries;
+  }
+
+  detail::StoredState peek(const std::string& address, const Entry& entry) const override {
+    StateViewer session(address);
+    const Result id = session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = $2 AND snapshot > 0",
+                                  {entry.name, std::to_string(static_cast<std::size_t>(entry.shard.index))});
+    if (PQntuples(id.get()) == 0) throw Error(session.message("the state '" + entry.name + "' was deleted"));
+    detail::StoredState state = StatePages(number_in_cell(id, 0, 0)).read(session);
+    state.shard = entry.shard;
+    return state;
+  }
+};
+
+}  // namespace
+}  // namespace penstock::postgres
+
+extern "C" const penstock::detail::StateServer* penstock_state_server() {
+  static const penstock::postgres::PostgresStates states{};
+  return &states;
+}

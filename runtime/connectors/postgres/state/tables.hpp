@@ -1,0 +1,28 @@
+// The tables of the states in a database. docs/state-file.md describes their format.
+#pragma once
+
+#include <string>
+
+#include "runtime/connectors/postgres/state/session.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::postgres {
+
+// SQL for the locks (pid, key) of the states. The key is the id of a state for its holder, and the negative id for a standby.
+inline std::string state_locks() {
+  return "(SELECT pid, objid::int AS key FROM pg_locks WHERE locktype = 'advisory' AND granted AND objsubid = 2 AND "
+         "classid = 'penstock_states'::regclass AND "
+         "database = (SELECT oid FROM pg_database WHERE datname = current_database())) AS locks ";
+}
+
+// SQL for the copy that runs a row of penstock_states, or ''.
+inline std::string present_holder() {
+  return "CASE WHEN id IN (SELECT key FROM " + state_locks() + ") THEN holder ELSE '' END ";
+}
+
+// Throws Error if they have an unknown format.
+bool has_state_tables(StateSession& session);
+// Creates the tables, and a row for each shard, unless they exist. Throws Error if the number of shards has changed.
+void register_state(StateSession& session, const detail::StateClaim& claim);
+
+}  // namespace penstock::postgres

@@ -1,0 +1,93 @@
+#include "runtime/persist/copies/server.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <iostream>
+#include <utility>
+
+#include "penstock/detail/utf8.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/persist/journals.hpp"
+#include "runtime/sources/interrupts.hpp"
+
+// Null unless the program links penstock::postgres.
+extern "C" [[gnu::weak]] const penstock::detail::StateServer* penstock_state_server();
+
+namespace penstock::detail {
+namespace {
+
+// persist() can neither return without a state nor throw, which would abort most programs. Other threads still run, so
+// static objects must stay.
+void end_standby(int /*signal*/) {
+  log(LogLevel::kInfo, "persist", "a signal ends this standby");
+  std::cout.flush();
+  std::fflush(stdout);
+  std::quick_exit(0);
+}
+
+}  // namespace
+
+// Files may have names such as "host=7/state.db".
+bool is_server_address(const std::string& location) {
+  if (location.starts_with("postgresql://") || location.starts_with("postgres://")) return true;
+  if (std::error_code unknown; std::filesystem::exists(location, unknown)) return false;
+  if (location.find("://") != std::string::npos) throw Error("the address of a state must begin with postgresql://");
+  const std::string words = " " + location;
+  const auto has_key = [&words](const std::string& key) {
+    return words.find(" " + key + "=") != std::string::npos || words.find(" " + key + " =") != std::string::npos;
+  };
+  if (has_key("password") || has_key("dbname")) return true;
+  return !location.ends_with(".db") && std::ranges::any_of(std::array{"host", "hostaddr", "service"}, has_key);
+}
+
+const StateServer& state_server() {
+  if (penstock_state_server != nullptr) return *penstock_state_server();
+  throw Error("a state in PostgreSQL needs the library penstock::postgres. Link the program with it");
+}
+
+void check_state_name(const std::string& what, const std::string& name) {
+  constexpr std::size_t kLongestName = 200;
+  if (name.size() <= kLongestName && name.find('\0') == std::string::npos && valid_utf8(name) == name) return;
+  throw Error(what + " must be a text of at most " + std::to_string(kLongestName) + " bytes in UTF-8");
+}
+
+void check_can_move(const std::string& subject, const Survey& survey, const PersistOptions& options) {
+  std::string problems;
+  std::string files;
+  for (const NodePlan& plan : survey.plans) {
+    if (can_be_durable(plan) && plan.form.has_state) {
+      problems += "\n" + plan.title() +
+                  " is durable, and its journal needs a state file. Let another program receive the messages, and "
+                  "write them to Kafka or a table";
+    } else if (!plan.form.local_files.empty() || !plan.form.files.empty()) {
+      files += "\n" + plan.title() + " uses '" +
+               (plan.form.local_files.empty() ? plan.form.files.front().path : plan.form.local_files.front()) + "'";
+    }
+  }
+  if (!files.empty() && !options.shared_files)
+    problems += files + "\nIf all machines share these files under the same paths, add {.shared_files = true}";
+  if (!problems.empty()) throw Error(subject + ": a copy on another machine could not continue this graph." + problems);
+}
+
+std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
+                                           const PersistOptions& options, const std::optional<Shard>& fixed,
+                                           NodeBase& node) {
+  if (options.name.empty())
+    throw Error(subject +
+                R"(: the state needs a name that all copies of the program share, such as {.name = "billing"})");
+  check_state_name(subject + ": name", options.name);
+  const Duration timeout = options.takeover_after;
+  if (timeout < std::chrono::milliseconds{100} || timeout > std::chrono::hours{1})
+    throw Error(subject + ": takeover_after must be from 100 ms to 1 h");
+  StateClaim claim{subject, address, options.name, std::nullopt, fixed ? fixed->count : options.shards, timeout};
+  if (fixed) claim.shard = static_cast<std::size_t>(fixed->index);
+  claim.is_interrupted = [life = node.life()] { return life->is_interrupted(); };
+  const Interrupts interrupts(end_standby);
+  return state_server().take(std::move(claim));
+}
+
+}  // namespace penstock::detail

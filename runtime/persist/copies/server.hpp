@@ -1,0 +1,27 @@
+// Finds the store for a state in PostgreSQL, and waits for it as a standby.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "penstock/persist_options.hpp"
+#include "runtime/persist/survey.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+
+// All of these throw Error, which never shows an address.
+
+// False for a file.
+bool is_server_address(const std::string& location);
+const StateServer& state_server();
+void check_state_name(const std::string& what, const std::string& name);
+// Refuses the nodes that another machine could not continue.
+void check_can_move(const std::string& subject, const Survey& survey, const PersistOptions& options);
+// Takes any free shard, unless one is fixed. A signal exits the process. `node` is any node of the graph.
+std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
+                                           const PersistOptions& options, const std::optional<Shard>& fixed,
+                                           NodeBase& node);
+
+}  // namespace penstock::detail

@@ -1,0 +1,154 @@
+#include "runtime/persist/copies/shards.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::string text_of_shard(std::size_t index, std::size_t count) {
+  return "shard " + std::to_string(index) + " of " + std::to_string(count);
+}
+
+bool has_own_shard(const NodePlan& plan) { return plan.form.own_shard && plan.form.own_shard->count > 1; }
+
+// Finds the nodes whose elements become output, and those that fill tables. Dead letters do not count.
+class SourceRoles {
+ public:
+  explicit SourceRoles(const Survey& survey) {
+    for (const NodePlan& plan : survey.plans) plans_.emplace(plan.node, &plan);
+    for (const NodePlan& plan : survey.plans) {
+      if (plan.is_last) add_feeders(plan, std::nullopt, feed_output_);
+      if (!has_table(plan)) continue;
+      Nodes elements;
+      Nodes rows;
+      add_feeders(plan, 0, elements);
+      add_feeders(plan, 1, rows);
+      // If one source feeds both sides, each shard makes the rows for its own keys.
+      std::erase_if(rows, [&](const NodeBase* node) { return elements.contains(node); });
+      feed_table_.merge(rows);
+    }
+  }
+
+  bool feeds_output(const NodePlan& plan) const { return feed_output_.contains(plan.node); }
+  bool feeds_table(const NodePlan& plan) const { return feed_table_.contains(plan.node); }
+
+ private:
+  using Nodes = std::set<const NodeBase*>;
+
+  static bool has_table(const NodePlan& plan) {
+    const std::string_view kind = plan.node->kind();
+    return kind == "look_up" || kind == "as_of";
+  }
+
+  // It passes through no table, except that of `first` if `inlet` says so.
+  void add_feeders(const NodePlan& first, std::optional<std::size_t> inlet, Nodes& found) const {
+    for (std::vector<const NodePlan*> next{&first}; !next.empty(); inlet.reset()) {
+      const NodePlan& plan = *next.back();
+      next.pop_back();
+      for (const NodePlan::Edge& edge : plan.edges) {
+        if (has_table(plan) && edge.inlet != inlet.value_or(0)) continue;
+        if (dynamic_cast<Inlet<Failure>*>(plan.inlets[edge.inlet]) != nullptr) continue;
+        if (found.insert(edge.from).second) next.push_back(plans_.at(edge.from));
+      }
+    }
+  }
+
+  std::map<const NodeBase*, const NodePlan*> plans_;
+  Nodes feed_output_;
+  Nodes feed_table_;
+};
+
+std::optional<Shard> shard_of_sources(const std::string& subject, const Survey& survey, std::size_t shards) {
+  std::optional<Shard> found;
+  for (const NodePlan& plan : survey.plans) {
+    if (!has_own_shard(plan)) continue;
+    const Shard own = *plan.form.own_shard;
+    own.check(subject.c_str());
+    const std::string start = subject + ": " + plan.title() + " reads " + text_of_shard(own.index, own.count);
+    if (found && (found->index != own.index || found->count != own.count))
+      throw Error(start + ", but another source reads " + text_of_shard(found->index, found->count) +
+                  ". Give both the same");
+    if (shards > 1 && own.count != shards)
+      throw Error(start + ", but .shards is " + std::to_string(shards) + ". Remove one of the two options");
+    found = own;
+  }
+  return found;
+}
+
+// Returns a line for each problem.
+std::string mark_divided_sources(Survey& survey, const std::vector<std::string>& undivided) {
+  const SourceRoles roles(survey);
+  std::set<std::string> unknown(undivided.begin(), undivided.end());
+  std::string problems;
+  for (NodePlan& plan : survey.plans) {
+    if (!plan.is_root || has_own_shard(plan)) continue;
+    const std::string name = plan.is_named_by_user ? plan.name : plan.node->name();
+    unknown.erase(name);
+    if (std::ranges::count(undivided, name) > 0 || (roles.feeds_table(plan) && !roles.feeds_output(plan))) continue;
+    const std::string way_out = ". If each shard should read all of it, add {.undivided = {\"" + name + "\"}}";
+    if (!plan.form.own_shard) {
+      problems +=
+          "\n" + plan.title() + " cannot read a share of its input, so each shard would repeat its results" + way_out;
+    } else if (roles.feeds_table(plan)) {
+      problems += "\n" + plan.title() +
+                  " feeds a table, which each shard needs whole, and also other nodes. Use two sources" + way_out;
+    } else {
+      plan.form.takes_shard = true;
+    }
+  }
+  for (const std::string& name : unknown)
+    problems += "\n.undivided has '" + name + "', but no source without .shard has this name";
+  return problems;
+}
+
+// Equal copies have equal paths.
+std::string outputs_of_all_shards(const Survey& survey) {
+  std::string problems;
+  for (const NodePlan& plan : survey.plans) {
+    for (const FileUse& file : plan.form.files) {
+      if (std::error_code unknown;
+          !file.is_output || !plan.form.local_files.empty() || !std::filesystem::is_regular_file(file.path, unknown))
+        continue;
+      problems += "\nAll shards would write to '" + file.path +
+                  "'. Use a rolled output or a table, or give each copy its own .shard and its own file";
+    }
+  }
+  return problems;
+}
+
+}  // namespace
+
+std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, const PersistOptions& options,
+                                    bool is_on_server) {
+  const std::size_t shards = options.shards.at_least(1, subject + ": shards");
+  const std::optional<Shard> fixed = shard_of_sources(subject, survey, shards);
+  if (!fixed && shards == 1) return Shard();
+  if (!fixed && !is_on_server) {
+    throw Error(subject +
+                ": the option shards needs a state in PostgreSQL. With state files, give the source of each copy "
+                "{.shard = {index, count}}");
+  }
+  const std::string problems =
+      mark_divided_sources(survey, options.undivided) + (fixed ? "" : outputs_of_all_shards(survey));
+  if (!problems.empty()) throw Error(subject + ": the graph cannot be divided into shards." + problems);
+  return fixed;
+}
+
+void check_same_shard(const std::string& subject, const Shard& shard, const StoredState& stored) {
+  if (stored.number == 0) return;
+  if (shard.count != stored.shard.count)
+    throw Error(subject + ": " + steps_to_reshard(stored.shard.count, shard.count, "give each shard a new state file"));
+  if (shard.index == stored.shard.index) return;
+  throw Error(subject + ": the program reads " + text_of_shard(shard.index, shard.count) +
+              ", but the file is the state of " + text_of_shard(stored.shard.index, shard.count) +
+              ". Give each shard its own state file");
+}
+
+}  // namespace penstock::detail

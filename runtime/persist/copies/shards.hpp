@@ -1,0 +1,20 @@
+// Decides which sources of a graph read only a shard.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "penstock/persist_options.hpp"
+#include "runtime/persist/survey.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+
+// Returns the shard of the graph, or none if it takes any free one. Throws Error if shards would repeat or miss elements.
+std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, const PersistOptions& options,
+                                    bool is_on_server);
+
+// Throws Error if the state is that of another shard.
+void check_same_shard(const std::string& subject, const Shard& shard, const StoredState& stored);
+
+}  // namespace penstock::detail
