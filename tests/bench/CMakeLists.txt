@@ -47,6 +47,8 @@ endif()
 if(TARGET penstock::postgres AND TARGET penstock::persist)
   penstock_program(postgres_bench postgres_bench.cpp)
   target_link_libraries(postgres_bench PRIVATE penstock::postgres penstock::persist)
+  penstock_program(standby_bench standby_bench.cpp)
+  target_link_libraries(standby_bench PRIVATE penstock::postgres penstock::persist)
 endif()
 
 if(TARGET penstock::parquet)

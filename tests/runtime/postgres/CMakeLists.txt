@@ -3,6 +3,26 @@ if(NOT TARGET penstock::postgres OR NOT TARGET penstock::persist)
   return()
 endif()
 find_package(PostgreSQL REQUIRED)
-penstock_test(postgres_test LABEL integration COST 15 SOURCES from_postgres_test.cpp to_postgres_test.cpp
+penstock_test(postgres_test LABEL integration COST 15 SOURCES from_postgres_test.cpp state_test.cpp to_postgres_test.cpp
   LIBRARIES penstock::postgres penstock::persist PostgreSQL::PostgreSQL)
 target_compile_definitions(postgres_test PRIVATE POSTGRES_SCRIPT="${PROJECT_SOURCE_DIR}/tests/support/postgres.sh")
+target_compile_definitions(postgres_test PRIVATE POSTGRES_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")
+
+penstock_test_program(counting_copy counting_copy.cpp)
+target_link_libraries(counting_copy PRIVATE penstock::postgres penstock::persist)
+add_test(NAME standby COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/standby_test.py)
+set(programs COUNTING_COPY=$<TARGET_FILE:counting_copy>)
+if(TARGET penstock-cli)
+  list(APPEND programs PENSTOCK_COMMAND=$<TARGET_FILE:penstock-cli>)
+endif()
+set_tests_properties(standby PROPERTIES LABELS integration TIMEOUT 600 COST 40 ENVIRONMENT "${programs}")
+
+# The tests of persist() on the other store, without compiling them again. The symbol is PersistDoor::open().
+string(CONCAT symbol _ZN8penstock6detail11PersistDoor4openERKNS_10NodeHandleE
+       RKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEERKNS_14PersistOptionsE)
+find_package(SQLite3 REQUIRED)
+penstock_test(persist_on_postgres_test LABEL integration BUSY COST 40 SOURCES redirect.cpp $<TARGET_OBJECTS:persist_test>
+  LIBRARIES penstock::postgres penstock::persist PostgreSQL::PostgreSQL SQLite::SQLite3)
+target_compile_definitions(persist_on_postgres_test PRIVATE PERSIST_SYMBOL="${symbol}"
+                           POSTGRES_SCRIPT="${PROJECT_SOURCE_DIR}/tests/support/postgres.sh")
+target_link_options(persist_on_postgres_test PRIVATE LINKER:--wrap=${symbol})
