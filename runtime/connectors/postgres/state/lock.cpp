@@ -87,8 +87,10 @@ std::string StateLock::title() const {
              : "shard " + std::to_string(shard_) + " of " + std::to_string(claim_.shards) + " of " + name;
 }
 
+// The default level shows it too, because a silent standby would look like a program that hangs.
 void StateLock::tell(const std::string& news) const {
-  if (claim_.is_program) detail::log(LogLevel::kInfo, "persist", "this copy " + news);
+  if (claim_.is_program && detail::least_logged() <= LogLevel::kWarning)
+    detail::write_log(LogLevel::kInfo, "persist", "this copy " + news);
 }
 
 void StateLock::wait_as_standby() {
