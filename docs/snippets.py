@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Makes a C++ file from the ```cpp blocks of a page: docs/snippets.py PAGE.md OUT.cpp
 
-Each block becomes a function, and the test runs it. If a ```text block follows, the output must be equal to it. A
-comment in the line before a block changes this:
+Each block becomes a function, and the test runs it in an empty folder. If a ```text block follows, the output must be
+equal to it. A comment in the line before a block changes this:
 
     <!-- snippet: declarations -->   declarations for the blocks after it
     <!-- snippet: global -->         the same, outside of any namespace

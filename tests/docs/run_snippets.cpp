@@ -1,11 +1,13 @@
 // Runs the code examples of the guide and compares their output with the output that the guide shows.
 #include <cstdlib>
 #include <exception>
+#include <filesystem>
 #include <iostream>
 #include <sstream>
 #include <string>
 
 #include "tests/docs/snippet.hpp"
+#include "tests/runtime/temp_folder.hpp"
 
 namespace penstock::docs {
 
@@ -18,6 +20,9 @@ namespace {
 
 // Returns what the example prints, followed by its exception if it throws one.
 std::string output_of(const Snippet& snippet) {
+  const TempFolder folder;
+  const std::filesystem::path home = std::filesystem::current_path();
+  std::filesystem::current_path(folder.string());
   std::ostringstream printed;
   auto* const before = std::cout.rdbuf(printed.rdbuf());
   try {
@@ -26,6 +31,7 @@ std::string output_of(const Snippet& snippet) {
     printed << "threw " << error.what() << '\n';
   }
   std::cout.rdbuf(before);
+  std::filesystem::current_path(home);
   return printed.str();
 }
 
