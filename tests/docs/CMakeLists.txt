@@ -50,7 +50,7 @@ set(postgres)
 if(persist AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
   set(postgres penstock::postgres SQLite::SQLite3)
-  list(APPEND pages do/exactly-once)
+  list(APPEND pages learn/whole-program do/exactly-once)
 endif()
 
 set(snippets)

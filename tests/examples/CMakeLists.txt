@@ -74,7 +74,7 @@ add_test(NAME example_blur_blurs_images
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blur_test.py $<TARGET_FILE:example_blur>)
 set_tests_properties(example_blur_blurs_images PROPERTIES LABELS integration TIMEOUT 60)
 penstock_sanitized_test(example_blur_blurs_images)
-foreach(application trips images web_log)
+foreach(application trips images web_log sales)
   if(TARGET example_${application})
     add_test(NAME example_${application}_runs
              COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${application}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the applications: applications_test.py trips|web_log|images|embed PROGRAM [MODEL_FOLDER]"""
+"""Runs the applications: applications_test.py trips|sales|web_log|images|embed PROGRAM [MODEL_FOLDER]"""
 
 import collections
 import csv
@@ -40,6 +40,33 @@ def trips(program, folder):
     assert letters == {"trips": rows[500],
                        "gather": {"pickup": "2019-03-23T20:08:17Z", "fare": 5, "tip": 0, "pickup_borough": ""},
                        "event_time": {"pickup": "2219-03-23T19:00:00Z", "fare": 5, "tip": 0, "pickup_borough": "Bronx"}}, letters
+
+
+def sales(program, folder):
+    """Runs the program of the README. Its second run has more files, and is killed when it has written new rows."""
+    rng = random.Random(1)
+    expected, output = collections.Counter(), folder / "income.csv"
+    (folder / "in").mkdir()
+
+    def add_day(day):
+        rows = ["time,shop,price"]
+        for second in range(0, 86_400, 20):
+            hour, shop, price = f"2026-03-{day:02}T{second // 3600:02}", rng.choice(["Graz", "Linz"]), rng.randrange(400) / 4
+            rows.append(f"{hour}:{second // 60 % 60:02}:{second % 60:02}Z,{shop},{price}")
+            expected[f"{hour}:00:00Z", shop] += price
+        (folder / f"in/{day:02}.csv").write_text("\n".join(rows) + "\n")
+
+    add_day(1)
+    subprocess.run([program], cwd=folder, check=True, timeout=120)
+    size = output.stat().st_size
+    for day in range(2, 20):
+        add_day(day)
+    with subprocess.Popen([program], cwd=folder) as process:
+        wait_until(lambda: output.stat().st_size > size, "new rows")
+        process.kill()
+    subprocess.run([program], cwd=folder, check=True, timeout=120)
+    written = [((row["start"], row["key"]), float(row["value"])) for row in csv.DictReader(output.read_text().splitlines())]
+    assert sorted(written) == sorted(expected.items()), written
 
 
 def web_log(program, folder):
@@ -119,5 +146,5 @@ def embed(program, folder, model):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
-        examples = {"trips": trips, "images": images, "web_log": web_log, "embed": embed}
+        examples = {"trips": trips, "sales": sales, "images": images, "web_log": web_log, "embed": embed}
         examples[sys.argv[1]](sys.argv[2], pathlib.Path(scratch), *sys.argv[3:])
