@@ -34,6 +34,25 @@ bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uin
   return end && around.find(*end) == std::string::npos && magic_of(file.bytes_at(0, kMagicBytes)) == nullptr;
 }
 
+bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes) {
+  const Magic* const magic = magic_of(file.bytes_at(0, kMagicBytes));
+  if (magic == nullptr || penstock_new_decompressor == nullptr || file.status().size > most_bytes) return false;
+  const std::unique_ptr<Decompressor> decompressor(penstock_new_decompressor(magic->compression));
+  const std::string bytes = file.bytes_at(0, file.status().size);
+  std::string_view input = bytes;
+  try {
+    for (std::uint64_t all = 0; all <= most_bytes;) {
+      const std::size_t before = input.size();
+      const std::size_t output = decompressor->take(input).size();
+      if (output == 0 && input.size() == before) return !decompressor->is_complete();
+      all += output;
+    }
+  } catch (const Error&) {
+    return true;
+  }
+  return false;
+}
+
 const FileContent::Bookmark& FileContent::bookmark(std::uint64_t position) {
   if (form_ != Form::kKnown || decompressor_ || is_skipping_ || to_drop_ > 0) return bookmark_;
   if (auto place = parser_->place()) {

@@ -87,5 +87,7 @@ class FileContent {
 
 // Whether the file is plain text, and has no line end just before or after this position.
 bool is_within_a_line(const FileSetup& setup, const FollowedFile& file, std::uint64_t position);
+// Whether the file is compressed, and lacks its end or is damaged. It decompresses `most_bytes` at most to find that out.
+bool is_cut_off(const FollowedFile& file, std::uint64_t most_bytes);
 
 }  // namespace penstock::detail

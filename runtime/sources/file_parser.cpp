@@ -11,9 +11,8 @@ constinit thread_local RepeatedWarnings* repeated_warnings = nullptr;
 }  // namespace
 
 void warn_of_input(const std::string& text) {
-  if (repeated_warnings != nullptr) return repeated_warnings->warn(text);
-  if (counted_warnings == nullptr) return log(LogLevel::kWarning, "stream", text);
-  ++*counted_warnings;
+  if (counted_warnings != nullptr) return static_cast<void>(++*counted_warnings);
+  repeated_warnings != nullptr ? repeated_warnings->warn(text) : log(LogLevel::kWarning, "stream", text);
 }
 
 QuietParsing::QuietParsing(std::size_t& warnings) { counted_warnings = &warnings; }

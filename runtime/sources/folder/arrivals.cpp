@@ -131,6 +131,7 @@ void Arrivals::note(const std::string& name, const std::optional<FileVersion>& v
 void Arrivals::set_version(Settling& file, const FileVersion& version) const {
   const bool is_first = std::exchange(file.version, version) == FileVersion();
   file.changed = loop_.now();
+  file.looks_unfinished = false;
   if (!is_first || !is_local_ || loop_.has_virtual_time() || version.modified < 0) return;
   file.changed -= std::max<Duration>(
       std::chrono::system_clock::now().time_since_epoch() - std::chrono::nanoseconds(version.modified),
@@ -163,6 +164,7 @@ bool Arrivals::is_complete(const std::string& name, Settling& file) const {
   const Duration quiet = loop_.now() - file.changed;
   if (quiet < setup_.settle_time) return false;
   const bool is_overdue = quiet / kPatience >= setup_.settle_time;
+  if (file.looks_unfinished && !is_overdue) return false;
   std::shared_ptr<FollowedFile> open;
   try {
     open = FollowedFile::open(pattern_.path_of(name), true);
@@ -173,13 +175,30 @@ bool Arrivals::is_complete(const std::string& name, Settling& file) const {
     set_version(file, version);
     return !open;
   }
-  if (!is_written(name, *open)) return is_overdue || !is_within_a_line(setup_, *open, file.version.size);
+  if (!is_written(name, *open)) {
+    file.looks_unfinished = !is_overdue && looks_unfinished(open);
+    return !file.looks_unfinished;
+  }
   if (std::min<Duration>(quiet, now_ - file.seen) >= kStallWarning && !std::exchange(file.has_warned, true)) {
     warn_of_input(
         setup_.subject_of(open->path()) +
         ": the file has not changed for a minute, but is still open for writing. It is read when it is closed");
   }
   return false;
+}
+
+bool Arrivals::looks_unfinished(const std::shared_ptr<FollowedFile>& file) const {
+  constexpr std::uint64_t kMostCheckedBytes = std::uint64_t{8} << 20;
+  if (!setup_.make_reader)
+    return is_within_a_line(setup_, *file, file->status().size) || is_cut_off(*file, kMostCheckedBytes);
+  try {
+    std::size_t warnings = 0;
+    const QuietParsing quiet(warnings);
+    setup_.make_reader(file);
+    return false;
+  } catch (const Error&) {
+    return true;
+  }
 }
 
 bool Arrivals::is_written(const std::string& name, const FollowedFile& file) const {

@@ -21,7 +21,7 @@ struct ArrivedFile {
 // Without the option watch, it lists the files once, and all of them are ready. Not thread-safe. Throws FileError.
 class Arrivals {
  public:
-  // A file that ends within a line settles for so many settle times. An incomplete file holds later names back as long.
+  // A file that looks unfinished settles for so many settle times. An incomplete file holds later names back as long.
   static constexpr int kPatience = 5;
   static constexpr Duration kStallWarning = std::chrono::minutes{1};
   // The pause between two listings grows with the folder.
@@ -51,6 +51,7 @@ class Arrivals {
     TimePoint seen;
     TimePoint changed;
     bool has_warned = false;
+    bool looks_unfinished = false;
   };
 
   bool is_own(std::string_view name) const {
@@ -64,6 +65,7 @@ class Arrivals {
   void add_ready(const std::string& name, const FileVersion& version);
   void promote();
   bool is_complete(const std::string& name, Settling& file) const;
+  bool looks_unfinished(const std::shared_ptr<FollowedFile>& file) const;
   bool is_written(const std::string& name, const FollowedFile& file) const;
 
   const FileSetup& setup_;

@@ -234,6 +234,15 @@ TEST_F(ManyFiles, ACopyThatReopensItsFileMustSettle) {
   EXPECT_THAT(problems, HasSubstr("record 5 was read in part"));
 }
 
+TEST_F(ManyFiles, ACompressedFileWithoutItsEndWaitsLonger) {
+  const auto source = start("*", {.watch = true});
+  shell("seq 3 | gzip >.whole && head -c 20 .whole >a.gz");
+  EXPECT_EQ(after(4s), "");
+  shell("tail -c +21 .whole >>a.gz");
+  EXPECT_EQ(after(2s), "1 2 3 ");
+  EXPECT_EQ(problems, "");
+}
+
 TEST_F(ManyFiles, AWatchReadsNoFileAgainAfterItWasRenamedOrCompressed) {
   shell("echo 1 >log.1 && echo 2 >log");
   const auto source = start("**", {.watch = true});

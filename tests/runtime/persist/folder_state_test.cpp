@@ -41,6 +41,7 @@ struct FolderState : PersistCase {
     rows.persist("state.db", {.every = every});
     rows.start();
     loop.advance(time);
+    progress = dynamic_cast<detail::SourceControl&>(*rows.pin()).progress()->figures();
     return output;
   }
 
@@ -58,6 +59,7 @@ struct FolderState : PersistCase {
 
   Duration every = 300ms;
   std::string output;
+  std::optional<detail::SourceProgress::Figures> progress;
   LoggedProblems problems;
 };
 
@@ -142,6 +144,29 @@ TEST_F(FolderState, ChangesThatWouldMoveThePositionAreRefused) {
   EXPECT_THAT(problems.text, HasSubstr("by counting records"));
   EXPECT_THAT(refusal_of([&] { read_for(1s, {}, "in/a.gz"); }), HasSubstr("complete files"));
   EXPECT_THAT(refusal_of([&] { read_for(1s, {}, "**/*"); }), HasSubstr("the state file"));
+}
+
+TEST_F(FolderState, TheProgressCountsTheBytesOfEarlierRuns) {
+  put("a", 1, 1);  // a header has 9 bytes, and a row 4
+  put("b", 2, 9);
+  for (const bool is_folder : {true, false}) {
+    folder.remove("state.db");
+    for (const auto time : {2500ms, 60'000ms}) read_for(time, {}, is_folder ? "in" : "in/b");
+    ASSERT_TRUE(progress);
+    EXPECT_EQ(progress->at_start, (is_folder ? 18U : 9U) + 4 * 4);
+    EXPECT_EQ(progress->done, is_folder ? 54U : 41U);
+    EXPECT_EQ(progress->total, progress->done);
+  }
+}
+
+TEST_F(FolderState, AChangedShardIsRefused) {
+  put("a", 1, 1);
+  read_for(5s, {.shard = {1, 2}});
+  EXPECT_THAT(refusal_of([&] { read_for(1s, {.shard = {1, 3}}); }), HasSubstr("shard"));
+  EXPECT_THAT(refusal_of([&] {
+                read_for(1s, {.shard = {1, 2}, .shard_by_folder = true});
+              }),
+              HasSubstr("shard_by_folder"));
 }
 
 // The sample is the state of read_for(3500ms).
