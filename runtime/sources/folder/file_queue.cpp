@@ -12,6 +12,7 @@ namespace {
 
 constexpr double kLoadOfBatch = 1.0 / 16;
 constexpr double kMostLoadAhead = 32;
+constexpr double kFadingOfLoad = 0.9;
 constexpr std::size_t kBatchesPerThread = 3;
 constexpr std::size_t kMostPiecesInBatch = 256;
 constexpr std::size_t kMostQueuedFiles = 65'536;
@@ -44,6 +45,8 @@ void FileQueue::pop() {
   bytes_ -= files_.front().version.size;
   files_.pop_front();
   if (submitted_ > 0) --submitted_;
+  // After one slow task, all files may seem too large, and then no task would correct that.
+  if (load_per_byte_ && batches_.empty()) *load_per_byte_ *= kFadingOfLoad;
 }
 
 // The later results of a task may depend on the event times of the earlier ones.
