@@ -60,7 +60,6 @@ class Snapshot final : public OpenSnapshot, public SnapshotContent, public std::
 
   const std::int64_t cut;
   const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
-  bool is_at_end = false;  // set before its cuts start
 
  private:
   std::atomic<std::size_t> open_parts_;

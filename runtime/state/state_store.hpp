@@ -58,6 +58,7 @@ struct SnapshotContent {
   std::vector<NodeChanges> nodes;  // in the order of the plans
   std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
   bool is_periodic = false;  // nobody has asked for it; set before its cuts start
+  bool is_at_end = false;    // of the input; the same
 };
 
 // It has the state to itself. Its functions throw Error. Not thread-safe.

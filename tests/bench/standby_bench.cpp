@@ -5,6 +5,7 @@
 // It prints its first result, and at the end the number of its results and its seconds. An empty address omits persist().
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <iostream>
 #include <penstock/persist.hpp>
 #include <penstock/runtime.hpp>
@@ -58,5 +59,6 @@ int main(int argc, char** argv) {
   numbers.stop();
   numbers.drain();
   std::cout << results << ' ' << std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count()
-            << '\n';
+            << std::endl;
+  std::_Exit(0);  // the source may still emit up to its next position
 }

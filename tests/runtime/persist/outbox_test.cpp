@@ -358,8 +358,12 @@ class OutboxSimulation {
     in.stop();
     restore = [this, at_crash] {
       database = at_crash;
-      for (const auto& file : std::filesystem::directory_iterator(".")) std::filesystem::remove(file);
-      std::filesystem::copy("../crash", ".");
+      for (const auto& file : std::filesystem::directory_iterator(".")) {
+        if (file.path().filename() != "bad.txt") std::filesystem::remove(file);  // it must stay the same file
+      }
+      std::filesystem::copy(
+          "../crash", ".",
+          std::filesystem::copy_options::recursive | std::filesystem::copy_options::overwrite_existing);
       std::filesystem::remove_all("../crash");
     };
     return false;

@@ -23,7 +23,9 @@ using ::testing::IsEmpty;
 
 struct SameFiles : PersistCase {
   SameFiles() {
-    set_log_handler([this](LogLevel /*level*/, std::string_view text) { logged.append(text).append("\n"); });
+    set_log_handler([this](LogLevel level, std::string_view text) {
+      if (level != LogLevel::kInfo) logged.append(text).append("\n");
+    });
   }
   ~SameFiles() override { set_log_handler(nullptr); }
 

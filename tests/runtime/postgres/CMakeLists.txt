@@ -26,3 +26,13 @@ penstock_test(persist_on_postgres_test LABEL integration BUSY COST 40 SOURCES re
 target_compile_definitions(persist_on_postgres_test PRIVATE PERSIST_SYMBOL="${symbol}"
                            POSTGRES_SCRIPT="${PROJECT_SOURCE_DIR}/tests/support/postgres.sh")
 target_link_options(persist_on_postgres_test PRIVATE LINKER:--wrap=${symbol})
+file(STRINGS only_with_files.txt left_out REGEX "^[A-Z]")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS only_with_files.txt)
+list(JOIN left_out : left_out)
+set_property(TEST persist_on_postgres_test APPEND PROPERTY ENVIRONMENT
+             GTEST_FILTER=-${left_out} PENSTOCK_CRASH_SEEDS=10 PENSTOCK_SIM_SEEDS=5)
+add_test(NAME simulations_on_postgres
+         COMMAND persist_on_postgres_test --gtest_filter=CrashSimulation.*:Outbox.*WhateverFails)
+set_tests_properties(persist_on_postgres_test simulations_on_postgres PROPERTIES TIMEOUT 1800)
+penstock_sanitized_test(simulations_on_postgres)
+penstock_thorough(TESTS simulations_on_postgres)

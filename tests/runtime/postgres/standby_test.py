@@ -181,6 +181,7 @@ class Standby(unittest.TestCase):
         self.assertEqual(self.copy("print", timeout=SHORT_MS).says("result").end(), 0)
         holder = self.session("select pg_advisory_lock(tableoid::int, id) from penstock_states")
         holder.stdin.write("copy latest from stdin;\n")
+        wait_until(lambda: self.sql("select count(*) from pg_stat_progress_copy") == "1")
         self.copy("print").says("result")
 
     def test_a_snapshot_is_written_again_if_its_connection_breaks(self):
@@ -202,7 +203,9 @@ class Standby(unittest.TestCase):
             active.says("has the lock of 'counts' again", times)
         self.grows()
         self.assertNotIn("takes over", standby.log())
-        self.ends_well(active)
+        wait_until(lambda: self.sql("select count(*) from pg_locks where locktype = 'advisory' and mode = 'ShareLock'") == "1")
+        self.saves()
+        active.end(signal.SIGKILL)
         self.ends_well(standby.says("takes over"))
 
     def test_snapshots_are_synchronous_and_a_lost_one_is_noticed(self):

@@ -202,6 +202,17 @@ TEST_F(StateInPostgres, GivesEachCopyAFreeShardAndReportsTheOthers) {
               AllOf(HasSubstr("is 4, but the state was saved with 3"), HasSubstr("stop all copies")));
 }
 
+TEST_F(StateInPostgres, AJobThatEndsNamesTheShardsThatAreLeftAndTheNextRunTakesOne) {
+  for (const char* const share : {"0/2", "1/2"}) {
+    const Stream<long> in = divisible("in");
+    in.sink([](long /*number*/) {});
+    in.persist(db, {.name = "n", .shards = 2, .takeover_after = 1h});
+    EXPECT_EQ(run(in), 0);
+    EXPECT_EQ(shares["in"], share);
+    EXPECT_THAT(log.text, AllOf(HasSubstr("nobody runs shard 1 of 'n'"), Not(HasSubstr("shard 0"))));
+  }
+}
+
 TEST_F(StateInPostgres, AFileKnowsItsShardAlsoAfterACopy) {
   divisible("in", {1, 4}).persist("first.db");
   detail::copy_state("first.db", db, {"n"});
@@ -232,7 +243,6 @@ TEST_F(StateInPostgres, ShardsReadTablesWholeAndNothingElseUnlessItIsWanted) {
                 HasSubstr(is_also_output ? "'rates' feeds a table" : "nothing was refused"));
   }
   EXPECT_EQ(shares["orders"] + " " + shares["rates"], "0/2 0/1");
-  EXPECT_THAT(log.text, HasSubstr("nobody runs shard 1 of 'n'"));
   const auto refusal = [&](const std::string& name) {
     return refusal_of([&] { Sums().in.named("in").persist(db, {.name = "m", .shards = 2, .undivided = {name}}); });
   };

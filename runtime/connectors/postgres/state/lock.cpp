@@ -70,7 +70,6 @@ StateLock::~StateLock() {
   keeper_.join();
   lease_->when_lost(nullptr);
   try {
-    if (has_lock_ && claim_.shards > 1) census_.take(session_, shard_, true);
     if (has_lock_) {
       session_.run("BEGIN; UPDATE penstock_states SET token = '' WHERE token = '" + token_ +
                    "'; COMMIT; SELECT pg_advisory_unlock_all()");
@@ -263,8 +262,9 @@ void StateLock::commit(std::uint64_t number, const detail::SnapshotContent& snap
         throw Unavailable(lease_->loss());
       }
       work(session);
-      session.ask("UPDATE penstock_states SET snapshot = $2, key_sample = $3 WHERE id = $1",
+      session.ask("UPDATE penstock_states SET snapshot = $2, locked_at = now(), key_sample = $3 WHERE id = $1",
                   {id, std::to_string(number), census_.samples().update(snapshot.nodes)});
+      if (snapshot.is_at_end && claim_.shards > 1) census_.take(session, shard_, true);
     });
   } catch (const ServerError& error) {
     throw Unavailable("cannot write a snapshot of " + title() + ": " + error.what());
