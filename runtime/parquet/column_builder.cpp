@@ -82,15 +82,19 @@ ColumnBuilder::ColumnBuilder(const RowLayout& layout) : layout_(layout), values_
   field_ = arrow::field(layout.name, arrow_type(layout, fields), layout.optional != nullptr);
 }
 
-void ColumnBuilder::take(std::string_view& bytes) {
+[[gnu::always_inline]] inline void ColumnBuilder::take_value(std::string_view& bytes) {
   if (layout_.optional != nullptr) {
     if (*take_spooled(bytes, 1) == 0) return add_null();
     present_.push_back(1);
   }
+  if (layout_.type == RowLayout::Type::kStruct) return take_struct(bytes);
   ++length_;
-  if (layout_.width != 0) return move_spooled(bytes, layout_.width, values_);
-  if (layout_.type != RowLayout::Type::kStruct) return take_items(bytes);
-  for (ColumnBuilder& part : parts_) part.take(bytes);
+  layout_.width != 0 ? move_spooled(bytes, layout_.width, values_) : take_items(bytes);
+}
+
+void ColumnBuilder::take_struct(std::string_view& bytes) {
+  ++length_;
+  for (ColumnBuilder& part : parts_) part.take_value(bytes);
 }
 
 void ColumnBuilder::take_items(std::string_view& bytes) {
@@ -99,7 +103,7 @@ void ColumnBuilder::take_items(std::string_view& bytes) {
   if (layout_.type == RowLayout::Type::kText) {
     move_spooled(bytes, count, values_);
   } else {
-    for (; count > 0; --count) parts_[0].take(bytes);
+    for (; count > 0; --count) parts_[0].take_value(bytes);
   }
   add_offset();
 }
@@ -117,7 +121,7 @@ void ColumnBuilder::add_null() {
   }
 }
 
-void ColumnBuilder::add_offset() {
+inline void ColumnBuilder::add_offset() {
   offsets_.push_back(static_cast<std::int32_t>(parts_.empty() ? values_.length() : parts_[0].length_));
 }
 

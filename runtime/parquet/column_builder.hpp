@@ -22,13 +22,14 @@ class ColumnBuilder {
   const std::shared_ptr<arrow::Field>& field() const { return field_; }
   std::int64_t length() const { return length_; }
 
-  // Moves one value from the start of `bytes` to the column. Throws Error if they end too early.
-  void take(std::string_view& bytes);
+  // Moves one struct from the start of `bytes` to the column. Throws Error if they end too early.
+  void take_struct(std::string_view& bytes);
   // The result refers to the memory of the builder, and is valid until its next change.
   std::shared_ptr<arrow::ArrayData> view() const;
   void clear();
 
  private:
+  void take_value(std::string_view& bytes);
   void take_items(std::string_view& bytes);
   void add_null();
   void add_offset();

@@ -1,5 +1,6 @@
 #include "runtime/parquet/row_layout.hpp"
 
+#include <array>
 #include <bit>
 #include <chrono>
 #include <cstring>
@@ -79,6 +80,7 @@ RowLayout lay_out(const Shape& whole, const std::string& name, const std::string
   return layout;
 }
 
+// Collects small values, because each append to a string costs more than their encoding.
 class RowBytes {
  public:
   explicit RowBytes(std::string& out) : out_(out) {}
@@ -87,12 +89,23 @@ class RowBytes {
     if (layout.optional == nullptr) return add_present(layout, value);
     const void* present = nullptr;
     layout.optional->each(value, [&](const void*, const void* item) { present = item; });
-    out_.push_back(present != nullptr ? 1 : 0);
+    const bool flag = present != nullptr;
+    put(&flag, 1);
     if (present != nullptr) add_present(layout, present);
   }
 
+  void flush() { out_.append(collected_.data(), std::exchange(used_, 0)); }
+
  private:
-  void put(const void* bytes, std::size_t size) { out_.append(static_cast<const char*>(bytes), size); }
+  [[gnu::always_inline]] void put(const void* bytes, std::size_t size) {
+    if (size > collected_.size() - used_) {
+      flush();
+      out_.append(static_cast<const char*>(bytes), size);
+    } else {
+      char* const to = collected_.data() + std::exchange(used_, used_ + size);
+      size == 8 ? std::memcpy(to, bytes, 8) : size == 4 ? std::memcpy(to, bytes, 4) : std::memcpy(to, bytes, size);
+    }
+  }
 
   void add_present(const RowLayout& layout, const void* value) {
     using Type = RowLayout::Type;
@@ -112,7 +125,10 @@ class RowBytes {
       case Type::kMap:
         return add_items(layout, value);
       case Type::kStruct:
-        for (const RowLayout& part : layout.parts) add(part, static_cast<const char*>(value) + part.offset);
+        for (const RowLayout& part : layout.parts) {
+          const char* const member = static_cast<const char*>(value) + part.offset;
+          part.type == Type::kNumber&& part.optional == nullptr ? put(member, part.width) : add(part, member);
+        }
     }
   }
 
@@ -144,13 +160,13 @@ class RowBytes {
       refuse_member(layout.path, "is not UTF-8: " + quoted_start(text) + ". For bytes, use std::vector<std::uint8_t>");
     const auto size = static_cast<std::uint32_t>(text.size());
     put(&size, sizeof size);
-    out_.append(text);
+    if (!text.empty()) put(text.data(), text.size());
   }
 
   void add_items(const RowLayout& layout, const void* value) {
     const Shape& shape = *layout.shape;
     const RowLayout& part = layout.parts[0];
-    const std::size_t begin = out_.size();
+    const std::size_t begin = out_.size() + used_;
     std::uint32_t count = 0;
     put(&count, sizeof count);
     if (shape.kind == Shape::Kind::kArray) {
@@ -162,10 +178,12 @@ class RowBytes {
         ++count;
       });
     }
-    std::memcpy(&out_[begin], &count, sizeof count);
+    std::memcpy(begin < out_.size() ? &out_[begin] : &collected_[begin - out_.size()], &count, sizeof count);
   }
 
   std::string& out_;
+  std::array<char, 256> collected_;
+  std::size_t used_ = 0;
 };
 
 }  // namespace
@@ -175,7 +193,9 @@ RowLayout RowLayout::of(const Shape& row) { return lay_out(row, "", "", 0); }
 void RowLayout::encode(const void* row, std::string& out) const {
   const std::size_t before = out.size();
   try {
-    RowBytes(out).add(*this, row);
+    RowBytes bytes(out);
+    bytes.add(*this, row);
+    bytes.flush();
     if (const std::size_t size = out.size() - before; size > kMostRowBytes)
       refuse_member("", "has " + std::to_string(size) + " bytes, but the limit is " + std::to_string(kMostRowBytes));
   } catch (...) {

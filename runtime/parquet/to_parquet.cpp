@@ -60,7 +60,7 @@ class ParquetEncoder final : public FileEncoder {
   void add(std::string_view rows, std::size_t count) override {
     for (; count > 0; --count) {
       const std::size_t before = rows.size();
-      rows_.take(rows);
+      rows_.take_struct(rows);
       bytes_ += before - rows.size();
       if (std::cmp_equal(rows_.length(), writing_->group_rows) || bytes_ >= kMostRowGroupBytes) write_group();
     }

@@ -1,4 +1,4 @@
-"""Compares Penstock with DuckDB on one core: parquet.py PROGRAM FOLDER ROWS. parquet.sh runs it."""
+"""Compares Penstock with DuckDB on one core: parquet.py PROGRAM FOLDER ROWS COMPRESSION. parquet.sh runs it."""
 
 import os
 import statistics
@@ -8,14 +8,14 @@ import time
 
 import duckdb
 
-PROGRAM, ROWS = os.path.abspath(sys.argv[1]), int(sys.argv[3])
+PROGRAM, ROWS, CODEC = os.path.abspath(sys.argv[1]), int(sys.argv[3]), sys.argv[4]
 os.chdir(sys.argv[2])
 os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})  # also for the thread of Penstock's sink
 SQL = duckdb.connect(config={"threads": 1})
 
 
 def penstock(job):
-    seconds, result = subprocess.check_output([PROGRAM, job, "in.parquet", "ours.parquet"], text=True).split()
+    seconds, result = subprocess.check_output([PROGRAM, job, "in.parquet", "ours.parquet", CODEC], text=True).split()
     return float(seconds), int(result)
 
 
@@ -31,12 +31,12 @@ def peer(query):
 SQL.execute(f"""create table payments as select range id, make_timestamp(1772000000000000 + range * 1013)::timestamptz as "time",
     'acct-' || hash(range) % 1000000 account, ['DE', 'FR', 'US', 'JP', 'BR'][(hash(range, 1) % 5)::int + 1] country,
     hash(range, 2) % 1000000 / 100 amount, nullif(hash(range, 3) % 10, 0)::int items from range({ROWS})""")
-SQL.execute("copy payments to 'in.parquet'")
+SQL.execute(f"copy payments to 'in.parquet' (compression {CODEC})")
 JOBS = {
     "read": ("read six columns", """select sum(id), sum(epoch_us("time")), sum(strlen(account)), sum(strlen(country)),
                                     sum(amount), sum(items) from 'in.parquet'"""),
     "two": ("read two of them", "select sum(id), sum(amount) from 'in.parquet'"),
-    "write": ("write six columns", "copy payments to 'theirs.parquet'"),
+    "write": ("write six columns", f"copy payments to 'theirs.parquet' (compression {CODEC})"),
 }
 print(f"| million rows per second | Penstock | DuckDB {duckdb.__version__} | ratio |\n|---|---|---|---|")
 for job, (title, query) in JOBS.items():
@@ -46,4 +46,4 @@ for job, (title, query) in JOBS.items():
     print(f"| {title} | {ours:.1f} | {theirs:.1f} | {ours / theirs:.2f} |")
 assert peer("select sum(hash(t)) from 'ours.parquet' t")[1] == peer("select sum(hash(t)) from payments t")[1]
 ours, theirs = (os.path.getsize(f"{name}.parquet") / 1e6 for name in ("ours", "theirs"))
-print(f"\nMedians of five runs with {ROWS:,} rows and Snappy. Penstock's file has {ours:.0f} MB, and DuckDB's {theirs:.0f} MB.")
+print(f"\nMedians of five runs with {ROWS:,} rows and {CODEC}. Penstock's file has {ours:.0f} MB, and DuckDB's {theirs:.0f} MB.\n")

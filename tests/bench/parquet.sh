@@ -2,7 +2,7 @@
 # Usage: tests/bench/parquet.sh [ROWS]
 #
 # Compares how fast from_parquet(), to_parquet() and DuckDB read and write five million rows on one core.
-# Prints a table in Markdown. Installs missing packages and builds Penstock. Measuring takes half a minute.
+# Prints two tables in Markdown. Installs missing packages and builds Penstock. Measuring takes two minutes.
 set -euo pipefail
 case ${1:-} in
   -h | --help) sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 0 ;;
@@ -16,4 +16,6 @@ deploy/install-arrow.sh --tests
 build_benchmarks parquet_bench
 
 say "measuring"
-build/arrow/bin/python tests/bench/parquet.py build/release/tests/bench/parquet_bench "$logs" "${1:-5000000}"
+for codec in snappy zstd; do
+  build/arrow/bin/python tests/bench/parquet.py build/release/tests/bench/parquet_bench "$logs" "${1:-5000000}" $codec
+done

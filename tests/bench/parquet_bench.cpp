@@ -1,4 +1,4 @@
-// parquet_bench read|two|write INPUT [OUTPUT]: prints the seconds of one job and its result. parquet.py runs it.
+// parquet_bench read|two|write INPUT [OUTPUT COMPRESSION]: prints the seconds of one job and its result. parquet.py runs it.
 #include <chrono>
 #include <iostream>
 #include <penstock/parquet.hpp>
@@ -38,14 +38,14 @@ int read_rows(const std::string& input) {
   return measure(rows, sum);
 }
 
-int write_rows(const std::string& input, const std::string& output) {
+int write_rows(const std::string& input, const std::string& output, const std::string& compression) {
   std::vector<Payment> all;
   const auto loaded = penstock::from_parquet<Payment>(input);
   loaded.sink([&all](const Payment& row) { all.push_back(row); });
   if (penstock::run(loaded) != 0) return 1;
   const std::int64_t count = std::ssize(all);
   const auto rows = penstock::from_iterable(std::move(all));
-  rows.pipe(penstock::to_parquet(output));
+  rows.pipe(penstock::to_parquet(output, {.compression = compression}));
   return measure(rows, count);
 }
 
@@ -54,6 +54,6 @@ int write_rows(const std::string& input, const std::string& output) {
 int main(int argc, char** argv) {
   using namespace parquet_bench;
   const std::vector<std::string> words(argv + 1, argv + argc);
-  if (words.at(0) == "write") return write_rows(words.at(1), words.at(2));
+  if (words.at(0) == "write") return write_rows(words.at(1), words.at(2), words.at(3));
   return words.at(0) == "two" ? read_rows<TwoColumns>(words.at(1)) : read_rows<Payment>(words.at(1));
 }

@@ -18,7 +18,7 @@ endforeach()
 
 if(PENSTOCK_BUILD_CLUSTER)
   penstock_test_program(parquet_on_workers on_workers.cpp)
-  target_link_libraries(parquet_on_workers PRIVATE penstock::penstock penstock::parquet)
+  target_link_libraries(parquet_on_workers PRIVATE penstock::penstock penstock::parquet penstock::persist)
   penstock_parquet_test(workers parquet_on_workers)
 endif()
 

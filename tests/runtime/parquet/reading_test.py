@@ -43,6 +43,8 @@ class Reading(ParquetCase):
         self.expect("double", [-1, 2**31, "bad: null", 2**53], rounds=True)
         self.column([2**32 - 1], pa.uint32())
         self.expect("int", [TOO_LARGE])
+        self.column([0.5] * 5000 + [None])
+        self.expect("double", [0.5] * 5000 + ["bad: row 5001"])
         self.column([0.1, 1e300, float("nan")])
         self.expect("float", ["stop: allow_rounding"])
         self.expect("float", [0.1, TOO_LARGE, "NaN"], rounds=True)

@@ -1,5 +1,6 @@
 """Before scatter(), worker processes read the row groups."""
 
+import signal
 import unittest
 from pathlib import Path
 
@@ -26,6 +27,17 @@ class Workers(ParquetCase):
             self.expect_rows([line for line in lines if line[0] == "a"], [f"a{n}" for n in numbers if n is not None])
             self.assertEqual([line.split()[3] for line in lines if line[0] != "a"], ["70001,", "150002,"])
             self.assertLess(int(by_client), ROWS / 2)
+
+    def test_each_row_of_many_files_arrives_once_although_the_client_is_killed(self):
+        ends = [0, 0, 10, 90_000, 90_000, 90_001, 91_000, 160_000, ROWS]
+        for n in range(len(ends) - 1):
+            table = pa.table({"number": pa.array(range(ends[n], ends[n + 1]), pa.int64())})
+            pq.write_table(table, self.path.with_stem(str(n)), row_group_size=25_000)
+        for fatal in 60_000, 90_500, 170_000:
+            done = run("in", f"a{fatal}")
+            self.assertEqual(done.returncode, -signal.SIGKILL, done.stderr)
+        self.assertEqual(run("in", "none").returncode, 0)
+        self.expect_rows(Path("out.txt").read_text().split(), [f"a{n}" for n in range(ROWS)])
 
     def test_a_damaged_row_group_stops_the_stream(self):
         pq.write_table(pa.table({"number": range(ROWS)}), self.path, row_group_size=5000, compression="none", write_page_checksum=True)

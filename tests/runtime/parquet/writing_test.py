@@ -28,7 +28,7 @@ class Writing(ParquetCase):
             self.assertIn(codec.replace("none", "uncompressed"), footer.row_group(0).column(0).compression.lower())
 
     def test_a_column_with_many_values_outgrows_its_dictionary(self):
-        rows = [everything(n) | {"text": f"{n:100}"} for n in range(5000)]
+        rows = [everything(n) | {"text": str(n).rjust(n % 300)} for n in range(5000)]
         self.write(rows, group=5000)
         self.expect_in_all_readers(rows)
 
