@@ -1,5 +1,6 @@
 """from_parquet() reads the files of pyarrow, DuckDB and Polars."""
 
+import os
 import random
 import unittest
 from datetime import date, datetime, time, timedelta
@@ -122,6 +123,8 @@ class Reading(ParquetCase):
         self.expect("int", [7, 7])
         from_duckdb("'open'::enum('x', 'open')")
         self.expect("enum", [0])
+        self.column(['{"a": [1]}', None, "{"])
+        self.expect("json", [{"a": [1]}, None, "bad: is not valid JSON"])
         from_duckdb("'f0112233-4455-6677-8899-aabbccddeeff'::uuid")
         self.expect("string", ["f0112233-4455-6677-8899-aabbccddeeff"])
         self.column([b"ab", b"\0\xff"], pa.binary(2))
@@ -170,6 +173,17 @@ class Reading(ParquetCase):
                 writer.write_table(part)
         for skipped in 0, 4096, 8999, 9000, 9001, 10_000, 10_001:
             self.expect("int", range(skipped, 10_000), skipped=skipped)
+
+    @unittest.skipIf("LSAN_OPTIONS" in os.environ, "sanitizers keep freed memory")
+    def test_the_memory_does_not_grow_with_the_file(self):
+        table = pa.table({"v": ["x" * 10_000] * 100})
+        peaks = []
+        for groups in 4, 40:
+            pq.write_table(pa.concat_tables([table] * groups), "a.parquet", row_group_size=100, compression="none",
+                           use_dictionary=False)
+            self.assertEqual(len(self.read("string")), 100 * groups)
+            peaks.append(int(Path(f"/proc/{self.reader.pid}/status").read_text().split("VmHWM:")[1].split()[0]))
+        self.assertLess(peaks[1] - peaks[0], 15_000)  # in KiB, of a file of 40 MB
 
     def test_a_truncated_or_damaged_file_is_named(self):
         rows = [everything(n) for n in range(12)]

@@ -3,6 +3,7 @@
 
 #include <csignal>
 #include <iostream>
+#include <nlohmann/json.hpp>
 #include <penstock/parquet.hpp>
 #include <penstock/persist.hpp>
 #include <penstock/runtime.hpp>
@@ -60,6 +61,7 @@ void answer_requests() {
       {"array", print_rows<One<std::array<double, 2>>>},
       {"items", print_rows<One<std::vector<Item>>>},
       {"map", print_rows<One<std::map<std::string, Item>>>},
+      {"json", print_rows<One<nlohmann::json>>},
       {"tree", print_rows<Tree>}};
   std::string type;
   std::string path;
