@@ -29,6 +29,7 @@ penstock_connector(kafka
   positions.cpp
   producer.cpp
   records.cpp
+  shards/share.cpp
   stall_reason.cpp
   teardown.cpp
   to_kafka.cpp

@@ -20,8 +20,8 @@ std::string_view mark_in(const rd_kafka_topic_partition_t& commit);
 
 // Ends the notices about several members or copies.
 inline constexpr const char* kAdviceOnShards =
-    "Run one copy of the program for each group. To use several processes, divide the input into shards: give each "
-    "process its own topics and its own group";
+    "To use several processes, divide the input into shards: give each "
+    "process its own .shard = {index, count}, or set .shards in persist()";
 
 // The text that a commit carries, whether it is such a mark or not.
 void set_metadata(rd_kafka_topic_partition_t& commit, std::string_view text);

@@ -86,14 +86,12 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
   messages_.reset(rd_kafka_queue_new(client_));
   wake_by(events_, *events_ready_);
   wake_by(messages_, *messages_ready_);
-  if (context_.positions) {
-    context_.positions->set_brokers_are_away(false);
-  } else {
-    subscribe();
-  }
-  if (context_.positions || has_event_time) {
+  if (context_.positions) context_.positions->set_brokers_are_away(false);
+  if (is_member()) subscribe();
+  if (!is_member() || has_event_time) {
     const auto saved = context_.positions ? std::optional(context_.positions->all()) : std::nullopt;
-    finder_ = std::make_unique<PartitionFinder>(client_, lookups, *setup_, has_event_time, saved, events_ready_);
+    finder_ = std::make_unique<PartitionFinder>(client_, lookups, *setup_, has_event_time, saved,
+                                                context_.share->shard(), events_ready_);
   }
   inspector_ = std::make_unique<Inspector>(lookups, *setup_, has_event_time,
                                            context_.positions ? context_.positions->own_mark() : "", events_ready_,
@@ -137,7 +135,7 @@ void Consumer::disconnect(TimePoint deadline) {
   if (inspector_) inspector_->stop(Duration::zero());
   if (finder_ && finder_->stop(kFinderTimeout)) finder_.reset();
   // A member must leave its group even if the finder is busy.
-  const bool closed = (!finder_ || !context_.positions) && close_before(deadline);
+  const bool closed = (!finder_ || is_member()) && close_before(deadline);
   if (inspector_ && inspector_->stop(kFinderTimeout)) inspector_.reset();
   messages_.reset();
   rd_kafka_t* const client = std::exchange(client_, nullptr);
@@ -184,6 +182,7 @@ std::optional<Consumer::Taken> Consumer::take(bool is_for_batch) {
     Taken taken{message_of(*message), {}};
     const PartitionKey key{taken.message.topic, taken.message.partition};
     if (returns_to_beginning(key, taken.message.offset, false) || !track(key, taken)) continue;
+    if (!context_.share->is_whole()) tell(context_.share->check_key(taken.message));
     taken.partition = assigned_.note_message(key, is_for_batch);
     return taken;
   }

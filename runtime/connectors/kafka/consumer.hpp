@@ -1,4 +1,4 @@
-// A member of a consumer group, from start() to stop(). In a persisted graph, it reads all partitions without joining.
+// A member of a consumer group, from start() to stop(). With persist() or a shard, it reads fixed partitions without joining.
 #pragma once
 
 #include <librdkafka/rdkafka.h>
@@ -25,6 +25,7 @@
 #include "runtime/connectors/kafka/offset_resets.hpp"
 #include "runtime/connectors/kafka/partition_finder.hpp"
 #include "runtime/connectors/kafka/positions.hpp"
+#include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/connectors/kafka/tracked_offsets.hpp"
 
 namespace penstock::kafka {
@@ -39,6 +40,7 @@ struct ConsumerContext {
   std::shared_ptr<TrackedOffsets> offsets;
   std::shared_ptr<Fingerprints> fingerprints;
   std::shared_ptr<Lag> lag;
+  std::shared_ptr<Share> share;
 };
 
 // Use it on the loop's thread. It handles rebalances, errors and commits immediately, even while the stream is slow,
@@ -76,6 +78,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
  private:
   Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext context);
 
+  bool is_member() const { return !context_.positions && context_.share->is_whole(); }
   void watch_events();
   void serve();
   void handle(rd_kafka_event_t* event);
@@ -105,6 +108,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void start_compared(const std::vector<Comparison>& compared);
   void start_reading(const std::vector<Commit>& starts);
   void report_commit_problem();
+  void tell_of_members() const;
 
   // ---- in consumer_findings.cpp ----
   void take_from_finder();
@@ -120,7 +124,9 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void disconnect(TimePoint deadline);
   bool close_before(TimePoint deadline);
   Error error(const std::string& text) const { return Error(std::string(setup_->call) + ": " + text); }
-  void tell(const std::string& text) const { detail::notice(setup_->options.reconnect, setup_->call, text); }
+  void tell(const std::string& text) const {
+    if (!text.empty()) detail::notice(setup_->options.reconnect, setup_->call, text);
+  }
 
   const std::shared_ptr<const ConsumerSetup> setup_;
   const ConsumerContext context_;
@@ -132,7 +138,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   const std::shared_ptr<Brokers> brokers_;
   const std::shared_ptr<OffsetResets> resets_ = std::make_shared<OffsetResets>(events_ready_);
   rd_kafka_t* client_ = nullptr;
-  std::unique_ptr<PartitionFinder> finder_;  // only with persist() or event time
+  std::unique_ptr<PartitionFinder> finder_;  // null for a member without event time
   std::unique_ptr<Inspector> inspector_;
   std::set<PartitionKey> reading_;
   std::set<PartitionKey> returning_;  // to their beginning, until their next message

@@ -11,8 +11,9 @@ namespace penstock::kafka {
 
 void Consumer::take_from_finder() {
   const PartitionFinder::Findings found = finder_->take();
-  if (context_.positions) assign_found(found);
-  if (found.sizes) {
+  if (!is_member()) {
+    assign_found(found);
+  } else if (found.sizes) {
     membership_.listed(*found.sizes, reading_, context_.loop->now());
     follow_membership();
   }
@@ -45,7 +46,7 @@ void Consumer::take_from_inspector() {
   }
   if (found.has_other_copy) {
     tell("another program with persist() commits offsets to the group " + setup_->options.group +
-         ". Both read all partitions, so each message is processed twice. " + kAdviceOnShards);
+         ". Both read the same partitions, so each message is processed twice. " + kAdviceOnShards);
   }
   if (context_.positions) start_compared(found.compared);
   for (const Comparison& done : found.compared) {

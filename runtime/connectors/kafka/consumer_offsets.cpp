@@ -69,6 +69,7 @@ void Consumer::confirm(rd_kafka_event_t* event) {
     if (bad != RD_KAFKA_RESP_ERR_NO_ERROR) failed = bad;
   });
   if (failed == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  if (is_of_a_rebalance(failed) && !is_member() && !std::exchange(has_warned_of_members_, true)) tell_of_members();
   if (is_of_a_rebalance(failed) || is_of_the_connection(failed)) return;
   context_.report(std::make_exception_ptr(error("a commit failed and will be repeated: " + text_of(failed))));
 }
@@ -112,7 +113,7 @@ void Consumer::assign(const rd_kafka_topic_partition_list_t* partitions) {
     fingerprints_.may_jump({part.topic, part.partition});
     prepare_to_read(part.topic, part.partition);
   });
-  if (is_cooperative()) {
+  if (!is_member() || is_cooperative()) {
     if (auto* refused = rd_kafka_incremental_assign(client_, partitions)) rd_kafka_error_destroy(refused);
   } else {
     rd_kafka_assign(client_, partitions);

@@ -1,4 +1,4 @@
-// The consumer of a persisted graph assigns all partitions to itself, because the state of a key cannot follow its
+// The consumer of a persisted graph or of a shard assigns partitions to itself, because the state of a key cannot follow its
 // partition to another member of the group.
 #include <exception>
 #include <string>
@@ -15,7 +15,7 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   std::vector<Commit> starts;
   for (const Commit& start : found.starts) {
     const PartitionKey key{start.topic, start.partition};
-    if (!fingerprints_.knows(key)) {
+    if (!context_.positions || !fingerprints_.knows(key)) {
       starts.push_back(start);
       continue;
     }
@@ -25,6 +25,9 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   start_reading(starts);
   if (found.is_complete) *found.is_complete ? assigned_.assignment_done() : assigned_.await_assignment();
   for (const std::string& text : found.notices) tell(text);
+  if (found.sizes) {
+    for (const auto& [topic, partitions] : *found.sizes) tell(context_.share->check_size(topic, partitions));
+  }
   for (const PartitionFinder::Problem& problem : found.problems) handle_error(problem.error, problem.text);
 }
 
@@ -52,6 +55,10 @@ void Consumer::start_compared(const std::vector<Comparison>& compared) {
 
 void Consumer::start_reading(const std::vector<Commit>& starts) {
   if (starts.empty()) return;
+  if (!context_.positions) {
+    assign(list_of(starts).get());
+    return inspector_->watch(reading_);
+  }
   for (const Commit& start : starts) {
     context_.positions->start_at(start);
     context_.lag->starts_at({start.topic, start.partition}, start.offset);
@@ -63,11 +70,16 @@ void Consumer::start_reading(const std::vector<Commit>& starts) {
     fail(std::make_exception_ptr(error(rd_kafka_error_string(refused.get()))));
 }
 
+void Consumer::tell_of_members() const {
+  tell("cannot commit offsets, because the group " + setup_->options.group +
+       " has other members. With persist() or a shard, this source does not share its partitions with them. " +
+       kAdviceOnShards);
+}
+
 void Consumer::report_commit_problem() {
   const auto failed = context_.positions->take_commit_problem();
   if (is_of_a_rebalance(failed)) {
-    tell("cannot commit offsets, because the group " + setup_->options.group +
-         " has other members. With persist(), this source reads all partitions itself. " + kAdviceOnShards);
+    tell_of_members();
   } else if (failed != RD_KAFKA_RESP_ERR_NO_ERROR) {
     context_.report(std::make_exception_ptr(error("a commit failed and will be repeated: " + text_of(failed))));
   }

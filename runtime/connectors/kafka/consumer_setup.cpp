@@ -19,6 +19,10 @@ void ConsumerSetup::check() const {
   options.poll_interval.positive(of + "poll_interval");
   options.max_outstanding.at_least(1, of + "max_outstanding");
   options.max_batch.at_least(1, of + "max_batch");
+  options.shard.check(call);
+  want(options.shard.count == 1 ||
+           std::ranges::none_of(topics, [](const auto& topic) { return topic.starts_with('^'); }),
+       ".shard does not support patterns; list the topics");
   try_client(call, RD_KAFKA_CONSUMER, configure());
 }
 

@@ -16,6 +16,7 @@ using SetupPtr = std::shared_ptr<const ConsumerSetup>;
 // A source keeps these from one start() to the next.
 struct Memory {
   std::shared_ptr<Positions> positions;
+  std::shared_ptr<Share> share;
   std::shared_ptr<TrackedOffsets> offsets = std::make_shared<TrackedOffsets>();
   std::shared_ptr<Fingerprints> fingerprints = std::make_shared<Fingerprints>();
 };
@@ -29,7 +30,7 @@ std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memo
   const auto lag = std::make_shared<Lag>(setup->reset_offset());
   out.node().set_lag([lag](detail::NodeReport& to) { lag->add_to(to); });
   return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions(),
-                                           std::move(positions), offsets, memory.fingerprints, lag});
+                                           std::move(positions), offsets, memory.fingerprints, lag, memory.share});
 }
 
 // Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
@@ -118,13 +119,14 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory) {
 template <class T>
 Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
-  const Memory memory{std::make_shared<Positions>(setup)};
+  const Memory memory{std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard)};
   return detail::make_coroutine_source<T>(
       kind, [setup = std::move(setup), memory](Emitter<T> out) { return consume(out, setup, memory); },
       {.loop = loop,
        .winds_down = true,
        .partitions = std::make_shared<detail::Partitions>(),
        .saves = [memory](SavedState& saved) {
+         memory.share->saves(saved);
          memory.positions->saves(saved);
          memory.fingerprints->saves(saved);
        }});

@@ -6,6 +6,7 @@
 
 #include "runtime/connectors/kafka/commit_marks.hpp"
 #include "runtime/connectors/kafka/partition_list.hpp"
+#include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
 
 namespace penstock::kafka {
@@ -38,12 +39,14 @@ TopicSize ask_for_size(rd_kafka_t* client, const std::string& name) {
 }  // namespace
 
 PartitionFinder::PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup,
-                                 bool has_event_time, const std::optional<std::vector<Commit>>& saved,
+                                 bool has_event_time, const std::optional<std::vector<Commit>>& saved, Shard shard,
                                  std::shared_ptr<EventFd> wake)
     : client_(client),
       lookups_(std::move(lookups)),
       wake_(std::move(wake)),
-      is_member_(!saved),
+      shard_(shard),
+      is_persisted_(saved.has_value()),
+      is_member_(!saved && shard.count == 1),
       group_(setup.options.group),
       reset_(setup.reset_offset()),
       first_pause_(setup.options.reconnect.first_pause),
@@ -130,9 +133,15 @@ bool PartitionFinder::report_sizes() {
 bool PartitionFinder::find_starts() {
   bool is_complete = true;
   bool must_retry = false;
+  std::map<std::string, std::int32_t> sizes;
   for (auto& [name, topic] : topics_) {
     if (thread_.is_stopping()) return true;
-    const bool has_grown = std::cmp_less(topic.started.size(), topic.size.partitions);
+    const std::size_t own = partitions_of(shard_, topic.size.partitions).size();
+    if (topic.size.partitions > 0) {
+      sizes[name] = topic.size.partitions;
+      topic.was_empty = topic.was_empty || own == 0;
+    }
+    const bool has_grown = topic.started.size() < own;
     const auto error = has_grown ? look_at(name, topic) : topic.size.error;
     must_retry = must_retry || error != RD_KAFKA_RESP_ERR_NO_ERROR;
     if (is_temporary(error)) {
@@ -141,7 +150,7 @@ bool PartitionFinder::find_starts() {
       publish({.problems = {{error, problem_text(name, error)}}});
     }
   }
-  publish({.is_complete = is_complete});
+  publish({.is_complete = is_complete, .sizes = std::move(sizes)});
   return !must_retry;
 }
 
@@ -153,7 +162,8 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   if (size.partitions < topic.size.partitions) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;  // this broker is behind
   Findings known;
   Findings added;
-  for (std::int32_t number = 0; number < size.partitions; ++number) {
+  for (const std::int32_t number : partitions_of(shard_, size.partitions)) {
+    if (!is_persisted_) topic.offsets[number] = RD_KAFKA_OFFSET_STORED;
     if (const auto saved = topic.offsets.find(number); saved == topic.offsets.end()) {
       added.starts.push_back({name, number, RD_KAFKA_OFFSET_BEGINNING});
     } else if (topic.started.insert(number).second) {
@@ -163,7 +173,7 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   if (!added.starts.empty()) known.is_complete = false;
   publish(known);
   if (added.starts.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
-  if (const auto failed = find_offsets(added, topic.offsets.empty())) return failed;
+  if (const auto failed = find_offsets(added, topic.offsets.empty() && !topic.was_empty)) return failed;
   for (const Commit& start : added.starts) {
     topic.offsets[start.partition] = start.offset;
     topic.started.insert(start.partition);

@@ -34,14 +34,14 @@ class PartitionFinder {
     std::vector<Problem> problems;  // a topic has a further one only if its error changes
     std::vector<std::string> notices;
     std::optional<bool> is_complete;  // each partition has its start, or its topic has a problem
-    std::optional<std::map<std::string, std::int32_t>> sizes;  // for a member
+    std::optional<std::map<std::string, std::int32_t>> sizes;  // of the topics
     std::optional<TimePoint> next_look_ends;                   // if all goes well
   };
 
-  // `saved`: the partitions whose offsets are known, or nothing for a member of the group. `wake`: notified when take()
+  // `saved`: the partitions whose offsets are known, or nothing without persist(). `wake`: notified when take()
   // has something to return.
   PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup, bool has_event_time,
-                  const std::optional<std::vector<Commit>>& saved, std::shared_ptr<EventFd> wake);
+                  const std::optional<std::vector<Commit>>& saved, Shard shard, std::shared_ptr<EventFd> wake);
 
   // The group has assigned these partitions. Their topics are watched too, because they may match a pattern.
   void assigned(const std::set<PartitionKey>& partitions);
@@ -54,6 +54,7 @@ class PartitionFinder {
     bool is_named = false;  // by the program
     TopicHandle handle;     // of lookups_
     TopicSize size;
+    bool was_empty = false;                        // it has had no partition for this shard
     std::optional<std::int32_t> told;              // the size that the consumer's client knows
     std::map<std::int32_t, std::int64_t> offsets;  // saved or found
     std::set<std::int32_t> started;
@@ -72,6 +73,8 @@ class PartitionFinder {
   rd_kafka_t* const client_;
   SharedClient lookups_;  // the thread releases it, because that may block
   const std::shared_ptr<EventFd> wake_;
+  const Shard shard_;
+  const bool is_persisted_;
   const bool is_member_;
   const std::string group_;
   const std::int64_t reset_;  // auto_offset_reset as a logical offset

@@ -41,11 +41,15 @@
 // event time, it skips the messages that the windows have already, unless an element has failed because of an outage.
 //
 // With persist() (persist.hpp), the snapshots have the offsets, so the state counts each message exactly once. The
-// source then reads all partitions itself and does not join the group. Run only one such program for each group; the
+// source then reads its partitions itself and does not join the group. Run only one such program for each shard; the
 // source warns of a second one. It ignores max_outstanding, and persist() refuses patterns such as "^orders". A
 // partition that is added later is found within 2 s, and starts at its beginning. The offsets of each snapshot are also
 // committed to the group, for tools that show the lag. After stop(), a snapshot waits up to close_timeout for that
 // commit, and start() continues after the last emitted message.
+//
+// With options.shard (shard.hpp) or the `shards` of persist(), the source reads a fixed share of the partitions, and does not
+// join the group. All shards can commit to one group. The source warns once of each sign that a key can reach several shards:
+// a message without a key, a key in two of its partitions, and numbers of partitions that differ or change.
 //
 // A topic that is new to the state file starts at the group's commit, with a warning, or else as auto_offset_reset
 // says. With "earliest", the commits of snapshots do not count. So after you have removed the state file, the source
@@ -69,6 +73,7 @@
 // - options.reconnect: the pauses between attempts to connect (reconnect.hpp). Default: 100 ms up to 10 s.
 // - options.poll_interval, options.max_batch: see from_kafka_batched().
 // - options.loop: the loop that the source runs on. Default: the loop of the graph.
+// - options.shard: {index, count} reads the partitions with number % count == index. Default: all partitions.
 //
 // Errors: from_kafka() throws Error for invalid options, and names an unknown key of config. If no broker is available,
 // librdkafka reconnects; reconnect.on_notice is called when the connection is lost and when it works again. The
@@ -95,6 +100,7 @@
 
 #include "penstock/connectors/kafka_message.hpp"
 #include "penstock/reconnect.hpp"
+#include "penstock/shard.hpp"
 #include "penstock/source.hpp"
 
 namespace penstock {
@@ -127,6 +133,8 @@ struct KafkaSourceOptions {
   Size max_batch = 10'000;
   // The loop that the source runs on. Default: the loop of the graph.
   LoopRef loop = {};
+  // Reads only the partitions with number % count == index. Default: all, or the shard that persist() takes.
+  Shard shard = {};
 };
 
 // Returns a source that emits the messages of Kafka topics, as a member of a consumer group. Throws Error for invalid

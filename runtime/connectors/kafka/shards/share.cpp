@@ -1,0 +1,84 @@
+#include "runtime/connectors/kafka/shards/share.hpp"
+
+#include <functional>
+#include <utility>
+
+#include "runtime/connectors/kafka/partition_key.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::kafka {
+namespace {
+
+std::string place_of_message(const KafkaMessage& message) {
+  return "the message at offset " + std::to_string(message.offset) + " of " +
+         name_of({message.topic, message.partition});
+}
+
+// Producers choose hash % partitions. The shard of that is hash % shards if the shards divide the partitions.
+bool keeps_keys_in_shard(std::int32_t one, std::int32_t other, std::size_t shards) {
+  return one == other || (static_cast<std::size_t>(one) % shards == 0 && static_cast<std::size_t>(other) % shards == 0);
+}
+
+}  // namespace
+
+std::vector<std::int32_t> partitions_of(Shard shard, std::int32_t partitions) {
+  std::vector<std::int32_t> numbers;
+  for (std::int32_t number = 0; number < partitions; ++number) {
+    if (shard.index == static_cast<std::size_t>(number) % shard.count) numbers.push_back(number);
+  }
+  return numbers;
+}
+
+void Share::saves(SavedState& saved) {
+  shard_ = saved.shard(shard_);
+  if (detail::SharedByNodes* const shared = saved.work().shared)
+    sizes_ = std::static_pointer_cast<Sizes>(shared->try_emplace("sizes of Kafka topics", sizes_).first->second);
+}
+
+std::string Share::check_key(const KafkaMessage& message) {
+  if (is_whole() || has_seen_moved_key_) return "";
+  if (!message.key) {
+    if (std::exchange(has_seen_no_key_, true)) return "";
+    return place_of_message(message) +
+           " has no key, so related messages may be in other shards. If the stream has a state for each key, let the "
+           "producer set that key";
+  }
+  const std::size_t hash = std::hash<std::string>()(*message.key) + 31 * std::hash<std::string>()(message.topic);
+  seen_.resize(kRememberedKeys);
+  SeenKey& seen = seen_[hash % kRememberedKeys];
+  // The smallest hash keeps the slot. With very many keys, the newest would be evicted before it occurs again.
+  if (hash < seen.hash) seen = {hash, message.partition};
+  if (hash != seen.hash || seen.partition == message.partition) return "";
+  has_seen_moved_key_ = true;
+  return "the key of " + place_of_message(message) + " was also in partition " + std::to_string(seen.partition) +
+         ", so keys do not follow the partitions. Several shards may each compute a part of a key's result. Let all "
+         "producers use the same partitioner";
+}
+
+std::string Share::check_size(const std::string& topic, std::int32_t partitions) {
+  if (is_whole()) return "";
+  const detail::MutexLock lock(sizes_->mutex);
+  const std::int32_t before = std::exchange(sizes_->of_topic[topic], partitions);
+  if (before == partitions) return "";
+  const std::size_t shards = shard_.count;
+  const std::string begin =
+      "the topic " + topic + " has " + std::to_string(partitions) + (partitions == 1 ? " partition" : " partitions");
+  if (before != 0 && !keeps_keys_in_shard(before, partitions, shards)) {
+    return begin + " instead of " + std::to_string(before) +
+           " now, so keys move to shards that lack their state. To avoid that, keep the number a multiple of " +
+           std::to_string(shards);
+  }
+  if (shard_.index >= partitions) {
+    return begin + ", so shard " + std::to_string(std::size_t{shard_.index}) + " of " + std::to_string(shards) +
+           " reads none of them. Use at most as many shards as partitions";
+  }
+  for (const auto& [other, size] : sizes_->of_topic) {
+    if (keeps_keys_in_shard(size, partitions, shards)) continue;
+    return begin + ", but " + other + " has " + std::to_string(size) +
+           ", so equal keys of both can be in different shards. To join or merge them by key, give them the same "
+           "number";
+  }
+  return "";
+}
+
+}  // namespace penstock::kafka
