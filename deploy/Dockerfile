@@ -7,6 +7,7 @@
 # - scheduler
 # - worker
 # - demo: a worker with the program of the demo
+# - billing: a worker with examples/billing.cpp, for compose.standby.yaml
 #
 # BASE can be any image of Debian 12.
 ARG BASE=debian:12
@@ -37,11 +38,12 @@ ARG CONNECTORS
 # The preset "demo" compiles in half of the time.
 ARG PRESET=release
 RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARKS=OFF \
-      -DPENSTOCK_BUILD_CONNECTORS=$CONNECTORS \
+      -DPENSTOCK_BUILD_CONNECTORS=$CONNECTORS -DPENSTOCK_BUILD_POSTGRES=ON \
  && cmake --build --preset $PRESET --target penstock-scheduler penstock-worker penstock-cli penstock-demo \
-      penstock_stream_dashboard penstock_formats penstock_persist penstock-connectors \
+      penstock_stream_dashboard penstock_formats penstock_persist penstock-connectors example_billing \
  && cmake --install build/$PRESET --strip \
  && strip -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
+ && strip -o /usr/local/bin/example_billing build/$PRESET/examples/example_billing \
  && rm -rf build
 
 # Listens on all addresses of its container, so it requires PENSTOCK_ACCESS or PENSTOCK_TOKEN.
@@ -61,6 +63,15 @@ FROM runtime AS worker
 COPY --from=sdk /usr/local/bin/penstock-worker /usr/local/bin/
 ENV PENSTOCK_SCHEDULER=scheduler:8786
 ENTRYPOINT ["penstock-worker"]
+
+FROM worker AS billing
+COPY --from=sdk /usr/local/bin/example_billing /usr/local/bin/penstock /usr/local/bin/
+COPY examples/billing-orders.sh /usr/local/bin/
+COPY deploy/check-health.sh /usr/local/bin/penstock-check-health
+USER 0
+RUN install -d -o penstock /orders
+USER 10001
+ENV PENSTOCK_APP=/usr/local/bin/example_billing
 
 FROM worker AS demo
 COPY --from=sdk /usr/local/bin/penstock-demo /usr/local/bin/

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Succeeds if the dashboard of the scheduler in this container answers /health with status 200.
+# Succeeds if the dashboard in this container answers /health with status 200.
 # Uses only Bash, because the images contain no HTTP client. Docker ends it if there is no answer.
 set -eu
 exec 3<>"/dev/tcp/127.0.0.1/$PENSTOCK_DASHBOARD_PORT"

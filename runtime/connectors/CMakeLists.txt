@@ -1,9 +1,6 @@
 # Sources and sinks for networks, Kafka and MQTT. There is one library for each dependency.
 option(PENSTOCK_BUILD_CONNECTORS "Build the connectors: penstock::net, kafka and mqtt" ${PENSTOCK_BUILD_CLUSTER})
 add_custom_target(penstock-connectors)  # builds all of them
-if(NOT PENSTOCK_BUILD_CONNECTORS)
-  return()
-endif()
 
 # penstock_connector(NAME SOURCES...) defines the library penstock::NAME and installs it.
 function(penstock_connector name)
@@ -15,6 +12,13 @@ function(penstock_connector name)
   add_library(penstock::${name} ALIAS penstock_${name})
   add_dependencies(penstock-connectors penstock_${name})
 endfunction()
+
+if(NOT PENSTOCK_BUILD_CONNECTORS)
+  if(PENSTOCK_BUILD_POSTGRES)  # alone, for programs that keep their state there
+    add_subdirectory(postgres)
+  endif()
+  return()
+endif()
 
 find_package(OpenSSL 3.0 REQUIRED COMPONENTS SSL Crypto)
 add_subdirectory(tls)

@@ -47,10 +47,10 @@ if(formats AND persist)
 endif()
 
 set(postgres)
-if(persist AND TARGET penstock_postgres)
+if(persist AND connectors AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
   set(postgres penstock::postgres SQLite::SQLite3)
-  list(APPEND pages learn/whole-program do/exactly-once)
+  list(APPEND pages learn/whole-program do/exactly-once operate/several-machines)
 endif()
 
 set(snippets)

@@ -36,6 +36,16 @@ def kubernetes_accepts_the_objects(cluster):
     assert container_of(job["spec"])["image"] == container_of(workers)["image"] == "penstock-demo"
 
 
+def kubernetes_accepts_the_copies_of_a_stream(cluster):
+    objects = kubernetes_objects("kubernetes-standby")
+    copies, budget = objects["Deployment", "billing"], objects["PodDisruptionBudget", "billing"]
+    (cluster.path / "all.yaml").write_text(yaml.safe_dump_all([copies, budget]))
+    assert run(f"kubernetes-validate --strict {cluster.path}/all.yaml").count("passed for resource") == 2
+    assert budget["spec"]["selector"] == copies["spec"]["selector"]
+    workers = objects["Deployment", "penstock-worker"]["spec"], objects["ScaledJob", "penstock-extra-worker"]["spec"]["jobTargetRef"]
+    assert {container_of(spec)["image"] for spec in (copies["spec"], *workers)} == {"penstock-billing"}
+
+
 def kubernetes_settings_make_a_cluster(cluster):
     objects = kubernetes_objects()
     scaled = objects["ScaledJob", "penstock-extra-worker"]["spec"]
@@ -129,6 +139,7 @@ def systemd_settings_make_a_cluster_with_tls(cluster):
 
 def systemd_accepts_the_units(cluster):
     run(f"mount -t tmpfs tmpfs /usr/local/bin && ln -s '{cluster.scheduler_bin}' '{cluster.worker_bin}' /usr/local/bin")
+    run("ln -s /bin/true /usr/local/bin/example_billing")  # tests/deploy/standby_test.py runs the real one
     assert run(f"systemd-analyze verify '{SOURCE}'/deploy/systemd/*.service 2>&1") == ""
     cluster.env.update(PENSTOCK_TOKEN="secret", PENSTOCK_SCHEDULER=BRIDGE)
     services = []

@@ -1,11 +1,12 @@
 # Runs every example program. five_ways_test.cpp is a part of runtime_test.
 get_directory_property(examples DIRECTORY ${PROJECT_SOURCE_DIR}/examples BUILDSYSTEM_TARGETS)
 list(REMOVE_ITEM examples penstock_image_libraries example_images)  # the second one has debug information
+list(REMOVE_ITEM examples example_billing)  # so that the build of its image finds it in the compiler cache
 foreach(example IN LISTS examples)
   penstock_compile_quickly(${example} program_header)
 endforeach()
 # Other tests that start an example depend on it.
-foreach(example IN LISTS examples ITEMS example_images example_plugin_node plugin_node_shout)
+foreach(example IN LISTS examples ITEMS example_billing example_images example_plugin_node plugin_node_shout)
   if(TARGET ${example})
     penstock_thorough(TARGETS ${example})
   endif()

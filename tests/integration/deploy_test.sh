@@ -143,10 +143,13 @@ copy_sources() {
 
 build_base() {
   local target
+  timeout 600 docker build --quiet --force-rm -f "$scratch/sources/deploy/postgres/Dockerfile" \
+    --build-arg "BASE=$PENSTOCK_BASE" -t penstock-postgres:test "$scratch/sources" &
   for target in tools runtime; do
     quietly 600 docker build --force-rm -f "$scratch/sources/deploy/Dockerfile" --target "$target" \
       --build-arg "BASE=$PENSTOCK_BASE" -t "penstock-$target:test" "$scratch/sources"
   done
+  wait $! || fail "the image of PostgreSQL"
 }
 
 build_images() {
@@ -154,6 +157,7 @@ build_images() {
   quietly 900 docker build --force-rm -f "$scratch/sources/deploy/Dockerfile" --target sdk \
     --build-arg "BASE=$PENSTOCK_BASE" --build-arg "PRESET=$PENSTOCK_PRESET" -t penstock-sdk:test "$scratch/sources"
   quietly 300 "${compose[@]}" build --force-rm
+  quietly 300 "${compose[@]}" -f "$root/deploy/compose.standby.yaml" build --force-rm billing postgres
 }
 # Removes images of earlier sources, which have lost their tags.
 remove_old_images() {
