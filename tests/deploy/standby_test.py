@@ -72,9 +72,10 @@ def take_over_in_a_pod(old, password):
         return succeeds(f"docker exec {pod} timeout {probe['timeoutSeconds']} {shlex.join(probe['exec']['command'])}")
 
     wait_until(lambda: all(map(passes, ("startup", "readiness", "liveness"))), "the probes of a standby")
-    run(f"docker kill -s STOP {pod}")
+    pid, = sql(f"select split_part(application_name, ':', 2) from pg_stat_activity where application_name like 'penstock {pod[:12]}:%'")
+    run(f"docker exec {pod} sh -c 'kill -STOP {pid}'")
     assert not passes("liveness")
-    run(f"docker kill -s CONT {pod}")
+    run(f"docker exec {pod} sh -c 'kill -CONT {pid}'")
     hand_over(old, pod)
     wait_until(lambda: passes("liveness"), "the probe of the active copy")
     return pod
