@@ -63,6 +63,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   report.name = name_of(report.nodes);
   report.is_standby = !nodes.empty() && standby_graphs().contains(nodes.front()->life()->id());
   if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
+  if (report.failure.empty() && report.snapshot && report.snapshot->copies) report.failure = report.snapshot->problem;
   return report;
 }
 

@@ -38,7 +38,7 @@ bool has_own_name(const StreamSnapshot& stream) {
 // How well the stream fits as the next run of an ended one. 0 means not at all.
 int fit_as_next_run(const StreamSnapshot& stream, const EndedStream& ended, TimePoint now) {
   const StreamSnapshot& last = *ended.last;
-  if (is_same_run(stream, last)) return 16;
+  if (is_same_run(stream, last)) return stream.copies && !last.copies ? 14 : 16;
   // Only the same shard continues a shard. A stream without a state may be about to become a standby.
   if (last.copies && (stream.copies || !stream.saving)) return !ended.back && stream.has_shard_of(last) ? 15 : 0;
   // A program that makes one short stream after the other has not restarted.

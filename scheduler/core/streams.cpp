@@ -97,9 +97,9 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
     const std::string reporter = std::move(report.reporter);
     watched.shown.program = shortened(reporter.empty() ? name : reporter, kLongestProblem);
     // A stream that is reported half built gets its name and its state later.
-    const bool has_changed = report.name != watched.shown.name || (report.saving && !watched.shown.saving) ||
-                             (report.copies && !watched.shown.copies);
-    if (is_new || (has_changed && !watched.shown.first_run)) without_row.insert(report.id);
+    const bool has_changed = report.name != watched.shown.name || (report.saving && !watched.shown.saving);
+    const bool takes_shard = report.copies && !watched.shown.copies;
+    if (is_new || takes_shard || (has_changed && !watched.shown.first_run)) without_row.insert(report.id);
     const std::optional<std::string> failure = report.has_ended ? std::optional(report.failure) : std::nullopt;
     renew(watched, std::move(report), own, now, threads, tasks);
     errors_.report(watched.shown, reporter, now);
@@ -160,8 +160,10 @@ void Streams::end(StreamSnapshot&& stream, How how, const std::string& reason, T
   // A copy that was frozen or cut off ends after its successor has begun.
   for (auto& [client, own] : clients_) {
     for (auto& [id, watched] : own.streams) {
-      if (watched.shown.has_shard_of(*last))
-        watched.replaced = ended_.continue_row(watched.shown, now, /*ended_since=*/now);
+      if (!watched.shown.has_shard_of(*last)) continue;
+      StreamSnapshot continued = watched.shown;
+      watched.replaced = ended_.continue_row(continued, now, /*ended_since=*/now);
+      if (!watched.shown.first_run) watched.shown = std::move(continued);
     }
   }
 }
@@ -171,10 +173,12 @@ void Streams::end(StreamSnapshot&& stream, How how, const std::string& reason, T
 void Streams::end_missing(OfClient& client, const std::set<std::uint64_t>& reported, TimePoint now) {
   std::vector<StreamSnapshot> missing;
   for (auto& [id, watched] : client.streams) {
-    if (!reported.contains(id)) missing.push_back(std::move(watched.shown));
+    // A stream that vanishes before its first element, and without a last report, has become a standby.
+    const bool has_run = client.reporter.empty() || watched.shown.total_in > 0;
+    if (!reported.contains(id) && has_run) missing.push_back(std::move(watched.shown));
   }
-  if (missing.empty()) return;
   std::erase_if(client.streams, [&](const auto& stream) { return !reported.contains(stream.first); });
+  if (missing.empty()) return;
   std::set<std::uint64_t> nodes;
   for (const auto& [id, watched] : client.streams) {
     for (const StreamNode& node : watched.shown.nodes) nodes.insert(node.id);

@@ -102,10 +102,16 @@ class Site:
         with urllib.request.urlopen(self.cluster.dashboard + "/api/v2/overview", timeout=10) as answer:
             return json.load(answer)
 
-    def shows_all_copies(self, shards, standbys):
-        shown = self.overview()
-        return len(shown["streams"]) == shards and not any(one["needs_attention"] for one in shown["ended"]) and any(
-            len(group["standbys"]) == standbys and sum(bool(one["stream"]) for one in group["shards"]) == shards for group in shown["copies"])
+    def wait_for_dashboard(self, shards, standbys):
+        def is_complete():
+            self.supervise()
+            shown = self.overview()
+            counts = [(sum(bool(one["stream"]) for one in group["shards"]), len(group["standbys"])) for group in shown["copies"]]
+            return counts == [(shards, standbys)] and len(shown["streams"]) == shards and not any(one["needs_attention"] for one in shown["ended"])
+        try:
+            wait_until(is_complete, "the dashboard to show all copies and no alarm")
+        finally:
+            print(self.overview()["copies"], *self.overview()["ended"], sep="\n")
 
     def lose_machine(self, shard):
         number = self.holder(shard)
@@ -144,7 +150,7 @@ def survive_all_faults(site, shards, copies):
     site.restart_server(signal.SIGINT)
     site.lose_machine(3)
     site.restart_server(signal.SIGQUIT)  # a crash during the takeover
-    wait_until(lambda: site.supervise() or site.shows_all_copies(shards, copies - shards), "the dashboard to show all copies")
+    site.wait_for_dashboard(shards, copies - shards)
     site.shops.kill()
     site.shops.wait()
 
@@ -180,7 +186,8 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         shows(".copies", "4 shards, 2 standbys")
         first = site.holder(2)
         site.lose_machine(2)
-        wait_until(lambda: site.shows_all_copies(4, 1), "the takeover")
+        site.replicas = 5
+        site.wait_for_dashboard(4, 1)
         shows(".copies", f"from machine{first}:", "takeover")
         penstock = f"'{cluster.scheduler_bin.parent}/penstock' {{}} --dashboard {cluster.dashboard}"
         assert re.search(r"billing +2 +machine\S+ +.* ago\n.*\nbilling +standby", run(penstock.format("streams")))
@@ -212,7 +219,8 @@ def the_commands_of_the_manual_work(cluster):
         for step, (block, copies) in enumerate(zip(blocks, [None, (1, 1), (4, 2), (4, 2)], strict=True)):
             keyboard.write(f"{block}echo step {step} >&2\n")
             shell.wait_for_log(f"step {step}")
-            wait_until(lambda copies=copies: not copies or site.shows_all_copies(*copies), "all copies")
+            if copies:
+                site.wait_for_dashboard(*copies)
             site.wait_for_progress()
             rows = sql(BILLS)
             assert len(rows) == len(set(rows)) and set(rows) <= set(bills_of(site.all_orders()))

@@ -27,9 +27,13 @@ class CopiesOfAStream : public ::testing::Test {
     return made;
   }
   void report(std::uint64_t client, StreamReport stream) {
-    const ReportContext context{.reporter = stream.reporter = std::to_string(client)};
+    stream.reporter = std::to_string(client);
+    report_all(client, {std::move(stream)});
+  }
+  void report_all(std::uint64_t client, std::vector<StreamReport> streams) {
+    const ReportContext context{.reporter = std::to_string(client)};
     streams_.report(
-        ClientId{client}, "shop", {std::move(stream)}, now_ += 1s, 4, [](std::uint64_t) { return NodeTasks{}; },
+        ClientId{client}, "shop", std::move(streams), now_ += 1s, 4, [](std::uint64_t) { return NodeTasks{}; },
         [](const StreamSnapshot&, bool) {}, context);
   }
   Snapshot all() const {
@@ -93,6 +97,22 @@ TEST_F(CopiesOfAStream, ACopyThatEndsAfterTheTakeoverRaisesNoAlarm) {
   report(1, cut_off);
   EXPECT_FALSE(all().ended.at(0).needs_attention(now_));
   EXPECT_EQ(page()["copies"][0]["shards"][0]["stream"]["row"], "1-1");
+}
+
+TEST_F(CopiesOfAStream, AStandbyThatWasReportedBeforePersistLeavesNoTraceAndKeepsTheRowThatItTakes) {
+  report(1, shard(0, {"a"}));
+  StreamReport before_persist = shard(0, {});
+  before_persist.saving.reset();
+  report(2, before_persist);
+  report_all(2, {});
+  EXPECT_EQ(all().streams.size(), 1U);
+  EXPECT_TRUE(all().ended.empty());
+  streams_.leave(ClientId{1}, now_, true);
+  report(2, shard(0, {"b"}));
+  report(3, shard(0, {"a"}));  // it wakes up late
+  streams_.leave(ClientId{3}, now_, false);
+  EXPECT_EQ(page()["streams"][0]["row"], "1-1");
+  for (const EndedStream& ended : all().ended) EXPECT_FALSE(ended.needs_attention(now_));
 }
 
 TEST_F(CopiesOfAStream, InvalidAndHugeReportsAreLimited) {
