@@ -64,7 +64,8 @@ class Output final : public RolledOutput {
     if (has_lost_persist()) return;
     has_ended_ = true;
     files_.add_empty_file();
-    ends_.push_back(delivery.hold());
+// An early end, as of take_until(), is part of an emit, and the next cut may wait for that. Then only drain() waits.
+ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold());
     step_soon();
   }
 

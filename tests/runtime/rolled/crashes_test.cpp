@@ -83,7 +83,7 @@ class CrashTrial {
     const VirtualLoop loop;
     const auto in = from_iterable(rows, {.loop = has_threads_ ? LoopRef() : LoopRef(loop)}).named("in");
     const auto paced =
-        in.rate_limit(has_threads_ ? 200us : 20'000us).named("pace").partition(3).named("threes").flatten();
+        in.rate_limit(has_threads_ ? 200us : 20'000us).named("pace").partition(3).named("threes").flatten().buffer(4);
     write_ids(paced, "out/%H/{key}.csv", rolled_by(&Row::time, options).by(&Row::key));
     in.persist(state_, {.every = every});
     return run(in);

@@ -279,6 +279,28 @@ TEST_F(Rolling, PublishesAtASignal) {
   EXPECT_EQ(hidden_folder(), "");
 }
 
+TEST_F(Rolling, PublishesAfterAnEarlyEndThatComesThroughAQueue) {
+  const auto body = [](Emitter<Row> out) -> asio::awaitable<void> {
+    for (Row row{out.position_or(1L)}; row.id < 100; out.position(++row.id)) co_await out.emit(row);
+  };
+  const auto source = from_coroutine<Row>(body).named("in");
+  write_ids(source.buffer(2).take_until([](const Row& row) { return row.id == 3; }).named("three"), "out/a.csv", rolled());
+  source.persist("state.db");
+  EXPECT_EQ(run(source), 0);
+  EXPECT_EQ(published(), (Files{{"a.csv", "1\n2\n3\n"}}));
+  EXPECT_EQ(hidden_folder(), "");
+}
+
+TEST_F(Rolling, WritesTheRowsOfACycle) {
+  const auto source = from_iterable(std::vector<Row>{{1}}, {.loop = loop}).named("in");
+  source.connect(in);
+  write_ids(in.named("cycle"), "out/a.csv", rolled());
+  in.filter([](const Row& row) { return row.id < 3; }).map([](const Row& row) { return Row{row.id + 1}; }).buffer(2).connect(in);
+  source.persist("state.db");
+  EXPECT_EQ(run(source), 0);
+  EXPECT_EQ(published(), (Files{{"a.csv", "1\n2\n3\n"}}));
+}
+
 TEST_F(Rolling, ReplacesAWholeFileAtTheEndEvenWithoutRows) {
   const auto lines = detail::rolled_lines(detail::csv_file("", detail::csv_members_of<Row, true>(), {}));
   detail::attach_whole_file(in, "out/100%.csv", lines);
