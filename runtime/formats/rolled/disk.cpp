@@ -64,8 +64,6 @@ void DiskFile::read(std::uint64_t offset, void* to, std::size_t size) const {
   }
 }
 
-void DiskFile::begin_sync() const { ::sync_file_range(file_, 0, 0, SYNC_FILE_RANGE_WRITE); }
-
 void DiskFile::sync() const {
   if (::fsync(file_) != 0 && errno != EINVAL) cannot("synchronise", path_);
 }

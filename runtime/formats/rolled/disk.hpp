@@ -21,8 +21,6 @@ class DiskFile {
   // After an error, the next call writes at the same offset.
   void append(std::string_view bytes);
   void read(std::uint64_t offset, void* to, std::size_t size) const;
-  // Lets the disk work on several files before the first sync().
-  void begin_sync() const;
   void sync() const;
   void check_not_deleted() const;
   const std::filesystem::path& path() const { return path_; }

@@ -23,6 +23,7 @@ namespace {
 
 constexpr Duration kTick = std::chrono::milliseconds{50};
 constexpr Duration kRetryPause = std::chrono::seconds{1};
+constexpr Duration kBetweenLastSnapshots = std::chrono::seconds{1};
 constexpr Duration kBetweenWarnings = std::chrono::minutes{1};
 // Docker kills a container 10 s after its signal.
 constexpr Duration kPatienceAtExit = std::chrono::seconds{5};
@@ -64,8 +65,8 @@ class Output final : public RolledOutput {
     if (has_lost_persist()) return;
     has_ended_ = true;
     files_.add_empty_file();
-// An early end, as of take_until(), is part of an emit, and the next cut may wait for that. Then only drain() waits.
-ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold());
+    // An early end, as of take_until(), is part of an emit, and the next cut may wait for that. Then only drain() waits.
+    ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold());
     step_soon();
   }
 
@@ -81,6 +82,7 @@ ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold())
     is_persisted_ = is_persisted_ || !work.is_describing();
     if (saved.is_saving()) {
       snapshots_.note_save(work);
+      last_save_ = now();
       has_seen_last_ = work.snapshot->is_last();
       if (!attempt([this] { files_.flush(); }))
         work.snapshot->spoil(title() + " " + text_of_cause(error_ ? error_ : outage_));
@@ -178,7 +180,7 @@ ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold())
     const bool has_news = !snapshots_.is_durable(files_.awaited_save());
     if ((has_news ? files_.staged() : 0) + tokens_.size() >= kEnoughForSnapshot) return true;
     // No periodic snapshot comes after the end, but files should appear while further ones are written.
-    if (work_) return !ends_.empty() && has_news;
+    if (work_) return !ends_.empty() && has_news && now() - last_save_ >= kBetweenLastSnapshots;
     return has_work() && (!ends_.empty() || has_ended_ || node_.graph()->activity().drain_waits);
   }
 
@@ -203,6 +205,7 @@ ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold())
     DiskWork work = files_.next_work(
         [this](std::uint64_t save) { return !is_persisted_ || snapshots_.is_durable(save); }, may_build);
     if (work.empty()) return end_outage();
+    work.may_start_threads = !node_.loop()->has_virtual_time();
     work_ = std::move(work);
     const auto done = [this, life = node_.life()](const std::exception_ptr& error) {
       WhileAlive(life, [&] { finish_work(error); })();
@@ -310,6 +313,7 @@ ends_.push_back(is_persisted_ && !has_seen_last_ ? Delivery() : delivery.hold())
   std::optional<Flight> flight_;  // makes drain() wait for complete files
   std::exception_ptr outage_;
   std::exception_ptr error_;  // that waiting does not mend
+  TimePoint last_save_;
   TimePoint retry_at_ = TimePoint::min();
   TimePoint next_warning_ = TimePoint::min();
   std::optional<TimePoint> exit_deadline_;

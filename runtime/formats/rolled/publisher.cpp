@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <exception>
+#include <future>
 #include <list>
 #include <set>
 #include <string>
@@ -43,6 +44,33 @@ class EncodedBytes {
   std::exception_ptr error_;
 };
 
+// Calls of fsync() that wait at the same time share one flush of the disk.
+template <class All, class Sync>
+void sync_together(const DiskWork& work, const All& all, Sync sync) {
+  constexpr std::size_t kMostThreads = 16;
+  const auto how =
+      work.may_start_threads && all.size() > 1 ? std::launch::async | std::launch::deferred : std::launch::deferred;
+  for (auto next = all.begin(); next != all.end();) {
+    std::vector<std::future<void>> calls;
+    for (; next != all.end() && calls.size() < kMostThreads; ++next)
+      calls.push_back(std::async(how, sync, std::cref(*next)));
+    for (std::future<void>& call : calls) call.get();
+  }
+}
+
+// move_file() would create and synchronise the folders one by one. It also reports their errors.
+void prepare_folders(const DiskWork& work) {
+  std::set<std::filesystem::path> parents;
+  const std::size_t root = work.folder.parent_path().native().size();
+  for (const DiskWork::Move& move : work.moves) {
+    std::filesystem::path folder = move.to.parent_path();
+    std::error_code ignored;
+    if (is_taken(path_in(work.folder, move.file))) create_directories(folder, ignored);
+    while (folder.native().size() > root) parents.insert(folder = folder.parent_path());
+  }
+  sync_together(work, parents, &sync_folder);
+}
+
 void build_all(const DiskWork& work, const RolledFormat& format, const std::atomic<bool>& is_cancelled) {
   std::list<DiskFile> files;
   for (const DiskWork::Build& build : work.builds) {
@@ -55,9 +83,8 @@ void build_all(const DiskWork& work, const RolledFormat& format, const std::atom
     });
     encoder->finish();
     out.flush();
-    files.back().begin_sync();
   }
-  for (const DiskFile& file : files) file.sync();
+  sync_together(work, files, &DiskFile::sync);
 }
 
 }  // namespace
@@ -68,6 +95,7 @@ void DiskWork::run(const RolledFormat& format, const std::atomic<bool>& is_cance
   std::exception_ptr error;
   try {
     moved.reserve(moves.size());
+    prepare_folders(*this);
     for (const Move& move : moves) {
       changed.insert(move.to.parent_path());
       moved.push_back(move_file(path_in(folder, move.file), move.to, move.replaces));
@@ -79,7 +107,7 @@ void DiskWork::run(const RolledFormat& format, const std::atomic<bool>& is_cance
     for (const Build& build : builds) ::unlink(path_in(folder, build.file).c_str());
   }
   // The next snapshot relies on these entries.
-  for (const std::filesystem::path& each : changed) sync_folder(each);
+  sync_together(*this, changed, &sync_folder);
   if (!moves.empty() || !builds.empty()) sync_folder(folder);
   if (error) std::rethrow_exception(error);
 }

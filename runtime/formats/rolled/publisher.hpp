@@ -29,6 +29,7 @@ struct DiskWork {
   std::vector<WorkFile> unused;
   std::vector<Move> moves;
   std::vector<Build> builds;
+  bool may_start_threads = true;
 
   std::vector<Moved> moved;  // for the first moves
   bool has_built = false;

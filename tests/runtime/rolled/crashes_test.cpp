@@ -37,7 +37,8 @@ class CrashTrial {
     consume();
     EXPECT_EQ(std::ssize(ids_), kCrashRows);
     EXPECT_TRUE(has_ended(start(DiskFault::kNone), false));
-    EXPECT_TRUE(fs::is_empty("out"));
+    EXPECT_EQ(published(), Files());
+    EXPECT_EQ(hidden_folder(), "");
     return crashes;
   }
 

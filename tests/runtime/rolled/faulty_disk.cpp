@@ -123,7 +123,7 @@ extern "C" int renameat2(int from_folder, const char* from, int to_folder, const
   }));
 }
 
-extern "C" int mkdir(const char* path, mode_t mode) noexcept {
+extern "C" [[gnu::visibility("default")]] int mkdir(const char* path, mode_t mode) noexcept {
   const auto call = [&](bool) { return ::syscall(SYS_mkdirat, AT_FDCWD, path, mode); };
   return static_cast<int>(watched_call(path, call, [&](FaultyDisk& disk) { disk.new_entries[path]; }));
 }

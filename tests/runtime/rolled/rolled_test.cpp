@@ -284,7 +284,8 @@ TEST_F(Rolling, PublishesAfterAnEarlyEndThatComesThroughAQueue) {
     for (Row row{out.position_or(1L)}; row.id < 100; out.position(++row.id)) co_await out.emit(row);
   };
   const auto source = from_coroutine<Row>(body).named("in");
-  write_ids(source.buffer(2).take_until([](const Row& row) { return row.id == 3; }).named("three"), "out/a.csv", rolled());
+  write_ids(source.buffer(2).take_until([](const Row& row) { return row.id == 3; }).named("three"), "out/a.csv",
+            rolled());
   source.persist("state.db");
   EXPECT_EQ(run(source), 0);
   EXPECT_EQ(published(), (Files{{"a.csv", "1\n2\n3\n"}}));
@@ -295,7 +296,10 @@ TEST_F(Rolling, WritesTheRowsOfACycle) {
   const auto source = from_iterable(std::vector<Row>{{1}}, {.loop = loop}).named("in");
   source.connect(in);
   write_ids(in.named("cycle"), "out/a.csv", rolled());
-  in.filter([](const Row& row) { return row.id < 3; }).map([](const Row& row) { return Row{row.id + 1}; }).buffer(2).connect(in);
+  in.filter([](const Row& row) { return row.id < 3; })
+      .map([](const Row& row) { return Row{row.id + 1}; })
+      .buffer(2)
+      .connect(in);
   source.persist("state.db");
   EXPECT_EQ(run(source), 0);
   EXPECT_EQ(published(), (Files{{"a.csv", "1\n2\n3\n"}}));
