@@ -180,6 +180,7 @@ void Dataset::on_time(Duration passed, const Loop& loop) {
 DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, bool may_build) {
   DiskWork work;
   work.folder = spool_.folder();
+  work.lease = lease_;
   for (const auto& [save, file] : unused_) {
     if (!is_durable(save)) break;
     work.unused.push_back(file);
@@ -200,7 +201,7 @@ DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, b
 }
 
 void Dataset::finish(const DiskWork& work, std::uint64_t next_save) {
-  unused_.erase(unused_.begin(), unused_.begin() + std::ssize(work.unused));
+  if (work.has_deleted) unused_.erase(unused_.begin(), unused_.begin() + std::ssize(work.unused));
   for (std::size_t i = 0; i < work.moved.size(); ++i) {
     Part& part = *staged_.front();
     if (work.moved[i] == Moved::kNameIsTaken) {
@@ -311,6 +312,7 @@ void Dataset::resume(SavedState& saved, const std::string& saved_layout) {
 }
 
 void Dataset::begin_run(SavedState& saved) {
+  lease_ = saved.work().form.lease;
   if (saved.shard().count > 1) pattern_.set_shard(saved.shard().index);
   std::set<WorkFile> left = spool_.begin_run();
   for (const Part* const part : staged_) left.erase(part->staged);

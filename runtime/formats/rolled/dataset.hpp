@@ -75,6 +75,7 @@ class Dataset {
   PathPattern pattern_;
   const std::string layout_;
   Spool spool_;
+  std::shared_ptr<Lease> lease_;
   PartNumbers numbers_;
   SavedTable<Part*> table_;
   std::map<std::uint64_t, Part> parts_;  // by id

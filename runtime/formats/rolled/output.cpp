@@ -104,7 +104,7 @@ class Output final : public RolledOutput {
 
   NodeBase::Holdup holdup() const override {
     if (!outage_ && !flight_) return {};
-    return {.why = outage_ ? "waits for its disk"
+    return {.why = outage_ ? "waits for the end of an outage"
                    : work_ ? "writes its files"
                            : "waits for a snapshot",
             .from_outside = true};

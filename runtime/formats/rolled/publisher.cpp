@@ -90,13 +90,16 @@ void build_all(const DiskWork& work, const RolledFormat& format, const std::atom
 }  // namespace
 
 void DiskWork::run(const RolledFormat& format, const std::atomic<bool>& is_cancelled) {
+  if (lease) lease->confirm();
   for (const WorkFile file : unused) ::unlink(path_in(folder, file).c_str());
+  has_deleted = true;
   std::set<std::filesystem::path> changed;
   std::exception_ptr error;
   try {
     moved.reserve(moves.size());
     prepare_folders(*this);
     for (const Move& move : moves) {
+      if (lease) lease->confirm();
       changed.insert(move.to.parent_path());
       moved.push_back(move_file(path_in(folder, move.file), move.to, move.replaces));
     }

@@ -3,10 +3,12 @@
 
 #include <atomic>
 #include <filesystem>
+#include <memory>
 #include <vector>
 
 #include "penstock/detail/formats/rolled_format.hpp"
 #include "runtime/formats/rolled/spool.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail::rolling {
 
@@ -30,7 +32,9 @@ struct DiskWork {
   std::vector<Move> moves;
   std::vector<Build> builds;
   bool may_start_threads = true;
+  std::shared_ptr<Lease> lease;  // null unless the program can have a standby
 
+  bool has_deleted = false;
   std::vector<Moved> moved;  // for the first moves
   bool has_built = false;
 };

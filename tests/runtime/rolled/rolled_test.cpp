@@ -7,6 +7,7 @@
 
 #include "penstock/event_time.hpp"
 #include "runtime/formats/rolled/part_numbers.hpp"
+#include "runtime/formats/rolled/publisher.hpp"
 #include "tests/runtime/rolled/support.hpp"
 
 namespace penstock::rolled_tests {
@@ -303,6 +304,34 @@ TEST_F(Rolling, WritesTheRowsOfACycle) {
   source.persist("state.db");
   EXPECT_EQ(run(source), 0);
   EXPECT_EQ(published(), (Files{{"a.csv", "1\n2\n3\n"}}));
+}
+
+TEST_F(Rolling, GivesEachShardItsOwnNames) {
+  fs::create_directory("in");
+  for (int id = 10; id < 30; ++id)
+    std::ofstream("in/" + std::to_string(id) + ".csv") << "id,time,key\n" << id << ",2024-03-01T00:00:00Z,a\n";
+  for (const int index : {0, 1}) {
+    const auto source = from_csv<Row>("in/*.csv", {.shard = {index, 2}}).named("in");
+    write_ids(source, "out/%H.csv", rolled_by(&Row::time));
+    source.persist("state" + std::to_string(index));
+    EXPECT_EQ(run(source), 0);
+  }
+  EXPECT_EQ(published().size(), 2U);
+  EXPECT_EQ(std::ranges::count(content_of("out/00.shard0.csv") + content_of("out/00.shard1.csv"), '\n'), 20);
+}
+
+TEST_F(Rolling, NeitherPublishesNorDeletesWithoutItsLease) {
+  detail::rolling::DiskWork work;
+  work.folder = folder.string();
+  work.unused = {1};
+  work.moves = {{2, work.folder / "out/a.csv", false}};
+  for (const unsigned file : {1U, 2U}) std::ofstream(detail::rolling::path_in(work.folder, file)) << "1\n";
+  work.lease = std::make_shared<detail::Lease>();
+  EXPECT_THROW(work.run({}, false), Unavailable);
+  work.lease->lose("another copy runs");
+  EXPECT_THAT(refusal_of([&] { work.run({}, false); }), HasSubstr("another copy runs"));
+  EXPECT_EQ(published(), Files());
+  EXPECT_TRUE(fs::exists(detail::rolling::path_in(work.folder, 1)));
 }
 
 TEST_F(Rolling, ReplacesAWholeFileAtTheEndEvenWithoutRows) {
