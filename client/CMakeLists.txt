@@ -44,7 +44,8 @@ penstock_public_library(penstock_client
   streams/scatter.cpp
   streams/scatter_gate.cpp
   streams/stream_reports.cpp
-  streams/ticket.cpp)
+  streams/ticket.cpp
+  streams/unneeded.cpp)
 target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client

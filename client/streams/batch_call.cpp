@@ -1,6 +1,8 @@
 #include "client/streams/batch_call.hpp"
 
 #include <algorithm>
+#include <atomic>
+#include <memory>
 #include <utility>
 
 #include "client/streams/remote_outcome.hpp"
@@ -48,6 +50,23 @@ void batch_finished(const BatchCall& call, const BatchElements& elements, const 
   }
 }
 
+// If only some elements are cancelled, the others still need the task.
+void cancel_with_last_result(const PortPtr& port, const CellPtr& task, const BatchElements& elements) {
+  struct Interest {
+    std::weak_ptr<TaskPort> port;
+    std::weak_ptr<Cell> task;
+    std::atomic<std::size_t> results;
+  };
+  const std::shared_ptr<Interest> interest(new Interest{port, task, {elements.size()}});
+  for (const BatchElement& element : elements) {
+    element.result->watch([interest] {
+      const CellPtr unwanted = --interest->results == 0 ? interest->task.lock() : nullptr;
+      const PortPtr alive = unwanted && !unwanted->settled() ? interest->port.lock() : nullptr;
+      if (alive) cancel_all(alive, {unwanted});
+    });
+  }
+}
+
 }  // namespace
 
 void submit_batch(const BatchCall& call, std::vector<BatchElement> elements) {
@@ -62,7 +81,7 @@ void submit_batch(const BatchCall& call, std::vector<BatchElement> elements) {
     }
   }
   const CellPtr task = call.port->submit(call.plan, std::move(batch), Want::kHere);
-  for (const BatchElement& element : elements) element.result->follow(task);
+  cancel_with_last_result(call.port, task, elements);
   task->watch([call, task, elements = std::move(elements)] { batch_finished(call, elements, task->outcome()); });
 }
 

@@ -11,6 +11,7 @@
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/scatter_gate.hpp"
+#include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
 
@@ -73,10 +74,10 @@ void InOrder::report(NodeReport& report) const {
 }
 
 void InOrder::receive(RemoteElement element, Delivery&) {
-  const std::uint64_t key = element.ticket.origin().key;
-  CellPtr cell = settle_later(port_, element, want_);
-  queue_->push(std::move(element.ticket), std::move(cell), key);
+  queue_if_needed(*this, port_, *queue_, std::move(element), want_);
 }
+
+void InOrder::cancel_work() { drop_queued(*this, port_, *queue_); }
 
 void InOrder::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, hold_of(mark, *this, delivery)); }
 
@@ -103,6 +104,11 @@ void InOrder::pump() {
 
 bool InOrder::deliver_of_run() {
   OrderedQueue::Item& run = rest_->run;
+  if (is_unneeded()) [[unlikely]] {
+    rest_->elements = 0;
+    drop_unneeded(*this, port_, std::exchange(run, {}).ticket, nullptr);
+    return true;
+  }
   if (const auto before = run.overtakes ? std::nullopt : watermarks_.before(run.ticket, *this)) {
     if (!deliver_watermark(*before)) return false;
   }

@@ -324,6 +324,27 @@ OrderedQueue::Settled OrderedQueue::settled() const {
   return {count(true), first_is_settled()};
 }
 
+std::vector<OrderedQueue::Item> OrderedQueue::take_elements() {
+  std::vector<Item> taken;
+  {
+    const MutexLock lock(mutex_);
+    for (Item& item : std::exchange(items_, {}))
+      item.cell && !item.is_state ? taken.push_back(std::move(item)) : items_.push_back(std::move(item));
+    for (auto& [number, pending] : std::exchange(pending_, {})) taken.push_back(std::move(pending.item));
+    key_order_.clear();
+    for (auto& [number, turn] : std::exchange(turns_, {})) {
+      if (turn.watermark) taken.push_back(*std::move(turn.watermark));
+    }
+    for (WaitingProbe& probe : std::exchange(probes_, {})) release(std::move(probe.item));
+    if (behind_cut_) {
+      for (auto& entry : std::exchange(*behind_cut_, {}))
+        entry.first.cell ? taken.push_back(std::move(entry.first)) : behind_cut_->push_back(std::move(entry));
+    }
+  }
+  look();
+  return taken;
+}
+
 std::vector<CellPtr> OrderedQueue::abandon() {
   std::deque<Item> items;  // destroyed without the lock, because tickets and deliveries call back
   std::vector<CellPtr> cells;

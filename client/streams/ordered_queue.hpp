@@ -71,6 +71,8 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
   };
   Settled settled() const;
 
+  // Removes and returns the elements, and the watermarks that wait for them. All other marks can then be popped.
+  std::vector<Item> take_elements();
   // Empties the queue for good and returns its cells.
   std::vector<CellPtr> abandon();
 

@@ -1,5 +1,6 @@
 #include "client/streams/outages.hpp"
 
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/detail/tasks/registration.hpp"
@@ -25,6 +26,8 @@ std::exception_ptr in_persisted_graph(std::exception_ptr error) {
 
 bool OutageWatch::see(const NodeBase& node, const std::exception_ptr& error) {
   if (!error || has_seen_ || node.saving() == nullptr) return false;
+  if (const auto* const work = dynamic_cast<const Cancellable*>(&node); work != nullptr && work->is_unneeded())
+    return false;
   const std::exception_ptr judged = in_persisted_graph(error);
   if (!is_outage(judged)) return false;
   has_seen_ = true;

@@ -8,6 +8,7 @@
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
+#include "client/streams/unneeded.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -53,8 +54,14 @@ RemoteAccumulateNode::~RemoteAccumulateNode() {
 }
 
 void RemoteAccumulateNode::receive(RemoteElement element, Delivery&) {
-  CellPtr cell = settle_later(port_, element, Want::kAnywhere);
-  queue_->push(std::move(element.ticket), std::move(cell));
+  queue_if_needed(*this, port_, *queue_, std::move(element), Want::kAnywhere);
+}
+
+void RemoteAccumulateNode::cancel_work() {
+  drop_queued(*this, port_, *queue_);
+  port_->loop()->post(while_alive([this] {
+    if (busy_ && is_unneeded()) port_->cancel(task_);
+  }));
 }
 
 void RemoteAccumulateNode::reset(std::string state) { queue_->push_state(std::move(state)); }
@@ -152,7 +159,7 @@ void RemoteAccumulateNode::run_batch() {
                                         AccumulateOutput output;
                                         auto error = read(done->outcome(), *plan_, count, output);
                                         // The reason may be one lost element that could not be computed again.
-                                        if (error && elsewhere) return bring_batch();
+                                        if (error && elsewhere && !is_unneeded()) return bring_batch();
                                         if (count > 1 && has_killed_workers(error)) {
                                           suspect_batch();
                                         } else {
@@ -215,6 +222,7 @@ void RemoteAccumulateNode::finish_batch(std::exception_ptr error, AccumulateOutp
 }
 
 void RemoteAccumulateNode::pass_on(RemoteElement element) {
+  if (is_unneeded()) return drop_unneeded(*this, port_, std::move(element.ticket), nullptr);
   deliver(
       *this, {}, [&](Delivery& d) { push_down(std::move(element), d); }, [] {});
 }

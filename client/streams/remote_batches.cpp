@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/streams/remote_outcome.hpp"
+#include "client/streams/unneeded.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -31,8 +32,12 @@ RemoteBatchNode::RemoteBatchNode(const NodeContext& context, PortPtr port, std::
 RemoteBatchNode::~RemoteBatchNode() { cancel_all(port_, queue_->abandon()); }
 
 void RemoteBatchNode::receive(RemoteElement element, Delivery&) {
-  CellPtr cell = settle_later(port_, element, Want::kAnywhere);
-  queue_->push(std::move(element.ticket), std::move(cell));
+  queue_if_needed(*this, port_, *queue_, std::move(element), Want::kAnywhere);
+}
+
+void RemoteBatchNode::cancel_work() {
+  drop_queued(*this, port_, *queue_);
+  port_->loop()->post(while_alive([this] { close_batch(); }));
 }
 
 void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) {

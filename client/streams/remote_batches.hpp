@@ -11,6 +11,7 @@
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -18,7 +19,7 @@ namespace penstock::detail {
 
 // Collects finished elements on the client's loop. Passes the elements of a batch on as soon as its task is submitted,
 // each with a cell for its result. They keep their tickets, and so their slots, tokens and dead letters.
-class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteElement> {
+class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteElement>, public Cancellable {
  public:
   RemoteBatchNode(const NodeContext& context, PortPtr port, std::shared_ptr<ScatterGate> gate, Stage stage,
                   TaskOptions task_options, const BatchOptions& options);
@@ -33,6 +34,7 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
   void set_name(std::string name) override;
 
  private:
+  void cancel_work() override;
   void pump();
   void add(OrderedQueue::Item item);
   void close_batch();

@@ -8,6 +8,7 @@
 #include "client/core/run_length.hpp"
 #include "client/streams/accumulate_tasks.hpp"
 #include "client/streams/remote_outcome.hpp"
+#include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/error.hpp"
@@ -101,8 +102,15 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
 // ---- elements -----------------------------------------------------------------------------------
 
 void RemoteKeyedAccumulateNode::receive(RemoteElement element, Delivery&) {
-  CellPtr cell = settle_later(port_, element, Want::kHere);
-  queue_->push(std::move(element.ticket), std::move(cell));
+  queue_if_needed(*this, port_, *queue_, std::move(element), Want::kHere);
+}
+
+void RemoteKeyedAccumulateNode::cancel_work() {
+  drop_queued(*this, port_, *queue_);
+  port_->loop()->post(while_alive([this] {
+    if (!are_results_unneeded(*this)) return;
+    for (const Task& task : tasks_) port_->cancel(task.cell);
+  }));
 }
 
 void RemoteKeyedAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
@@ -251,6 +259,7 @@ void RemoteKeyedAccumulateNode::add_ready(Row& row, OpenTask& task, std::size_t 
 void RemoteKeyedAccumulateNode::submit(OpenTask& task) {
   OpenTask full = std::exchange(task, {});
   const CellPtr cell = port_->submit(plan_, std::move(full.input), Want::kHere, std::move(full.worker));
+  if (is_unneeded() && are_results_unneeded(*this)) port_->cancel(cell);
   auto finish = while_alive([this, position = tasks_.insert(tasks_.end(), {std::move(full.shares), cell})] {
     const Task done = std::move(*position);
     tasks_.erase(position);

@@ -18,6 +18,7 @@
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
 #include "client/streams/scatter_gate.hpp"
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
@@ -30,7 +31,8 @@ namespace penstock::detail {
 //
 // A key is in at most one task at a time, with its state. Quick keys share tasks. A key stays on its worker, so that the
 // function finds its caches there, until that worker is busy while another is idle.
-class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, RemoteElement, RemoteElement> {
+class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, RemoteElement, RemoteElement>,
+                                  public Cancellable {
  public:
   struct Signatures {
     std::string (*key)();
@@ -89,6 +91,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
     WorkerNamePtr worker;
   };
 
+  void cancel_work() override;
   void pump();
   void take(OrderedQueue::Item item);
   void pass_run(OrderedQueue::Item& item);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/streams/remote_outcome.hpp"
+#include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/state/saving.hpp"
 
@@ -38,6 +39,7 @@ CellPtr submit_on(const PortPtr& port, const CellPtr& settled, const PlanPtr& pl
 
 // The same, when the earlier task has finished.
 CellPtr submit_after(const PortPtr& port, const CellPtr& before, const PlanPtr& plan, Want want) {
+  before->is_input.store(true, std::memory_order_release);
   if (before->settled()) return submit_on(port, before, plan, want);
   auto result = std::make_shared<Cell>();
   result->follow(before);
@@ -158,10 +160,15 @@ void RemoteMapNode::mark_now(Mark mark, Delivery& delivery) {
 // ---- hop ----------------------------------------------------------------------------------------
 
 void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
+  if (is_unneeded()) return drop_unneeded(*this, port_, std::move(element.ticket), std::move(element.cell));
   element.cell = settle_later(port_, element, Want::kAnywhere);
   port_->loop()->post(while_alive([this, element = std::move(element), held = delivery.hold()]() mutable {
     const std::size_t elements = element.ticket.size();
     for (CellPtr& cell : elements == 1 ? std::vector{element.cell} : cells_of_each(element.cell, elements)) {
+      if (is_unneeded()) {
+        drop_unneeded(*this, port_, element.ticket.take(1), std::move(cell));
+        continue;
+      }
       if (const auto before = watermarks_.before(element.ticket, *this)) pass_down(*before, held);
       const WithStamp own(held, elements == 1 && held.token() ? held.stamp() : element.ticket.stamp());
       push_down(RemoteElement{element.ticket.take(1), {}, std::move(cell), nullptr}, held);

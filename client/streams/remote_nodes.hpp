@@ -16,6 +16,7 @@
 #include "client/streams/saved_elements.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_join.hpp"
@@ -64,7 +65,9 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
 };
 
 // Submits the element's task and passes the element on, in order, on the client's loop. Stands before timing nodes.
-class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElement>, public SavedElements {
+class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElement>,
+                      public SavedElements,
+                      public Cancellable {
  public:
   RemoteHopNode(NodeContext context, const ElementForm& form)
       : Operator(std::move(context), Stateless{"hop"}), SavedElements(form), port_(form.port) {
@@ -82,7 +85,7 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
 
 // accumulate(): runs one task at a time, over all elements that are ready by then. Each task returns the new state, so
 // the next one can run anywhere, even if a worker died.
-class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement, RemoteElement> {
+class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement, RemoteElement>, public Cancellable {
  public:
   // Uses only `priority`, `worker` and `resources` of the options, because a task contains many elements.
   RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
@@ -102,6 +105,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   void set_name(std::string name) override;
 
  private:
+  void cancel_work() override;
   void pump();
   bool collect();
   void collect_suspect();

@@ -38,11 +38,15 @@ void SavedElements::save(const RemoteElement& element, SavedState& saved) const 
     std::string text = saved_text_of(cell.outcome());
     return saved.text(text);
   }
-  when_here(form_.port, element.cell, [later = saved.work().later()](const CellPtr& here) mutable {
-    const std::exception_ptr error = in_persisted_graph(here->outcome().error);
-    is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
-                     : later.set(saved_text_of(here->outcome()));
-  });
+  // The ticket keeps an early end from cancelling the task. Its token may block, which the thread of the connection must not.
+  when_here(
+      form_.port, element.cell,
+      [later = saved.work().later(), ticket = element.ticket, loop = form_.port->loop()](const CellPtr& here) mutable {
+        loop->post([last = std::move(ticket)] {});
+        const std::exception_ptr error = in_persisted_graph(here->outcome().error);
+        is_outage(error) ? later.fail("an element has no value: " + Failure{error, ""}.message())
+                         : later.set(saved_text_of(here->outcome()));
+      });
 }
 
 RemoteElement SavedElements::load(SavedState& saved, std::size_t slot) const {

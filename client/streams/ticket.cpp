@@ -8,15 +8,24 @@
 namespace penstock::detail {
 
 struct Ticket::Slots {
+  struct Notice {
+    absl::AnyInvocable<void()> call;
+    Notice* next;
+  };
+
   Slots(std::shared_ptr<SlotOwner> of, std::vector<Element> all)
       : owner(std::move(of)), elements(std::move(all)), taken(elements.size()) {}
-  ~Slots() { owner->leave(); }
+  ~Slots() {
+    for (std::unique_ptr<Notice> each(notices); each; each.reset(each->next)) each->call();
+    owner->leave();
+  }
   Slots(const Slots&) = delete;
   Slots& operator=(const Slots&) = delete;
 
   const std::shared_ptr<SlotOwner> owner;
   std::vector<Element> elements;
-  std::atomic<std::size_t> taken;  // the elements that a ticket refers to
+  std::atomic<std::size_t> taken;         // the elements that a ticket refers to
+  std::atomic<Notice*> notices{nullptr};  // an owned list
 };
 
 Ticket::Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements)
@@ -64,6 +73,12 @@ const Ticket::Element& Ticket::element(std::size_t index) const {
 }
 
 BlockResults* Ticket::block_results() const { return slots_ ? slots_->owner->block_results() : nullptr; }
+
+void Ticket::when_unused(absl::AnyInvocable<void()> notice) const {
+  if (!slots_) return;
+  auto* const added = new Slots::Notice{std::move(notice), nullptr};
+  added->next = slots_->notices.exchange(added);  // nothing reads the list while this ticket exists
+}
 
 bool Ticket::has_token() const {
   for (std::size_t i = 0; i < size_; ++i) {

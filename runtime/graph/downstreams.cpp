@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <unordered_set>
 
 #include "penstock/detail/graph/decoupled.hpp"
@@ -16,6 +17,7 @@
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
 #include "runtime/graph/unflushed.hpp"
+#include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
 
@@ -230,12 +232,18 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   if (mark.is_end() && !ended_ && node.saving() != nullptr) node.saving()->input_ends(&delivery);
   if (mark.is_end() ? ended_.exchange(true) : ended_.load() && !mark.is_cut()) return;
   if (mark.is_end() && node.unflushed_elements() > 0) delivery.fail(unflushed_error(node));
+  const bool is_early_end = mark.is_end() && ends_early(node);
+  if (is_early_end) tell_of_end(outlet);  // before the ends downstream stop the sources
+  // A sink may hold the end until the next snapshot, whose cut may wait behind the element that has ended the stream.
+  std::optional<Delivery> apart;
+  Delivery& waiting = is_early_end && node.saving() != nullptr && node.loop() != nullptr ? apart.emplace() : delivery;
   each([&](Upstreams& inlet, bool, bool closes_cycle) {
-    if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, delivery);
+    if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, waiting);
     if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
   });
-  node.pass_to_dead_letter(mark, delivery);
-  if (mark.is_end()) tell_of_end(outlet);
+  node.pass_to_dead_letter(mark, waiting);
+  if (apart) report_when_over(node, *std::move(apart));
+  if (mark.is_end() && !is_early_end) tell_sources(outlet);
   if (auto* const work = mark.is_cut() ? dynamic_cast<Cancellable*>(&node) : nullptr) work->cancel_if_unneeded();
 }
 

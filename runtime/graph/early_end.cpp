@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/walk.hpp"
@@ -14,6 +15,15 @@ namespace {
 bool has_no_listener(NodeBase& node) {
   const auto* const outlet = dynamic_cast<OutletBase*>(&node);
   return outlet != nullptr && !outlet->downstreams().anybody_listens();
+}
+
+// A source that has emitted all of its elements has nothing to stop, but it may still wait for their tokens.
+bool is_only_branch_of_source(const std::vector<NodeBase*>& unheard, const NodeBase& ended) {
+  const auto is_source = [](NodeBase* node) { return dynamic_cast<SourceControl*>(node) != nullptr; };
+  const auto branches = [&ended](NodeBase* node) {
+    return node != &ended && dynamic_cast<OutletBase&>(*node).downstreams().count() > 1;
+  };
+  return std::ranges::any_of(unheard, is_source) && std::ranges::none_of(unheard, branches);
 }
 
 // A cut may have reached the ended node through another input. In that snapshot the stream is still open, so it needs
@@ -31,9 +41,10 @@ std::int64_t last_cut_before_end(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()
 
 std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source) {
   std::vector<NodePtr> marked;
-  // A node that the program has closed still passes the elements in flight on.
-  if (ended.life()->closed() || std::ranges::none_of(ended.inlets(), &Upstreams::open)) return marked;
-  for (NodeBase* const node : walk({&ended}, Direction::kUp, has_no_listener)) {
+  if (!ends_early(ended)) return marked;
+  const std::vector<NodeBase*> unheard = walk({&ended}, Direction::kUp, has_no_listener);
+  stops_source = stops_source || is_only_branch_of_source(unheard, ended);
+  for (NodeBase* const node : unheard) {
     auto* const work = dynamic_cast<Cancellable*>(node);
     NodePtr pinned = work != nullptr ? node->life()->pin() : nullptr;
     if (work == nullptr || !pinned) continue;
@@ -55,7 +66,7 @@ bool Cancellable::may_drop() const {
 
 void log_earlier_end(const NodeBase& node) {
   log(LogLevel::kWarning, "persist",
-      "'" + node.name() + "' has ended its stream in an earlier run. To run the job again, start with a new state");
+      "'" + node.name() + "' has ended its stream in an earlier run, so it passes no more elements");
 }
 
 }  // namespace penstock::detail

@@ -72,4 +72,8 @@ bool has_passed_end(NodeBase& node) {
   return outlet != nullptr && outlet->downstreams().ended();
 }
 
+bool ends_early(NodeBase& node) {
+  return !node.life()->closed() && std::ranges::any_of(node.inlets(), &Upstreams::open);
+}
+
 }  // namespace penstock::detail

@@ -23,5 +23,7 @@ std::vector<NodeBase*> feeders_first(std::vector<NodeBase*> nodes) PENSTOCK_REQU
 
 // Whether the node has passed the end of its stream on. False for a sink.
 bool has_passed_end(NodeBase& node);
+// For a node that passes the end on: whether that is its own decision, as in slice(), and not that of its input or of close().
+bool ends_early(NodeBase& node);
 
 }  // namespace penstock::detail

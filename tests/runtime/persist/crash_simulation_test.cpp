@@ -87,7 +87,8 @@ class RandomGraph {
   bool add(const Step& step) {
     if ((step.traits & (follows_clock ? Step::kQueues : Step::kClock)) != 0) return false;
     // The element that ends a slice() waits until the end has passed each delay(). So it acts like a queue.
-    if (follows_clock && std::string_view(step.name) == "slice") return false;
+    if (follows_clock && (std::string_view(step.name) == "slice" || std::string_view(step.name) == "take_until"))
+      return false;
     const std::size_t first = pick(2) == 0 ? branches_.size() - 1 : pick(branches_.size());
     std::size_t second = (step.traits & Step::kJoins) != 0 ? pick(branches_.size()) : first;
     const bool is_ordered = branches_[first].is_ordered && branches_[second].is_ordered;

@@ -274,6 +274,7 @@ inline const std::vector<Step> kSteps = {
     const auto calls = std::make_shared<int>();
     const auto call = [calls](const Event& e) { return ++*calls % 16 == 0 ? throw Unavailable("down") : e; };
     return in.map_blocking(call, 2).on_error(ErrorPolicy::wait_out(ErrorPolicy::raise(), b.pause(20))); }},
+  STEP("take_until", 0) { return in.take_until([](const Event& e) { return e.value % 29 == 0; }).named(b.name()); }},
 };
 #undef STEP
 // clang-format on

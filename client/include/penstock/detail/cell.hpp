@@ -108,6 +108,8 @@ class Cell {
 
   // The id of the task in the session's ledger. Set before other threads can see the cell.
   std::uint64_t id = 0;
+  // Whether a later task of a stream has waited for it. Other branches may need it too.
+  std::atomic<bool> is_input{false};
 
   // If a task waits, its thread runs other tasks meanwhile. Both throw TaskCancelled if that task is asked to stop.
   void wait() const;

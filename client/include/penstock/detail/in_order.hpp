@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/inner_watermarks.hpp"
 #include "penstock/detail/remote_element.hpp"
@@ -22,7 +23,7 @@ using RemoteOutlet = Outlet<RemoteElement>;
 
 // emit_settled() gets finished elements one at a time, on the node's loop and by default in the order of their arrival.
 // The next one comes after the previous one has been delivered. Filtered elements are skipped.
-class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement> {
+class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public Cancellable {
  public:
   InOrder(NodeContext context, const char* kind, PortPtr port, Order order = Order::kArrival, Want want = Want::kHere);
   ~InOrder() override;
@@ -44,6 +45,7 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement> {
 
  private:
   struct Rest;
+  void cancel_work() override;
   void pump();
   bool deliver_of_run();
   bool deliver_watermark(Mark mark);

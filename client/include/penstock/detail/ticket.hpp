@@ -78,6 +78,9 @@ class Ticket {
   // it marks the token, because a node may drop the failed element before it reaches gather().
   void observe(const Outcome& outcome) const;
 
+  // Calls `notice` when no ticket refers to any element that has entered together with these. An empty ticket never calls it.
+  void when_unused(absl::AnyInvocable<void()> notice) const;
+
  private:
   struct Slots;
   const Element& element(std::size_t index) const;

@@ -1,0 +1,67 @@
+#include "client/streams/unneeded.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/streams/remote_nodes.hpp"
+#include "penstock/detail/fork.hpp"
+
+namespace penstock::detail {
+namespace {
+
+void cancel_unfinished(TaskPort& port, CellPtr cell, bool with_inputs) {
+  if (cluster_stayed_in_parent()) return;
+  for (; cell && (with_inputs || !cell->is_input); cell = cell->followed()) {
+    if (!cell->settled()) port.cancel(cell);
+    if (!cell->outcome().many) continue;
+    for (const Run::Part& part : cell->outcome().many->parts) cancel_unfinished(port, part.cell, with_inputs);
+  }
+}
+
+// A map with one downstream leaves it to that node to submit the task.
+bool submits_own_tasks(NodeBase& node) {
+  return std::ranges::all_of(upstreams_of(node), [](const NodePtr& upstream) {
+    const auto* const map = dynamic_cast<RemoteMapNode*>(upstream.get());
+    return map != nullptr && map->downstreams().count() == 1;
+  });
+}
+
+}  // namespace
+
+void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, CellPtr cell) {
+  if (node.has_stopped_source()) {
+    for (std::size_t i = 0; i < ticket.size(); ++i) ticket.stamp(i).token.mark_not_done();
+  }
+  if (cell) ticket.when_unused([port, cell = std::move(cell)] { cancel_unfinished(*port, cell, true); });
+}
+
+// The newest first, so that a worker does not start the next task while it is being cancelled.
+void drop_queued(NodeBase& node, const PortPtr& port, OrderedQueue& queue) {
+  const bool has_own_tasks = submits_own_tasks(node);
+  for (std::vector<OrderedQueue::Item> items = queue.take_elements(); !items.empty(); items.pop_back()) {
+    OrderedQueue::Item& item = items.back();
+    if (has_own_tasks) cancel_unfinished(*port, item.cell, false);
+    drop_unneeded(dynamic_cast<Cancellable&>(node), port, std::move(item.ticket), std::move(item.cell));
+  }
+}
+
+void queue_if_needed(Cancellable& node, const PortPtr& port, OrderedQueue& queue, RemoteElement element, Want want) {
+  if (node.is_unneeded()) return drop_unneeded(node, port, std::move(element.ticket), std::move(element.cell));
+  const std::uint64_t key = element.ticket.origin().key;
+  CellPtr cell = settle_later(port, element, want);
+  queue.push(std::move(element.ticket), std::move(cell), key);
+  node.cancel_if_unneeded();  // another thread may have ended the stream meanwhile
+}
+
+// After a hop, a slice() may have passed unfinished elements on.
+bool are_results_unneeded(NodeBase& node) {
+  const std::vector<NodePtr> next = downstreams_of(node);
+  return !next.empty() && std::ranges::all_of(next, [](const NodePtr& each) {
+    if (dynamic_cast<RemoteMapNode*>(each.get()) != nullptr) return are_results_unneeded(*each);
+    const auto* const waits = dynamic_cast<Cancellable*>(each.get());
+    return waits != nullptr && waits->is_unneeded() && dynamic_cast<RemoteHopNode*>(each.get()) == nullptr;
+  });
+}
+
+}  // namespace penstock::detail

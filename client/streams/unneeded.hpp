@@ -1,0 +1,22 @@
+// Drops the elements of a node whose stream has ended early, and cancels their tasks.
+#pragma once
+
+#include "client/streams/ordered_queue.hpp"
+#include "penstock/detail/graph/early_end.hpp"
+
+namespace penstock::detail {
+
+// Other branches may wait for the same tasks. So these are cancelled only when no copy of the ticket is left. The cell
+// may be null.
+void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, CellPtr cell);
+
+// Drops the elements of the node's queue. Tasks that serve only this node are cancelled at once.
+void drop_queued(NodeBase& node, const PortPtr& port, OrderedQueue& queue);
+
+// Submits the element's task and adds it to the queue, unless the node is unneeded.
+void queue_if_needed(Cancellable& node, const PortPtr& port, OrderedQueue& queue, RemoteElement element, Want want);
+
+// Whether the elements that the node has passed on are unneeded too.
+bool are_results_unneeded(NodeBase& node);
+
+}  // namespace penstock::detail
