@@ -27,7 +27,8 @@ JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_m
   NodeReport report{};
   node.report(report);
   const NodeMeter::Figures figures = node.meter()->figures();
-  const bool writes = !is_aside && dynamic_cast<OutletBase*>(&node) == nullptr;
+  const bool writes =
+      !is_aside && (dynamic_cast<OutletBase*>(&node) == nullptr || std::string_view(node.kind()) == "sink_to_vector");
   return {.read = dynamic_cast<SourceControl*>(&node) != nullptr ? figures.emitted : 0,
           .written = writes ? figures.taken - std::min(figures.taken, figures.failed) : 0,
           .failed = figures.failed,
