@@ -84,6 +84,18 @@ foreach(application trips images web_log sales)
     penstock_sanitized_test(example_${application}_runs)
   endif()
 endforeach()
+if(TARGET example_shield)
+  add_test(NAME example_shield_converges
+           COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/shield_test.py $<TARGET_FILE:example_shield>)
+  set_tests_properties(example_shield_converges PROPERTIES LABELS integration TIMEOUT 400)
+  penstock_sanitized_test(example_shield_converges)
+endif()
+if(TARGET example_backfill AND PENSTOCK_ARROW_PYTHON)
+  add_test(NAME example_backfill_writes_each_row_once
+           COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/backfill_test.py $<TARGET_FILE:example_backfill>)
+  set_tests_properties(example_backfill_writes_each_row_once PROPERTIES LABELS integration TIMEOUT 600 COST 40)
+  penstock_sanitized_test(example_backfill_writes_each_row_once)
+endif()
 set(cluster --cluster $<TARGET_FILE:penstock-scheduler> $<TARGET_FILE:penstock-worker>)
 penstock_example_test(example_offloaded_runs example_offloaded
                       --expect "${ten}|${ten}" --takes 0.9 --lines-within 3.6)
