@@ -1,4 +1,8 @@
 // Decides how many consecutive elements of a stream travel as one run, with one ticket, cell and task.
+//
+// An element leaves at once if fewer runs are in flight than the cluster has threads, or none for tasks below 5 µs.
+// Otherwise it joins the open run (gate.hpp). A run leaves when it is full, when that condition holds again, when a
+// mark other than a watermark follows, or after 2 ms.
 #pragma once
 
 #include <algorithm>

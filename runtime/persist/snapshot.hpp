@@ -1,4 +1,24 @@
 // One snapshot, from its start until it is written.
+//
+// These rules make a snapshot consistent:
+// - A queue keeps the cut behind its elements, so it saves nothing. A node that may keep elements for long saves them
+//   instead (graph/backlog.cpp).
+// - Where streams meet, the first copy of the cut passes. The other edges are recorded until their copy comes. Cycles
+//   are such edges (persist/participant.hpp).
+// - A sink that sends passes the cut when the elements before it have arrived (nodes/cut_confirmations.cpp).
+// - A file sink notes the length of its file. Several sinks of one file record their lines in the same way as edges
+//   (state/output_ledger.hpp).
+// - The rows of a node with keys note their own changes. A row has a number, so no key must be compared as bytes
+//   (detail/state/saved_table.hpp).
+// - No snapshot moves past an outage, a full node or a lack of memory (graph/shortage.hpp).
+// - A restart cuts back only the job's own file, or its copy in a copy of the job (state/output_place.hpp).
+// - filenames() moves a file after the commit (sources/unsaved_files.hpp).
+// - The scatter gate and each Room admit as many elements as have finished in the last period
+//   (client/core/snapshot_pace.hpp).
+// - Repeated crashes at one snapshot are counted beside the file (persist/starts.hpp).
+// - A value that is still on a worker leaves a gap, and the snapshot stays open until it is filled
+//   (state/node_changes.hpp, client/streams/saved_elements.hpp).
+// - One thread commits complete snapshots in order. The changes of one that fails join the next (persist/writer.hpp).
 #pragma once
 
 #include <atomic>

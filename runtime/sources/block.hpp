@@ -1,4 +1,17 @@
 // A block is a part of a file that a worker parses, and to whose records it applies the functions after scatter().
+//
+// It passes these steps:
+// - The task gets the parser, the quick maps and filters that follow, and a window in event time if there is one
+//   (client/blocks/route.cpp).
+// - The source cuts at a likely end of a record, and sends the state of its parser along. For a plain file it sends
+//   offsets, and each worker checks that it sees the same file (sources/read_ahead.hpp, sources/block.hpp).
+// - The worker divides the block into parts that it has done, and parts with anything unusual
+//   (client/blocks/block_run.cpp).
+// - The worker folds the records between two moments at which results are due (client/blocks/epochs.hpp).
+// - The source uses a part only if its parser has reached that byte in the assumed state. It reads all other parts
+//   itself (sources/read_ahead.cpp).
+// - The results take slots in the gate, in order with other elements, and skip the nodes that the worker has applied
+//   (client/blocks/block_results.hpp).
 #pragma once
 
 #include <chrono>

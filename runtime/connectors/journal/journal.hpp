@@ -1,4 +1,7 @@
 // Keeps the messages of a durable source from their arrival until a snapshot has them.
+//
+// It confirms messages when its JournalFiles have synced them. It is compiled into the library of tls/, which net and
+// mqtt share.
 #pragma once
 
 #include <asio/awaitable.hpp>

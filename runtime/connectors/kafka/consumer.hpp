@@ -1,4 +1,7 @@
 // A member of a consumer group, from start() to stop(). With persist() or a shard, it reads fixed partitions without joining.
+//
+// An OffsetTracker decides which offsets can be committed, and a PartitionFinder watches the partitions. An Inspector
+// confirms their ends, compares Fingerprints and looks for other copies. Each to_kafka has a Producer instead.
 #pragma once
 
 #include <librdkafka/rdkafka.h>

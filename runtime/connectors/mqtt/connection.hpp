@@ -1,4 +1,6 @@
 // An MQTT client on an event loop, based on libmosquitto. It connects, reconnects, reads, writes and sends pings.
+//
+// A Wire gives libmosquitto the certificates for each handshake. to_mqtt asks for the limits of the broker with MQTT 5.
 #pragma once
 
 #include <asio/ip/tcp.hpp>

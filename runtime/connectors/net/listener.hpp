@@ -1,4 +1,7 @@
 // The protocol-independent part of a server: listens on a port and keeps the connections.
+//
+// Each connection puts its data into the Mailbox of the source, and reads on when the source has emitted that. The
+// connection of a sink is an Uplink. Both use a Channel, whose TlsContext reloads certificates when they change.
 #pragma once
 
 #include "runtime/connectors/net/channel.hpp"

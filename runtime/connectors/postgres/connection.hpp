@@ -1,4 +1,7 @@
 // A connection to PostgreSQL, whose calls block until they are done or cancelled.
+//
+// It turns SQLSTATE codes into outages, bad rows and other errors. The sink matches members with columns in a Table,
+// and halves a refused statement under savepoints to find its bad rows. The source reads with a ResultCursor.
 #pragma once
 
 #include <libpq-fe.h>

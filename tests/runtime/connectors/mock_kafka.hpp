@@ -1,6 +1,6 @@
 // A mock Kafka cluster in the process of the test, from librdkafka. It has real sockets, groups and commits.
 //
-// If PENSTOCK_TEST_KAFKA has the address of a real broker, the tests use that one: see CONTRIBUTING.md.
+// If PENSTOCK_TEST_KAFKA has the address of a real broker, the tests use that one: see tests/README.md.
 #pragma once
 
 #include <gmock/gmock.h>

@@ -1,4 +1,14 @@
 // A signal that travels through a graph behind the elements that came before it.
+//
+// Downstreams and Upstreams pass marks from node to node, and mark_now() gives them to a node. All queues pass on marks
+// of any kind, as tests/runtime/mark_test.cpp shows. A new kind needs code only where it has rules of its own:
+// - when it passes an input with several upstreams, a cycle or a join: graph/watermarks.cpp, graph/downstreams.cpp,
+//   nodes/port.hpp
+// - whether waiting marks merge: graph/backlog.cpp
+// - whether it waits for unfinished batches, windows and tuples, which have no Backlog: the node's header
+// - whether it reaches dead-letter streams: graph/node.cpp
+// - whether it waits for a sink's confirmations: nodes/sending_sink.hpp
+// - whether results in another order may overtake it: client/streams/ordered_queue.cpp
 #pragma once
 
 #include <cstdint>
