@@ -39,11 +39,7 @@ if(TARGET penstock_persist)
 endif()
 
 if(formats AND persist)
-  list(APPEND pages do/datasets)
-endif()
-
-if(formats AND persist)
-  list(APPEND pages do/folders)
+  list(APPEND pages do/datasets do/folders)
 endif()
 
 set(postgres)
