@@ -28,6 +28,7 @@ class Dataset {
   Dataset(const RolledTarget& target, const RollOptions& options);
 
   const RolledTarget& target() const { return target_; }
+  const Lease* lease() const { return lease_.get(); }
 
   // Changes nothing if the row is at fault. Holds the token until the file is published.
   void add(const void* row, const RowLabel& label, const Token& token, const Loop& loop);

@@ -235,10 +235,20 @@ class Output final : public RolledOutput {
     log(LogLevel::kInfo, "stream", title() + " writes again");
   }
 
+  // A successor deletes the files of this copy, and that is no loss of data.
+  void run_or_blame_lease(absl::FunctionRef<void()> action) const {
+    try {
+      action();
+    } catch (const Error&) {
+      if (files_.lease() != nullptr) files_.lease()->confirm();
+      throw;
+    }
+  }
+
   // The next step() deals with an error.
   bool attempt(absl::FunctionRef<void()> action) {
     try {
-      action();
+      run_or_blame_lease(action);
       return true;
     } catch (const Unavailable& outage) {
       if (!std::exchange(outage_, std::current_exception()) || now() >= retry_at_) retry_at_ = now() + kRetryPause;
