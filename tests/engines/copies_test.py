@@ -151,7 +151,7 @@ def survive_all_faults(site, shards, copies):
     site.lose_machine(3)
     site.restart_server(signal.SIGQUIT)  # a crash during the takeover
     site.wait_for_dashboard(shards, copies - shards)
-    site.shops.kill()
+    site.shops.kill(signal.SIGTERM)
     site.shops.wait()
 
     calm = DB + "_calm"
@@ -182,6 +182,7 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
     browser = Browser()
     try:
         browser.open_page()
+        browser.call("Emulation.setDeviceMetricsOverride", width=1280, height=800, deviceScaleFactor=1, mobile=False)
         browser.call("Page.navigate", url=cluster.dashboard + "/")
         shows(".copies", "4 shards, 2 standbys")
         first = site.holder(2)
@@ -191,6 +192,8 @@ def the_dashboard_shows_takeovers_split_keys_and_vacant_shards(cluster):
         shows(".copies", f"from machine{first}:", "takeover")
         penstock = f"'{cluster.scheduler_bin.parent}/penstock' {{}} --dashboard {cluster.dashboard}"
         assert re.search(r"billing +2 +machine\S+ +.* ago\n.*\nbilling +standby", run(penstock.format("streams")))
+        own_dashboard = f"nsenter --net --target {site.copies[site.holder(2)].pid} curl -s --noproxy '*' 127.0.0.1:8787/api/v2/overview"
+        wait_until(lambda: f'"previous":"machine{first}:' in run(own_dashboard), "the takeover on the copy's own dashboard")
 
         for shop in site.orders.iterdir():
             (shop / "mixed.jsonl").write_text("".join(f'{{"account": "all-{n}", "cents": 1}}\n' for n in range(50)))
