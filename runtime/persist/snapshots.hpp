@@ -36,6 +36,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   void set_cut_short(bool is_cut_short) override { is_cut_short_ = is_cut_short; }
   bool waits_for_cuts() const override { return writer_->waits_for_cuts(); }
   void save_before_exit() override;
+  void amend_before_exit() override { writer_->write_amendments(); }
   void save() { save_within(std::nullopt); }
   void copy_to(const std::string& path);
   Shard shard() const { return plans_.front().form.shard; }

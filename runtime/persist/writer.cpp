@@ -45,9 +45,9 @@ void Writer::stop() {
     changed_.notify_all();
   }
   if (has_thread_) thread_.get_id() == std::this_thread::get_id() ? thread_.detach() : thread_.join();
+  write_amendments();
   std::deque<std::shared_ptr<Snapshot>> incomplete;
   const MutexLock file_lock(file_mutex_);
-  write_amendments();
   starts_->clear();
   file_.reset();
   const MutexLock lock(mutex_);
@@ -182,6 +182,7 @@ void Writer::commit(Snapshot& snapshot) {
 // The state is valid without them.
 void Writer::write_amendments() try {
   Snapshot again(0, 0, 0, {});
+  const MutexLock lock(file_mutex_);
   again.nodes.swap(amendable_);
   bool has_changed = false;
   for (NodeChanges& node : again.nodes) {

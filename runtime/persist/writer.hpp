@@ -31,6 +31,8 @@ class Writer : public std::enable_shared_from_this<Writer> {
                                        std::shared_ptr<Starts> starts, bool has_thread, Report report);
   // Writes the snapshots that are complete, and closes the file.
   void stop();
+  // See NodeChanges::amend.
+  void write_amendments();
 
   std::shared_ptr<Snapshot> open(std::size_t nodes, std::size_t parts);
   std::shared_ptr<Snapshot> find(std::int64_t cut) const;
@@ -53,7 +55,6 @@ class Writer : public std::enable_shared_from_this<Writer> {
   void run();
   bool write_next();
   void commit(Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
-  void write_amendments() PENSTOCK_REQUIRES(file_mutex_);
   void note_saved(const Snapshot& snapshot) PENSTOCK_REQUIRES(file_mutex_);
 
   const FileHeader header_;

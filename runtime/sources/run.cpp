@@ -96,6 +96,9 @@ class Runner {
     close_all(sources_);
     close_all(streams_);
     for (const Start& source : sources_) account_for_the_rest(source);
+    for (const Start& source : sources_) {
+      if (source.node->saving() != nullptr) source.node->saving()->graph().amend_before_exit();
+    }
     if (error_) return fail(1, "the stream has failed: " + Failure{error_, ""}.message());
     for (const Start& source : sources_) {
       if (source.control->has_failed()) return fail(1, "'" + source.handle.name() + "' has failed before its end");

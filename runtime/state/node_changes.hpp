@@ -93,7 +93,7 @@ struct NodeChanges {
   // These run on the writer's thread. The first may throw.
   std::function<void()> before_commit;
   std::function<void()> after_commit;
-  // If the graph is destroyed and this snapshot is still the newest, the node can add to its state what it has learned since. A
+  // If run() or the graph ends and this snapshot is still the newest, the node can add to its state what it has learned since. A
   // further snapshot would also save what other nodes have flushed. Returns whether it has changed the state. Any thread.
   std::function<bool(std::string& state)> amend;
 };

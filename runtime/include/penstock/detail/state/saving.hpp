@@ -29,6 +29,8 @@ class GraphSaving {
   virtual bool waits_for_cuts() const = 0;
   // Takes a snapshot after the sources have stopped, and blocks until it is in the file. Throws Error.
   virtual void save_before_exit() = 0;
+  // Adds to the last snapshot what nodes have learned since. The program may exit before its graph is destroyed.
+  virtual void amend_before_exit() = 0;
   virtual SnapshotReport report() const = 0;
   // PersistOptions::every.
   virtual std::chrono::nanoseconds period() const = 0;
