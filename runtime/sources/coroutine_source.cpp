@@ -331,6 +331,7 @@ asio::awaitable<void> CoroutineNode::settle(Delivery delivery) {
 
 void CoroutineNode::end_emit() {
   emitting_ = false;
+  if (hurries_ && wanted_ && phase() == SourcePhase::kSeekingPosition) hurries_ = false;  // it was started again
   // If the source was stopped in the meantime, throw here. Otherwise the next emit() would throw before it sends its
   // element, and the body could not tell which element was the last one sent.
   if (wanted_) return;
@@ -346,13 +347,14 @@ void CoroutineNode::stop(bool cuts_emit_short) {
   if (loop() == nullptr) return;  // never started
   loop()->post(while_alive([this, cuts_emit_short, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
     if (wanted_) return;
-    if (emitting_ && awaits_own_position()) return stop_with(SourceEvent::kStopBeforePosition, {});
+    if (emitting_ && awaits_own_position()) return stop_with(SourceEvent::kStopBeforePosition, std::move(flight));
     if (cuts_emit_short || !emitting_) interrupt(std::move(flight));  // otherwise emit() does
   }));
 }
 
 // If the previous run left an element in flight, this does nothing, and delivered() starts the coroutine later.
 void CoroutineNode::begin(Flight flight) {
+  if (wanted_ && phase() == SourcePhase::kSeekingPosition) stopping_ = {};  // the coroutine goes on
   if (delivering_ || !wanted_ || life()->closed()) return;
   auto self = life()->pin();
   if (!self || advance(SourceEvent::kStart) != SourceAction::kSpawn) return;
@@ -382,8 +384,8 @@ void CoroutineNode::interrupt(Flight flight) {
 void CoroutineNode::stop_with(SourceEvent event, Flight flight) {
   const SourceAction action = advance(event);
   if (action == SourceAction::kNone) return;
-  if (action == SourceAction::kHurry) return hurry();
   stopping_ = std::move(flight);
+  if (action == SourceAction::kHurry) return hurry();
   action == SourceAction::kCallOnStop ? on_stop_() : cancel_->emit(asio::cancellation_type::terminal);
 }
 

@@ -60,5 +60,5 @@ int main(int argc, char** argv) {
   numbers.drain();
   std::cout << results << ' ' << std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count()
             << std::endl;
-  std::_Exit(0);  // the source may still emit up to its next position
+  std::_Exit(0);
 }

@@ -3,8 +3,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <thread>
+#include <utility>
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/event_time.hpp"
@@ -214,6 +216,53 @@ TEST_F(Persist, AStopWaitsForThePositionOfACoroutine) {
     state.save();
   }
   EXPECT_EQ(seen, (std::vector{0, 1, 2, 10, 11, 12}));
+}
+
+TEST_F(Persist, ADrainAfterAStopWaitsForThePositionOfACoroutine) {
+  std::atomic<int> seen{0};
+  const auto pages = [](Emitter<int> out) -> asio::awaitable<void> {
+    for (int page = out.position_or(0);; out.position(++page)) {
+      for (int row = 0; row < 1000; ++row) co_await out.emit(row);
+    }
+  };
+  const auto rows = from_coroutine<int>(pages).named("rows");
+  rows.sink([&seen](int /*row*/) { ++seen; });
+  rows.persist("state.db", {.every = 1h});
+  for (int round = 0; round < 20; ++round) {
+    const int before = seen.load();
+    rows.start();
+    while (seen.load() == before) std::this_thread::yield();
+    rows.stop();
+    rows.drain();
+    EXPECT_EQ(seen.load() % 1000, 0);
+  }
+}
+
+TEST_F(Persist, AStartBeforeThePositionOfACoroutineRestoresBackPressure) {
+  VirtualLoop loop;
+  int emitted = 0;
+  bool starts_again = false;
+  const auto page = [](Emitter<int> out) -> asio::awaitable<void> {
+    for (int row = out.position_or(0); row < 20; ++row) co_await out.emit(row);
+    out.position(20);
+  };
+  const auto rows = from_coroutine<int>(page, {.loop = loop}).named("rows");
+  const auto count = [&](int row) {
+    ++emitted;
+    if (std::exchange(starts_again, false)) rows.start();
+    return row;
+  };
+  rows.map(count).rate_limit(1s).sink([](int /*row*/) {});
+  rows.persist("state.db", {.every = 1h});
+  rows.start();
+  loop.advance(500ms);
+  rows.stop();
+  starts_again = true;
+  loop.advance(100ms);
+  EXPECT_LT(emitted, 10);
+  loop.advance(1min);
+  rows.drain();
+  EXPECT_EQ(emitted, 20);
 }
 
 TEST_F(Persist, OnlyChangedKeysAreWritten) {
