@@ -2,6 +2,7 @@
 // partition to another member of the group.
 #include <exception>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/connectors/kafka/commit_marks.hpp"
@@ -26,7 +27,12 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
   if (found.is_complete) *found.is_complete ? assigned_.assignment_done() : assigned_.await_assignment();
   for (const std::string& text : found.notices) tell(text);
   if (found.sizes) {
-    for (const auto& [topic, partitions] : *found.sizes) tell(context_.share->check_size(topic, partitions));
+    const std::size_t first = context_.share->shard().index;
+    for (const auto& [topic, partitions] : *found.sizes) {
+      if (context_.positions && std::cmp_greater_equal(first, partitions) && std::in_range<std::int32_t>(first))
+        context_.positions->expect(topic, static_cast<std::int32_t>(first));
+      tell(context_.share->check_size(topic, partitions));
+    }
   }
   for (const PartitionFinder::Problem& problem : found.problems) handle_error(problem.error, problem.text);
 }

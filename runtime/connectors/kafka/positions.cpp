@@ -62,6 +62,9 @@ void Positions::load(SavedState& saved) {
 
 void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) const {
   std::erase_if(offsets, [this](const Commit& next) { return std::ranges::count(setup_->topics, next.topic) == 0; });
+  std::erase_if(offsets, [this](const Commit& next) {  // these partitions may not exist
+    return next.offset == 0 && !started_.contains({next.topic, next.partition});
+  });
   detail::NodeBase& node = saved.work().node;
   const bool has_stopped = node.life()->closed() || !dynamic_cast<detail::SourceControl&>(node).is_running();
   const Duration patience = brokers_are_away_ ? Duration::zero() : Duration(setup_->options.close_timeout);
@@ -81,8 +84,14 @@ std::string Positions::own_mark() const { return mark_of_run(&node_->saving()->g
 
 void Positions::start_at(const Commit& start) {
   if (!commits_) commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure(), own_mark());
+  started_.emplace(start.topic, start.partition);
   if (partitions_.insert_or_assign({start.topic, start.partition}, PartitionPosition(start.offset)).second)
     has_new_starts_ = true;
+}
+
+void Positions::expect(const std::string& topic, std::int32_t partition) {
+  if (partitions_.emplace(std::make_pair(topic, partition), PartitionPosition(0)).second) has_new_starts_ = true;
+  save_new_starts();
 }
 
 void Positions::save_new_starts() {

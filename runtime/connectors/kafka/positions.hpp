@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,7 +51,9 @@ class Positions {
   std::vector<Commit> all() const;
   // The source begins to read a partition at this offset.
   void start_at(const Commit& start);
-  // Begins a snapshot if start_at() has got a new offset that another run would not find again.
+  // The partition does not exist yet. A later run reads all of it, instead of taking its topic for a new one.
+  void expect(const std::string& topic, std::int32_t partition);
+  // Begins a snapshot if there is a new offset that another run would not find again.
   void save_new_starts();
   // Returns null for an unknown partition. The object lives as long as this one.
   PartitionPosition* find(const std::string& topic, std::int32_t partition);
@@ -68,6 +71,7 @@ class Positions {
 
   const std::shared_ptr<const ConsumerSetup> setup_;
   std::map<std::pair<std::string, std::int32_t>, PartitionPosition> partitions_;
+  std::set<std::pair<std::string, std::int32_t>> started_;
   std::shared_ptr<GroupCommits> commits_;  // null until the source has read a partition
   detail::NodeBase* node_ = nullptr;
   bool has_new_starts_ = false;

@@ -130,6 +130,34 @@ TEST_F(KafkaShards, WarnOfAShardWithoutPartitionsAndOfTopicsThatDoNotMatch) {
   EXPECT_THAT(notices.next(), HasSubstr("equal keys of both can be in different shards"));
 }
 
+TEST_F(KafkaShards, LatestReadsAllOfAFirstPartitionThatCameWhileTheProgramWasDown) {
+  NEEDS_MOCK_KAFKA();
+  MockKafka grown;  // the mock cannot add a partition
+  grown.create("t", 6);
+  grown.fill("t", 5, 2);
+  const auto source_on = [this](const MockKafka& cluster) {
+    KafkaSourceOptions given = group_options(cluster, thread);
+    given.auto_offset_reset = "latest";
+    given.reconnect.on_notice = [this](std::string_view text) { notices.add(std::string(text)); };
+    given.shard = Shard{5, 6};
+    Stream<KafkaMessage> source = from_kafka({"t"}, given).named("t");
+    source.sink([this](const KafkaMessage& message) { seen.add(std::string(message.value)); });
+    running.push_back(source);
+    return source;
+  };
+  const auto first = source_on(kafka);
+  const Persistence state = first.persist(folder / "first", {.every = 1h});
+  first.start();
+  EXPECT_THAT(notices.next(), HasSubstr("reads none"));
+  state.copy_to(folder / "second");
+  stop_all();
+  const auto second = source_on(grown);
+  second.persist(folder / "second");
+  second.start();
+  EXPECT_EQ(next(2), (Values{"0", "1"}));
+  stop_all();
+}
+
 TEST_F(KafkaShards, RefuseInvalidNumbersAndPatterns) {
   for (const Shard bad : {Shard{2, 2}, Shard{0, 0}, Shard{-1, 2}}) EXPECT_THROW(source_of(bad), Error);
   EXPECT_THAT([&] { source_of({0, 2}, "^t.*"); }, ::testing::ThrowsMessage<Error>(HasSubstr("list the topics")));
