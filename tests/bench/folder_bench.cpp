@@ -8,8 +8,8 @@
 #include <fstream>
 #include <functional>
 #include <penstock/formats.hpp>
-#include <penstock/penstock.hpp>
 #include <penstock/persist.hpp>
+#include <penstock/runtime.hpp>
 #include <set>
 #include <string>
 
@@ -42,7 +42,6 @@ long read_with_a_loop(const std::filesystem::path& in) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  penstock::init();
   const long files = argc > 1 ? std::stol(argv[1]) : 100'000;
   const long each = argc > 2 ? std::stol(argv[2]) : 10;
   const auto folder = std::filesystem::temp_directory_path() / ("penstock-folder-bench-" + std::to_string(::getpid()));
@@ -63,24 +62,21 @@ int main(int argc, char** argv) {
     std::printf("%-28s %7.3f s %9.0f files/s %9ld rows\n", name, seconds, static_cast<double>(files) / seconds, rows);
     is_right = is_right && rows == expected;
   };
-  const auto read = [&](bool persists, bool watches, const penstock::Client* client) {
+  const auto read = [&](bool persists, bool watches) {
     const auto payments = penstock::from_csv<Payment>(in, {.watch = watches}).named("in");
     long rows = 0;
-    (client != nullptr ? payments.scatter(*client).map(&Payment::id).gather() : payments.map(&Payment::id))
-        .sink([&](long) {
-          if (++rows == files * each && watches) payments.stop();
-        });
+    payments.map(&Payment::id).sink([&](long) {
+      if (++rows == files * each && watches) payments.stop();
+    });
     if (persists) payments.persist(state);
     return penstock::run(payments) == 0 ? rows : -1;
   };
   const long all = files * each;
   measure("a loop with ifstream", all, [&] { return read_with_a_loop(in); });
-  measure("from_csv", all, [&] { return read(false, false, nullptr); });
-  measure("with persist()", all, [&] { return read(true, false, nullptr); });
-  measure("a restart without new files", 0, [&] { return read(true, false, nullptr); });
-  measure("with watch", all, [&] { return read(false, true, nullptr); });
-  const auto client = penstock::Client::local({.workers = 2, .dashboard = false});
-  measure("on two workers", all, [&] { return read(false, false, &client); });
+  measure("from_csv", all, [&] { return read(false, false); });
+  measure("with persist()", all, [&] { return read(true, false); });
+  measure("a restart without new files", 0, [&] { return read(true, false); });
+  measure("with watch", all, [&] { return read(false, true); });
   std::printf("state: %ld bytes for each file\n", static_cast<long>(std::filesystem::file_size(state)) / files);
   std::filesystem::remove_all(folder);
   return is_right ? 0 : 1;
