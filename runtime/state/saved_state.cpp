@@ -83,7 +83,10 @@ bool SavedState::is_loading() const { return work_.in != nullptr; }
 
 bool SavedState::is_saving() const { return work_.is_saving(); }
 
-const std::string& SavedState::state_file() const { return work_.form.state_file; }
+const std::string& SavedState::state_file() const {
+  if (work_.form.lease) throw Error("it keeps files beside the state file, so its state cannot be in PostgreSQL");
+  return work_.form.state_file;
+}
 
 void SavedState::before_commit(std::function<void()> work) {
   if (work_.is_describing()) work_.form.has_state = true;

@@ -41,6 +41,7 @@ bool is_server_address(const std::string& location) {
     return words.find(" " + key + "=") != std::string::npos || words.find(" " + key + " =") != std::string::npos;
   };
   if (has_key("password") || has_key("dbname")) return true;
+  if (location.find_first_of("/.") == std::string::npos && (has_key("user") || has_key("port"))) return true;
   return !location.ends_with(".db") && std::ranges::any_of(std::array{"host", "hostaddr", "service"}, has_key);
 }
 

@@ -214,7 +214,7 @@ void FolderInput::saves(SavedState& saved) {
   if (work.is_describing()) {
     check_outputs();
     work.form.files.push_back({.path = setup_.path, .is_output = false, .is_pattern = !pattern_.is_one_file()});
-  } else if (work.cut == 0 && !saved.state_file().empty()) {
+  } else if (work.cut == 0 && !saved.work().form.state_file.empty()) {
     refuse_if_found(saved.state_file(), "the state file");
   }
   if (work.is_saving()) {

@@ -179,6 +179,24 @@ TEST_F(StateInPostgres, RefusesWrongOptionsAndLocalFiles) {
   EXPECT_EQ(refusal({.name = "a", .shared_files = true}), "nothing was refused");
 }
 
+TEST_F(StateInPostgres, RefusesSourcesWithAJournal) {
+  const auto refusal = [&](const char* kind) {
+    const auto saves = [](SavedState& saved) {
+      std::string beside = saved.state_file();
+      saved.text(beside);
+    };
+    const auto body = [](const Emitter<long>&) -> asio::awaitable<void> { co_return; };
+    const auto in = from_coroutine<long>(body, {.kind = kind, .saves = saves}).named("in");
+    return refusal_of([&] { in.persist(db, {.name = "a"}); });
+  };
+  EXPECT_THAT(refusal("from_mqtt"), HasSubstr("its journal needs a state file"));
+  EXPECT_THAT(refusal("custom"), HasSubstr("cannot be in PostgreSQL"));
+}
+
+TEST_F(StateInPostgres, TakesAnAddressWithoutAHostForNoFile) {
+  EXPECT_THAT(refusal_of([] { Sums().in.persist("user=me port=1"); }), HasSubstr("needs a name"));
+}
+
 TEST_F(StateInPostgres, ShowsNoPassword) {
   for (const std::string& address : std::vector<std::string>{
            db + " user=guarded password=sesame42", db + " password='sesame42", "postgre://me:sesame42@localhost/db"}) {
