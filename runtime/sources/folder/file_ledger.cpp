@@ -46,6 +46,7 @@ void FileLedger::add_known(SeenFiles& seen) {
 
 // A rotation renames several files at once, so all of them leave their names first.
 void FileLedger::follow(const SeenFiles& seen) {
+  follow_replaced(seen);
   std::unordered_map<std::uint64_t, std::string> by_inode;
   std::vector<std::string> left;
   for (const auto& [name, version] : seen) {
@@ -72,6 +73,15 @@ void FileLedger::follow(const SeenFiles& seen) {
     if (seen.at(name) || !rows_.contains(name)) continue;  // begin() compares a file that has replaced it
     std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
     if (!follow_compression(row) && (*row)->stage != Stage::kFinished) note_loss(std::move(row));
+  }
+}
+
+// After a file was compressed, another one may have taken its name, and even its inode.
+void FileLedger::follow_replaced(const SeenFiles& seen) {
+  for (const auto& [name, version] : seen) {
+    const File* const known = find(name);
+    if (known == nullptr || !version || version->modified == known->version.modified) continue;
+    if (follow_compression(rows_.at(name))) rows_.erase(name);
   }
 }
 

@@ -61,6 +61,7 @@ class FileLedger {
   using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;
 
   std::string subject_of(const std::string& name) const { return setup_.subject_of(pattern_.path_of(name)); }
+  void follow_replaced(const SeenFiles& seen);
   bool was_renamed_to(const File& known, const std::string& name) const;
   bool follow_compression(std::unique_ptr<Row>& row);
   void note_loss(std::unique_ptr<Row> row);

@@ -98,6 +98,16 @@ TEST_F(FolderState, FilesMayGrowMoveOrBeReplacedBetweenRuns) {
   EXPECT_THAT(problems.text, HasSubstr("in/2'): the file was replaced"));
 }
 
+TEST_F(FolderState, ACompressedFileIsNotReadAgainIfANewFileHasItsOldName) {
+  put("a", 1, 2);
+  shell("touch -t 202001010000 in/a");
+  EXPECT_EQ(read_for(1min), "1 2 ");
+  shell("gzip in/a");
+  put("a", 3, 4);
+  EXPECT_EQ(read_for(1min), "1 2 3 4 ");
+  EXPECT_EQ(problems.text, "");
+}
+
 TEST_F(FolderState, ABegunFileMustNotBeReplacedAndMayComeBack) {
   put("a", 1, 5);
   put("b", 9, 9);
