@@ -303,6 +303,10 @@ class Output final : public RolledOutput {
     try {
       if (error_ && has_halted_) return;
       if (error_) std::rethrow_exception(error_);
+      if (files_.target().is_whole_file && !has_ended_ && files_.open() > 0)
+        log(LogLevel::kWarning, "stream",
+            title() +
+                " is destroyed before the end of its stream, so its file has only the rows so far. Call close() first");
       if (work_) files_.finish(*work_, 0);
       for (files_.close_all(); files_.has_work();) {
         DiskWork work = files_.next_work([](std::uint64_t) { return true; }, true);

@@ -70,9 +70,23 @@ void FileLedger::follow(const SeenFiles& seen) {
     rows_[name] = std::move(row);
   }
   for (const std::string& name : left) {
-    if (seen.at(name) || !rows_.contains(name)) continue;  // begin() compares a file that has replaced it
-    std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
-    if (!follow_compression(row) && (*row)->stage != Stage::kFinished) note_loss(std::move(row));
+    if (!rows_.contains(name)) continue;
+    if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
+      std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
+      if (follow_compression(row)) continue;
+      if ((*row)->stage != Stage::kFinished) note_loss(std::move(row));
+    }
+    warn_of_archives(name, seen);
+  }
+}
+
+// Nothing proves that such a file has the old records, and skipping them by mistake would lose data.
+void FileLedger::warn_of_archives(const std::string& old, const SeenFiles& seen) const {
+  for (auto next = seen.upper_bound(old); next != seen.end() && next->first.starts_with(old); ++next) {
+    const auto& [name, version] = *next;
+    if (!version || rows_.contains(name) || !(name.ends_with(".gz") || name.ends_with(".zst"))) continue;
+    log(LogLevel::kWarning, "stream",
+        subject_of(name) + ": it is read as a new file. If it was made from '" + old + "', those records come twice");
   }
 }
 

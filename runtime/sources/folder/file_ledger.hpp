@@ -64,6 +64,7 @@ class FileLedger {
   void follow_replaced(const SeenFiles& seen);
   bool was_renamed_to(const File& known, const std::string& name) const;
   bool follow_compression(std::unique_ptr<Row>& row);
+  void warn_of_archives(const std::string& old, const SeenFiles& seen) const;
   void note_loss(std::unique_ptr<Row> row);
   bool has_news(File& known, const FollowedFile& file) const;
   void keep_journal(SavedState& saved);

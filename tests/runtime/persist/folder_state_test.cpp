@@ -108,6 +108,14 @@ TEST_F(FolderState, ACompressedFileIsNotReadAgainIfANewFileHasItsOldName) {
   EXPECT_EQ(problems.text, "");
 }
 
+TEST_F(FolderState, WarnsOfAnArchiveThatItCannotRecognise) {
+  put("a", 1, 2);
+  EXPECT_EQ(read_for(1min), "1 2 ");
+  shell("mv in/a in/a.1 && gzip in/a.1");
+  EXPECT_EQ(read_for(1min), "1 2 1 2 ");
+  EXPECT_THAT(problems.text, HasSubstr("If it was made from 'a'"));
+}
+
 TEST_F(FolderState, ABegunFileMustNotBeReplacedAndMayComeBack) {
   put("a", 1, 5);
   put("b", 9, 9);
