@@ -73,6 +73,8 @@ PathPattern::PathPattern(const RolledTarget& target, const std::string& time_zon
   if (target.has_time && times_.empty()) refuse("the pattern needs a field for the time, such as %F or %H");
   if (!target.has_time && !times_.empty())
     refuse("the pattern has a time, so rolled_by() needs a time point, such as std::chrono::sys_seconds or sys_days");
+  if (times_.find('M') != std::string::npos && times_.find('H') == std::string::npos)
+    refuse("the pattern has the minute %M without the hour %H. The month is %m");
   if (keys_.size() != target.keys) {
     refuse(absl::StrCat("the pattern needs one field like {key} for each key of rolled_by() and by(). It has ",
                         keys_.size(), " instead of ", target.keys));

@@ -174,6 +174,7 @@ TEST_F(Rolling, KeepsEveryKeyInsideTheFolderAndVisible) {
 TEST_F(Rolling, ExplainsMistakes) {
   std::ofstream("file") << "x";
   const Files mistakes{{"out/a.csv", "needs a field for the time"},
+                       {"out/%Y-%M-%d", "The month is %m"},
                        {"out/%Q", "%Q is unknown"},
                        {"out/%F%", "% is unknown"},
                        {"out/%F/", "name of a file"},
