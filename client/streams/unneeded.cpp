@@ -29,6 +29,7 @@ bool submits_own_tasks(NodeBase& node) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it releases the ticket
 void drop_unneeded(const Cancellable& node, const PortPtr& port, Ticket ticket, CellPtr cell) {
   if (node.has_stopped_source()) {
     for (std::size_t i = 0; i < ticket.size(); ++i) ticket.stamp(i).token.mark_not_done();

@@ -70,7 +70,7 @@ class SavedState {
 
   // ---- for nodes that have files of their own ----
 
-  // The absolute path of the state file. It is empty in the first call, and if the state is in PostgreSQL.
+  // The absolute path of the state file. It is empty in the first call. Later it throws Error if the state is in PostgreSQL.
   const std::string& state_file() const;
   // Calls `work` before this snapshot is written, on the thread that writes it. If `work` throws, the snapshot fails.
   void before_commit(std::function<void()> work);
