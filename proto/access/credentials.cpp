@@ -99,6 +99,36 @@ void quieten_handshakes() {
 #endif
 }
 
+// A client gets the authority too, because otherwise gRPC loads those of the system.
+#if GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR < 83
+void set_certificates(tls::TlsChannelCredentialsOptions& options, const Access& own) {
+  options.set_certificate_provider(std::make_shared<tls::StaticDataCertificateProvider>(
+      own.authority, std::vector<tls::IdentityKeyCertPair>{{own.key, own.certificate}}));
+  options.watch_root_certs();
+  options.watch_identity_key_cert_pairs();
+}
+
+tls::TlsServerCredentialsOptions server_options(std::shared_ptr<tls::CertificateProviderInterface> identity) {
+  tls::TlsServerCredentialsOptions options(std::move(identity));
+  options.watch_identity_key_cert_pairs();
+  return options;
+}
+#else
+void set_certificates(tls::TlsChannelCredentialsOptions& options, const Access& own) {
+  const auto provider = std::make_shared<tls::InMemoryCertificateProvider>();
+  absl::Status status = provider->UpdateRoot(own.authority);
+  status.Update(provider->UpdateIdentityKeyCertPair({tls::IdentityKeyOrSignerCertPair{own.key, own.certificate}}));
+  if (!status.ok())  // then each handshake fails
+    detail::log(LogLevel::kError, "access", absl::StrCat("gRPC refuses the access file: ", status.message()));
+  options.set_root_certificate_provider(provider);
+  options.set_identity_certificate_provider(provider);
+}
+
+tls::TlsServerCredentialsOptions server_options(std::shared_ptr<tls::CertificateProviderInterface> identity) {
+  return *tls::TlsServerCredentialsOptions::Create(std::move(identity));  // fails only for null
+}
+#endif
+
 class ServerVerifier final : public tls::ExternalCertificateVerifier {
  public:
   ServerVerifier(Credentials own, Role role) : own_(std::move(own)), role_(role) {}
@@ -263,12 +293,8 @@ bool Credentials::has_revoked(const Holder& holder) const {
 std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, Role server) const {
   if (!state_) return proto_channel::connect(address);
   quieten_handshakes();
-  const std::shared_ptr<const Access> own = access();
   tls::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(std::make_shared<tls::StaticDataCertificateProvider>(
-      own->authority, std::vector<tls::IdentityKeyCertPair>{{own->key, own->certificate}}));
-  options.watch_root_certs();  // otherwise gRPC loads those of the system
-  options.watch_identity_key_cert_pairs();
+  set_certificates(options, *access());
   options.set_verify_server_certs(false);  // the verifier does it, and can say what is wrong
   options.set_check_call_host(false);
   options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(*this, server));
@@ -324,8 +350,7 @@ absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> Credentials::for_server
   const Access& own = *state_->access;
   if (absl::Status status = state_->for_server.replace(own.key + "\n" + own.certificate); !status.ok()) return status;
   const std::string file = state_->for_server.path_in("self");
-  tls::TlsServerCredentialsOptions options(std::make_shared<tls::FileWatcherCertificateProvider>(file, file, 1));
-  options.watch_identity_key_cert_pairs();
+  auto options = server_options(std::make_shared<tls::FileWatcherCertificateProvider>(file, file, 1));
   // The Gate verifies it before a call can send anything, and tells the peer what is wrong.
   options.set_cert_request_type(GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_BUT_DONT_VERIFY);
   return tls::TlsServerCredentials(options);
