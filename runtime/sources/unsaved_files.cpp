@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "penstock/log.hpp"
 #include "runtime/state/checksum.hpp"
 #include "runtime/state/output_ledger.hpp"
 #include "runtime/state/state_work.hpp"
@@ -64,6 +65,7 @@ void UnsavedFiles::keep(std::uint64_t number) {
 
 // The journal only serves a warning, so its errors do not stop the stream.
 void UnsavedFiles::write_to_journal(const File& file) {
+  if (journal_path_.empty()) return;
   if (journal_ < 0) journal_ = ::open(journal_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
   std::string entry;
   for (const std::uint64_t number : {file.number, file.stamp.inode, file.stamp.born, file.stamp.generation})
@@ -83,6 +85,7 @@ void UnsavedFiles::committed(std::uint64_t number) {
     ::unlink(journal_path_.c_str());
     for (const File& file : files_) write_to_journal(file);
   }
+  if (journal_path_.empty()) warn_of_early_removal(saved);
   if (!disposal_.is_wanted()) return;
   std::set<std::filesystem::path> changed;
   for (const File& file : saved) {
@@ -93,6 +96,17 @@ void UnsavedFiles::committed(std::uint64_t number) {
   }
   // The next snapshot forgets these files. So a loss of power must not bring them back.
   for (const std::filesystem::path& folder : changed) sync_folder(folder);
+}
+
+void UnsavedFiles::warn_of_early_removal(const std::vector<File>& saved) {
+  for (const File& file : saved) {
+    if (has_warned_ || file.number == 0 || FileStamp::of(folder_ / file.name)) continue;
+    has_warned_ = true;
+    log(LogLevel::kWarning, "persist",
+        "'" + (folder_ / file.name).string() +
+            "' was deleted or moved before a snapshot had it. A crash at such a moment loses its records. Keep each "
+            "input file until a snapshot has followed it");
+  }
 }
 
 std::string UnsavedFiles::dispose_of(const File& file) const {

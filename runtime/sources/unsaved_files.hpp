@@ -1,8 +1,10 @@
 // The files that filenames() has emitted, until a committed snapshot has them. Then it moves or removes them.
 //
-// It also lists them in a journal beside the state file. So the next run can tell whether one has vanished too early.
+// It also lists them in a journal beside the state file. So the next run can tell whether one has vanished too early. A state on a
+// server has no journal, so there this run warns of the first such file.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -57,6 +59,7 @@ class UnsavedFiles {
 
  private:
   void write_to_journal(const File& file) PENSTOCK_REQUIRES(mutex_);
+  void warn_of_early_removal(const std::vector<File>& saved);
   // Returns the problem, or nothing.
   std::string dispose_of(const File& file) const;
 
@@ -64,6 +67,7 @@ class UnsavedFiles {
   const std::filesystem::path journal_path_;
   const Disposal disposal_;
   const Report report_;
+  std::atomic<bool> has_warned_{false};
   Mutex mutex_;
   std::deque<File> files_ PENSTOCK_GUARDED_BY(mutex_);
   int journal_ PENSTOCK_GUARDED_BY(mutex_) = -1;

@@ -202,7 +202,7 @@ void FileLedger::saves(SavedState& saved) {
   };
   table_.saves(saved, rows_.size(), write, read);
   if (saved.is_loading()) has_loaded_ = true;
-  if (saved.is_saving() && !saved.work().form.state_file.empty()) keep_journal(saved);
+  if (saved.is_saving()) keep_journal(saved);
 }
 
 // No snapshot knows the files that were begun after the last one.

@@ -55,6 +55,19 @@ TEST_F(StateInPostgres, ContinuesEachNameAndLeavesNoFile) {
   EXPECT_TRUE(std::filesystem::is_empty("."));
 }
 
+TEST_F(StateInPostgres, WarnsOfAnInputFileThatIsDeletedBeforeItsSnapshot) {
+  std::filesystem::create_directory("in");
+  for (const std::string name : {"a", "b", "c"}) folder.write("in/" + name, name + "\n");
+  const auto lines = from_textfile("in", {.loop = loop}).named("in");
+  lines.sink([this](const std::string& line) {
+    if (line.starts_with("c")) folder.remove("in/b");
+  });
+  lines.persist(db, {.name = "lines", .shared_files = true});
+  lines.start();
+  lines.drain();
+  EXPECT_THAT(log.text, ::testing::HasSubstr("'in/b' was deleted or moved before a snapshot had it"));
+}
+
 TEST_F(StateInPostgres, HasWhatWasWrittenAndStaysSmall) {
   using Entries = std::map<std::uint64_t, std::pair<std::uint64_t, std::string>>;
   const detail::FileHeader header{{{3, "node", "kind", "", "", 0}}, {}};
