@@ -10,15 +10,15 @@ class LoopTurn {
  public:
   bool is_over() const { return now() - began_ > kLongest; }
 
- private:
-  static constexpr std::chrono::milliseconds kLongest{10};
-
   // This clock takes only a few nanoseconds.
   static std::chrono::nanoseconds now() {
     timespec time{};
     ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
     return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
   }
+
+ private:
+  static constexpr std::chrono::milliseconds kLongest{10};
 
   std::chrono::nanoseconds began_ = now();
 };

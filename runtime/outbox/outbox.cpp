@@ -201,9 +201,7 @@ class BatchOutbox final : public Outbox {
     step_soon();
     if (!std::exchange(warns_of_flush_, false)) return;
     has_saved_flush_ = false;
-    log(LogLevel::kWarning, "persist",
-        "an earlier run has written its incomplete batches and windows to '" + node_.name() +
-            "' at the end of its input. If the new elements belong to them, they are written in two parts");
+    snapshots_.warn_of_earlier_flush();
   }
 
   // An amended snapshot still has them.
@@ -264,7 +262,7 @@ class BatchOutbox final : public Outbox {
     } else if (snapshots_.is_hopeless()) {
       halt(std::make_exception_ptr(Unavailable("'" + node_.name() +
                                                "' cannot write its last rows, because snapshots fail. " +
-                                               "When that is mended, run the program again")));
+                                               "Fix the cause, and run the program again")));
     } else if (options_.idempotent && snapshots_.is_after_last()) {
       omits_markers_ = true;
     } else if (!uses_markers()) {  // it has loaded batches of a run without at_once

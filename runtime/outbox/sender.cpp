@@ -5,13 +5,12 @@
 
 #include "penstock/error.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/sources/interrupts.hpp"
 #include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 namespace {
 
-// Docker kills a container 10 s after its signal.
-constexpr Duration kPatienceAfterSignal = std::chrono::seconds{5};
 constexpr Duration kBetweenNotices = std::chrono::minutes{1};
 
 }  // namespace

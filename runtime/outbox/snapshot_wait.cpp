@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "penstock/detail/state/saving.hpp"
+#include "penstock/log.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -45,6 +46,12 @@ bool SnapshotWait::is_forbidden() const {
 
 bool SnapshotWait::is_hopeless() const {
   return dropped_in_a_row_ >= kMostDropped && (has_seen_last_ || node_.life()->is_interrupted());
+}
+
+void SnapshotWait::warn_of_earlier_flush() const {
+  log(LogLevel::kWarning, "persist",
+      "an earlier run has written its incomplete batches and windows to '" + node_.name() +
+          "' at the end of its input. If the new elements belong to them, they are written in two parts");
 }
 
 }  // namespace penstock::detail

@@ -32,6 +32,8 @@ class SnapshotWait {
   bool is_forbidden() const;
   // Whether snapshots fail, and the program cannot wait for that to change.
   bool is_hopeless() const;
+  // Call it if elements come although an earlier run has written rows after its last cut.
+  void warn_of_earlier_flush() const;
 
  private:
   NodeBase& node_;

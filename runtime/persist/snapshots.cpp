@@ -13,6 +13,7 @@
 #include "runtime/graph/shortage.hpp"
 #include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/participant.hpp"
+#include "runtime/sources/interrupts.hpp"
 #include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
@@ -21,8 +22,6 @@ namespace {
 constexpr unsigned kTicksUntilStuck = 10;
 // save() takes so many snapshots before it gives up, if they are skipped.
 constexpr int kMostAttempts = 20;
-// Docker kills a container 10 s after its signal.
-constexpr std::chrono::seconds kPatienceWithJoin{5};
 
 // The snapshot or a timer ends it, whichever comes first.
 struct SaveWait {
@@ -185,7 +184,7 @@ bool Snapshots::is_cut_short() const {
 void Snapshots::save_before_exit() {
   const auto is_join = [](const NodePlan& plan) { return plan.inlets.size() > 1; };
   if (clock_ == nullptr || std::ranges::none_of(plans_, is_join)) return save();
-  if (save_within(kPatienceWithJoin)) return;
+  if (save_within(kPatienceAfterSignal)) return;
   log(LogLevel::kWarning, "persist", "the next run starts from an earlier snapshot, because " + problem());
 }
 
@@ -258,7 +257,7 @@ void Snapshots::give_up(const NodePlan& plan, const std::exception_ptr& error) {
   if (std::ranges::none_of(plans_, has_position) || has_given_up_.exchange(true)) return;
   const std::string text =
       "an element has failed in " + plan.title() + " because of an outage: " + text_of_cause(error) +
-      ". The sources stop. When that is mended, restart the program to continue from the last snapshot";
+      ". The sources stop. Fix the cause, and restart the program to continue from the last snapshot";
   writer_->refuse_all(std::make_exception_ptr(Unavailable(text)));
   log(LogLevel::kError, "persist", text);
   stop_sources();

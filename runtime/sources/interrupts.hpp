@@ -1,10 +1,14 @@
 // Catches SIGINT and SIGTERM for run(). A second signal ends the program.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <thread>
 
 namespace penstock::detail {
+
+// How long a part may delay the exit. Docker kills a container 10 s after its signal.
+inline constexpr std::chrono::seconds kPatienceAfterSignal{5};
 
 // The program's own handlers return when the last of these objects is destroyed.
 class Interrupts {

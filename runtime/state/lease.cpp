@@ -4,20 +4,16 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <ctime>
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/loop/turn.hpp"
 
 namespace penstock::detail {
 
 Lease::~Lease() { doubt(""); }
 
-std::chrono::nanoseconds Lease::now() {
-  timespec time{};
-  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &time);
-  return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
-}
+std::chrono::nanoseconds Lease::now() { return LoopTurn::now(); }
 
 bool Lease::is_certain() const {
   pollfd closed{socket_, POLLRDHUP, 0};

@@ -10,12 +10,13 @@
 
 #include "penstock/blocking_threads.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
-#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/formats/rolled/dataset.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/outbox/graph_sources.hpp"
 #include "runtime/outbox/snapshot_wait.hpp"
+#include "runtime/sources/interrupts.hpp"
 
 namespace penstock::detail {
 namespace rolling {
@@ -25,8 +26,6 @@ constexpr Duration kTick = std::chrono::milliseconds{50};
 constexpr Duration kRetryPause = std::chrono::seconds{1};
 constexpr Duration kBetweenLastSnapshots = std::chrono::seconds{1};
 constexpr Duration kBetweenWarnings = std::chrono::minutes{1};
-// Docker kills a container 10 s after its signal.
-constexpr Duration kPatienceAtExit = std::chrono::seconds{5};
 
 // Beyond these, emit() waits for the thread.
 constexpr std::uint64_t kMostClosedBytes = std::uint64_t{2} << 30;
@@ -72,7 +71,7 @@ class Output final : public RolledOutput {
 
   void before_exit(Delivery& delivery) override {
     if (!files_.target().is_whole_file) files_.close_all();
-    exit_deadline_ = now() + kPatienceAtExit;
+    exit_deadline_ = now() + kPatienceAfterSignal;
     ends_.push_back(delivery.hold());
     step_soon();
   }
@@ -132,10 +131,7 @@ class Output final : public RolledOutput {
   // Rows after the last cut come from incomplete batches and windows, which no later run can continue.
   void note_flush() {
     has_flushed_ = has_seen_last_;
-    if (has_flushed_) return;
-    log(LogLevel::kWarning, "persist",
-        "an earlier run has written its incomplete batches and windows to " + title() +
-            " at the end of its input. If the new elements belong to them, they are written in two parts");
+    if (!has_flushed_) snapshots_.warn_of_earlier_flush();
   }
 
   // ---- decisions ----
@@ -268,13 +264,11 @@ class Output final : public RolledOutput {
     if (!std::exchange(has_halted_, true)) {
       const auto error = std::make_exception_ptr(Unavailable(
           title() + " has stopped: " + text_of_cause(error_) +
-          (is_persisted_ ? ". When that is mended, run the program again" : ". Its incomplete files are lost")));
+          (is_persisted_ ? ". Fix the cause, and run the program again" : ". Its incomplete files are lost")));
       if (node_.saving() != nullptr) node_.saving()->graph().set_cut_short(true);
       if (node_.meter() != nullptr) node_.meter()->failed(error);
       node_.graph()->report(error);
-      for (const NodePtr& node : node_.graph()->nodes()) {
-        if (auto* const source = dynamic_cast<SourceControl*>(node.get())) source->stop_source();
-      }
+      StoppedSources().stop_all(*node_.graph());
     }
     for (Delivery& end : ends_) end.fail(error_);
     release_all();

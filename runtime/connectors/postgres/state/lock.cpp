@@ -6,6 +6,7 @@
 
 #include "penstock/log.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
+#include "runtime/sources/interrupts.hpp"
 #include "runtime/state/random_id.hpp"
 
 namespace penstock::postgres {
@@ -13,8 +14,6 @@ namespace {
 
 constexpr Duration kStandbyPause = std::chrono::milliseconds{100};
 constexpr Duration kLongestHeartbeatPause = std::chrono::milliseconds{250};
-// Docker kills a container 10 s after its signal.
-constexpr Duration kPatienceWithServer = std::chrono::seconds{5};
 constexpr int kMostBrokenTransactions = 5;
 
 // A restart of the server frees all locks, although their holders may be well and their leases valid. So these have
@@ -227,7 +226,7 @@ bool StateLock::is_out_of_patience() {
   const bool is_ending =
       is_closing_ || lease_->is_hurried() || claim_.is_interrupted() || (!claim_.is_program && !has_lock_);
   if (!is_ending) patient_since_ = now;
-  return now - patient_since_ > kPatienceWithServer;
+  return now - patient_since_ > detail::kPatienceAfterSignal;
 }
 
 void StateLock::transact(Work work) {
