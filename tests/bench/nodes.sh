@@ -2,7 +2,7 @@
 # Usage: tests/bench/nodes.sh [--quick] [FILE]
 #
 # Measures every node, idle streams, and the compile time of a program with twenty nodes. Rewrites the section "What each
-# node costs" of FILE (default: docs/benchmarks.md), and prints the targets that were missed.
+# node costs" of FILE (default: docs/benchmarks.md), and prints all figures and the targets that were missed.
 #
 #   --quick  run two short repetitions instead of five
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs nodes_bench and writes what each node costs into its section of a Markdown page.
+"""Prints what each node costs, and writes the main rows into their section of a Markdown page.
 
     nodes_table.py --build FOLDER [--quick] FILE
 
@@ -23,17 +23,16 @@ import measure
 TITLE = "## What each node costs"
 HEAD = TITLE + """
 
-- Command: `tests/bench/nodes.sh`, which rewrites this section
-- Machine: {cpu}, {cores} cores
-- Compiler: {compiler}, release build
+- Command: `tests/bench/nodes.sh`, which rewrites this section and prints the costs of all other nodes
+- Machine: {cpu}, {cores} cores, {compiler}
 
-The tables show the time and the heap allocations for one element of type `long`. Some rows have a target, which is the
+The table shows the time and the heap allocations for one element of type `long`. Some rows have a target, which is the
 most that the project accepts. The figures are medians of {repetitions} repetitions, in random order.
 
 Each figure is for a whole pipeline: a source, the node, and a sink that counts. To get the cost of the node alone,
-subtract the row `sink`, or `from_iterable` in the tables with loops."""
+subtract the row `sink`, or `from_iterable` on a loop."""
 
-# The first part of a benchmark's name, and the title of its table. The page has the same order.
+# The first part of a benchmark's name, and the title of its table.
 GROUPS = [
     ("emit", "Emitted on the caller's thread, without a loop"),
     ("chain", "Chains of maps"),
@@ -48,6 +47,25 @@ GROUPS = [
     ("loop", "On an asio::io_context, with elements from its own thread"),
     ("thread", "From a thread other than the loop's"),
 ]
+
+# The benchmarks on the page, and their labels.
+MAIN_ROWS = {
+    "emit/sink": "`sink`",
+    "emit/map.filter.accumulate": "`map.filter.accumulate`",
+    "emit/keyed_accumulate of 100 keys": "`keyed_accumulate` with 100 keys",
+    "emit/unique with maxsize": "`unique` with `maxsize`",
+    "emit/partition(8)": "`partition(8)`",
+    "join/zip": "`zip`",
+    "window/mean/n:1000": "`window(1000).mean`",
+    "policy/skip; every element fails": "a `map` that fails and skips",
+    "loop/from_iterable": "`from_iterable` on a loop",
+    "loop/buffer(1024)": "`buffer(1024)` on a loop",
+    "loop/map_async(16)": "`map_async(16)` on a loop",
+    "virtual_time/timed_window(1 ms)": "`timed_window` of 1,000 elements on a virtual loop",
+    "thread/emit": "`emit()` from another thread",
+    "thread/async_emit, batches of 1000": "`async_emit()` from another thread, 1,000 at a time",
+}
+COLUMNS = ["| | ns | allocations | target |", "|---|---:|---:|---|"]
 
 # Targets of benchmarks: the text, and the largest number of nanoseconds and of allocations. None is unlimited.
 TARGETS = {
@@ -110,7 +128,7 @@ def row(name, figures, target):
 
 
 def table(group, figures):
-    lines = ["| | ns | allocations | target |", "|---|---:|---:|---|"]
+    lines = list(COLUMNS)
     for name, value in figures.items():
         first, _, rest = name.partition("/")
         if first == group:
@@ -123,10 +141,10 @@ def table(group, figures):
 def check_complete(figures):
     known = {group for group, _ in GROUPS}
     lost = [name for name in figures if name.partition("/")[0] not in known]
-    lost += [name for name in TARGETS if name not in figures]
+    lost += [name for name in (*TARGETS, *MAIN_ROWS) if name not in figures]
     if lost:
         raise SystemExit("benchmarks without a group, or targets without a benchmark: " + ", ".join(lost)
-                         + ". Correct GROUPS and TARGETS in nodes_table.py")
+                         + ". Correct GROUPS, TARGETS and MAIN_ROWS in nodes_table.py")
 
 
 def compile_command(build):
@@ -150,19 +168,12 @@ def idle(build, quick, missed):
     """Returns the lines about the CPU time and memory of idle streams. Adds missed targets to `missed`."""
     arguments = ["10000", "1"] if quick else ["100000", "5"]
     output = measure.output_of([os.path.join(build, "tests/bench/idle_bench"), *arguments], timeout_s=600)
-    lines = ["", "### {:,} idle streams on one loop thread".format(int(arguments[0])), "",
-             "Each stream is a separate graph with a source, a node and a sink, and has processed one element. In one row, "
-             "100", "nodes with their sinks share a source. `idle_bench {} {}` measures this table alone.".format(
-                 *arguments), "",
-             "| | percent of a core for all | bytes per stream | target |", "|---|---:|---:|---|"]
-    for line in output.splitlines():
-        one = json.loads(line)
-        target = "" if one["idle"] == "source and sink" else "1 %, 1024 bytes"
-        if target and not (one["cpu_percent_of_a_core"] < 1 and one["bytes_each"] < 1024):
-            missed.append("idle " + one["idle"])
-        lines.append("| {} | {:.3f} | {:,.0f} | {} |".format(
-            one["idle"], one["cpu_percent_of_a_core"], one["bytes_each"], target))
-    return lines
+    print(output)
+    streams = [json.loads(line) for line in output.splitlines()]
+    missed += ["idle " + one["idle"] for one in streams if one["cpu_percent_of_a_core"] >= 1 or one["bytes_each"] >= 1024]
+    return ["", "{:,} idle streams with a source, a timing node and a sink need {:.3f} % of a core, and up to {:,.0f} bytes each."
+            .format(int(arguments[0]), *(max(one[key] for one in streams) for key in ("cpu_percent_of_a_core", "bytes_each"))),
+            "The targets are 1 % and 1,024 bytes."]
 
 
 def compile_time(build, quick, missed):
@@ -177,16 +188,15 @@ def compile_time(build, quick, missed):
     took = statistics.median(seconds)
     if took > 8:
         missed.append("compile time")
-    return ["", "### Compile time with optimisation", "",
-            "A program with twenty different nodes (`tests/bench/twenty_nodes.cpp`) compiles in {:.1f} s of processor "
+    return ["", "A program with twenty different nodes (`tests/bench/twenty_nodes.cpp`) compiles in {:.1f} s of processor "
             "time,".format(took),
             "with optimisation and without a precompiled header. The target is 8 s."]
 
 
 def section(figures, repetitions, compiler_name, rest):
     lines = [HEAD.format(**measure.machine(), compiler=compiler_name, repetitions=repetitions)]
-    for group, title in GROUPS:
-        lines += ["", "### " + title, "", *table(group, figures)]
+    lines += ["", *COLUMNS, *(row(label, figures[name], TARGETS.get(name)) for name, label in MAIN_ROWS.items()),
+              row("one more `map` in a chain", slope(figures), SLOPE_TARGET)]
     return "\n".join(lines + rest) + "\n"
 
 
@@ -207,6 +217,8 @@ def main():
     benchmarks, repetitions = run(os.path.join(options.build, "tests/bench/nodes_bench"), options.quick)
     figures = medians(benchmarks)
     check_complete(figures)
+    for group, title in GROUPS:
+        print("### " + title, "", *table(group, figures), "", sep="\n")
     missed = [name for name, target in TARGETS.items() if not meets(figures[name], target)]
     if not meets(slope(figures), SLOPE_TARGET):
         missed.append("one more map")
