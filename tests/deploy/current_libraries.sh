@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Usage: tests/deploy/current_libraries.sh [RESTINIO_PREFIX]
-# Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the unit tests and the
-# README's first program, and prints the versions. Needs micromamba, and about a quarter of an hour on two cores.
+# Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the tests of every
+# component and the README's first program, and prints the versions. The use of a deprecated name is an error. Needs
+# micromamba, the servers that test.sh installs, and about 20 minutes on two cores.
 #
 # The cluster and the dashboard need RESTinio 0.7, which this script does not get from conda-forge. RESTINIO_PREFIX is
 # a folder in which you have installed RESTinio, llhttp and expected-lite. Without it, the script builds only local
@@ -23,12 +24,16 @@ command -v micromamba >/dev/null || fail "micromamba is missing. Install it, and
 
 # fmt comes with spdlog. If it were listed, the solver could choose an old spdlog to get a newer fmt.
 packages=(gxx cmake ninja pkg-config asio libboost-headers libabseil libgrpc libprotobuf openssl spdlog cli11
-          nlohmann_json prometheus-cpp librdkafka mosquitto gtest libuv glib zlib python)
+          nlohmann_json prometheus-cpp librdkafka mosquitto gtest libuv glib zlib zstd libiconv simdjson fast_float
+          libsqlite libpq python)
 if [ "$(cat "$work/packages" 2>/dev/null)" != "${packages[*]}" ]; then
   rm -rf "$work"
   micromamba create --yes --quiet --prefix "$env" --override-channels --channel conda-forge "${packages[@]}"
   echo "${packages[*]}" >"$work/packages"
 fi
+
+# conda-forge's libparquet would hold gRPC at an older version.
+"$source/deploy/install-arrow.sh" --tests
 
 # This compiler has its own C library and does not search /usr. CMake and pkg-config must not search there either.
 unset CPATH CPLUS_INCLUDE_PATH LIBRARY_PATH LD_LIBRARY_PATH PKG_CONFIG_PATH CXXFLAGS LDFLAGS
@@ -54,16 +59,21 @@ check_origins() {
 }
 
 cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DPENSTOCK_MOLD=OFF \
-  -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_CONNECTORS=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF \
+  -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET}=ON \
+  -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_CXX_FLAGS=-Werror=deprecated-declarations \
   ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
-targets=(unit_tests thorough runtime/all)
-[ $cluster = OFF ] || targets+=(proto/all scheduler/all worker/all client/all)
+targets=(unit_tests runtime/all tests/runtime/{connectors,parquet,postgres}/all)
+tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test'
+if [ $cluster = ON ]; then
+  targets+=({proto,scheduler,worker,client}/all listener_test scheduler_server_test checked_stream)
+  tests+='|listener_test|scheduler_server_test|tls\..*|access\..*'
+fi
 cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" -- -k 0
 check_origins "$build"
 
-# The excluded tests use the system's tools and none of these libraries.
-ctest --test-dir "$build" --parallel "$(nproc)" --output-on-failure --no-tests=error -L 'unit|thorough' \
-  -LE 'lint|rebuilds|integration' -E '^(tidy|release|docs|locks_.*)$'
+run_tests() { ctest --test-dir "$build" --parallel 4 --output-on-failure --no-tests=error "$@"; }
+run_tests -L unit -LE thorough -E '^(tidy|release|docs|ci_runs_every_test)$'  # those use none of these libraries
+run_tests -R "^($tests)\$"
 
 rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"
 cmake --install "$build" --prefix "$work/penstock" >/dev/null
