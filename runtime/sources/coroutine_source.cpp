@@ -46,6 +46,12 @@ bool leads_to_a_join(NodeBase& source) {
   return false;
 }
 
+// The call comes after the body's first wait. A post() after spawn() would not do, because it may overtake the executor.
+asio::awaitable<void> with_call_after_start(Loop& loop, Loop::Callback call, asio::awaitable<void> body) {
+  loop.post(std::move(call));
+  co_await std::move(body);
+}
+
 }  // namespace
 
 // Wakes a source that winds down.
@@ -367,13 +373,15 @@ void CoroutineNode::begin(Flight flight) {
   }
   set_position_is_pending(false);
   cancel_.emplace();
+  // A user's body may begin with set_caught_up(false).
   spawn(
-      *loop(), run_body(),
+      *loop(),
+      own_position_ ? with_call_after_start(*loop(), while_alive([this] { note_end_of_backlog(); }), run_body())
+                    : run_body(),
       [this, self = std::move(self), hold = GraphHold(graph()),
        flight = std::move(flight)](std::exception_ptr error) mutable { ended(std::move(error), std::move(flight)); },
       cancel_->slot());
-  if (!own_position_) return note_end_of_backlog();
-  loop()->post(while_alive([this] { note_end_of_backlog(); }));  // after a set_caught_up() at the start of the body
+  if (!own_position_) note_end_of_backlog();
 }
 
 void CoroutineNode::interrupt(Flight flight) {

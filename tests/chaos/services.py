@@ -95,6 +95,8 @@ class Service:
         self.folder.mkdir()
         server.ask("postgres", f"create database {protocol}")
         server.ask(protocol, (ROOT / "examples/alerts.sql").read_text())
+        # The first windows end before the devices are read.
+        server.ask(protocol, "alter table devices rename to slow; create view devices as select slow.* from slow, pg_sleep(0.5)")
         self.command = [build / "examples/example_alerts", protocol, str(self.port), server.address(protocol)]
         self.helpers = self.start_broker() if protocol == "mqtt" else []
         self.sent, self.is_sending = [], True
@@ -184,7 +186,10 @@ class Service:
               f"{len(ids + bad) - len({*ids, *bad})} duplicated")
         assert ids == [number for number, reading in enumerate(self.sent) if reading[2] > -300], "readings differ"
         assert bad == [number for number, reading in enumerate(self.sent) if reading[2] == -300], "dead letters differ"
-        assert self.alerts() == self.expected_alerts(), "alerts differ"
+        late = (self.folder / "late.jsonl").read_text().splitlines()
+        assert not late, f"{len(late)} readings were late: {late[:10]}"
+        found, expected = self.alerts(), self.expected_alerts()
+        assert found == expected, f"alerts differ: {sorted({*found} - {*expected})} instead of {sorted({*expected} - {*found})}"
 
 
 def disturb(services, server, seconds, chance):

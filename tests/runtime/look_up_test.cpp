@@ -1,4 +1,5 @@
 // Tests look_up().
+#include <future>
 #include <memory>
 #include <optional>
 #include <ranges>
@@ -51,6 +52,27 @@ TEST_F(LookUpRows, PairsEachElementWithTheLatestRowAndEndsWithTheElements) {
   EXPECT_THAT(seen, ElementsAre("11:1a", "12:", "21:1b"));
   numbers.close();
   EXPECT_EQ(batches.values().size(), 1U);
+}
+
+TEST_F(LookUpRows, WaitsForACoroutineThatBeginsBehindOnALoopThread) {
+  const auto load = [](Emitter<std::string> out) -> asio::awaitable<void> {
+    out.set_caught_up(false);
+    co_await out.pause(std::chrono::milliseconds(1));
+    co_await out.emit("1a");
+    out.set_caught_up(true);
+    co_await out.pause(std::chrono::hours(1));
+  };
+  std::promise<void> joined;
+  const LoopThread thread;
+  const Stream<int> elements(thread);
+  const auto table = from_coroutine<std::string>(load, {.loop = thread});
+  join(elements, table).sink([&joined](const Pair& /*pair*/) { joined.set_value(); });
+  elements.emit(11);
+  table.start();
+  joined.get_future().wait();
+  table.stop();
+  table.drain();
+  EXPECT_THAT(seen, ElementsAre("11:1a"));
 }
 
 TEST_F(LookUpRows, HoldsTheTokenOfARowUntilItIsReplacedOrTheElementsEnd) {
