@@ -37,8 +37,12 @@ void finish_later(NodeBase& node, Delivery delivery, absl::AnyInvocable<void()> 
 template <class Push, class Then>
 bool deliver(NodeBase& node, Stamp stamp, Push push, Then then) {
   Delivery delivery(std::move(stamp));
-  guarded(node, delivery, [&] { push(delivery); });
-  if (report_if_over(node, delivery)) return true;
+  try {  // guarded() would cost an indirect call for each element
+    push(delivery);
+  } catch (...) {
+    node.handle_error(std::current_exception(), delivery);
+  }
+  if (delivery.immediate_success() || report_if_over(node, delivery)) return true;
   finish_later(node, std::move(delivery), std::move(then));
   return false;
 }

@@ -205,8 +205,9 @@ template <class T, class Self, class U>
                 "a node needs a public function template <class U> void receive(U&& value, penstock::Delivery& "
                 "delivery): see own_node.hpp");
   if constexpr (kReceives && kRetriable<T>) {
-    if (self.is_careful() && !self.Upstreams::is_attempt()) [[unlikely]]
-      return Carefully<T>::take(self, value, !std::is_reference_v<U>, delivery);
+    if (self.is_careful()) [[unlikely]] {  // with && instead, GCC lets the usual case take a jump
+      if (!self.Upstreams::is_attempt()) return Carefully<T>::take(self, value, !std::is_reference_v<U>, delivery);
+    }
   }
   if constexpr (!kReceives) {
   } else if constexpr (noexcept(self.receive(std::forward<U>(value), delivery))) {
