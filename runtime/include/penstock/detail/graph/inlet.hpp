@@ -230,7 +230,8 @@ class Receiver;
 template <class Derived, class T>
 class Receiver<Derived, T, Passing::kRegister> : public Inlet<T> {
  public:
-  void push(T value, Delivery& delivery) noexcept final {
+  // A short hop is much slower if it crosses a cache line.
+  [[gnu::aligned(64)]] void push(T value, Delivery& delivery) noexcept final {
     receive_guarded<T>(static_cast<Derived&>(*this), std::move(value), delivery);
   }
 
