@@ -162,8 +162,10 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   if (size.partitions < topic.size.partitions) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;  // this broker is behind
   Findings known;
   Findings added;
+  // "latest" would skip the first messages of a partition that was added during this run.
+  const bool reads_all = reset_ == RD_KAFKA_OFFSET_END && (!topic.started.empty() || topic.was_empty);
   for (const std::int32_t number : partitions_of(shard_, size.partitions)) {
-    if (!is_persisted_) topic.offsets[number] = RD_KAFKA_OFFSET_STORED;
+    if (!is_persisted_) topic.offsets[number] = reads_all ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_STORED;
     if (const auto saved = topic.offsets.find(number); saved == topic.offsets.end()) {
       added.starts.push_back({name, number, RD_KAFKA_OFFSET_BEGINNING});
     } else if (topic.started.insert(number).second) {

@@ -29,6 +29,7 @@ struct KafkaShards : KafkaCase {
     given.config["fetch.wait.max.ms"] = "10";
     given.reconnect.on_notice = [this](std::string_view text) { notices.add(std::string(text)); };
     given.shard = shard;
+    given.auto_offset_reset = offset_reset;
     Stream<KafkaMessage> source = from_kafka({topic}, given).named(topic);
     source.sink([this, shard](const KafkaMessage& message) {
       seen.add(std::to_string(std::size_t{shard.index}) + ":" + message.value);
@@ -50,6 +51,7 @@ struct KafkaShards : KafkaCase {
     }
   }
 
+  std::string offset_reset = "earliest";
   TempFolder folder;
   Inbox<std::string> notices;
   std::vector<NodeHandle> running;
@@ -156,6 +158,16 @@ TEST_F(KafkaShards, LatestReadsAllOfAFirstPartitionThatCameWhileTheProgramWasDow
   second.start();
   EXPECT_EQ(next(2), (Values{"0", "1"}));
   stop_all();
+}
+
+TEST_F(KafkaShards, LatestReadsAllOfAPartitionThatIsAddedDuringARunWithoutPersist) {
+  NEEDS_REAL_KAFKA();
+  offset_reset = "latest";
+  source_of({5, 6}).start();
+  EXPECT_THAT(notices.next(), HasSubstr("reads none"));
+  kafka.grow("t", 6);
+  kafka.fill("t", 5, 2);
+  EXPECT_EQ(next(2), (Values{"5:0", "5:1"}));
 }
 
 TEST_F(KafkaShards, RefuseInvalidNumbersAndPatterns) {

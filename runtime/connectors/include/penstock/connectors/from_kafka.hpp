@@ -112,8 +112,8 @@ struct KafkaSourceOptions {
   // The consumer group, under which offsets are committed.
   std::string group;
   // Where to start if the group has no commit: "earliest", "latest" or "error". "latest" skips messages that were
-  // written before the group got the partition, which happens some seconds after start(). "error" also stops the source
-  // if its next message was deleted. Default: "earliest".
+  // written before the group got the partition, which happens some seconds after start() or after the partition was
+  // added. "error" also stops the source if its next message was deleted. Default: "earliest".
   std::string auto_offset_reset = "earliest";
   // Further settings of librdkafka, such as {{"security.protocol", "ssl"}, {"fetch.min.bytes", "1000"}}. Settings that
   // have an option here are refused. librdkafka logs nothing unless you set "debug" or "log_level".
