@@ -229,10 +229,9 @@ void CoroutineNode::start_source() {
   has_failed_ = false;
   set_wanted(true);
   if (!outlet().downstreams().anybody_listens()) return stop_source();
-  need_loop({}).post(
-      while_alive([this, hold = GraphHold(graph()), flight = finite_ ? Flight(graph()) : Flight()]() mutable {
-        begin(std::move(flight));
-      }));
+  need_loop({}).post(while_alive([this, hold = GraphHold(graph()), flight = Flight(graph())]() mutable {
+    begin(finite_ ? std::move(flight) : Flight());
+  }));
 }
 
 void CoroutineNode::end_before_coroutine(Delivery& delivery) {
@@ -373,15 +372,14 @@ void CoroutineNode::begin(Flight flight) {
   }
   set_position_is_pending(false);
   cancel_.emplace();
-  // A user's body may begin with set_caught_up(false).
+  // Only the body knows whether it has a backlog, which drain() and look_up() must wait for.
+  auto has_begun = while_alive([this, until_then = Flight(graph())] { note_end_of_backlog(); });
   spawn(
-      *loop(),
-      own_position_ ? with_call_after_start(*loop(), while_alive([this] { note_end_of_backlog(); }), run_body())
-                    : run_body(),
+      *loop(), with_call_after_start(*loop(), std::move(has_begun), run_body()),
       [this, self = std::move(self), hold = GraphHold(graph()),
        flight = std::move(flight)](std::exception_ptr error) mutable { ended(std::move(error), std::move(flight)); },
       cancel_->slot());
-  if (!own_position_) note_end_of_backlog();
+  if (!own_position_) note_end_of_backlog();  // built-in sources say it in run_body()
 }
 
 void CoroutineNode::interrupt(Flight flight) {

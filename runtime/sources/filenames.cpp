@@ -104,7 +104,9 @@ asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<N
       if (out.failure() || !out.node().has_delivered()) finder.note_failure();
       if (stopped) std::rethrow_exception(stopped);
     }
+    out.set_caught_up(true);
     co_await changes.wait(names->poll_interval);
+    out.set_caught_up(false);
   }
 }
 
@@ -120,11 +122,14 @@ Source<std::string> filenames(const std::string& pattern, FilenamesOptions optio
   if (options.remove && !options.move_to.empty()) throw Error("filenames(): set either move_to or remove, not both");
   const LoopRef loop = std::exchange(options.loop, {});
   const auto names = std::make_shared<NamesFound>(pattern, options);
-  return detail::make_coroutine_source<std::string>(
-      "filenames", [names](Emitter<std::string> out) { return emit_filenames(out, names); },
-      {.loop = loop,
-       .on_start = [names] { names->check_start(); },
-       .saves = [names](SavedState& saved) { names->saves(saved); }});
+  return detail::make_coroutine_source<std::string>("filenames",
+                                                    [names](Emitter<std::string> out) {
+                                                      out.set_caught_up(false);
+                                                      return emit_filenames(out, names);
+                                                    },
+                                                    {.loop = loop,
+                                                     .on_start = [names] { names->check_start(); },
+                                                     .saves = [names](SavedState& saved) { names->saves(saved); }});
 }
 
 }  // namespace penstock

@@ -28,6 +28,20 @@ TEST_F(FromQueue, EmitsElementsPushedBeforeAndAfterTheStart) {
   loop.run();
 }
 
+TEST_F(FromQueue, DrainRightAfterTheStartWaitsForTheQueue) {
+  const LoopThread thread;
+  const auto threaded = from_queue(queue, {.loop = thread});
+  auto out = threaded.sink_to_vector();
+  for (std::size_t count = 1; count <= 20; ++count) {
+    queue->push(1);
+    threaded.start();
+    threaded.drain();
+    ASSERT_EQ(out.values().size(), count);
+    threaded.stop();
+    threaded.drain();
+  }
+}
+
 TEST_F(FromQueue, EndsWhenTheQueueWasClosedAndIsEmpty) {
   auto out = source.partition(2).sink_to_vector();
   source.start();

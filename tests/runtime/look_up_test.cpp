@@ -155,6 +155,17 @@ TEST_F(LookUpRows, WaitsForTheBacklogOfATail) {
   EXPECT_EQ(logged, "");
 }
 
+TEST_F(LookUpRows, WaitsForTheFilesThatFilenamesFindsAtItsStart) {
+  const TempFolder folder;
+  for (const char* name : {"1a", "2b", "3c", "4d"}) folder.write(name, "");
+  const auto table = filenames(folder / "*", {.loop = loop});
+  join(numbers, table.rate_limit(1s).map([](const std::string& path) { return path.substr(path.size() - 2); }));
+  numbers.emit(4);
+  table.start();
+  loop.advance(10s);
+  EXPECT_THAT(seen, ElementsAre("4:4d"));
+}
+
 TEST_F(LookUpRows, DoesNotWaitIfItIsToldSoOrIfOneSourceFeedsBothInputs) {
   join(numbers, slow_table(), {.wait_for_table = false});
   numbers.emit(1);

@@ -93,7 +93,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   // Whether the time of the loop is simulated, as in a VirtualLoop. Any thread.
   virtual bool has_virtual_time() const { return false; }
 
-  // Runs `callback` later, on the loop's thread, in the order of the calls. Any thread.
+  // Runs `callback` later, on the loop's thread, in the order of the calls. It may overtake work that was posted to
+  // executor(). Any thread.
   virtual void post(Callback callback) = 0;
 
   // Whether the calling thread is the loop's thread. Any thread.

@@ -10,7 +10,7 @@
 //
 // At the start, elements wait until the table is loaded: a file, a range or another finite source must have come to its end,
 // and a tail to the end of its backlog. Meanwhile the node pauses the sources of s. Elements do not wait for rows from emit(),
-// from a queue or from a connection, or if one source feeds both streams.
+// from a queue, from Kafka or another connection, or if one source feeds both streams.
 //
 // The node holds the token (token.hpp) of each row until a newer row replaces it, or until s ends.
 //
