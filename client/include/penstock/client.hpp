@@ -322,7 +322,7 @@ class Client {
 
   // Tells workers, by name, to finish their running tasks and exit, as SIGTERM does. Queued tasks run elsewhere, and
   // large results on these workers are computed again if they are needed. Returns the workers that were found, before
-  // they exit.
+  // they exit. With TLS, only an admin may call it.
   std::vector<WorkerInfo> retire_workers(const std::vector<std::string>& names) const;
   // Retires workers without blocking. Completes with void(std::exception_ptr, std::vector<WorkerInfo>).
   template <class Token = asio::use_awaitable_t<>>

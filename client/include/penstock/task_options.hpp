@@ -43,7 +43,7 @@ struct TaskOptions {
   Interval pause = {};
 
   // The number of tasks that are sent and run together on one thread, at most 256. Each has its own result or error.
-  // Default: 0, which combines short tasks into batches of up to about 10 ms and sends long tasks alone.
+  // Default: 0, which combines short tasks into batches and sends long tasks alone.
   Size batch = 0;
 
   // Deprecated and ignored. To run a short function in your program, call it before scatter() or after gather().
@@ -68,7 +68,7 @@ struct TaskOptions {
 
   // The name of the only worker that may run the task. Default: any worker. The task fails with NoWorker if that worker
   // is not connected, with WorkerLost if it leaves or dies first, and with TaskRefused if 4096 tasks for each of its
-  // threads wait there.
+  // threads wait there. It cannot be combined with `resources`.
   std::string worker = {};
 
   friend auto operator<=>(const TaskOptions&, const TaskOptions&) = default;
