@@ -31,12 +31,14 @@ KnownElements& known_elements() {
 
 void write_letter(const void* record, std::string& line) {
   const Failure& failure = *static_cast<const Failure*>(record);
-  line += "{\"time\":" + penstock::to_json(std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
+  line +=
+      "{\"time\":" + penstock::to_json(std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
   line += ",\"node\":" + penstock::to_json(failure.node) + ",\"message\":" + penstock::to_json(failure.message());
   try {
     std::rethrow_exception(failure.error);
   } catch (const RecordError& error) {
-    if (error.line() > 0) line += ",\"file\":" + penstock::to_json(error.file()) + ",\"line\":" + penstock::to_json(error.line());
+    if (error.line() > 0)
+      line += ",\"file\":" + penstock::to_json(error.file()) + ",\"line\":" + penstock::to_json(error.line());
     if (!error.column().empty()) line += ",\"column\":" + penstock::to_json(error.column());
   } catch (...) {  // the message has all that is known
   }
@@ -89,7 +91,8 @@ KnownElement::~KnownElement() {
 
 void KnownElement::write(const std::any& element, std::string& out) {
   if (!element.has_value()) return static_cast<void>(out += "null");
-  if (const auto* const text = std::any_cast<std::string>(&element)) return static_cast<void>(out += penstock::to_json(*text));
+  if (const auto* const text = std::any_cast<std::string>(&element))
+    return static_cast<void>(out += penstock::to_json(*text));
   KnownElements& known = known_elements();
   UniqueLock lock(known.mutex);
   for (const KnownElement* each : known.all) {

@@ -1,5 +1,6 @@
 #include "penstock/loop.hpp"
 
+#include <asio/detail/scheduler.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
@@ -363,7 +364,14 @@ std::shared_ptr<Loop> loop_of(const asio::any_io_executor& executor) {
 
 Loop::Loop() : Loop(0) {}
 Loop::Loop(std::uint64_t thread) : timers_(new Timers()), waits_(std::make_shared<Waits>()), thread_(thread) {}
-Loop::~Loop() { drop_timers(); }
+// For sockets and timers, Asio gives the context a thread. That may have the last reference while it posts a completion, but
+// cannot destroy the context that it runs. Asio has no public way to recognise that thread.
+Loop::~Loop() {
+  using Scheduler = asio::detail::scheduler;
+  drop_timers();
+  if (context_ && asio::has_service<Scheduler>(*context_) && asio::use_service<Scheduler>(*context_).can_dispatch())
+    std::thread([context = std::move(context_)] {}).detach();
+}
 
 Loop* Loop::current() { return current_loop; }
 

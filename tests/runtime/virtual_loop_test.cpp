@@ -4,6 +4,8 @@
 
 #include <asio/bind_executor.hpp>
 #include <asio/posix/stream_descriptor.hpp>
+#include <asio/steady_timer.hpp>
+#include <future>
 #include <thread>
 
 #include "tests/runtime/stream_support.hpp"
@@ -134,6 +136,39 @@ TEST(VirtualLoop, LateCompletionsOnItsExecutorDoNotKeepIt) {
     while (!watched.expired() && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
     ASSERT_TRUE(watched.expired());
   }
+}
+
+struct ContextEnd : asio::execution_context::service {
+  static inline asio::execution_context::id id;
+  explicit ContextEnd(asio::execution_context& context) : service(context) {}
+  void shutdown() override { thread.set_value(std::this_thread::get_id()); }
+  std::promise<std::thread::id> thread;
+};
+
+struct LoopWithSlowPost : Loop {
+  TimePoint now() const override { return {}; }
+  bool on_loop_thread() const override { return false; }
+  void arm(TimePoint) override {}
+  void post(Callback) override {
+    thread.set_value(std::this_thread::get_id());
+    may_return.wait();
+  }
+  std::promise<std::thread::id> thread;
+  std::future<void> may_return;
+};
+
+TEST(LoopWithoutAsio, TheThreadOfItsContextDoesNotDestroyThatContext) {
+  std::promise<void> released;
+  auto loop = std::make_shared<LoopWithSlowPost>();
+  loop->may_return = released.get_future();
+  auto posts = loop->thread.get_future();
+  auto ends =
+      asio::use_service<ContextEnd>(asio::query(loop->executor(), asio::execution::context)).thread.get_future();
+  asio::steady_timer(loop->executor(), 1h).async_wait([](std::error_code) {});
+  posts.wait();
+  loop.reset();
+  released.set_value();
+  EXPECT_NE(ends.get(), posts.get());
 }
 
 TEST(VirtualLoop, CopiesShareTheTime) {
