@@ -35,6 +35,7 @@ penstock_test_program(replaced_program replaced_program.cpp)
 target_link_libraries(replaced_program PRIVATE penstock::penstock)
 add_test(NAME replaced_program COMMAND replaced_program)
 set_tests_properties(replaced_program PROPERTIES LABELS integration TIMEOUT 60)
+penstock_sanitized_test(replaced_program)
 
 # Calls a task by its name, without having its code.
 penstock_test_program(by_name by_name.cpp)

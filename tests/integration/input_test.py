@@ -119,7 +119,8 @@ def fails_in_a_terminal_if_the_output_cannot_be_written(cluster):
         for command in ("save", "status", "streams --json", "workers", "errors", "top", "trace --seconds 1", "--help"):
             done = penstock(cluster, cluster.dashboard, *command.split(), stdout=full)
             assert (done.returncode, done.stderr) == (2, "penstock: cannot write the output: No space left on device\n")
-    for script in ('"$@" >&-', 'ulimit -f 0; "$@" >report.html'):
+    # ThreadSanitizer would write a file to TMPDIR before main().
+    for script in ('"$@" >&-', 'ulimit -f 0; TMPDIR=missing "$@" >report.html'):
         done = subprocess.run(["sh", "-c", script, "sh", cluster.build / "scheduler/penstock", "--dashboard",
                                cluster.dashboard, "save"], cwd=cluster.folder.name, capture_output=True, check=False)
         assert done.returncode == 2 and b"cannot write the output" in done.stderr, done
