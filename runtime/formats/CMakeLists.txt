@@ -68,8 +68,11 @@ if(simdjson_type STREQUAL "SHARED_LIBRARY")  # see json/private_simdjson.hpp
     $<TARGET_PROPERTY:simdjson::simdjson,INTERFACE_INCLUDE_DIRECTORIES>)
   target_compile_definitions(penstock_formats PRIVATE $<TARGET_PROPERTY:simdjson::simdjson,INTERFACE_COMPILE_DEFINITIONS>
     PENSTOCK_SHARED_SIMDJSON="$<TARGET_SONAME_FILE:simdjson::simdjson>")
-  # The objects of the library have other type names than the inline code expects.
-  target_compile_options(penstock_formats PRIVATE -fno-sanitize=vptr)
+  # The objects of the library have other type names than the inline code expects. The option must follow those of
+  # penstock_warnings, and a target's own options come first.
+  add_library(penstock_without_vptr_check INTERFACE)
+  target_compile_options(penstock_without_vptr_check INTERFACE -fno-sanitize=vptr)
+  target_link_libraries(penstock_formats PRIVATE $<BUILD_INTERFACE:penstock_without_vptr_check>)
   # For programs that call simdjson themselves.
   target_link_libraries(penstock_formats INTERFACE
     -Wl,--push-state,--as-needed,$<TARGET_LINKER_FILE:simdjson::simdjson>,--pop-state)
