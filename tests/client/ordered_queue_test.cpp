@@ -62,6 +62,8 @@ TEST_F(OrderedQueueTest, LetsAProbeWaitOnlyForEarlierElementsInAnyOrder) {
   settle(a, "a");
   EXPECT_EQ(pop(), "a");
   EXPECT_TRUE(queue->pop().value().mark.is_probe());
+  settle(c, "c");
+  EXPECT_EQ(pop(), "c");
 }
 
 TEST_F(OrderedQueueTest, ReturnsTheEndAfterTheElements) {

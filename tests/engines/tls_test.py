@@ -106,7 +106,7 @@ def three_commands_make_a_cluster_that_loses_nothing_while_it_is_renewed(cluster
     wait_for_machines(stream, 1)
     for process in (scheduler, worker, stream):
         process.wait_for_log(r"expires at .*\. Run `penstock access renew`")
-    assert metric("certificates_expiring") == 4
+    wait_until(lambda: metric("certificates_expiring") == 4, "all four warnings")  # they may expire in different seconds
     renew("--valid-for", "365d")
     for process in (worker, stream):
         process.wait_for_log("now using certificate")

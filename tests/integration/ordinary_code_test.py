@@ -14,7 +14,7 @@ from cluster_test import alive, wait_until
 
 WRITTEN = {"static": "0\n1\n2\n", "thread_local": "0\n1\n2\n", "atexit": "called\n"}
 TOO_SLOW = "destructors and atexit() functions did not finish within 5 s"
-NO_LEAK_SEARCH = {"LSAN_OPTIONS": "detect_leaks=0"}  # it fails after setuid(), and changes the exit code
+NO_LEAK_SEARCH = {"LSAN_OPTIONS": "detect_leaks=0"}  # it fails after setuid() or fork(), and changes the exit code
 
 
 def skip(why):
@@ -147,7 +147,7 @@ def restarts_a_worker_whose_task_exits_with_any_code(cluster):
 def lets_tasks_signal_their_children(cluster):
     ends = [", ".join([f"signal {int(number)}"] * 4) for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)]
     for kind in "processes", "through":
-        out = Program(cluster).run(kind, "children")
+        out = Program(cluster, **NO_LEAK_SEARCH).run(kind, "children")
         assert out.splitlines() == [*ends, "code 2, code 1", "same worker"], out
 
 
