@@ -2,7 +2,7 @@
 # Usage: tests/deploy/current_libraries.sh [RESTINIO_PREFIX]
 # Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the tests of every
 # component and the README's first program, and prints the versions. The use of a deprecated name is an error. Needs
-# micromamba, the servers that test.sh installs, and about 20 minutes on two cores.
+# micromamba, and the servers that test.sh installs.
 #
 # The cluster and the dashboard need RESTinio 0.7, which this script does not get from conda-forge. RESTINIO_PREFIX is
 # a folder in which you have installed RESTinio, llhttp and expected-lite. Without it, the script builds only local
@@ -62,7 +62,7 @@ cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=
   -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET}=ON \
   -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_CXX_FLAGS=-Werror=deprecated-declarations \
   ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
-targets=(unit_tests runtime/all tests/runtime/{connectors,parquet,postgres}/all)
+targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all)
 tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test'
 if [ $cluster = ON ]; then
   targets+=({proto,scheduler,worker,client}/all listener_test scheduler_server_test checked_stream)
@@ -71,8 +71,9 @@ fi
 cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" -- -k 0
 check_origins "$build"
 
-run_tests() { ctest --test-dir "$build" --parallel 4 --output-on-failure --no-tests=error "$@"; }
-run_tests -L unit -LE thorough -E '^(tidy|release|docs|ci_runs_every_test)$'  # those use none of these libraries
+run_tests() { ctest --test-dir "$build" --parallel "$(nproc)" --output-on-failure --no-tests=error "$@"; }
+# The excluded tests use the system's tools and none of these libraries.
+run_tests -L 'unit|thorough' -LE 'lint|rebuilds|integration' -E '^(tidy|release|docs|locks_.*)$'
 run_tests -R "^($tests)\$"
 
 rm -rf "$work/penstock" "$work/first" "$work/consumer/CMakeCache.txt"
