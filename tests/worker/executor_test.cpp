@@ -92,6 +92,8 @@ TEST_F(WorkerExecutor, RunsEveryTaskOnceOnManyThreads) {
   constexpr std::uint64_t kTasks = 20'000;
   for (std::uint64_t first = 0; first < kTasks; first += 1000) {
     Inbound inbound = tasks(first, 1000);
+    // Otherwise the worker returns its queue if the system delays two tasks in a row.
+    for (TaskArrived& task : inbound.tasks) task.pinned = true;
     driver_->arrived(inbound);
   }
   std::set<TaskId> seen;

@@ -16,6 +16,7 @@
 #include "proto/link/listener.hpp"
 #include "proto/link/token.hpp"
 #include "proto/values/value_reader.hpp"
+#include "tests/client/becomes_true.hpp"
 #include "tests/support/silent_peer.hpp"
 
 namespace penstock::worker {
@@ -83,6 +84,10 @@ class Server : public ::testing::Test {
     store_->hold(ClientId{1}, {TaskId{task}, 1}, std::move(value));
   }
   void free(std::uint64_t task) { store_->free(std::vector{ValueName{TaskId{task}, 1}}); }
+  // A thread of gRPC may release the last piece after the server is gone.
+  bool becomes_empty() const {
+    return becomes_true([this] { return store_->bytes() == 0; });
+  }
   // Returns the location of a value that is on the heap.
   v1::KeptValue location(std::uint64_t task, std::size_t size) const {
     v1::KeptValue value;
@@ -168,7 +173,7 @@ TEST_F(Server, SendsAValueToItsEndAlthoughItIsFreed) {
   EXPECT_TRUE(reader.read_all().ok());
   EXPECT_EQ(reader.bytes, bytes);
   server_.reset();  // this releases everything that was sent
-  EXPECT_EQ(store_->bytes(), 0u);
+  EXPECT_TRUE(becomes_empty());
 }
 
 TEST_F(Server, BuffersOnlyAFewPiecesForAReaderThatStopsReading) {
@@ -192,7 +197,7 @@ TEST_F(Server, EndsReadsWhenItIsDestroyed) {
   ASSERT_TRUE(reader.read());
   server_.reset();
   free(1);
-  EXPECT_EQ(store_->bytes(), 0u);
+  EXPECT_TRUE(becomes_empty());
   EXPECT_FALSE(reader.read_all().ok());
 }
 
@@ -206,7 +211,7 @@ TEST_F(Server, ReleasesAValueWhenItsReaderDisconnects) {
   }
   free(1);
   server_.reset();
-  EXPECT_EQ(store_->bytes(), 0u);
+  EXPECT_TRUE(becomes_empty());
 }
 
 TEST_F(Server, ServesReadersDespiteManyConnectionsWithoutTheToken) {
