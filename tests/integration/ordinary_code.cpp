@@ -188,7 +188,8 @@ pid_t fork_and(void (*action)()) {
 
 std::string signal_children(int signal) {
   const pid_t forked = fork_and([] {
-    while (true) pause();
+    // After fork(), ThreadSanitizer runs signal handlers only at atomic operations.
+    for (std::atomic<unsigned> rounds = 0;; ++rounds) usleep(1000);
   });
   std::string ends = end_of(forked, signal);
   std::string program = "sleep";

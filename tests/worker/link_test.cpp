@@ -144,6 +144,7 @@ TEST_F(WorkerLink, SendsHeartbeatsWhileAllThreadsAreBusy) {
     const auto batch = session->batches.take();
     ASSERT_TRUE(batch && batch->has_status());
     running = batch->status().running();
+    if (running == 2) session->batches.put(*batch);  // it may return the third task, which outcomes() sends again
   }
   go.set_value();
   EXPECT_EQ(session->outcomes(3).size(), 3u);

@@ -198,7 +198,9 @@ class Standby(unittest.TestCase):
         standby = self.copy().says("waits as a standby")
         for times, how in enumerate((signal.SIGQUIT, signal.SIGINT), 1):
             self.grows()
+            standby.freeze()  # the server ends its sessions one by one, so the lock may be free for a moment
             self.stop_server(how)
+            standby.send_signal(signal.SIGCONT)
             self.start_server()
             active.says("has the lock of 'counts' again", times)
         self.grows()
