@@ -223,6 +223,8 @@ def main():
     if not meets(slope(figures), SLOPE_TARGET):
         missed.append("one more map")
     rest = idle(options.build, options.quick, missed) + compile_time(options.build, options.quick, missed)
+    if missed:
+        rest += ["", "Missed targets: " + "; ".join(missed) + "."]
     text = section(figures, repetitions, compiler(options.build), rest)
     page = pathlib.Path(options.file)
     page.write_text(with_section(page.read_text() if page.exists() else "", text))

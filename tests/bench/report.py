@@ -95,8 +95,8 @@ def conditions(result):
             *(peers[key] for key in ("python", "distributed", "streamz", "ray"))),
         "Two worker processes of one thread each. Medians of {} repetitions, in turns. The ratio says how many times "
         "better Penstock is than the best peer.".format(result["repetitions"]),
-        "Peers got fewer tasks where they would have taken minutes. GiB/s counts both directions; dask only stores the "
-        "bytes, Penstock and Ray run a task on them.",
+        "Peers got fewer tasks where they would have taken minutes. GiB/s counts both directions; Penstock and dask "
+        "only store the bytes, Ray runs a task on them.",
     ]
 
 
