@@ -15,6 +15,12 @@ if(PENSTOCK_SANITIZE)
   target_link_options(penstock_warnings INTERFACE -fsanitize=${PENSTOCK_SANITIZE})
 endif()
 
+# CMake 4.3 renames this target and warns of the old name.
+set(penstock_sqlite SQLite3::SQLite3)
+if(CMAKE_VERSION VERSION_LESS 4.3)
+  set(penstock_sqlite SQLite::SQLite3)
+endif()
+
 # penstock_library(NAME SOURCES...) defines a static library.
 function(penstock_library name)
   add_library(${name} STATIC ${ARGN})

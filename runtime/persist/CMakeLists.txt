@@ -30,6 +30,6 @@ penstock_public_library(penstock_persist
   writer.cpp)
 target_include_directories(penstock_persist PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
-target_link_libraries(penstock_persist PUBLIC penstock_runtime PRIVATE SQLite::SQLite3)
+target_link_libraries(penstock_persist PUBLIC penstock_runtime PRIVATE ${penstock_sqlite})
 set_target_properties(penstock_persist PROPERTIES EXPORT_NAME persist)
 add_library(penstock::persist ALIAS penstock_persist)

@@ -126,10 +126,10 @@ class FileSource::Input {
     if (saved.work().is_describing()) saved.work().form.files.push_back({.path = setup_.path, .is_output = false});
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
     if (saved.work().is_saving()) open();
-    save_files(saved, setup_,
-               tail_   ? tail_->files()
-               : file_ ? std::vector<OpenFile>{{file_, content_}}
-                       : std::vector<OpenFile>());
+    if (tail_) return save_files(saved, setup_, tail_->files());
+    std::vector<OpenFile> files;
+    if (file_) files.push_back({file_, content_});
+    save_files(saved, setup_, files);
   }
 
   asio::awaitable<void> emit(FileSource& source) {

@@ -45,7 +45,7 @@ endif()
 set(postgres)
 if(persist AND connectors AND TARGET penstock_postgres)
   find_package(SQLite3 REQUIRED)
-  set(postgres penstock::postgres SQLite::SQLite3)
+  set(postgres penstock::postgres ${penstock_sqlite})
   list(APPEND pages learn/whole-program do/exactly-once operate/several-machines)
 endif()
 

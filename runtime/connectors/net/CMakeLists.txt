@@ -1,4 +1,7 @@
 # TCP, HTTP and WebSocket, with Boost.Asio and Boost.Beast.
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 OLD)  # a package with only the headers may lack BoostConfig.cmake
+endif()
 find_package(Boost 1.74 REQUIRED)
 
 penstock_connector(net

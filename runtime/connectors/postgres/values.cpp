@@ -1,6 +1,7 @@
 #include "runtime/connectors/postgres/values.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -76,6 +77,17 @@ bool write_shape(const Field& field, const Shape& shape, const void* value, std:
   return true;
 }
 
+// The text is "\x" and two hex digits for each byte. Abseil has no decoder that suits both its old and new versions.
+std::string read_bytea(std::string_view text) {
+  std::string bytes;
+  for (std::size_t i = 2; i + 2 <= text.size(); i += 2) {
+    unsigned char byte = 0;
+    std::from_chars(text.data() + i, text.data() + i + 2, byte, 16);
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
+}
+
 void read_shape(const Field& field, const Shape& shape, std::string_view text, void* value) {
   static const detail::Spelling kSpelling = [] {
     detail::Spelling spelling;
@@ -84,7 +96,7 @@ void read_shape(const Field& field, const Shape& shape, std::string_view text, v
   }();
   if (!is_cell(shape)) return detail::read_json(text, shape, value, nullptr);
   std::string bytes;
-  if (field.is_bytes) text = bytes = absl::HexStringToBytes({text.data() + 2, text.size() - 2});
+  if (field.is_bytes) text = bytes = read_bytea(text);
   detail::Habits habits;
   if (const detail::Refusal why = detail::read_cell(text, shape, value, kSpelling, habits))
     throw Error(detail::quoted_start(text) + " " + why);

@@ -22,7 +22,7 @@ string(CONCAT symbol _ZN8penstock6detail11PersistDoor4openERKNS_10NodeHandleE
        RKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEERKNS_14PersistOptionsE)
 find_package(SQLite3 REQUIRED)
 penstock_test(persist_on_postgres_test LABEL integration BUSY COST 40 SOURCES redirect.cpp $<TARGET_OBJECTS:persist_test>
-  LIBRARIES penstock::postgres penstock::persist PostgreSQL::PostgreSQL SQLite::SQLite3)
+  LIBRARIES penstock::postgres penstock::persist PostgreSQL::PostgreSQL ${penstock_sqlite})
 target_compile_definitions(persist_on_postgres_test PRIVATE PERSIST_SYMBOL="${symbol}"
                            POSTGRES_SCRIPT="${PROJECT_SOURCE_DIR}/tests/support/postgres.sh")
 target_link_options(persist_on_postgres_test PRIVATE LINKER:--wrap=${symbol})
