@@ -2,7 +2,7 @@
 # Usage: tests/deploy/current_libraries.sh [RESTINIO_PREFIX]
 # Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the tests of every
 # component and the README's first program, and prints the versions. The use of a deprecated name is an error. Needs
-# micromamba, and the servers that test.sh installs.
+# micromamba, and the servers and Python packages that test.sh installs.
 #
 # The cluster and the dashboard need RESTinio 0.7, which this script does not get from conda-forge. RESTINIO_PREFIX is
 # a folder in which you have installed RESTinio, llhttp and expected-lite. Without it, the script builds only local
@@ -25,7 +25,7 @@ command -v micromamba >/dev/null || fail "micromamba is missing. Install it, and
 # fmt comes with spdlog. If it were listed, the solver could choose an old spdlog to get a newer fmt.
 packages=(gxx cmake ninja pkg-config asio libboost-headers libabseil libgrpc libprotobuf openssl spdlog cli11
           nlohmann_json prometheus-cpp librdkafka mosquitto gtest libuv glib zlib zstd libiconv simdjson fast_float
-          libsqlite libpq python)
+          libsqlite libpq)
 if [ "$(cat "$work/packages" 2>/dev/null)" != "${packages[*]}" ]; then
   rm -rf "$work"
   micromamba create --yes --quiet --prefix "$env" --override-channels --channel conda-forge "${packages[@]}"
@@ -61,11 +61,11 @@ check_origins() {
 cmake -S "$source" -B "$build" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DPENSTOCK_MOLD=OFF \
   -DPENSTOCK_BUILD_CLUSTER=$cluster -DPENSTOCK_BUILD_{CONNECTORS,FORMATS,PERSIST,POSTGRES,PARQUET}=ON \
   -DPENSTOCK_BUILD_BENCHMARKS=OFF -DCMAKE_CXX_FLAGS=-Werror=deprecated-declarations \
-  ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
-targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all)
+  -DPython3_EXECUTABLE=/usr/bin/python3 ${PENSTOCK_CHART_JS:+"-DPENSTOCK_CHART_JS=$PENSTOCK_CHART_JS"}
+targets=(unit_tests thorough runtime/all tests/runtime/{connectors,parquet,postgres}/all kafka_exactly_once_test)
 tests='connectors_test_.*|durable_sources_test|kafka_exactly_once_test|parquet_.*|simdjson_.*|postgres_test'
 if [ $cluster = ON ]; then
-  targets+=({proto,scheduler,worker,client}/all listener_test scheduler_server_test checked_stream)
+  targets+=({proto,scheduler,worker,client}/all listener_test scheduler_server_test checked_stream uploader)
   tests+='|listener_test|scheduler_server_test|tls\..*|access\..*'
 fi
 cmake --build "$build" --parallel "$(nproc)" --target "${targets[@]}" -- -k 0

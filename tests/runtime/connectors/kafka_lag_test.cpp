@@ -46,6 +46,7 @@ TEST_F(KafkaLag, StartsAtTheCommitsAndGrowsWhileTheStreamIsBlocked) {
 
 TEST_F(KafkaLag, KeepsTheFigureOfAPartitionWithoutALeaderAndFollowsTheOthers) {
   NEEDS_MOCK_KAFKA();
+  kafka.allow_missing_leaders();
   const auto source = start(options());
   EXPECT_TRUE(becomes(source, 29));
   kafka.remove_leader("t", 0);

@@ -148,6 +148,13 @@ void MockKafka::write_marker(const std::string& topic, int partition) {
 }
 
 void MockKafka::down() { rd_kafka_mock_broker_set_down(cluster_, -1); }
+
+// From version 12 on, an answer to Fetch names the leader. The mock of librdkafka 2.14 then crashes if there is none.
+void MockKafka::allow_missing_leaders() {
+  constexpr std::int16_t kFetch = 1;
+  rd_kafka_mock_set_apiversion(cluster_, kFetch, 0, 11);
+}
+
 void MockKafka::remove_leader(const std::string& topic, int partition) {
   rd_kafka_mock_partition_set_leader(cluster_, topic.c_str(), partition, -1);
 }

@@ -39,6 +39,8 @@ class MockKafka {
   // ---- these need the mock: begin the test with NEEDS_MOCK_KAFKA() ----
   void down();
   void up();
+  // Call it before a consumer connects, if remove_leader() follows.
+  void allow_missing_leaders();
   void remove_leader(const std::string& topic, int partition);
   // Delays all answers by this time. Requests take effect at once.
   void answer_after(std::chrono::milliseconds time);
