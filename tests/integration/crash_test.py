@@ -39,6 +39,7 @@ def crash(cluster, kind, program=None, prefix=()):
 def names_the_line_of_a_crash(cluster):
     expected = {"abort": ["SIGABRT", "Crash in crash\n  at abort", place("abort: first")],
                 "terminate": ["at std::terminate", place("terminate: first"), "what():  unexpected"],
+                "unwind": ["at std::terminate", place("unwind: first")],
                 "thread": ["Crash outside of a task's function", place("thread: first")]}
     if not has_sanitizer(cluster):
         expected |= {"null": ["same | crash: signal 11", "Crash in crash: null pointer\n  at value_at",

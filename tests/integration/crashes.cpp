@@ -29,6 +29,13 @@ void fail_although_noexcept(const std::string& text) noexcept {
   [&] { throw std::runtime_error(text); }();  // NOLINT(bugprone-exception-escape)
 }
 
+// The exception reaches noexcept after a destructor has run.
+[[gnu::noinline]] void fail_with_a_local(const std::string& text) {
+  const std::string local = text + "!";
+  throw std::runtime_error(local);
+}
+void unwind_into_noexcept() noexcept { fail_with_a_local("unexpected"); }  // NOLINT(bugprone-exception-escape)
+
 // Another thread keeps the lock of the dynamic linker, which the crash handler needs.
 void abort_while_the_linker_is_locked() {
   std::signal(SIGALRM, SIG_IGN);
@@ -52,6 +59,7 @@ int crash(const std::string& kind) {
   if (kind == "locked") abort_while_the_linker_is_locked();
   if (kind == "overflow") return recurse(0);
   if (kind == "terminate") fail_although_noexcept("unexpected");   // terminate: first
+  if (kind == "unwind") unwind_into_noexcept();                    // unwind: first
   if (kind == "thread") std::thread([] { std::abort(); }).join();  // thread: first
   return 0;
 }

@@ -48,7 +48,8 @@ class StackReader {
       for (StackLine& line : lines_of(record_.frames[i], std::chrono::steady_clock::now() < deadline)) {
         if (line.function == "penstock::detail::BoundPlan::run") return stack;
         if (line.function == "abort" || line.function == "__GI_abort") stack.clear();  // the signal that it raises
-        if (line.function == "__cxa_throw" && !stack.empty() && stack.front().function.ends_with("abort"))
+        const bool throws = line.function == "__cxa_throw" || line.function == "_Unwind_Resume";
+        if (throws && !stack.empty() && stack.front().function.ends_with("abort"))
           stack = {{"std::terminate", "libstdc++"}};  // instead of the search for a handler, which has no symbols
         if (stack.empty() || !is_task_machinery(line)) stack.push_back(std::move(line));
       }
