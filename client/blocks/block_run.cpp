@@ -16,6 +16,7 @@
 #include "penstock/detail/tasks/task_context.hpp"
 #include "runtime/sources/file_parser.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
+#include "runtime/sources/read_ahead.hpp"
 
 namespace penstock::detail {
 
@@ -103,7 +104,7 @@ class BlockRun {
   }
 
   void read_pieces(const std::vector<FilePiece>& pieces) {
-    deadline_ = coarse_time() + kLongestTaskOfPieces;
+    deadline_ = coarse_time() + block_sizes().longest_task;
     output_.report.is_unseen = true;
     for (const FilePiece& piece : pieces) {
       if (is_at_limit()) return;

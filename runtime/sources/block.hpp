@@ -14,7 +14,6 @@
 //   (client/blocks/block_results.hpp).
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -32,7 +31,6 @@ namespace penstock::detail {
 
 // A worker then leaves the rest of the block to the source.
 inline constexpr std::size_t kMostResultBytesOfBlock = std::size_t{16} << 20;
-inline constexpr std::chrono::nanoseconds kLongestTaskOfPieces = std::chrono::seconds{1};
 
 // Bytes that a worker reads itself, if it sees the same file.
 struct FileRange {

@@ -180,7 +180,7 @@ void FileQueue::review(Batch& batch) {
   for (const BlockReport::Part& part : report.parts) results += static_cast<double>(part.result_bytes);
   const double of_limits =
       std::max(results / kMostResultBytesOfBlock, static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) /
-                                                      static_cast<double>(kLongestTaskOfPieces.count()));
+                                                      static_cast<double>(block_sizes().longest_task.count()));
   load_per_byte_ = 2 * of_limits /
                    std::accumulate(batch.bytes.begin(), batch.bytes.begin() + static_cast<std::ptrdiff_t>(pieces), 0.0);
 }

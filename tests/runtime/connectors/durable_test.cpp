@@ -107,11 +107,16 @@ class DurableHttp : public ::testing::Test {
     run->listen();
   }
   int post(const std::string& body) { return post_to(run->port, body); }
+  // The loop may have the last reference to the graph, and close the state file a moment later.
+  void end_run() {
+    run.reset();
+    ASSERT_TRUE(eventually([&] { return !std::filesystem::exists(job / "state.db-wal"); }));
+  }
   // Leaves one confirmed message that no snapshot has.
   void crash_after(const std::string& body) {
     restart();
     ASSERT_EQ(post(body), 200);
-    run.reset();
+    end_run();
   }
   std::uintmax_t bytes_in_journal() const {
     std::uintmax_t bytes = 0;
@@ -137,7 +142,7 @@ TEST_F(DurableHttp, EmitsARequestAgainUntilASnapshotHasIt) {
   ASSERT_EQ(post("b"), 200);
   restart();
   EXPECT_EQ(run->seen.next(), "b");
-  run.reset();
+  end_run();
   EXPECT_EQ(log.text, "");
 }
 
@@ -224,7 +229,7 @@ TEST_F(DurableHttp, RefusesAMissingJournalUntilTheSourceIsForgotten) {
 
 TEST_F(DurableHttp, RefusesARemovedStateFileOnlyIfTheJournalHasMessages) {
   restart();
-  run.reset();
+  end_run();
   std::filesystem::remove(job / "state.db");
   crash_after("a");
   EXPECT_EQ(std::distance(std::filesystem::directory_iterator(job / "state.db-messages"), {}), 1);
@@ -238,7 +243,7 @@ TEST_F(DurableHttp, RefusesASavepointWhoseNextMessagesAreGone) {
   ASSERT_EQ(post("a"), 200);
   run->seen.next();
   run->state->save();
-  run.reset();
+  end_run();
   std::filesystem::rename(folder / "savepoint.db", job / "state.db");
   EXPECT_THAT(refusal_of([&] { restart(); }), HasSubstr("is newer than the snapshot"));
 }
@@ -247,7 +252,7 @@ TEST_F(DurableHttp, DropsMessagesWithTheOptionOnlyIfTheSourceIsForgotten) {
   crash_after("a");
   EXPECT_THAT(refusal_of([&] { restart({}, "in", false); }), HasSubstr("no durable source has the name 'in'"));
   restart({.forget = {"in"}}, "in", false);
-  run.reset();
+  end_run();
   EXPECT_THAT(log.text, HasSubstr("dropping the confirmed messages"));
   EXPECT_EQ(bytes_in_journal(), 0);
 }

@@ -24,6 +24,8 @@ std::string text_of(const Row& row) { return row.shop + std::to_string(row.id); 
 
 int main(int argc, char** argv) {
   using namespace parquet_workers;
+  // Before init(), so that workers have it too. Otherwise the client's share would depend on the speed of the machine.
+  if (argc <= 2) penstock::detail::block_sizes().longest_task = std::chrono::hours{1};
   penstock::init();
   penstock::detail::block_sizes().suit_all_streams = true;
   const auto client = penstock::Client::local({.workers = 2, .dashboard = false});
