@@ -8,7 +8,8 @@
 //   direct.emit(1);
 //
 // The functions of map, map_batches, starmap, filter, remove, accumulate and keyed_accumulate run on the workers, and so
-// do key functions. Only the functions of window(...) run in the client. For event time, see distributed_event_time.hpp.
+// do key functions. Only the functions of window(...) and take_until() run in the client. For event time, see
+// distributed_event_time.hpp.
 //
 // Consecutive maps and filters run as one task. Where the stream branches, the common part
 // is one task, and each branch is another task that uses its result. Client and workers must be the same build. See

@@ -4,7 +4,7 @@
 //
 // Errors: stop(), destroy() and close() of the source cancel the coroutine. Its current co_await and all later ones
 // throw std::system_error with the code operation_aborted. Do not catch this exception, so that destructors can close
-// files and connections.
+// files and connections. With persist(), stop() first waits for the next position().
 //
 // Thread safety: use an Emitter only inside its coroutine, on the loop's thread. Only flight() may be called from any
 // thread.
@@ -77,7 +77,8 @@ class Emitter {
     return first;
   }
   // Says where to continue after the elements that have been emitted. Call it after emit(), or after several of them,
-  // and always after the last one. Snapshots and stop() wait for this call. The position can have any type of codec.hpp.
+  // and always after the last one. With persist(), snapshots and stop() wait for this call. The position can have any
+  // type of codec.hpp.
   template <class Position>
   void position(const Position& next) const {
     std::string bytes;

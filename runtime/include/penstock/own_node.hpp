@@ -11,13 +11,12 @@
 // with the element, and emit() waits until the node destroys it. Or it keeps a Flight with the element: emit() returns,
 // and drain() waits.
 //
-// Metadata: delivery.token() is the token of the element. A node that stores an element must store its token too. It
-// emits the element later with deliver(node, token, ...) or, for a token of its own choice, with WithToken(delivery,
-// token).
+// Metadata: delivery.stamp() has the token and the event time of the element. Store it with the element, and later give
+// it to deliver() or WithStamp. WithToken(delivery, token) sets another token.
 //
-// Event time: times and watermarks (event_time.hpp) pass through a node that stores no elements. Otherwise store
-// delivery.stamp() instead of the token, and give it to deliver() or WithStamp. Override on_watermark() too, or watermarks
-// overtake the stored elements, which may then be late. The queue of stored.hpp does most of this for you.
+// Event time: times and watermarks (event_time.hpp) pass through a node that stores no elements. Otherwise override
+// on_watermark(), or watermarks overtake the stored elements, which may then be late. The queue of stored.hpp does most
+// of this for you.
 //
 // End of stream: flush(delivery) is called when all streams upstream have ended, before the streams downstream end. A
 // node that stores elements until then should count them in unflushed_elements(). Then it is flushed in time inside a cycle,

@@ -5,7 +5,8 @@
 //
 // A snapshot has the positions of the sources, the states of the nodes, and the lengths of the output files. After a
 // restart, sources continue at these positions, and output files are cut back to these lengths. So each line is in its
-// file exactly once. Other sinks get the elements since the last snapshot again.
+// file exactly once. to_postgres(), transactional(), datasets and to_kafka() with exactly_once also write each element
+// once. Other sinks get the elements since the last snapshot again.
 //
 // The file knows a node by its name. So each node with a state, each source with a position, each file sink and each node
 // where streams meet needs its own named(). A node that the file does not know starts empty.
