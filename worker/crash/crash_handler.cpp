@@ -16,6 +16,9 @@
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
 
+// NOLINTNEXTLINE: the sanitizers have chosen this name
+extern "C" [[gnu::weak]] void __sanitizer_set_death_callback(void (*callback)());
+
 namespace penstock::worker {
 namespace {
 
@@ -136,6 +139,15 @@ void handle_crash(int signal, siginfo_t* info, void* context) {
   std::signal(signal, SIG_DFL);
   // A faulty instruction runs again when this function returns, so that a core dump has its address.
   if (info->si_code <= 0 || signal == SIGTRAP) raise(signal);
+}
+
+// A sanitizer ends the process without a signal and without exit(), so the tasks of all threads would be blamed.
+// This runs early, so that a callback of the program replaces it.
+[[gnu::constructor(101)]] void record_exits_of_sanitizers() {
+  if (__sanitizer_set_death_callback == nullptr) return;
+  __sanitizer_set_death_callback([] {
+    if (crash_owner == getpid()) record_exit();
+  });
 }
 
 }  // namespace
