@@ -42,7 +42,7 @@ struct BlockSizes {
   std::size_t least = std::size_t{32} << 10;
   std::size_t most = std::size_t{2} << 20;  // less than a parser looks ahead
   bool suit_all_streams = false;            // however slow they seem
-  // A worker then leaves the rest of its pieces of files to the source.
+  // After this time, a worker leaves the rest of its pieces of files to the source.
   std::chrono::nanoseconds longest_task = std::chrono::seconds{1};
 };
 BlockSizes& block_sizes();

@@ -10,7 +10,7 @@ namespace penstock::worker {
 // Call it once. It leaves alone the signals for which the program or a sanitizer has a handler.
 void record_crashes(CrashRecord& record);
 
-// Records that the calling thread has called exit(), or that a sanitizer ends the process on it.
+// Records that the calling thread has called exit(), or that a sanitizer ends the process from this thread.
 void record_exit();
 
 // While it exists, the handler knows the number of this thread, and can run after its stack has overflowed.

@@ -39,7 +39,7 @@ struct CrashRecord {
 
   std::int32_t signal;
   Cause cause;
-  std::uint32_t thread;  // 1 + its slot in the black box; 0 if it is not a thread for tasks. Also set by exit().
+  std::uint32_t thread;  // 1 + its slot in the black box; 0 if it is not a thread for tasks. Also set by record_exit().
   FixedText<128> function;
   std::uint32_t frame_count;
   std::uint32_t module_count;

@@ -76,7 +76,7 @@ struct Supervisor::Life {
     return death->signal != 0 && record.signal != 0 && !killed ? std::make_unique<CrashRecord>(record) : nullptr;
   }
 
-  // The thread that has crashed or called exit(), if it is known and was running a task.
+  // The thread that has crashed, called exit() or failed a sanitizer's check, if it is known and was running a task.
   std::optional<std::uint32_t> fatal_thread() const {
     const CrashRecord& record = *black_box.crash();
     const std::uint32_t thread = record.thread;

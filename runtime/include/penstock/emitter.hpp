@@ -4,7 +4,8 @@
 //
 // Errors: stop(), destroy() and close() of the source cancel the coroutine. Its current co_await and all later ones
 // throw std::system_error with the code operation_aborted. Do not catch this exception, so that destructors can close
-// files and connections. With persist(), stop() first waits for the next position().
+// files and connections. With persist(), a coroutine that has a position may emit up to 65,536 more elements after
+// stop(), to reach its next position().
 //
 // Thread safety: use an Emitter only inside its coroutine, on the loop's thread. Only flight() may be called from any
 // thread.
