@@ -67,14 +67,16 @@ class DropLogger {
 // getpeername(), and in the end accepts no connection.
 class Gate {
  public:
-  explicit Gate(Traffic* traffic) : traffic_(traffic) {}
+  Gate(Traffic* traffic, bool* seems_stuck) : traffic_(traffic), seems_stuck_(seems_stuck) {}
 
   restinio::ip_blocker::inspection_result_t inspect(const restinio::ip_blocker::incoming_info_t&) noexcept {
+    *seems_stuck_ = false;
     return traffic_->admit(SteadyClock::now()) ? restinio::ip_blocker::allow() : restinio::ip_blocker::deny();
   }
 
  private:
   Traffic* traffic_;
+  bool* seems_stuck_;
 };
 
 class Listener {
@@ -204,7 +206,7 @@ class Dashboard::Server {
         .protocol(address_.is_v6() ? asio::ip::tcp::v6() : asio::ip::tcp::v4())
         .timer_manager(check_period)
         .logger(&traffic_, &is_opening_)
-        .ip_blocker(std::make_shared<Gate>(&traffic_))
+        .ip_blocker(std::make_shared<Gate>(&traffic_, &seems_stuck_))
         .connection_state_listener(std::make_shared<Listener>(&traffic_))
         .read_next_http_message_timelimit(options_.read_timeout)
         .write_http_response_timelimit(options_.write_timeout)
@@ -259,11 +261,11 @@ class Dashboard::Server {
     if (http_ != nullptr) {
       pollfd listening = {listening_, POLLIN, 0};
       const bool is_waiting = ::poll(&listening, 1, 0) > 0;
-      const bool was_waiting = std::exchange(connections_wait_, is_waiting);
-      if (!is_waiting || !was_waiting) return;
+      const bool seemed_stuck = std::exchange(seems_stuck_, is_waiting);
+      if (!is_waiting || !seemed_stuck) return;
       http_.reset();
     }
-    connections_wait_ = false;
+    seems_stuck_ = false;
     const absl::Status status = listen(port_);
     if (status.ok()) {
       traffic_.reopened();
@@ -284,7 +286,7 @@ class Dashboard::Server {
   std::unique_ptr<HttpServer> http_;
   std::atomic<std::uint16_t> port_ = 0;
   int listening_ = -1;
-  bool connections_wait_ = false;
+  bool seems_stuck_ = false;  // connections waited at the last check, and none was accepted since
   std::thread thread_;
 };
 
