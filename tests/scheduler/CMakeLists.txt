@@ -19,6 +19,8 @@ penstock_test(scheduler_server_test LABEL integration
   LIBRARIES penstock_scheduler penstock_transport penstock_worker penstock::dashboard penstock::penstock OpenSSL::Crypto)
 target_compile_definitions(scheduler_server_test PRIVATE PENSTOCK_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
+penstock_test(busy_dashboard_test LABEL integration SOURCES busy_dashboard_test.cpp LIBRARIES penstock_dashboard penstock_asio)
+
 find_program(PENSTOCK_PROMTOOL promtool)
 if(PENSTOCK_PROMTOOL)
   add_test(NAME prometheus_rules COMMAND ${PENSTOCK_PROMTOOL} test rules ${CMAKE_CURRENT_SOURCE_DIR}/prometheus_rules_test.yaml)

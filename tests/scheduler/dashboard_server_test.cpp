@@ -452,23 +452,6 @@ TEST_F(DashboardServer, ListensAgainWhenAcceptingFailed) {
   expect_alive();
 }
 
-// The server checks its socket once a second. Here, several checks in a row find connections that wait.
-TEST_F(DashboardServer, KeepsWaitingConnectionsWhileItIsBusy) {
-  auto started = Dashboard::start(any_port(), [] {
-    std::this_thread::sleep_for(milliseconds(100));
-    return sample_snapshot();
-  });
-  ASSERT_TRUE(started.ok());
-  dashboard_ = std::move(*started);
-  std::vector<Peer> peers(35);
-  for (Peer& peer : peers) {
-    peer.connect(dashboard_->port());
-    peer.send("GET /api/v1/status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
-  }
-  for (Peer& peer : peers) EXPECT_THAT(peer.read_to_end(), StartsWith("HTTP/1.1 200 "));
-  EXPECT_EQ(dashboard_->counters().reopened, 0u);
-}
-
 TEST_F(DashboardServer, StopsWhileConnectionsAreOpen) {
   start();
   Peer idle(dashboard_->port());
