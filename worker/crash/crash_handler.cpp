@@ -1,5 +1,6 @@
 #include "worker/crash/crash_handler.hpp"
 
+#include <dlfcn.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <ucontext.h>
@@ -145,9 +146,16 @@ void handle_crash(int signal, siginfo_t* info, void* context) {
 // This runs early, so that a callback of the program replaces it.
 [[gnu::constructor(101)]] void record_exits_of_sanitizers() {
   if (__sanitizer_set_death_callback == nullptr) return;
-  __sanitizer_set_death_callback([] {
+  const auto record = [] {
     if (crash_owner == getpid()) record_exit();
-  });
+  };
+  __sanitizer_set_death_callback(record);
+  // With g++, UBSan is a second library, which has its own callback.
+  if (void* const ubsan = dlopen("libubsan.so.1", RTLD_LAZY | RTLD_NOLOAD)) {
+    void* const set = dlsym(ubsan, "__sanitizer_set_death_callback");
+    if (set != nullptr) reinterpret_cast<decltype(&__sanitizer_set_death_callback)>(set)(record);
+    dlclose(ubsan);
+  }
 }
 
 }  // namespace
