@@ -1,7 +1,7 @@
 // The readers of a worker that have stopped within a file.
 //
-// A row group can only be decoded from its start, but a large one needs many tasks. So a task continues with the reader of an
-// earlier one.
+// A large row group needs many tasks, and a new reader would pass over all of its earlier pages. So a task continues with the
+// reader of an earlier one.
 #pragma once
 
 #include <list>

@@ -22,6 +22,7 @@ penstock_public_library(penstock_parquet
   column_builder.cpp
   earlier_columns.cpp
   from_parquet.cpp
+  group_reader.cpp
   read_plan.cpp
   row_layout.cpp
   to_parquet.cpp)

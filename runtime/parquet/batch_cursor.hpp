@@ -1,14 +1,11 @@
 // Reads some columns of a Parquet file, a few megabytes at a time.
 #pragma once
 
-#include <arrow/record_batch.h>
-#include <parquet/arrow/reader.h>
-
 #include <cstdint>
 #include <memory>
 #include <vector>
 
-#include "runtime/parquet/batch_size.hpp"
+#include "runtime/parquet/group_reader.hpp"
 
 namespace penstock::detail {
 
@@ -18,11 +15,11 @@ class BatchCursor {
   // Reads the footer. It copies the descriptor.
   explicit BatchCursor(int descriptor);
 
-  const parquet::arrow::SchemaManifest& schema() const { return reader_->manifest(); }
+  const parquet::arrow::SchemaManifest& schema() const { return reader_->file().manifest(); }
   // The number of rows in each row group.
   const std::vector<std::uint64_t>& groups() const { return groups_; }
   std::uint64_t rows() const { return starts_.back(); }
-  bool is_encrypted() const { return reader_->parquet_reader()->metadata()->is_encryption_algorithm_set(); }
+  bool is_encrypted() const { return reader_->file().parquet_reader()->metadata()->is_encryption_algorithm_set(); }
   // Whether the column has anything but null.
   bool has_values(int leaf) const;
 
@@ -32,23 +29,21 @@ class BatchCursor {
     std::uint64_t end = 0;
     arrow::ArrayDataVector milliseconds = {};  // of each leaf of the type INT96: see Int96CellReader
   };
-  // Returns the batch with this row, which must exist. `leaves` must be the same in all calls.
+  // Returns a batch that begins with this row, which must exist. `leaves` must be the same in all calls.
   Batch batch_with(std::uint64_t row, const std::vector<int>& leaves);
 
  private:
   void open_group(std::uint64_t row, const std::vector<int>& leaves);
-  Batch next_batch();
 
   std::shared_ptr<arrow::io::RandomAccessFile> file_;
-  std::unique_ptr<parquet::arrow::FileReader> reader_;
-  std::unique_ptr<parquet::arrow::FileReader> coarse_reader_;  // for the milliseconds
+  std::unique_ptr<GroupReader> reader_;
+  std::unique_ptr<GroupReader> coarse_reader_;  // for the milliseconds
   std::vector<std::uint64_t> groups_;
   std::vector<std::uint64_t> starts_ = {0};
-  std::unique_ptr<arrow::RecordBatchReader> group_;
-  std::unique_ptr<arrow::RecordBatchReader> coarse_group_;
   BatchSize size_;
   bool has_failed_ = false;
   std::uint64_t next_ = 0;
+  std::uint64_t group_begin_ = 0;
   std::uint64_t group_end_ = 0;
 };
 

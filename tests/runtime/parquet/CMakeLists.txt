@@ -16,6 +16,10 @@ foreach(name reading writing datasets)
   penstock_parquet_test(${name} parquet_tool)
 endforeach()
 
+penstock_test_program(parquet_seek seek.cpp)
+target_link_libraries(parquet_seek PRIVATE penstock::parquet penstock::arrow)
+penstock_parquet_test(seeking parquet_seek)
+
 if(PENSTOCK_BUILD_CLUSTER)
   penstock_test_program(parquet_on_workers on_workers.cpp)
   target_link_libraries(parquet_on_workers PRIVATE penstock::penstock penstock::parquet penstock::persist)

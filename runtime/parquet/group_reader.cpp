@@ -1,0 +1,135 @@
+#include "runtime/parquet/group_reader.hpp"
+
+#include <arrow/array/array_base.h>
+#include <arrow/array/concatenate.h>
+#include <arrow/memory_pool.h>
+#include <parquet/arrow/schema.h>
+#include <parquet/column_reader.h>
+#include <parquet/file_reader.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::int64_t kReadBytesOfColumn = std::int64_t{64} << 10;
+
+// These two classes only add a filter to each reader of pages, which Arrow's reader of arrays does not offer.
+class FilteredGroup final : public parquet::RowGroupReader::Contents {
+ public:
+  FilteredGroup(std::shared_ptr<parquet::RowGroupReader> group, const parquet::ReaderProperties& properties,
+                std::map<int, GroupReader::Position>& positions)
+      : group_(std::move(group)), properties_(properties), positions_(positions) {}
+
+  std::unique_ptr<parquet::PageReader> GetColumnPageReader(int leaf) override {
+    std::unique_ptr<parquet::PageReader> pages = group_->GetColumnPageReader(leaf);
+    pages->set_data_page_filter([&position = positions_[leaf]](const parquet::DataPageStats& page) {
+      position.end_of_page += page.num_values;
+      const bool is_skipped = position.end_of_page < position.wanted;
+      if (is_skipped) position.row += page.num_values;
+      return is_skipped;
+    });
+    return pages;
+  }
+  const parquet::RowGroupMetaData* metadata() const override { return group_->metadata(); }
+  const parquet::ReaderProperties* properties() const override { return &properties_; }
+
+ private:
+  std::shared_ptr<parquet::RowGroupReader> group_;
+  const parquet::ReaderProperties& properties_;
+  std::map<int, GroupReader::Position>& positions_;
+};
+
+class FilteredFile final : public parquet::ParquetFileReader::Contents {
+ public:
+  FilteredFile(const std::shared_ptr<arrow::io::RandomAccessFile>& file, const parquet::ReaderProperties& properties,
+               std::map<int, GroupReader::Position>& positions)
+      : file_(parquet::ParquetFileReader::Open(file, properties)), properties_(properties), positions_(positions) {}
+
+  std::shared_ptr<parquet::RowGroupReader> GetRowGroup(int index) override {
+    return std::make_shared<parquet::RowGroupReader>(
+        std::make_unique<FilteredGroup>(file_->RowGroup(index), properties_, positions_));
+  }
+  void Close() override { file_->Close(); }
+  std::shared_ptr<parquet::FileMetaData> metadata() const override { return file_->metadata(); }
+  std::shared_ptr<parquet::PageIndexReader> GetPageIndexReader() override { return file_->GetPageIndexReader(); }
+  parquet::BloomFilterReader& GetBloomFilterReader() override { return file_->GetBloomFilterReader(); }
+
+ private:
+  std::unique_ptr<parquet::ParquetFileReader> file_;
+  parquet::ReaderProperties properties_;
+  std::map<int, GroupReader::Position>& positions_;
+};
+
+}  // namespace
+
+GroupReader::GroupReader(const std::shared_ptr<arrow::io::RandomAccessFile>& file, arrow::TimeUnit::type int96_unit) {
+  arrow::MemoryPool* const pool = arrow::system_memory_pool();
+  parquet::ReaderProperties pages(pool);
+  pages.enable_buffered_stream();
+  pages.set_buffer_size(kReadBytesOfColumn);
+  pages.set_page_checksum_verification(true);
+  parquet::ArrowReaderProperties arrays(/*use_threads=*/false);
+  arrays.set_pre_buffer(false);
+  arrays.set_coerce_int96_timestamp_unit(int96_unit);
+  arrays.set_arrow_extensions_enabled(false);
+  auto filtered = std::make_unique<parquet::ParquetFileReader>();
+  filtered->Open(std::make_unique<FilteredFile>(file, pages, positions_));
+  PARQUET_ASSIGN_OR_THROW(file_, parquet::arrow::FileReader::Make(pool, std::move(filtered), arrays));
+}
+
+void GroupReader::open(int group, const std::vector<int>& leaves) {
+  columns_.clear();
+  positions_.clear();
+  const parquet::SchemaDescriptor& schema = *file_->manifest().descr;
+  arrow::FieldVector fields;
+  for (auto first = leaves.begin(); first != leaves.end();) {
+    const auto end = std::find_if(first, leaves.end(),
+                                  [&](int leaf) { return schema.GetColumnRoot(leaf) != schema.GetColumnRoot(*first); });
+    PARQUET_ASSIGN_OR_THROW(auto reader, file_->GetRecordBatchReader({group}, std::vector<int>(first, end)));
+    fields.push_back(reader->schema()->fields().at(0));
+    const bool is_flat = end - first == 1 && schema.Column(*first)->max_repetition_level() == 0;
+    columns_.push_back({std::move(reader), &positions_[*first], is_flat});
+    first = end;
+  }
+  type_ = arrow::struct_(fields);
+}
+
+// At the end of a page, it decodes one row, because only that shows how many pages the filter skips.
+void GroupReader::go_to(std::int64_t row, const BatchSize& size) {
+  for (const Column& column : columns_) {
+    Position& now = *column.position;
+    if (column.is_flat) now.wanted = row;
+    for (BatchSize step = size; now.row < row;) {
+      const std::int64_t end = column.is_flat ? std::clamp(now.end_of_page, now.row + 1, row) : row;
+      step.learn_from(*decode(column, std::min(step.rows(), end - now.row)));
+    }
+  }
+}
+
+std::shared_ptr<arrow::ArrayData> GroupReader::read(std::int64_t rows) {
+  arrow::ArrayDataVector arrays;
+  arrays.reserve(columns_.size());
+  for (const Column& column : columns_) arrays.push_back(decode(column, rows));
+  return arrow::ArrayData::Make(type_, rows, {nullptr}, std::move(arrays), 0);
+}
+
+// Arrow looks at the size before each batch. It divides a batch where a dictionary changes.
+std::shared_ptr<arrow::ArrayData> GroupReader::decode(const Column& column, std::int64_t rows) {
+  file_->set_batch_size(rows);
+  arrow::ArrayVector parts;
+  for (std::int64_t left = rows; left > 0; left -= parts.back()->length()) {
+    PARQUET_ASSIGN_OR_THROW(const auto batch, column.reader->Next());
+    if (!batch || batch->num_rows() <= 0 || batch->num_rows() > left)
+      throw parquet::ParquetException("a row group ends too early");
+    PARQUET_THROW_NOT_OK(batch->Validate());
+    parts.push_back(batch->column(0));
+  }
+  column.position->row += rows;
+  if (parts.size() == 1) return parts.front()->data();
+  PARQUET_ASSIGN_OR_THROW(const auto whole, arrow::Concatenate(parts, arrow::system_memory_pool()));
+  return whole->data();
+}
+
+}  // namespace penstock::detail

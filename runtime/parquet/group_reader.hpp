@@ -1,0 +1,58 @@
+// Decodes some columns of one row group at a time.
+//
+// Arrow can only read a group from its start, but several workers share a large one. So each column has a reader of its own, which
+// passes over pages without decompressing them. A nested column must be decoded, because its pages need not begin with a row.
+#pragma once
+
+#include <arrow/record_batch.h>
+#include <parquet/arrow/reader.h>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "runtime/parquet/batch_size.hpp"
+
+namespace penstock::detail {
+
+// Throws std::exception for a damaged file. Call open() after that. Not thread-safe.
+class GroupReader {
+ public:
+  // Rows count from the start of the group.
+  struct Position {
+    std::int64_t row = 0;
+    std::int64_t end_of_page = 0;
+    std::int64_t wanted = 0;  // pages that end before this row are skipped
+  };
+
+  // Reads the footer.
+  GroupReader(const std::shared_ptr<arrow::io::RandomAccessFile>& file, arrow::TimeUnit::type int96_unit);
+  GroupReader(const GroupReader&) = delete;
+  GroupReader& operator=(const GroupReader&) = delete;
+
+  parquet::arrow::FileReader& file() const { return *file_; }
+
+  // `leaves` must be sorted.
+  void open(int group, const std::vector<int>& leaves);
+  // It cannot go back.
+  void go_to(std::int64_t row, const BatchSize& size);
+  // Returns a struct array of the next rows, which must exist.
+  std::shared_ptr<arrow::ArrayData> read(std::int64_t rows);
+
+ private:
+  struct Column {
+    std::unique_ptr<arrow::RecordBatchReader> reader;
+    Position* position;
+    bool is_flat;
+  };
+
+  std::shared_ptr<arrow::ArrayData> decode(const Column& column, std::int64_t rows);
+
+  std::map<int, Position> positions_;  // by leaf
+  std::unique_ptr<parquet::arrow::FileReader> file_;
+  std::vector<Column> columns_;
+  std::shared_ptr<arrow::DataType> type_;
+};
+
+}  // namespace penstock::detail
