@@ -111,6 +111,7 @@ penstock_public_library(penstock_runtime
   sources/line_splitter.cpp
   sources/names/name_finder.cpp
   sources/blocks/read_ahead.cpp
+  sources/blocks/text_blocks.cpp
   sources/readable.cpp
   sources/tail/rotated_files.cpp
   sources/tail/rotations.cpp

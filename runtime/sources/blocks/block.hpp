@@ -4,12 +4,12 @@
 // - The task gets the parser, the quick maps and filters that follow, and a window in event time if there is one
 //   (client/blocks/route.cpp).
 // - The source cuts at a likely end of a record, and sends the state of its parser along. For a plain file it sends
-//   offsets, and each worker checks that it sees the same file (sources/blocks/read_ahead.hpp, sources/blocks/block.hpp).
+//   offsets, and each worker checks that it sees the same file (sources/blocks/text_blocks.hpp, sources/blocks/read_ahead.hpp).
 // - The worker divides the block into parts that it has done, and parts with anything unusual
 //   (client/blocks/block_run.cpp).
 // - The worker folds the records between two moments at which results are due (client/blocks/epochs.hpp).
 // - The source uses a part only if its parser has reached that byte in the assumed state. It reads all other parts
-//   itself (sources/blocks/read_ahead.cpp).
+//   itself (sources/blocks/text_blocks.cpp).
 // - The results take slots in the gate, in order with other elements, and skip the nodes that the worker has applied
 //   (client/blocks/block_results.hpp).
 #pragma once
@@ -31,9 +31,6 @@ namespace penstock::detail {
 
 // A worker then leaves the rest of the block to the source.
 inline constexpr std::size_t kMostResultBytesOfBlock = std::size_t{16} << 20;
-
-// A source keeps so many tasks in flight for each thread of the workers.
-inline constexpr std::size_t kBlocksPerThread = 3;
 
 // A range of one version of a file. A worker reads it itself, if it sees the same file.
 struct Split {

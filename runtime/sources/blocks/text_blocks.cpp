@@ -1,4 +1,4 @@
-#include "runtime/sources/blocks/read_ahead.hpp"
+#include "runtime/sources/blocks/text_blocks.hpp"
 
 #include <chrono>
 #include <utility>
@@ -7,7 +7,6 @@ namespace penstock::detail {
 namespace {
 
 constexpr std::chrono::nanoseconds kBlockTime = std::chrono::milliseconds{10};
-constexpr std::size_t kMostBytesAhead = std::size_t{256} << 20;
 constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;  // for the end of a block that is not read
 // A part that the source must read costs about as much as so many records.
 constexpr std::uint64_t kRecordsPerPart = 16;
@@ -27,18 +26,12 @@ std::size_t size_of_records(std::string_view bytes, char end, std::optional<char
 
 }  // namespace
 
-BlockSizes& block_sizes() {
-  static BlockSizes sizes;
-  return sizes;
-}
-
 // A source that gets few bytes at a time keeps up, and must not delay them.
-void ReadAhead::append(std::string_view bytes) {
+void TextBlocks::append(std::string_view bytes) {
   if (is_open_) return static_cast<void>(open_.append(bytes));
   pause_bytes_ -= std::min<std::uint64_t>(pause_bytes_, bytes.size());
   const std::optional<char> end = parser_.record_end();
-  const bool may_open = pause_bytes_ == 0 && bytes.size() >= block_sizes().least && end && setup_.find_route;
-  if (const auto route = may_open ? setup_.find_route() : nullptr; route && route->is_suitable()) {
+  if (pause_bytes_ == 0 && bytes.size() >= block_sizes().least && end && ahead_.free_route()) {
     if (const std::size_t size = bytes.rfind(*end) + 1; size > 0) {
       is_open_ = true;
       open_.assign(bytes.substr(size));
@@ -48,26 +41,23 @@ void ReadAhead::append(std::string_view bytes) {
   parser_.append(bytes);
 }
 
-std::uint64_t ReadAhead::bytes() const {
+std::uint64_t TextBlocks::bytes() const {
   std::uint64_t all = open_.size();
   for (const Block& block : blocks_) all += block.size - block.used;
   return all;
 }
 
-bool ReadAhead::drain() { return is_draining_ = is_open_; }
+bool TextBlocks::drain() { return is_draining_ = is_open_; }
 
 // Returns nothing unless another block may be submitted now.
-std::optional<ReadAhead::Chance> ReadAhead::chance() {
-  std::shared_ptr<BlockRoute> route = pause_bytes_ == 0 ? setup_.find_route() : nullptr;
-  if (!route || !route->is_suitable()) return std::nullopt;
-  const std::size_t most =
-      std::min(kBlocksPerThread * route->threads(), kMostBytesAhead / (block_bytes_ + result_bytes_));
-  std::optional<FileParser::BlockStart> start = blocks_.size() < most ? parser_.block_start() : std::nullopt;
+std::optional<TextBlocks::Chance> TextBlocks::chance() {
+  std::shared_ptr<BlockRoute> route = pause_bytes_ == 0 ? ahead_.free_route() : nullptr;
+  std::optional<FileParser::BlockStart> start = route ? parser_.block_start() : std::nullopt;
   if (!start) return std::nullopt;
   return Chance{std::move(route), *std::move(start)};
 }
 
-std::optional<Found> ReadAhead::next() {
+std::optional<Found> TextBlocks::next() {
   if (!is_open_) return Found();
   while (!blocks_.empty() && blocks_.front().used == blocks_.front().size) {
     spare_ = std::move(blocks_.front().bytes);
@@ -84,7 +74,7 @@ std::optional<Found> ReadAhead::next() {
   return std::nullopt;
 }
 
-bool ReadAhead::cut(const Chance& chance) {
+bool TextBlocks::cut(const Chance& chance) {
   const std::string_view candidate = std::string_view(open_).substr(0, block_bytes_);
   const std::size_t size = size_of_records(candidate, parser_.record_end().value_or('\n'), chance.start.quote);
   if (size == 0) return false;
@@ -95,8 +85,8 @@ bool ReadAhead::cut(const Chance& chance) {
   return true;
 }
 
-bool ReadAhead::skip_in(const std::shared_ptr<FollowedFile>& file) {
-  const std::optional<Chance> now = is_open_ && sends_offsets_ ? chance() : std::nullopt;
+bool TextBlocks::skip_in(const std::shared_ptr<FollowedFile>& file) {
+  const std::optional<Chance> now = is_open_ && ahead_.workers_see_files() ? chance() : std::nullopt;
   if (!now || now->start.quote) return false;
   const std::uint64_t offset = file->position() - open_.size();
   const std::uint64_t end = std::min(offset + block_bytes_, file->status().size);
@@ -112,30 +102,26 @@ bool ReadAhead::skip_in(const std::shared_ptr<FollowedFile>& file) {
 }
 
 // If this throws, the parser gets the bytes.
-void ReadAhead::submit(Block block, const Chance& chance, Split split) {
+void TextBlocks::submit(Block block, const Chance& chance, Split split) {
   block.notes = chance.start.notes;
-  block.route = chance.route;
   block.setbacks = setbacks_;
-  block.own_until = block.size;
-  Block& added = blocks_.emplace_back(std::move(block));
-  added.task = added.route->submit(BlockHead::of({std::move(split)}, added.notes), added.bytes);
-  added.own_until = 0;
+  const Block& added = blocks_.emplace_back(std::move(block));
+  ahead_.submit(added.task, chance.route, BlockHead::of({std::move(split)}, added.notes), added.bytes,
+                static_cast<double>(result_bytes_));
 }
 
-std::optional<Found> ReadAhead::use(Block& block) {
+std::optional<Found> TextBlocks::use(Block& block) {
   if (block.used == block.own_until) {
-    if (!block.task->is_ready()) return Found{Found::Kind::kWait, block.task.get()};
-    if (!std::exchange(block.is_reviewed, true)) review(block);
-    const std::vector<BlockReport::Part>& parts = block.task->report().parts;
-    const BlockReport::Part* const part = block.part < parts.size() ? &parts[block.part++] : nullptr;
+    if (const auto wait = ahead_.poll(*block.task, [&] { review(block); })) return wait;
+    const BlockReport::Part* const part = block.task->take_part();
     const bool is_within = part != nullptr && part->bytes > 0 && part->bytes <= block.size - block.used;
     if (is_within && !part->is_done) {
       block.own_until += part->bytes;
     } else if (const auto start = is_within ? parser_.block_start() : std::nullopt;
-               start && start->notes == block.notes && block.route == setup_.find_route()) {
+               start && start->notes == block.notes) {
       parser_.pass_over(part->bytes, part->lines);
       block.own_until = block.used += part->bytes;
-      return Found{Found::Kind::kResults, block.task.get(), block.part - 1};
+      return block.task->results();
     } else {
       if (block.size - block.used > block.size / 2) set_back(block);
       block.own_until = block.size;
@@ -146,9 +132,8 @@ std::optional<Found> ReadAhead::use(Block& block) {
 }
 
 // Makes the next blocks take about kBlockTime.
-void ReadAhead::review(Block& block) {
+void TextBlocks::review(Block& block) {
   const BlockReport& report = block.task->report();
-  if (report.is_unseen) sends_offsets_ = false;
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
   std::uint64_t holes = 0;
@@ -172,14 +157,14 @@ void ReadAhead::review(Block& block) {
 }
 
 // The block has not paid. So the parser reads for a while, and twice as long if that happens again.
-void ReadAhead::set_back(const Block& block) {
+void TextBlocks::set_back(const Block& block) {
   if (block.setbacks != setbacks_) return;
   ++setbacks_;
   const std::uint64_t least = block_sizes().least;
   pause_bytes_ = last_pause_ = std::clamp(2 * last_pause_, least, kMostPausedBlocks * least);
 }
 
-void ReadAhead::feed_from(Block& block) {
+void TextBlocks::feed_from(Block& block) {
   const auto size =
       static_cast<std::size_t>(std::min<std::uint64_t>(block.own_until - block.used, FollowedFile::kChunkBytes));
   std::string read;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -15,43 +14,16 @@
 #include <string>
 #include <string_view>
 
-#include "penstock/detail/sources/file_source.hpp"
-#include "runtime/sources/blocks/block.hpp"
+#include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/text/file_parser.hpp"
 
 namespace penstock::detail {
 
-// The next thing that a file has for its source.
-struct Found {
-  enum class Kind : std::uint8_t {
-    kNothing,  // more bytes are needed
-    kElement,
-    kResults,  // push the part of the task
-    kWait,     // until the task is ready
-    kBusy,     // search again, after other work of the loop
-  };
-  explicit operator bool() const { return kind != Kind::kNothing; }
-
-  Kind kind = Kind::kNothing;
-  BlockTask* task = nullptr;  // valid until the next search
-  std::size_t part = 0;
-};
-
-// Tests change them while no source runs.
-struct BlockSizes {
-  std::size_t least = std::size_t{32} << 10;
-  std::size_t most = std::size_t{2} << 20;  // less than a parser looks ahead
-  bool suit_all_streams = false;            // however slow they seem
-  // After this time, a worker leaves the rest of its pieces of files to the source.
-  std::chrono::nanoseconds longest_task = std::chrono::seconds{1};
-};
-BlockSizes& block_sizes();
-
 // Not thread-safe.
-class ReadAhead {
+class TextBlocks {
  public:
   // Both must outlive it.
-  ReadAhead(const FileSetup& setup, FileParser& parser) : setup_(setup), parser_(parser) {}
+  TextBlocks(const FileSetup& setup, FileParser& parser) : setup_(setup), parser_(parser) {}
 
   // Stores the bytes, or gives them to the parser.
   void append(std::string_view bytes);
@@ -75,11 +47,8 @@ class ReadAhead {
     std::shared_ptr<FollowedFile> file;  // the block begins at `offset`
     std::uint64_t offset = 0;
     std::string notes;
-    std::shared_ptr<BlockRoute> route;
-    std::unique_ptr<BlockTask> task;
-    std::uint64_t setbacks = 0;  // before it was submitted
-    bool is_reviewed = false;
-    std::size_t part = 0;         // the next one
+    std::shared_ptr<ReadAhead::Task> task = std::make_shared<ReadAhead::Task>();
+    std::uint64_t setbacks = 0;   // before it was submitted
     std::uint64_t used = 0;       // bytes
     std::uint64_t own_until = 0;  // the parser gets the bytes before it
   };
@@ -98,12 +67,12 @@ class ReadAhead {
 
   const FileSetup& setup_;
   FileParser& parser_;
+  ReadAhead ahead_{setup_};
   std::deque<Block> blocks_;
   std::string open_;   // follows the blocks
   std::string spare_;  // the memory of an earlier block
   bool is_open_ = false;
   bool is_draining_ = false;
-  bool sends_offsets_ = true;
   std::size_t block_bytes_ = std::min(4 * block_sizes().least, block_sizes().most);
   std::size_t result_bytes_ = kMostResultBytesOfBlock;  // that a block of this size is expected to have
   std::uint64_t setbacks_ = 0;

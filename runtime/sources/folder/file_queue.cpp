@@ -9,7 +9,6 @@ namespace penstock::detail {
 namespace {
 
 constexpr double kLoadOfBatch = 1.0 / 16;
-constexpr double kMostLoadAhead = 32;
 constexpr double kFadingOfLoad = 0.9;
 constexpr std::size_t kMostPiecesInBatch = 256;
 constexpr std::size_t kMostQueuedFiles = 65'536;
@@ -43,12 +42,12 @@ void FileQueue::pop() {
   files_.pop_front();
   if (submitted_ > 0) --submitted_;
   // After one slow task, all files may seem too large, and then no task would correct that.
-  if (load_per_byte_ && batches_.empty()) *load_per_byte_ *= kFadingOfLoad;
+  if (load_per_byte_ && ahead_.is_idle()) *load_per_byte_ *= kFadingOfLoad;
 }
 
 // The later results of a task may depend on the event times of the earlier ones.
 void FileQueue::drop_pieces() {
-  for (const Piece& piece : std::exchange(files_.front().pieces, {})) piece.batch->task.reset();
+  for (const Piece& piece : std::exchange(files_.front().pieces, {})) piece.batch->drop();
 }
 
 void FileQueue::set_groups(File& file, const FileReader& reader) {
@@ -57,27 +56,19 @@ void FileQueue::set_groups(File& file, const FileReader& reader) {
 }
 
 void FileQueue::submit(std::uint64_t records, bool is_untouched) {
-  const std::shared_ptr<BlockRoute> route = setup_.find_route();
-  if (!route || !route->is_suitable()) return;
-  files_.front().submitted = std::max(files_.front().submitted, records);
-  for (bool has_more = true; has_more && has_room(route->threads());) {
+  for (bool has_more = true; has_more;) {
+    const std::shared_ptr<BlockRoute> route = ahead_.free_route();
+    if (!route) return;
+    files_.front().submitted = std::max(files_.front().submitted, records);
     const auto batch = std::make_shared<Batch>();
     Work work;
     while (has_more && batch->load < kLoadOfBatch && work.splits.size() < kMostPiecesInBatch)
       has_more = add_piece(batch, work, is_untouched);
     if (work.splits.empty()) return;
-    batches_.push_back(batch);
-    batch->route = route;
-    batch->task = route->submit(BlockHead::of(std::move(work.splits)), work.content);
+    const double share_of_limit = load_per_byte_ ? batch->load / 2 : 1;
+    ahead_.submit(batch, route, BlockHead::of(std::move(work.splits)), work.content,
+                  share_of_limit * kMostResultBytesOfBlock);
   }
-}
-
-bool FileQueue::has_room(std::size_t threads) {
-  std::erase_if(batches_, [](const auto& batch) { return batch.expired(); });
-  if (batches_.size() >= kBlocksPerThread * threads) return false;
-  double load = 0;
-  for (const auto& batch : batches_) load += load_per_byte_ ? batch.lock()->load : 2;
-  return load < kMostLoadAhead;
 }
 
 // Returns false at a file that must wait for its turn, or if no file is left.
@@ -111,10 +102,10 @@ std::optional<Split> FileQueue::next_piece(File& file, bool is_untouched, std::s
     if (!opened) throw FileError("'" + piece.path + "' has changed");
     return opened;
   };
-  const bool has_groups = setup_.make_reader && !sends_content_;
+  const bool has_groups = setup_.make_reader && ahead_.workers_see_files();
   const double load = load_of(static_cast<double>(file.version.size));
   if (is_untouched && load <= (has_groups ? kLoadOfBatch : 1)) {
-    if (!sends_content_) return piece;
+    if (ahead_.workers_see_files()) return piece;
     const std::string bytes = open()->bytes_at(0, file.version.size);
     if (bytes.size() != file.version.size) return std::nullopt;
     content += bytes;
@@ -138,7 +129,8 @@ std::optional<Split> FileQueue::next_piece(File& file, bool is_untouched, std::s
 double FileQueue::load_of(double bytes) const {
   const auto block = static_cast<double>(block_sizes().most);
   if (!load_per_byte_) return bytes / (2 * block);
-  return bytes * (setup_.make_reader && !sends_content_ ? *load_per_byte_ : std::max(*load_per_byte_, 1 / (8 * block)));
+  return bytes * (setup_.make_reader && ahead_.workers_see_files() ? *load_per_byte_
+                                                                   : std::max(*load_per_byte_, 1 / (8 * block)));
 }
 
 std::optional<Found> FileQueue::next(std::uint64_t& records) {
@@ -146,32 +138,24 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
   if (pieces.empty() || records < pieces.front().from) return std::nullopt;
   Piece& piece = pieces.front();
   Batch& batch = *piece.batch;
-  if (records > piece.from || batch.route != setup_.find_route()) batch.task.reset();
-  bool is_at_end = false;
-  if (batch.task) {
-    if (!batch.task->is_ready()) return Found{Found::Kind::kWait, batch.task.get()};
-    if (!std::exchange(batch.is_reviewed, true)) review(batch);
-    const BlockReport& report = batch.task->report();
-    const BlockReport::Piece done =
-        piece.index < report.pieces.size() ? report.pieces[piece.index] : BlockReport::Piece();
-    if (batch.part < std::min<std::uint64_t>(done.end_of_parts, report.parts.size())) {
-      const BlockReport::Part& part = report.parts[batch.part++];
-      piece.from += part.records;
-      if (!part.is_done) return std::nullopt;
-      records = piece.from;
-      return Found{Found::Kind::kResults, batch.task.get(), batch.part - 1};
-    }
-    is_at_end = done.ends_file;
+  if (records > piece.from) batch.drop();
+  if (const auto wait = ahead_.poll(batch, [&] { review(batch); })) return wait;
+  const std::vector<BlockReport::Piece>& reached = batch.report().pieces;
+  const BlockReport::Piece done = piece.index < reached.size() ? reached[piece.index] : BlockReport::Piece();
+  if (const BlockReport::Part* const part = batch.take_part(done.end_of_parts)) {
+    piece.from += part->records;
+    if (!part->is_done) return std::nullopt;
+    records = piece.from;
+    return batch.results();
   }
   pieces.pop_front();
-  if (is_at_end) return Found();
+  if (done.ends_file) return Found();
   submit(records, false);
   return Found{Found::Kind::kBusy};
 }
 
 void FileQueue::review(Batch& batch) {
-  const BlockReport& report = batch.task->report();
-  if (report.is_unseen) sends_content_ = true;
+  const BlockReport& report = batch.report();
   const std::size_t pieces = std::min(report.pieces.size(), batch.bytes.size());
   if (pieces == 0 || report.parts.empty()) return;
   double results = 0;

@@ -1,7 +1,7 @@
 // The next files of a source. Before scatter(), workers read them ahead.
 //
 // A task gets several small files, one medium file, or a range of the records of a file with groups. A large text file is left to
-// its ReadAhead. As there, the source itself reads each record that a worker has not done.
+// its TextBlocks. As there, the source itself reads each record that a worker has not done.
 //
 // A group is divided only if it is too much for one task. Its pieces are submitted in order, so each worker continues in it
 // (client/blocks/paused_readers.hpp).
@@ -46,13 +46,9 @@ class FileQueue {
 
  private:
   // A load of 1 is the most time or the most results that a task should have.
-  struct Batch {
-    std::shared_ptr<BlockRoute> route;
-    std::unique_ptr<BlockTask> task;  // null if its results cannot be used
-    std::vector<double> bytes;        // of each piece
+  struct Batch : ReadAhead::Task {
+    std::vector<double> bytes;  // of each piece
     double load = 0;
-    bool is_reviewed = false;
-    std::size_t part = 0;  // the next one
   };
   struct Work {
     std::vector<Split> splits;
@@ -72,7 +68,6 @@ class FileQueue {
   bool add_file();
   static void set_groups(File& file, const FileReader& reader);
   void drop_pieces();
-  bool has_room(std::size_t threads);
   bool add_piece(const std::shared_ptr<Batch>& batch, Work& work, bool is_untouched);
   std::optional<Split> next_piece(File& file, bool is_untouched, std::string& content) const;
   double load_of(double bytes) const;
@@ -85,9 +80,8 @@ class FileQueue {
   std::deque<File> files_;
   std::size_t submitted_ = 0;  // so many of them get no more pieces
   std::uint64_t bytes_ = 0;
-  std::deque<std::weak_ptr<Batch>> batches_;
+  ReadAhead ahead_{setup_};
   std::optional<double> load_per_byte_;
-  bool sends_content_ = false;
 };
 
 }  // namespace penstock::detail

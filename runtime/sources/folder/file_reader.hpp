@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "runtime/sources/blocks/read_ahead.hpp"
+#include "runtime/sources/text/file_parser.hpp"
 
 namespace penstock::detail {
 

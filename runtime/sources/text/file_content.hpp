@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/file_source.hpp"
-#include "runtime/sources/blocks/read_ahead.hpp"
+#include "runtime/sources/blocks/text_blocks.hpp"
 #include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text/decompressor.hpp"
 #include "runtime/sources/text/file_parser.hpp"
@@ -32,7 +32,7 @@ class FileContent {
   // Whether bytes wait for a block to fill. Then flush() makes next() go on without more of them.
   bool reads_ahead() const { return ahead_.is_open(); }
   void flush() { is_flushing_ = true; }
-  // Instead of append(): see ReadAhead::skip_in().
+  // Instead of append(): see TextBlocks::skip_in().
   bool skip_in(const std::shared_ptr<FollowedFile>& file) {
     return !decompressor_ && used_ == input_.size() && form_ == Form::kKnown && ahead_.skip_in(file);
   }
@@ -70,7 +70,7 @@ class FileContent {
 
   const FileSetup& setup_;
   const std::unique_ptr<FileParser> parser_;
-  ReadAhead ahead_{setup_, *parser_};
+  TextBlocks ahead_{setup_, *parser_};
   std::unique_ptr<Decompressor> decompressor_;
   std::exception_ptr corruption_;  // it follows the bytes that were read ahead
   Form form_ = Form::kUnknown;

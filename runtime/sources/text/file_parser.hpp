@@ -51,7 +51,7 @@ class FileParser {
   // Prepares a new parser for the bytes from that place on.
   virtual void resume(std::string_view notes) = 0;
 
-  // ---- for blocks, which another parser reads on a worker: see read_ahead.hpp
+  // ---- for blocks, which another parser reads on a worker: see text_blocks.hpp
 
   // The byte that usually ends a record, if there is one.
   virtual std::optional<char> record_end() const { return '\n'; }

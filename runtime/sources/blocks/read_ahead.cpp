@@ -1,0 +1,56 @@
+#include "runtime/sources/blocks/read_ahead.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::size_t kBlocksPerThread = 3;
+constexpr double kMostBytesAhead = 256 << 20;
+
+}  // namespace
+
+BlockSizes& block_sizes() {
+  static BlockSizes sizes;
+  return sizes;
+}
+
+const BlockReport& ReadAhead::Task::report() const {
+  static const BlockReport nothing;
+  return work_ ? work_->report() : nothing;
+}
+
+const BlockReport::Part* ReadAhead::Task::take_part(std::uint64_t end) {
+  const std::vector<BlockReport::Part>& parts = report().parts;
+  return taken_ < std::min<std::uint64_t>(end, parts.size()) ? &parts[taken_++] : nullptr;
+}
+
+std::shared_ptr<BlockRoute> ReadAhead::free_route() {
+  std::shared_ptr<BlockRoute> route = setup_.find_route ? setup_.find_route() : nullptr;
+  if (!route || !route->is_suitable()) return nullptr;
+  std::erase_if(tasks_, [](const auto& task) { return task.expired(); });
+  if (tasks_.size() >= kBlocksPerThread * route->threads()) return nullptr;
+  double bytes = 0;
+  for (const auto& task : tasks_) bytes += task.lock()->bytes_;
+  return bytes < kMostBytesAhead ? route : nullptr;
+}
+
+void ReadAhead::submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockRoute>& route,
+                       const BlockHead& head, const std::string& content, double result_bytes) {
+  tasks_.push_back(task);
+  task->route_ = route;
+  task->bytes_ = static_cast<double>(content.size()) + result_bytes;
+  task->work_ = route->submit(head, content);
+}
+
+std::optional<Found> ReadAhead::poll(Task& task, absl::FunctionRef<void()> review) {
+  if (task.route_ != setup_.find_route()) task.drop();
+  if (!task.work_) return std::nullopt;
+  if (!task.work_->is_ready()) return Found{Found::Kind::kWait, task.work_.get()};
+  if (task.report().is_unseen) workers_see_files_ = false;
+  if (!std::exchange(task.is_reviewed_, true)) review();
+  return std::nullopt;
+}
+
+}  // namespace penstock::detail

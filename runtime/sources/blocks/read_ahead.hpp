@@ -1,0 +1,93 @@
+// The tasks in which workers read ahead of a source. It limits them, and hands out their parts in order.
+//
+// Its owner chooses the splits: TextBlocks cuts bytes, and FileQueue takes whole files and row groups.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/sources/file_source.hpp"
+#include "runtime/sources/blocks/block.hpp"
+
+namespace penstock::detail {
+
+// The next thing that a file has for its source.
+struct Found {
+  enum class Kind : std::uint8_t {
+    kNothing,  // more bytes are needed
+    kElement,
+    kResults,  // push the part of the task
+    kWait,     // until the task is ready
+    kBusy,     // search again, after other work of the loop
+  };
+  explicit operator bool() const { return kind != Kind::kNothing; }
+
+  Kind kind = Kind::kNothing;
+  BlockTask* task = nullptr;  // valid until the next search
+  std::size_t part = 0;
+};
+
+// Tests change them while no source runs.
+struct BlockSizes {
+  std::size_t least = std::size_t{32} << 10;
+  std::size_t most = std::size_t{2} << 20;  // less than a parser looks ahead
+  bool suit_all_streams = false;            // however slow they seem
+  // After this time, a worker leaves the rest of its pieces of files to the source.
+  std::chrono::nanoseconds longest_task = std::chrono::seconds{1};
+};
+BlockSizes& block_sizes();
+
+// Not thread-safe.
+class ReadAhead {
+ public:
+  // Its destructor cancels it, and makes room for another one.
+  class Task {
+   public:
+    // From now on it has no parts, so the source reads its splits.
+    void drop() { work_.reset(); }
+
+    // These require that poll() has returned no value.
+    const BlockReport& report() const;
+    // Returns the next of its first `end` parts, or null.
+    const BlockReport::Part* take_part(std::uint64_t end = Split::kAll);
+    // Of the part that was taken last, which must be done.
+    Found results() const { return {Found::Kind::kResults, work_.get(), taken_ - 1}; }
+
+   private:
+    friend ReadAhead;
+
+    std::shared_ptr<BlockRoute> route_;
+    std::unique_ptr<BlockTask> work_;
+    double bytes_ = 0;
+    std::size_t taken_ = 0;
+    bool is_reviewed_ = false;
+  };
+
+  // `setup` must outlive it.
+  explicit ReadAhead(const FileSetup& setup) : setup_(setup) {}
+
+  // Returns null unless the stream suits blocks now, and has room for another task.
+  std::shared_ptr<BlockRoute> free_route();
+  // `result_bytes` is the expected size of its results. If this throws, the task has no parts.
+  void submit(const std::shared_ptr<Task>& task, const std::shared_ptr<BlockRoute>& route, const BlockHead& head,
+              const std::string& content, double result_bytes);
+  // Returns kWait until the task is ready, and then calls `review` once. It drops the task if the graph has changed.
+  std::optional<Found> poll(Task& task, absl::FunctionRef<void()> review);
+
+  bool is_idle() const { return tasks_.empty(); }
+  // Otherwise tasks must bring their bytes along.
+  bool workers_see_files() const { return workers_see_files_; }
+
+ private:
+  const FileSetup& setup_;
+  std::vector<std::weak_ptr<Task>> tasks_;
+  bool workers_see_files_ = true;
+};
+
+}  // namespace penstock::detail
