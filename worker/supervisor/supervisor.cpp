@@ -210,6 +210,7 @@ std::optional<SupervisorEnd> Supervisor::supervise_one() {
   environment.settings.access = options_.credentials.path();
   environment.settings.last_access = options_.credentials.last_usable_path();
   Variables variables = to_variables(environment);
+  variables.insert(variables.end(), options_.variables.begin(), options_.variables.end());
   if (options_.credentials.uses_tls() || !options_.credentials.token().empty()) {
     variables.emplace_back(proto_token::kEnvironment, options_.credentials.token());
   }

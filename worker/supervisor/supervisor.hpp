@@ -44,6 +44,7 @@ struct SupervisorOptions {
   std::chrono::milliseconds init_timeout{0};
 
   std::function<void()> on_end;  // called on the supervisor's thread, as its last action
+  Variables variables{};         // further environment variables of the child
 };
 
 struct SupervisorEnd {
