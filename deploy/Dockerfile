@@ -61,13 +61,14 @@ ENTRYPOINT ["penstock-scheduler"]
 # Runs the program in PENSTOCK_APP, or the libraries in PENSTOCK_LOAD.
 FROM runtime AS worker
 COPY --from=sdk /usr/local/bin/penstock-worker /usr/local/bin/
-ENV PENSTOCK_SCHEDULER=scheduler:8786
+COPY deploy/check-health.sh /usr/local/bin/penstock-check-health
+# While the two variables are equal, the address in an access file is tried first.
+ENV PENSTOCK_SCHEDULER=scheduler:8786 PENSTOCK_DEFAULT_SCHEDULER=scheduler:8786
 ENTRYPOINT ["penstock-worker"]
 
 FROM worker AS billing
 COPY --from=sdk /usr/local/bin/example_billing /usr/local/bin/penstock /usr/local/bin/
 COPY examples/billing-orders.sh /usr/local/bin/
-COPY deploy/check-health.sh /usr/local/bin/penstock-check-health
 USER 0
 RUN install -d -o penstock /orders
 USER 10001

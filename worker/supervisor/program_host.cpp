@@ -78,6 +78,11 @@ bool ProgramHost::has_ended() const {
   return ended_;
 }
 
+bool ProgramHost::was_connected() const {
+  const detail::MutexLock lock(mutex_);
+  return was_connected_;
+}
+
 std::string ProgramHost::refusal() const {
   const detail::MutexLock lock(mutex_);
   return refusal_;
@@ -114,6 +119,7 @@ void ProgramHost::report() {
         log().info("{} reports to the scheduler again", options_.worker.settings.name);
       next_pause = kFirstPause;
       answered = std::chrono::steady_clock::now();
+      was_connected_ = true;
       obey(orders);
       continue;
     }

@@ -56,6 +56,8 @@ class ProgramHost {
   // Stops all workers, as Supervisor::request_stop(). Does not block.
   void request_stop(bool at_once = false);
   bool has_ended() const;
+  // Returns whether the scheduler has answered at any time.
+  bool was_connected() const;
   // Returns why the scheduler refused this host, or an empty string.
   std::string refusal() const;
 
@@ -86,6 +88,7 @@ class ProgramHost {
   std::vector<ProgramPtr> unwanted_ PENSTOCK_GUARDED_BY(mutex_);
   bool stopping_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool at_once_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool was_connected_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool look_ PENSTOCK_GUARDED_BY(mutex_) = false;  // a supervisor has ended
   std::string refusal_ PENSTOCK_GUARDED_BY(mutex_);
