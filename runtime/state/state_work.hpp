@@ -1,6 +1,7 @@
 // One call of a node's saves(): its purpose, and the bytes that it reads or writes.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,7 @@ namespace penstock::detail {
 
 class FilePattern;
 class Lease;
+class Reach;
 
 // A type or a setting that a node has declared.
 struct StateSlot {
@@ -74,6 +76,12 @@ struct NodeForm {
   EventNanos latest_watermark = kEndOfTime;  // a later one is not loaded, here and in the nodes after this one
   // Of a sink, for a job that starts afresh. It gets the sink's old state, or null.
   std::function<void(SavedState* old)> remove_output;
+  std::shared_ptr<Reach> reach;  // of a connector
+  // When the first of several shards began. It is set like `shard`, but only until this shard has its first snapshot.
+  std::optional<std::chrono::system_clock::time_point> start_of_shards;
+  bool has_no_key = false;  // see declare_no_key()
+  bool is_divided = false;  // it gets only a share of each input, so shards compare its keys
+  KeySample unsaved_keys;   // for the next snapshot: those that were loaded, or have only passed
 };
 
 struct LoadedRow {
