@@ -13,6 +13,8 @@ endif()
 penstock_public_library(penstock_persist
   copies/server.cpp
   copies/shards.cpp
+  copies/standby_check.cpp
+  copies/trial.cpp
   database.cpp
   file_consumers.cpp
   file_roles.cpp

@@ -48,7 +48,7 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     if (is_on_server) {
       check_can_move(subject, survey, options);
       pause.reset();  // the loops may have other work while this copy is a standby
-      store = wait_for_state(subject, path, options, fixed, *nodes.front());
+      store = wait_for_state(subject, path, options, fixed, survey, *standby);
       pause.emplace(nodes);
     } else {
       store = std::make_unique<StateFile>(file);
@@ -59,6 +59,7 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     for (NodePlan& plan : survey.plans) {
       plan.form.shard = shard;
       plan.form.lease = store->lease();
+      plan.form.start_of_shards = stored.start_of_shards;
     }
     match_spellings(survey, stored);
     const FreshStart fresh_start(subject, file);

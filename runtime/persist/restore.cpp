@@ -250,7 +250,7 @@ void Restoration::make_header() {
   }
 }
 
-void Restoration::load() {
+void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
   std::map<const NodeBase*, const NodeForm*> forms;
   for (std::size_t i = 0; i < plans_.size(); ++i) {
     NodeForm& form = plans_[i].form;
@@ -259,7 +259,7 @@ void Restoration::load() {
       if (!edge.closes_cycle)
         form.latest_watermark = std::min(form.latest_watermark, forms.at(edge.from)->latest_watermark);
     }
-    if (chosen_[i] == nullptr) continue;
+    if (chosen_[i] == nullptr || (is_wanted != nullptr && !is_wanted(plans_[i]))) continue;
     plans_[i].node->life()->set_half_loaded();
     try {
       load_node(i);

@@ -38,8 +38,8 @@ class Restoration {
   // Lists all nodes that do not fit the file.
   Restoration(std::string subject, Survey& survey, const PersistOptions& options, StoredState stored,
               bool starts_afresh = false);
-  // Changes the nodes, but no file.
-  void load();
+  // Changes the nodes, but no file. It loads all of them, unless `is_wanted` chooses.
+  void load(bool (*is_wanted)(const NodePlan&) = nullptr);
   // Cuts the output files back, and returns the first snapshot of this run.
   std::shared_ptr<Snapshot> accept();
 

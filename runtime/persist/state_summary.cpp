@@ -105,7 +105,7 @@ StoredState state_to_copy(const std::string& from, StateChoice& choice) {
       throw Error("the database has " + std::to_string(entries.size()) +
                   " such states. Choose one with --name and --shard");
     choice.name = entries.front().name;
-    return state_server().peek(from, entries.front());
+    return state_server().peek(from, entries.front(), [] { return false; });
   }
   if (has_journal_messages(from))
     throw Error("the journal of '" + from +
@@ -145,7 +145,7 @@ std::vector<StateSummary> summaries_of_states(const std::string& location, const
   if (!is_server_address(location)) return {summary_of_state_file(location)};
   std::vector<StateSummary> all;
   for (const StateServer::Entry& entry : chosen_states(location, choice)) {
-    StateSummary& summary = all.emplace_back(summary_of_stored(state_server().peek(location, entry), entry.bytes));
+    StateSummary& summary = all.emplace_back(summary_of_stored(state_server().peek(location, entry, [] { return false; }), entry.bytes));
     summary.name = entry.name;
     summary.holder = entry.holder;
   }

@@ -5,6 +5,7 @@
 
 #include "penstock/detail/fork.hpp"
 #include "penstock/log.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -201,6 +202,7 @@ void Writer::note_saved(const Snapshot& snapshot) {
     bytes += node.state.bytes.size() + node.recorded.bytes.size() + node.values.bytes.size();
     if (node.after_commit) node.after_commit();
   }
+  if (const auto lease = file_->lease()) lease->note_saved();
   const std::uint64_t file_bytes = file_->size();
   UniqueLock lock(mutex_);
   const bool has_recovered = !refusal_ && !std::exchange(figures_.problem, "").empty();

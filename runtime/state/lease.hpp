@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -39,6 +40,9 @@ class Lease {
   // The program ends, so the store should not wait out an outage.
   void hurry() { is_hurried_ = true; }
   bool is_hurried() const { return is_hurried_; }
+  // Counts the successful snapshots, including those that had no changes to write.
+  void note_saved() { ++saved_; }
+  std::uint64_t saved() const { return saved_; }
 
   // ---- for the store ----
   // A steady clock that may be 10 ms behind.
@@ -57,6 +61,7 @@ class Lease {
 
   std::atomic<std::chrono::nanoseconds> until_{};
   std::atomic<bool> is_hurried_{false};
+  std::atomic<std::uint64_t> saved_{0};
   mutable Mutex mutex_;
   mutable std::condition_variable changed_;
   int socket_ PENSTOCK_GUARDED_BY(mutex_) = -1;

@@ -52,6 +52,7 @@ struct StoredState {
   std::vector<StoredNode> nodes;
   std::deque<std::string> blocks;  // have the values of the rows
   Shard shard = {};
+  std::optional<std::chrono::system_clock::time_point> start_of_shards = {};  // see NodeForm
 };
 
 struct SnapshotContent {
@@ -92,6 +93,15 @@ class StateStore {
   std::optional<std::size_t> digest_;  // of the last snapshot
 };
 
+// A state on a server.
+struct StateEntry {
+  std::string name;
+  Shard shard;
+  std::uint64_t number;  // of its snapshot
+  std::uint64_t bytes;
+  std::string holder;  // empty if nobody runs it
+};
+
 // Says which state of a server a copy wants.
 struct StateClaim {
   std::string subject;  // begins messages
@@ -103,24 +113,24 @@ struct StateClaim {
   bool is_program = true;  // a tool waits neither for the server nor for the lock
   std::function<bool()> is_interrupted = [] { return false; };
   bool may_stand_by = true;
+  // A standby calls it regularly with the states that it could get, and says whether it has reached all its servers. A state
+  // that is being taken over has the number 0. It must not block, and its Error ends the wait.
+  std::function<void(std::vector<StateEntry>, bool has_reached)> while_waiting = {};
+  std::vector<std::shared_ptr<Reach>> servers = {};
+  // Those of the sources that cannot read their elements again. Null for such a source without a server.
+  std::vector<std::shared_ptr<Reach>> servers_without_replay = {};
 };
 
 // penstock::postgres implements it, so that other programs need no libpq. Its functions throw Error.
 class StateServer {
  public:
-  struct Entry {
-    std::string name;
-    Shard shard;
-    std::uint64_t number;  // of its snapshot
-    std::uint64_t bytes;
-    std::string holder;  // empty if nobody runs it
-  };
+  using Entry = StateEntry;
 
   // Blocks as a standby until it has the lock.
   virtual std::unique_ptr<StateStore> take(StateClaim claim) const = 0;
   // These two need no lock, and change nothing.
   virtual std::vector<Entry> list(const std::string& address) const = 0;
-  virtual StoredState peek(const std::string& address, const Entry& entry) const = 0;
+  virtual StoredState peek(const std::string& address, const Entry& entry, std::function<bool()> is_cancelled) const = 0;
 
  protected:
   ~StateServer() = default;

@@ -5,17 +5,19 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <functional>
 #include <iostream>
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/persist/copies/standby_check.hpp"
 #include "runtime/sources/interrupts.hpp"
+#include "runtime/state/afresh.hpp"
 
 // Null unless the program links penstock::postgres.
 extern "C" [[gnu::weak]] const penstock::detail::StateServer* penstock_state_server();
-#include "runtime/state/afresh.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -76,7 +78,7 @@ void check_can_move(const std::string& subject, const Survey& survey, const Pers
 
 std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
                                            const PersistOptions& options, const std::optional<Shard>& fixed,
-                                           NodeBase& node) {
+                                           const Survey& survey, StandbyMark& mark) {
   if (options.name.empty())
     throw Error(subject +
                 R"(: the state needs a name that all copies of the program share, such as {.name = "billing"})");
@@ -87,8 +89,14 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
   StateClaim claim{subject, address, options.name, std::nullopt, fixed ? fixed->count : options.shards, timeout};
   if (fixed) claim.shard = static_cast<std::size_t>(fixed->index);
   claim.may_stand_by = !is_asked_to_start_afresh();  // a takeover would drop the state
-  claim.is_interrupted = [life = node.life()] { return life->is_interrupted(); };
+  claim.is_interrupted = [life = survey.plans.front().node->life()] { return life->is_interrupted(); };
+  for (const NodePlan& plan : survey.plans) {
+    if (plan.form.reach) claim.servers.push_back(plan.form.reach);
+    if (plan.is_root && !plan.form.has_state && !plan.form.may_read_again) claim.servers_without_replay.push_back(plan.form.reach);
+  }
   const Interrupts interrupts(end_standby);
+  StandbyCheck check(claim, survey, options, mark);
+  claim.while_waiting = std::bind_front(&StandbyCheck::look, &check);
   return state_server().take(std::move(claim));
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/persist_options.hpp"
 #include "runtime/persist/survey.hpp"
 #include "runtime/state/state_store.hpp"
@@ -19,9 +20,9 @@ const StateServer& state_server();
 void check_state_name(const std::string& what, const std::string& name);
 // Refuses the nodes that another machine could not continue.
 void check_can_move(const std::string& subject, const Survey& survey, const PersistOptions& options);
-// Takes any free shard, unless one is fixed. A signal exits the process. `node` is any node of the graph.
+// Takes any free shard, unless one is fixed. A signal exits the process.
 std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std::string& address,
                                            const PersistOptions& options, const std::optional<Shard>& fixed,
-                                           NodeBase& node);
+                                           const Survey& survey, StandbyMark& mark);
 
 }  // namespace penstock::detail

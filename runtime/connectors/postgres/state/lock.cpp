@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/log.hpp"
+#include "runtime/connectors/postgres/state/namesakes.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
 #include "runtime/sources/interrupts.hpp"
 #include "runtime/state/random_id.hpp"
@@ -24,14 +25,14 @@ constexpr const char* kTakeFreeShard =
     "WHERE name = $1 AND $2::int IN (shard, -1) AND shards = $4 "
     "AND (token = '' OR locked_at > restart OR now() > restart + takeover_after) "
     "ORDER BY locked_at NULLS FIRST, shard) "
-    "SELECT id, shard FROM free WHERE pg_try_advisory_lock(space, id) LIMIT 1";
+    "SELECT id, shard, space FROM free WHERE pg_try_advisory_lock(space, id) LIMIT 1";
 
 constexpr const char* kNoteHolder =
     "UPDATE penstock_states s SET token = $2, holder = $3, locked_at = now(), takeover_after = $4, "
     "previous_holder = CASE WHEN is_takeover THEN holder ELSE previous_holder END, "
     "taken_over_at = CASE WHEN is_takeover THEN now() ELSE taken_over_at END "
     "FROM (SELECT token <> '' OR ($5 AND holder <> '') AS is_takeover FROM penstock_states WHERE id = $1) AS earlier "
-    "WHERE id = $1 RETURNING snapshot, is_takeover, previous_holder";
+    "WHERE id = $1 RETURNING snapshot, is_takeover, previous_holder, substring(key_sample FROM '^since ([0-9]{1,13})$')";
 
 std::chrono::milliseconds timeout_of_claim(const detail::StateClaim& claim) {
   return std::chrono::ceil<std::chrono::milliseconds>(claim.takeover_after);
@@ -98,18 +99,20 @@ void StateLock::wait_as_standby() {
     try {
       session_.open();
       register_state(session_, claim_);
+      handover_.reset(session_);
       const std::string reconnected_at(
           std::exchange(outage, "").empty() ? "0" : cell_of(session_.ask("SELECT extract(epoch FROM now())"), 0, 0));
       if (try_to_take(has_waited, reconnected_at)) return;
       if (!claim_.is_program || !claim_.may_stand_by)
         throw Error(session_.message("a program runs '" + claim_.name + "'. Stop it first"));
-      session_.ask(
-          "SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0",
-          {claim_.name});
+      look_around();
       if (!std::exchange(has_waited, true)) tell("waits as a standby for '" + claim_.name + "'");
       for (unsigned attempt = 1; !try_to_take(true, reconnected_at); ++attempt) {
+        if (attempt % kAttemptsPerCheck == 0) {
+          look_around();
+          end_stalled_holders();
+        }
         std::this_thread::sleep_for(std::min(kStandbyPause, claim_.takeover_after / 5));
-        if (attempt % kAttemptsPerCheck == 0) end_stalled_holders();
       }
       return;
     } catch (const Unavailable& error) {
@@ -128,11 +131,18 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
   if (PQntuples(taken.get()) == 0) return false;
   id_ = number_in_cell(taken, 0, 0);
   shard_ = number_in_cell(taken, 0, 1);
+  space_ = cell_of(taken, 0, 2);
+  if (is_reserved()) {
+    session_.ask("SELECT pg_advisory_unlock($1, $2)", {space_, std::to_string(id_)});
+    return false;
+  }
   const Result noted =
       session_.ask(kNoteHolder, {std::to_string(id_), token_, StateSession::name_of_copy(),
                                  std::to_string(timeout_of_claim(claim_).count()) + " ms", has_waited ? "t" : "f"});
   if (PQntuples(noted.get()) == 0) return false;
   committed_ = number_in_cell(noted, 0, 0);
+  start_of_shards_.reset();
+  if (const std::uint64_t since = number_in_cell(noted, 0, 3)) start_of_shards_.emplace(std::chrono::milliseconds(since));
   if (has_waited) {
     session_.ask("SELECT pg_advisory_unlock_shared('penstock_states'::regclass::int, key) FROM " + state_locks() +
                  "WHERE key < 0 AND pid = pg_backend_pid()");
@@ -141,6 +151,52 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
   tell(cell_of(noted, 0, 1) == "t" ? "takes over " + title() + " from " + std::string(cell_of(noted, 0, 2))
                                    : "runs " + title());
   return true;
+}
+
+// The lease of a copy whose table was replaced is valid until that copy notices it, or its session ends.
+bool StateLock::is_reserved() {
+  const Result earlier = session_.ask(
+      "SELECT FROM " + advisory_locks("NOT IN (SELECT oid FROM pg_class)") +
+          "JOIN pg_stat_activity USING (pid) WHERE key = $1 AND application_name LIKE 'penstock %' AND pid <> pg_backend_pid()",
+      {std::to_string(id_)});
+  return PQntuples(earlier.get()) > 0 || Handover::is_promised(session_, id_);
+}
+
+// It shows this standby to the other copies, also in a table that was restored meanwhile.
+void StateLock::look_around() {
+  session_.ask("SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0 "
+               "AND -id NOT IN (SELECT key FROM " + state_locks() + "WHERE pid = pg_backend_pid())", {claim_.name});
+  handover_.offer_help(session_);
+  const Result rows = session_.ask(
+      "SELECT shard, CASE WHEN locked_at = taken_over_at THEN 0 ELSE snapshot END, holder FROM penstock_states "
+      "WHERE name = $1 AND $2::int IN (shard, -1)",
+      {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
+  std::vector<detail::StateEntry> states;
+  for (int row = 0; row < PQntuples(rows.get()); ++row) {
+    states.push_back({claim_.name, {number_in_cell(rows, row, 0), claim_.shards}, number_in_cell(rows, row, 1), 0,
+                      std::string(cell_of(rows, row, 2))});
+  }
+  if (claim_.while_waiting) claim_.while_waiting(std::move(states), handover_.has_reached());
+}
+
+// Loses the lock and throws, unless the row is as this copy has left it. A commit whose answer was lost may have advanced it.
+void StateLock::check_row(bool is_for_update) {
+  if (cell_of(session_.ask("SELECT to_regclass('penstock_states')::int"), 0, 0) == space_) {
+    const Result own = session_.ask(
+        std::string("SELECT FROM penstock_states WHERE id = $1 AND token = $2 AND snapshot >= $3 AND tableoid::int = $4") +
+            (is_for_update ? " FOR UPDATE" : ""),
+        {std::to_string(id_), token_, std::to_string(committed_.load()), space_});
+    if (PQntuples(own.get()) == 1) return;
+  }
+  lose("its state was deleted or replaced, as when a backup is restored. Restart the program to continue from the present one");
+  throw Unavailable(lease_->loss());
+}
+
+void StateLock::beat() {
+  session_.ping();
+  check_row(false);
+  if (census_.is_due()) lease_->set_report(census_.take(session_, shard_));
+  if (const std::string why = handover_.call_for_help(session_, id_, lease_->saved()); !why.empty()) lose(why);
 }
 
 // The timeouts of the server do not apply while it waits for the rest of a statement or of a COPY.
@@ -155,6 +211,9 @@ void StateLock::end_stalled_holders() {
 }
 
 void StateLock::hold() {
+  handover_.reset(session_);
+  const std::string warning = claim_.is_program ? meet_namesakes(session_, claim_.name, shard_) : "";
+  if (!warning.empty() && !std::exchange(has_namesake_, true)) detail::log(LogLevel::kWarning, "persist", warning);
   lease_->attach(session_.socket());
   has_lock_ = true;
   lease_->set_report(census_.take(session_, shard_));
@@ -168,8 +227,7 @@ void StateLock::keep() {
       if (const std::string loss = lease_->loss(); !loss.empty()) {
         lease_->lose(loss);  // also stops sources that have started since
       } else if (has_lock_) {
-        session_.ping();
-        if (census_.is_due()) lease_->set_report(census_.take(session_, shard_));
+        beat();
       } else if (is_out_of_patience()) {
         lose("it was stopped during an outage of PostgreSQL. The next run continues from the last snapshot");
       } else {
@@ -191,17 +249,19 @@ void StateLock::take_again() {
   const std::string id = std::to_string(id_);
   end_stalled_holders();
   const Result locked = session_.ask(
-      "SELECT pg_try_advisory_lock(tableoid::int, id) FROM penstock_states WHERE id = $1 AND token = $2", {id, token_});
+      "SELECT pg_try_advisory_lock(tableoid::int, id), tableoid::int FROM penstock_states WHERE id = $1 AND token = $2", {id, token_});
   if (PQntuples(locked.get()) == 1 && cell_of(locked, 0, 0) != "t") return session_.close();
   const Result row = session_.ask("SELECT snapshot, token, holder FROM penstock_states WHERE id = $1", {id});
   if (PQntuples(row.get()) == 0) return lose("its state was deleted");
   if (number_in_cell(row, 0, 0) < committed_) {
     return lose(
         "the server has lost snapshot " + std::to_string(committed_.load()) +
-        ", as after a failover to an asynchronous replica. Restart the program to continue from an earlier one");
+        ", as after a failover to an asynchronous replica or a restore. Restart the program to continue from an earlier one");
   }
   if (cell_of(row, 0, 1) != token_)
     return lose(std::string(cell_of(row, 0, 2)) + " has taken over. Restart this program to make it a standby");
+  if (PQntuples(locked.get()) == 0) return session_.close();  // a restore has brought the token back meanwhile
+  space_ = cell_of(locked, 0, 1);
   session_.ask("UPDATE penstock_states SET locked_at = now() WHERE id = $1", {id});
   hold();
   tell("has the lock of " + title() + " again");
@@ -255,12 +315,7 @@ void StateLock::commit(std::uint64_t number, const detail::SnapshotContent& snap
   try {
     transact([&](StateSession& session) {
       const std::string id = std::to_string(id_);
-      const Result own =
-          session.ask("SELECT FROM penstock_states WHERE id = $1 AND token = $2 FOR UPDATE", {id, token_});
-      if (PQntuples(own.get()) == 0) {
-        lose("its state was deleted or replaced");
-        throw Unavailable(lease_->loss());
-      }
+      check_row(true);
       work(session);
       session.ask("UPDATE penstock_states SET snapshot = $2, locked_at = now(), key_sample = $3 WHERE id = $1",
                   {id, std::to_string(number), census_.samples().update(snapshot.nodes)});

@@ -4,18 +4,22 @@
 // proves that no other copy can take over until that time after the statement was sent, and renews the Lease.
 //
 // Each copy that takes the lock writes a random token into the row of the state. After an outage, the token tells whether
-// another copy has had the state in between.
+// another copy has had the state in between. A restored backup may have the same token, but it has an earlier snapshot or is
+// a new table, which has other locks. So the holder watches its row, and nobody takes over until it has left the old table.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 
 #include "absl/functional/function_ref.h"
 #include "runtime/connectors/postgres/state/census.hpp"
+#include "runtime/connectors/postgres/state/handover.hpp"
 #include "runtime/state/lease.hpp"
 
 namespace penstock::postgres {
@@ -34,6 +38,7 @@ class StateLock {
   std::uint64_t id() const { return id_; }
   Shard shard() const { return {shard_, claim_.shards}; }
   const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
+  std::optional<std::chrono::system_clock::time_point> start_of_shards() const { return start_of_shards_; }
 
   // Runs `work` in a transaction. If the connection breaks, it waits for the lock and runs it again. Throws Error.
   void transact(Work work);
@@ -43,6 +48,10 @@ class StateLock {
  private:
   void wait_as_standby();
   bool try_to_take(bool has_waited, const std::string& reconnected_at);
+  bool is_reserved();
+  void look_around();
+  void check_row(bool is_for_update);
+  void beat();
   void end_stalled_holders();
   void hold();
   void keep();
@@ -58,6 +67,7 @@ class StateLock {
   const std::shared_ptr<detail::Lease> lease_ = std::make_shared<detail::Lease>();
   std::uint64_t id_ = 0;
   std::size_t shard_ = 0;
+  std::optional<std::chrono::system_clock::time_point> start_of_shards_;
   std::atomic<bool> is_closing_{false};
   std::atomic<std::uint64_t> committed_{0};  // the number of the last snapshot
 
@@ -65,6 +75,9 @@ class StateLock {
   std::condition_variable closing_;
   StateSession session_;
   Census census_{claim_};
+  Handover handover_{claim_};
+  std::string space_;  // of the lock: the OID that the table had
+  bool has_namesake_ = false;
   bool has_lock_ = false;
   Duration patient_since_ = detail::Lease::now();
   std::thread keeper_;

@@ -14,13 +14,13 @@ namespace {
 
 constexpr const char* kOwnProcess = "SELECT pg_backend_pid()";
 
-// Output is published after a commit, so a crash of the server must not take that commit back. Older servers lack some settings.
+// Output is published after a commit, so a crash or a failover must not take that commit back. Older servers lack some settings.
 constexpr const char* kSessionSettings =
     "SELECT set_config(name, value, false) FROM (VALUES ('idle_session_timeout', $1), "
     "('idle_in_transaction_session_timeout', $1), ('tcp_user_timeout', $1), ('application_name', 'penstock ' || $2), "
     "('statement_timeout', '0'), ('lock_timeout', '0'), ('transaction_timeout', '0'), ('jit', 'off'), "
     "('default_transaction_isolation', 'read committed'), "
-    "('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'))) AS wanted (name, value) "
+    "('synchronous_commit', regexp_replace(current_setting('synchronous_commit'), 'off|local', 'on'))) AS wanted (name, value) "
     "WHERE current_setting(name, true) IS NOT NULL";
 
 }  // namespace

@@ -19,6 +19,7 @@ class PostgresStore final : public detail::StateStore {
     lock_.transact([&](StateSession& session) { state = pages_.read(session); });
     knows_pages_ = true;
     state.shard = lock_.shard();
+    state.start_of_shards = lock_.start_of_shards();
     number_ = state.number;
     return state;
   }
@@ -47,9 +48,9 @@ class PostgresStore final : public detail::StateStore {
 
 // Sees one snapshot while a program writes the next.
 struct StateViewer : StateSession {
-  explicit StateViewer(const std::string& address)
+  explicit StateViewer(const std::string& address, std::function<bool()> is_cancelled = [] { return false; })
       : StateSession(
-            {"PostgreSQL", address}, [] { return false; }, [](Duration /*sent*/) {}) {
+            {"PostgreSQL", address}, std::move(is_cancelled), [](Duration /*sent*/) {}) {
     open();
     run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
   }
@@ -79,8 +80,8 @@ class PostgresStates final : public detail::StateServer {
     return entries;
   }
 
-  detail::StoredState peek(const std::string& address, const Entry& entry) const override {
-    StateViewer session(address);
+  detail::StoredState peek(const std::string& address, const Entry& entry, std::function<bool()> is_cancelled) const override {
+    StateViewer session(address, std::move(is_cancelled));
     const Result id = session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = $2 AND snapshot > 0",
                                   {entry.name, std::to_string(static_cast<std::size_t>(entry.shard.index))});
     if (PQntuples(id.get()) == 0) throw Error(session.message("the state '" + entry.name + "' was deleted"));

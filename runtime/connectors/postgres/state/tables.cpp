@@ -1,5 +1,6 @@
 #include "runtime/connectors/postgres/state/tables.hpp"
 
+#include <chrono>
 #include <cstdint>
 
 namespace penstock::postgres {
@@ -69,10 +70,11 @@ void register_state(StateSession& session, const detail::StateClaim& claim) {
         detail::steps_to_reshard(before, claim.shards, "choose another .name than '" + claim.name + "'")));
   }
   if (number_in_cell(known, 0, 0) < claim.shards) {
+    const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     session.ask(
-        "INSERT INTO penstock_states (name, shard, shards) SELECT $1, generate_series(0, $2::int - 1), $2::int "
-        "ON CONFLICT (name, shard) DO NOTHING",
-        {claim.name, std::to_string(claim.shards)});
+        "INSERT INTO penstock_states (name, shard, shards, key_sample) "
+        "SELECT $1, generate_series(0, $2::int - 1), $2::int, $3 ON CONFLICT (name, shard) DO NOTHING",
+        {claim.name, std::to_string(claim.shards), claim.shards > 1 ? "since " + std::to_string(now.time_since_epoch().count()) : ""});
   }
   session.run("COMMIT");
 }

@@ -8,12 +8,15 @@
 
 namespace penstock::postgres {
 
-// SQL for the locks (pid, key) of the states. The key is the id of a state for its holder, and the negative id for a standby.
-inline std::string state_locks() {
-  return "(SELECT pid, objid::int AS key FROM pg_locks WHERE locktype = 'advisory' AND granted AND objsubid = 2 AND "
-         "classid = 'penstock_states'::regclass AND "
-         "database = (SELECT oid FROM pg_database WHERE datname = current_database())) AS locks ";
+// SQL for the advisory locks (pid, space, key) in this database whose space meets the condition.
+inline std::string advisory_locks(const std::string& condition) {
+  return "(SELECT pid, classid AS space, objid::int AS key FROM pg_locks WHERE locktype = 'advisory' AND granted AND "
+         "objsubid = 2 AND classid " + condition +
+         " AND database = (SELECT oid FROM pg_database WHERE datname = current_database())) AS locks ";
 }
+
+// The same for the locks of the states. The key is the id of a state for its holder, and the negative id for a standby.
+inline std::string state_locks() { return advisory_locks("= 'penstock_states'::regclass"); }
 
 // SQL for the copy that runs a row of penstock_states, or ''.
 inline std::string present_holder() {

@@ -1,0 +1,99 @@
+#include "runtime/connectors/postgres/state/handover.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "penstock/log.hpp"
+#include "runtime/connectors/postgres/state/tables.hpp"
+#include "runtime/state/reach.hpp"
+
+namespace penstock::postgres {
+namespace {
+
+constexpr std::chrono::seconds kBetweenProbes{1};
+
+std::string signals_of_others() {
+  return "(SELECT key FROM " + advisory_locks("= 'penstock_pages'::regclass") + "WHERE pid <> pg_backend_pid()) ";
+}
+
+}  // namespace
+
+void Handover::reset(StateSession& session) {
+  signal(session, 0);
+  is_probe_stale_ = true;
+  offered_at_.reset();
+}
+
+void Handover::signal(StateSession& session, std::int64_t key) {
+  if (key == signal_) return;
+  if (signal_ != 0)
+    session.ask("SELECT pg_advisory_unlock('penstock_pages'::regclass::int, $1)", {std::to_string(std::exchange(signal_, 0))});
+  if (key == 0) return;
+  const Result taken = session.ask("SELECT pg_try_advisory_lock('penstock_pages'::regclass::int, $1)", {std::to_string(key)});
+  if (cell_of(taken, 0, 0) == "t") signal_ = key;
+}
+
+std::optional<std::string> Handover::probe(Servers servers) {
+  if (probe_.valid()) {
+    if (probe_.wait_for(Duration::zero()) != std::future_status::ready) return std::nullopt;
+    if (std::string failure = probe_.get(); !is_probe_stale_) return failure;
+  }
+  if (Clock::now() < probed_at_ + kBetweenProbes) return std::nullopt;
+  probed_at_ = Clock::now();
+  is_probe_stale_ = false;
+  probe_ = std::async(std::launch::async, [servers = std::move(servers)]() -> std::string {
+    try {
+      for (const auto& server : servers) server->probe();
+      return "";
+    } catch (const std::exception& error) {
+      return error.what();
+    }
+  });
+  return std::nullopt;
+}
+
+void Handover::offer_help(StateSession& session) {
+  if (claim_.servers.empty()) return;
+  const Result calls = session.ask(
+      "SELECT id FROM penstock_states WHERE name = $1 AND $2::int IN (shard, -1) AND id IN " + signals_of_others() +
+          "AND -id NOT IN " + signals_of_others() + "ORDER BY id LIMIT 1",
+      {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
+  const auto caller = static_cast<std::int64_t>(PQntuples(calls.get()) > 0 ? number_in_cell(calls, 0, 0) : 0);
+  if (caller == 0 && has_reached_) return reset(session);
+  const std::optional<std::string> failure = probe(claim_.servers);
+  if (!failure) return;
+  signal(session, failure->empty() ? -caller : 0);
+  has_reached_ = has_reached_ || failure->empty();
+  if (!has_reached_ && !std::exchange(has_warned_, true))
+    detail::log(LogLevel::kWarning, "persist", "this standby is not ready until it reaches its servers: " + *failure);
+}
+
+bool Handover::is_promised(StateSession& session, std::uint64_t id) {
+  return cell_of(session.ask("SELECT -$1::int IN " + signals_of_others(), {std::to_string(id)}), 0, 0) == "t";
+}
+
+// The standby continues from a snapshot. So a source that cannot read again must be cut off itself, and a whole snapshot must
+// have followed its last element.
+std::string Handover::call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved) {
+  const auto works = [](const std::shared_ptr<detail::Reach>& server) { return !server || !server->is_in_outage(); };
+  Servers failing = claim_.servers;
+  std::erase_if(failing, works);
+  if (failing.empty() || std::ranges::any_of(claim_.servers_without_replay, works)) {
+    saved_before_outage_ = saved;
+    reset(session);
+    return "";
+  }
+  const std::optional<std::string> failure = probe(std::move(failing));
+  if (!failure) return "";
+  signal(session, failure->empty() ? 0 : static_cast<std::int64_t>(id));
+  if (failure->empty() || !is_promised(session, id)) {
+    offered_at_.reset();
+    return "";
+  }
+  if (!offered_at_) offered_at_ = Clock::now();
+  const bool is_saved = claim_.servers_without_replay.empty() || saved > saved_before_outage_ + 2;
+  if (!is_saved || probed_at_ < *offered_at_ + claim_.takeover_after) return "";
+  return "it hands over to a standby, which reaches a server that this copy does not: " + *failure;
+}
+
+}  // namespace penstock::postgres

@@ -1,0 +1,60 @@
+// Moves a shard from a copy that cannot reach a server of its connectors to a standby that reaches all of them.
+//
+// The holder calls for help with one advisory lock, and a standby offers it with another. The holder gives up only if its own
+// probes still fail after an offer has stood for takeover_after. So nothing moves while a server is down for all copies, or
+// when it comes back.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/connectors/postgres/state/session.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::postgres {
+
+// No function waits for a probe, except the destructor. Not thread-safe.
+class Handover {
+ public:
+  explicit Handover(const detail::StateClaim& claim) : claim_(claim) {}
+
+  // Call it when the session is new, or has just taken a shard.
+  void reset(StateSession& session);
+
+  // ---- for a standby ----
+  void offer_help(StateSession& session);
+  // Whether a probe has ever succeeded.
+  bool has_reached() const { return has_reached_ || claim_.servers.empty(); }
+  // Whether another standby should get this state.
+  static bool is_promised(StateSession& session, std::uint64_t id);
+
+  // ---- for a holder ----
+  // Returns why it should give the state up now, or nothing. `saved` counts its snapshots.
+  std::string call_for_help(StateSession& session, std::uint64_t id, std::uint64_t saved);
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  using Servers = std::vector<std::shared_ptr<detail::Reach>>;
+
+  // Keeps probing. Returns the result of a probe that has just ended: why it has failed, or an empty text.
+  std::optional<std::string> probe(Servers servers);
+  // Holds the id of a state for a call, its negative for an offer, or 0 for no lock.
+  void signal(StateSession& session, std::int64_t key);
+
+  const detail::StateClaim& claim_;
+  std::future<std::string> probe_;
+  Clock::time_point probed_at_;
+  bool is_probe_stale_ = false;
+  std::int64_t signal_ = 0;
+  bool has_reached_ = false;
+  bool has_warned_ = false;
+  std::optional<Clock::time_point> offered_at_;
+  std::uint64_t saved_before_outage_ = 0;
+};
+
+}  // namespace penstock::postgres

@@ -1,0 +1,39 @@
+#include "runtime/connectors/postgres/state/namesakes.hpp"
+
+#include <cstdint>
+
+#include "runtime/connectors/postgres/state/tables.hpp"
+#include "runtime/state/checksum.hpp"
+
+namespace penstock::postgres {
+
+// Schemas that were chosen, such as one for tests and one for production, may well have equal names.
+std::string meet_namesakes(StateSession& session, const std::string& name, std::size_t shard) {
+  enum Fact : std::uint8_t { kTable, kSchema, kOwnSchema, kIsRunning, kIsReadable };
+  const std::string key = std::to_string(static_cast<std::int32_t>(detail::Checksum().add(name).add(shard).value()));
+  session.ask("SELECT pg_try_advisory_lock('penstock_format'::regclass::int, $1)", {key});
+  const Result others = session.ask(
+      "SELECT c.oid::regclass, nspname, own, EXISTS (SELECT FROM pg_class f JOIN " + advisory_locks("IS NOT NULL") +
+          "ON space = f.oid WHERE f.relname = 'penstock_format' AND f.relnamespace = n.oid AND key = $1), "
+          "has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT') "
+          "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, "
+          "(SELECT nspname AS own FROM pg_namespace WHERE oid = "
+          "(SELECT relnamespace FROM pg_class WHERE oid = 'penstock_states'::regclass)) AS here "
+          "WHERE relname = 'penstock_states' AND relkind = 'r' AND NOT relrowsecurity AND nspname <> own "
+          "AND current_setting('search_path') LIKE '%$user%' "
+          "AND (nspname = 'public' OR nspname IN (SELECT rolname FROM pg_roles)) ORDER BY 4 DESC LIMIT 100",
+      {key});
+  for (int row = 0; row < PQntuples(others.get()); ++row) {
+    const auto fact = [&](Fact which) { return std::string(cell_of(others, row, which)); };
+    const auto has_row = [&] {
+      return PQntuples(session.ask("SELECT FROM " + fact(kTable) + " WHERE name = $1", {name}).get()) > 0;
+    };
+    if (fact(kIsRunning) != "t" && (fact(kIsReadable) != "t" || !has_row())) continue;
+    return "this copy keeps '" + name + "' in the schema " + fact(kOwnSchema) + ", but the schema " + fact(kSchema) +
+           " has a state of that name too. If both belong to one job, each element is processed twice: connect all copies as "
+           "one user. Otherwise choose another .name, or set a search_path without \"$user\"";
+  }
+  return "";
+}
+
+}  // namespace penstock::postgres

@@ -1,0 +1,102 @@
+#include "runtime/persist/copies/standby_check.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <typeinfo>
+#include <utility>
+
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/persist/copies/server.hpp"
+#include "runtime/persist/copies/trial.hpp"
+#include "runtime/persist/file_roles.hpp"
+#include "runtime/persist/loop_pause.hpp"
+#include "runtime/persist/restore.hpp"
+#include "runtime/state/lease.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The saves() of a program's own node or source may roll something back, which the active copy still uses. That copy also
+// removes the local files of a snapshot, and encoded elements need the client, whose threads a child lacks.
+bool may_try_to_load(const NodePlan& plan) {
+  const NodeBase& node = *plan.node;
+  const NodeForm& form = plan.form;
+  const auto is_encoded = [](const StateSlot& slot) { return slot.encoded != nullptr; };
+  return std::string_view(typeid(node).name()).starts_with("N8penstock") &&
+         (!plan.inlets.empty() || form.reach || !form.files.empty()) && form.local_files.empty() &&
+         std::ranges::none_of(form.slots, is_encoded) && std::ranges::none_of(plan.recorded.slots, is_encoded);
+}
+
+}  // namespace
+
+void StandbyCheck::look(std::vector<StateEntry> states, bool has_reached) {
+  if (running_.valid()) {
+    if (running_.wait_for(Duration::zero()) != std::future_status::ready) return;
+    running_.get();
+  }
+  if (!states.empty()) running_ = std::async(std::launch::async, &StandbyCheck::check_all, this, std::move(states), has_reached);
+}
+
+void StandbyCheck::check_all(const std::vector<StateEntry>& states, bool has_reached) {
+  std::size_t loaded = 0;
+  std::size_t misfits = 0;
+  for (const StateEntry& state : states) {
+    if (state.number == 0 || is_cancelled_) continue;
+    Finding& finding = findings_[state.shard.index];
+    check_if_due(state, finding);
+    if (finding.problem.empty()) ++loaded;
+    if (finding.is_misfit && ++misfits == states.size()) throw Error(finding.problem);
+  }
+  if (loaded < states.size() || !has_reached || std::exchange(is_ready_, true)) return;
+  mark_.set_ready();
+  log(LogLevel::kInfo, "persist", "this standby has checked the state, and is ready");
+}
+
+// One failure proves little, because the active copy goes on, and its input files may be rotated.
+void StandbyCheck::check_if_due(const StateEntry& state, Finding& finding) {
+  using Clock = std::chrono::steady_clock;
+  constexpr unsigned kMostDoublings = 6;
+  if (finding.holder != state.holder) finding = {state.holder};
+  if (Clock::now() < finding.due) return;
+  finding.problem = problem_of(state, finding.is_misfit);
+  if (finding.problem.empty()) {
+    finding.due = Clock::time_point::max();
+    return;
+  }
+  finding.due = Clock::now() + std::chrono::seconds(1U << std::min(finding.failures, kMostDoublings));
+  if (++finding.failures != 2 || is_cancelled_) return;
+  const std::string shard = state.shard.count > 1 ? "shard " + std::to_string(std::size_t{state.shard.index}) + " of " : "";
+  log(LogLevel::kWarning, "persist",
+      "this standby cannot load the state of " + shard + "'" + state.name + "', so a takeover would fail: " + finding.problem);
+}
+
+std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) try {
+  is_misfit = false;
+  StoredState stored = state_server().peek(address_, state, [this] { return is_cancelled_.load(); });
+  const auto lease = std::make_shared<Lease>();
+  lease->lose("this copy is a standby");
+  Survey survey = survey_;
+  for (NodePlan& plan : survey.plans) {
+    plan.form.shard = state.shard;
+    plan.form.lease = lease;
+  }
+  match_spellings(survey, stored);
+  std::optional<Restoration> restoration;
+  try {
+    restoration.emplace(subject_, survey, options_, std::move(stored));
+  } catch (const Error& error) {
+    is_misfit = true;
+    return error.what() + (". This copy is a standby of " + state.holder + ". If that runs another job, choose another .name than '" + state.name + "'");
+  }
+  std::optional<LoopPause> pause(std::in_place, survey.plans.front().node->graph()->nodes());
+  Trial trial([&restoration] { restoration->load(may_try_to_load); });
+  pause.reset();
+  return trial.problem(is_cancelled_);
+} catch (const std::exception& error) {
+  return error.what();
+}
+
+}  // namespace penstock::detail

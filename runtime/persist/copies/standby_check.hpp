@@ -1,0 +1,59 @@
+// Finds out while a standby waits whether it could continue from the state. It changes neither the state nor any output.
+//
+// A node can be loaded only once, so a Trial loads it. Each state is checked again after a takeover, because another build may
+// have converted it.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <future>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/persist_options.hpp"
+#include "runtime/persist/survey.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+
+// It works on another thread, so that it delays no takeover. The survey must not change meanwhile.
+class StandbyCheck {
+ public:
+  StandbyCheck(const StateClaim& claim, const Survey& survey, const PersistOptions& options, StandbyMark& mark)
+      : subject_(claim.subject), address_(claim.address), survey_(survey), options_(options), mark_(mark) {}
+  ~StandbyCheck() { is_cancelled_ = true; }
+  StandbyCheck(const StandbyCheck&) = delete;
+  StandbyCheck& operator=(const StandbyCheck&) = delete;
+
+  // See StateClaim::while_waiting. Throws Error if the names, types or settings of the nodes fit none of the states. Any other
+  // problem may pass, so the standby then only warns, and does not become ready.
+  void look(std::vector<StateEntry> states, bool has_reached);
+
+ private:
+  struct Finding {
+    std::string holder;
+    std::string problem = {};
+    bool is_misfit = false;
+    unsigned failures = 0;  // in a row
+    std::chrono::steady_clock::time_point due = {};
+  };
+
+  void check_all(const std::vector<StateEntry>& states, bool has_reached);
+  void check_if_due(const StateEntry& state, Finding& finding);
+  std::string problem_of(const StateEntry& state, bool& is_misfit);
+
+  const std::string subject_;
+  const std::string address_;
+  const Survey& survey_;
+  const PersistOptions& options_;
+  StandbyMark& mark_;
+  std::map<std::size_t, Finding> findings_;  // by shard
+  bool is_ready_ = false;
+  std::atomic<bool> is_cancelled_{false};
+  std::future<void> running_;  // the last member, because its destructor waits for the thread
+};
+
+}  // namespace penstock::detail
