@@ -119,8 +119,10 @@ class Dashboard::State {
 
   void look() {
     std::vector<scheduler::StreamReport> reports;
-    reports.push_back(report_of(graph_.report()));
+    const detail::GraphReport report = graph_.report();
+    reports.push_back(report_of(report));
     const detail::MutexLock lock(mutex_);
+    is_ready_ = report.is_ready;
     streams_.report(
         kThisProgram, "this program", std::move(reports), now(), 0,
         [](std::uint64_t) { return scheduler::NodeTasks{}; }, [](const scheduler::StreamSnapshot&, bool) {});
@@ -132,6 +134,7 @@ class Dashboard::State {
     shown.started = started_;
     shown.at = now();
     const detail::MutexLock lock(mutex_);
+    shown.is_ready = is_ready_;
     streams_.fill(shown);
     return shown;
   }
@@ -142,6 +145,7 @@ class Dashboard::State {
   detail::Mutex mutex_;
   std::condition_variable end_;
   bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
+  bool is_ready_ PENSTOCK_GUARDED_BY(mutex_) = false;
   scheduler::Streams streams_ PENSTOCK_GUARDED_BY(mutex_);
   std::unique_ptr<scheduler::Dashboard> server_;
   std::thread thread_;

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <exception>
-#include <set>
+#include <map>
 #include <utility>
 
 #include "penstock/detail/fork.hpp"
@@ -38,8 +38,9 @@ std::string failure_of(const NodeReport& node, const NodeLife& life) {
   return node.figures.errors.empty() ? text : text + ": " + node.figures.errors.back().text;
 }
 
-std::set<std::uint64_t>& standby_graphs() PENSTOCK_REQUIRES(shape_mutex()) {
-  static auto* const ids = new std::set<std::uint64_t>;  // clients report during exit()
+// Says for each whether it is ready.
+std::map<std::uint64_t, bool>& standby_graphs() PENSTOCK_REQUIRES(shape_mutex()) {
+  static auto* const ids = new std::map<std::uint64_t, bool>;  // clients report during exit()
   return *ids;
 }
 
@@ -63,6 +64,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   report.name = name_of(report.nodes, nodes);
   report.is_standby = !nodes.empty() && standby_graphs().contains(nodes.front()->life()->id());
   if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
+  report.is_ready = report.snapshot || (report.is_standby && standby_graphs().at(nodes.front()->life()->id()));
   if (report.failure.empty() && report.snapshot && report.snapshot->copies) report.failure = report.snapshot->problem;
   return report;
 }
@@ -71,7 +73,12 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
 
 StandbyMark::StandbyMark(Graph& graph) : graph_(id_of(graph)) {
   const MutexLock lock(shape_mutex());
-  standby_graphs().insert(graph_);
+  standby_graphs().emplace(graph_, false);
+}
+
+void StandbyMark::set_ready() const {
+  const MutexLock lock(shape_mutex());
+  standby_graphs()[graph_] = true;
 }
 
 StandbyMark::~StandbyMark() {

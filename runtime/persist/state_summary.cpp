@@ -145,7 +145,8 @@ std::vector<StateSummary> summaries_of_states(const std::string& location, const
   if (!is_server_address(location)) return {summary_of_state_file(location)};
   std::vector<StateSummary> all;
   for (const StateServer::Entry& entry : chosen_states(location, choice)) {
-    StateSummary& summary = all.emplace_back(summary_of_stored(state_server().peek(location, entry, [] { return false; }), entry.bytes));
+    StateSummary& summary =
+        all.emplace_back(summary_of_stored(state_server().peek(location, entry, [] { return false; }), entry.bytes));
     summary.name = entry.name;
     summary.holder = entry.holder;
   }

@@ -130,7 +130,8 @@ class StateServer {
   virtual std::unique_ptr<StateStore> take(StateClaim claim) const = 0;
   // These two need no lock, and change nothing.
   virtual std::vector<Entry> list(const std::string& address) const = 0;
-  virtual StoredState peek(const std::string& address, const Entry& entry, std::function<bool()> is_cancelled) const = 0;
+  virtual StoredState peek(const std::string& address, const Entry& entry,
+                           std::function<bool()> is_cancelled) const = 0;
 
  protected:
   ~StateServer() = default;

@@ -438,6 +438,7 @@ struct CertificateSnapshot {
 
 struct Snapshot {
   bool is_local = false;  // of a program without a cluster
+  bool is_ready = true;   // such a program has loaded or checked its state
   TimePoint at;
   TimePoint started;
   std::uint64_t waiting = 0;         // in queues

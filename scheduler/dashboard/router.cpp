@@ -133,7 +133,7 @@ HttpResponse log_in(const Login& login, std::string_view query, const HttpReques
 }
 
 bool may_read(const Login& login, std::string_view path, const HttpRequest& request) {
-  if (path == "/health" || path == "/favicon.ico" || path.starts_with("/assets/")) return true;
+  if (path == "/health" || path == "/ready" || path == "/favicon.ico" || path.starts_with("/assets/")) return true;
   constexpr absl::string_view kBearer = "Bearer ";
   if (const absl::string_view given = absl_view(request.authorization); absl::StartsWithIgnoreCase(given, kBearer)) {
     const absl::string_view token = absl::StripAsciiWhitespace(given.substr(kBearer.size()));
@@ -185,7 +185,7 @@ HttpResponse Router::respond(const HttpRequest& request) {
   if (path.starts_with("//")) path.remove_prefix(1);  // from a proxy that replaces "/penstock" with "/"
   HttpResponse out;
   // Health checks of proxies send any name, and /health shows no names or errors.
-  if (path != "/health" && !hosts_.allows(request.host)) {
+  if (path != "/health" && path != "/ready" && !hosts_.allows(request.host)) {
     out = refusal(path, 403, "Forbidden",
                   "The dashboard does not answer to this host name. Use localhost or a numeric address, or allow the "
                   "name with " +
@@ -210,7 +210,9 @@ HttpResponse Router::route(std::string_view path, std::string_view query, const 
   if (path == "/") return asset("index.html", request.if_none_match);
   if (path == "/status") return moved("./#/workers");
   if (path == "/favicon.ico") return asset("icon.svg", request.if_none_match);
-  if (path == "/health") return live(kJson, health_json(snapshot()));
+  if (path == "/ready" && !snapshot().is_ready)
+    return refusal(path, 503, "Service Unavailable", "persist() has not yet loaded or checked the state.");
+  if (path == "/health" || path == "/ready") return live(kJson, health_json(snapshot()));
   if (path == "/metrics") return live(kMetricsContentType, metrics_text(snapshot(), counters_()));
   if (path == "/api/v1/status") return status_api(query);
   absl::string_view name = absl_view(path);

@@ -7,6 +7,7 @@
 //                         &output_of=<id of a worker> adds the last lines of its output
 //   GET /metrics          metrics.hpp
 //   GET /health           {"status": "ok", ...}
+//   GET /ready            is treated like /health, but gets 503 unless Snapshot::is_ready
 //   DELETE /api/v2/ended/ID   dismisses a stream that has failed or was lost; without /ID, all of them
 //   GET /login?ticket=... with a Login: sets a cookie, and redirects to the pages; works once
 //

@@ -3,6 +3,8 @@
 // It is for programs without a cluster. The scheduler of a cluster shows the distributed streams of all its clients on
 // the same pages, without this class.
 //
+// For probes, GET /health always succeeds. GET /ready gets 503 until persist() has loaded the state, or has checked it as a standby.
+//
 // Parameters:
 // - stream: any handle to the graph. The dashboard shows all nodes of the graph, and keeps the graph alive.
 // - address: the numeric address to listen on. Default: 127.0.0.1, for browsers on this machine only.

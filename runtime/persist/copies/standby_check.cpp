@@ -37,7 +37,8 @@ void StandbyCheck::look(std::vector<StateEntry> states, bool has_reached) {
     if (running_.wait_for(Duration::zero()) != std::future_status::ready) return;
     running_.get();
   }
-  if (!states.empty()) running_ = std::async(std::launch::async, &StandbyCheck::check_all, this, std::move(states), has_reached);
+  if (!states.empty())
+    running_ = std::async(std::launch::async, &StandbyCheck::check_all, this, std::move(states), has_reached);
 }
 
 void StandbyCheck::check_all(const std::vector<StateEntry>& states, bool has_reached) {
@@ -68,9 +69,11 @@ void StandbyCheck::check_if_due(const StateEntry& state, Finding& finding) {
   }
   finding.due = Clock::now() + std::chrono::seconds(1U << std::min(finding.failures, kMostDoublings));
   if (++finding.failures != 2 || is_cancelled_) return;
-  const std::string shard = state.shard.count > 1 ? "shard " + std::to_string(std::size_t{state.shard.index}) + " of " : "";
+  const std::string shard =
+      state.shard.count > 1 ? "shard " + std::to_string(std::size_t{state.shard.index}) + " of " : "";
   log(LogLevel::kWarning, "persist",
-      "this standby cannot load the state of " + shard + "'" + state.name + "', so a takeover would fail: " + finding.problem);
+      "this standby cannot load the state of " + shard + "'" + state.name +
+          "', so a takeover would fail: " + finding.problem);
 }
 
 std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) try {
@@ -89,7 +92,8 @@ std::string StandbyCheck::problem_of(const StateEntry& state, bool& is_misfit) t
     restoration.emplace(subject_, survey, options_, std::move(stored));
   } catch (const Error& error) {
     is_misfit = true;
-    return error.what() + (". This copy is a standby of " + state.holder + ". If that runs another job, choose another .name than '" + state.name + "'");
+    return error.what() + (". This copy is a standby of " + state.holder +
+                           ". If that runs another job, choose another .name than '" + state.name + "'");
   }
   std::optional<LoopPause> pause(std::in_place, survey.plans.front().node->graph()->nodes());
   Trial trial([&restoration] { restoration->load(may_try_to_load); });

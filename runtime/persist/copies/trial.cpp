@@ -29,7 +29,8 @@ void detach_descriptors() {
     std::error_code closed;
     const bool is_file = std::filesystem::is_regular_file(path, closed) || std::filesystem::is_directory(path, closed);
     int harmless = is_file ? ::open(path.c_str(), O_RDONLY | O_CLOEXEC) : -1;
-    if (harmless < 0) harmless = is_file ? ::open(path.c_str(), O_PATH | O_CLOEXEC) : ::open("/dev/null", O_RDWR | O_CLOEXEC);
+    if (harmless < 0)
+      harmless = is_file ? ::open(path.c_str(), O_PATH | O_CLOEXEC) : ::open("/dev/null", O_RDWR | O_CLOEXEC);
     if (::dup2(harmless, std::stoi(path.filename())) < 0) throw Error("the program has too many open files");
     ::close(harmless);
   }
@@ -82,7 +83,8 @@ std::string Trial::problem(const std::atomic<bool>& is_cancelled) {
   }
   child_ = 0;
   if (verdict_->has_succeeded || verdict_->error.front() != '\0') return verdict_->error.data();
-  return "an attempt has ended its process" + (WIFSIGNALED(status) ? " with signal " + std::to_string(WTERMSIG(status)) : "");
+  return "an attempt has ended its process" +
+         (WIFSIGNALED(status) ? " with signal " + std::to_string(WTERMSIG(status)) : "");
 }
 
 }  // namespace penstock::detail

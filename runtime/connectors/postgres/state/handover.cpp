@@ -27,9 +27,11 @@ void Handover::reset(StateSession& session) {
 void Handover::signal(StateSession& session, std::int64_t key) {
   if (key == signal_) return;
   if (signal_ != 0)
-    session.ask("SELECT pg_advisory_unlock('penstock_pages'::regclass::int, $1)", {std::to_string(std::exchange(signal_, 0))});
+    session.ask("SELECT pg_advisory_unlock('penstock_pages'::regclass::int, $1)",
+                {std::to_string(std::exchange(signal_, 0))});
   if (key == 0) return;
-  const Result taken = session.ask("SELECT pg_try_advisory_lock('penstock_pages'::regclass::int, $1)", {std::to_string(key)});
+  const Result taken =
+      session.ask("SELECT pg_try_advisory_lock('penstock_pages'::regclass::int, $1)", {std::to_string(key)});
   if (cell_of(taken, 0, 0) == "t") signal_ = key;
 }
 
@@ -54,10 +56,10 @@ std::optional<std::string> Handover::probe(Servers servers) {
 
 void Handover::offer_help(StateSession& session) {
   if (claim_.servers.empty()) return;
-  const Result calls = session.ask(
-      "SELECT id FROM penstock_states WHERE name = $1 AND $2::int IN (shard, -1) AND id IN " + signals_of_others() +
-          "AND -id NOT IN " + signals_of_others() + "ORDER BY id LIMIT 1",
-      {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
+  const Result calls =
+      session.ask("SELECT id FROM penstock_states WHERE name = $1 AND $2::int IN (shard, -1) AND id IN " +
+                      signals_of_others() + "AND -id NOT IN " + signals_of_others() + "ORDER BY id LIMIT 1",
+                  {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
   const auto caller = static_cast<std::int64_t>(PQntuples(calls.get()) > 0 ? number_in_cell(calls, 0, 0) : 0);
   if (caller == 0 && has_reached_) return reset(session);
   const std::optional<std::string> failure = probe(claim_.servers);

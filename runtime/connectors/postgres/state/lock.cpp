@@ -32,7 +32,8 @@ constexpr const char* kNoteHolder =
     "previous_holder = CASE WHEN is_takeover THEN holder ELSE previous_holder END, "
     "taken_over_at = CASE WHEN is_takeover THEN now() ELSE taken_over_at END "
     "FROM (SELECT token <> '' OR ($5 AND holder <> '') AS is_takeover FROM penstock_states WHERE id = $1) AS earlier "
-    "WHERE id = $1 RETURNING snapshot, is_takeover, previous_holder, substring(key_sample FROM '^since ([0-9]{1,13})$')";
+    "WHERE id = $1 RETURNING snapshot, is_takeover, previous_holder, substring(key_sample FROM '^since "
+    "([0-9]{1,13})$')";
 
 std::chrono::milliseconds timeout_of_claim(const detail::StateClaim& claim) {
   return std::chrono::ceil<std::chrono::milliseconds>(claim.takeover_after);
@@ -142,7 +143,8 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
   if (PQntuples(noted.get()) == 0) return false;
   committed_ = number_in_cell(noted, 0, 0);
   start_of_shards_.reset();
-  if (const std::uint64_t since = number_in_cell(noted, 0, 3)) start_of_shards_.emplace(std::chrono::milliseconds(since));
+  if (const std::uint64_t since = number_in_cell(noted, 0, 3))
+    start_of_shards_.emplace(std::chrono::milliseconds(since));
   if (has_waited) {
     session_.ask("SELECT pg_advisory_unlock_shared('penstock_states'::regclass::int, key) FROM " + state_locks() +
                  "WHERE key < 0 AND pid = pg_backend_pid()");
@@ -155,17 +157,20 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
 
 // The lease of a copy whose table was replaced is valid until that copy notices it, or its session ends.
 bool StateLock::is_reserved() {
-  const Result earlier = session_.ask(
-      "SELECT FROM " + advisory_locks("NOT IN (SELECT oid FROM pg_class)") +
-          "JOIN pg_stat_activity USING (pid) WHERE key = $1 AND application_name LIKE 'penstock %' AND pid <> pg_backend_pid()",
-      {std::to_string(id_)});
+  const Result earlier = session_.ask("SELECT FROM " + advisory_locks("NOT IN (SELECT oid FROM pg_class)") +
+                                          "JOIN pg_stat_activity USING (pid) WHERE key = $1 AND application_name LIKE "
+                                          "'penstock %' AND pid <> pg_backend_pid()",
+                                      {std::to_string(id_)});
   return PQntuples(earlier.get()) > 0 || Handover::is_promised(session_, id_);
 }
 
 // It shows this standby to the other copies, also in a table that was restored meanwhile.
 void StateLock::look_around() {
-  session_.ask("SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0 "
-               "AND -id NOT IN (SELECT key FROM " + state_locks() + "WHERE pid = pg_backend_pid())", {claim_.name});
+  session_.ask(
+      "SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0 "
+      "AND -id NOT IN (SELECT key FROM " +
+          state_locks() + "WHERE pid = pg_backend_pid())",
+      {claim_.name});
   handover_.offer_help(session_);
   const Result rows = session_.ask(
       "SELECT shard, CASE WHEN locked_at = taken_over_at THEN 0 ELSE snapshot END, holder FROM penstock_states "
@@ -173,7 +178,10 @@ void StateLock::look_around() {
       {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
   std::vector<detail::StateEntry> states;
   for (int row = 0; row < PQntuples(rows.get()); ++row) {
-    states.push_back({claim_.name, {number_in_cell(rows, row, 0), claim_.shards}, number_in_cell(rows, row, 1), 0,
+    states.push_back({claim_.name,
+                      {number_in_cell(rows, row, 0), claim_.shards},
+                      number_in_cell(rows, row, 1),
+                      0,
                       std::string(cell_of(rows, row, 2))});
   }
   if (claim_.while_waiting) claim_.while_waiting(std::move(states), handover_.has_reached());
@@ -183,12 +191,15 @@ void StateLock::look_around() {
 void StateLock::check_row(bool is_for_update) {
   if (cell_of(session_.ask("SELECT to_regclass('penstock_states')::int"), 0, 0) == space_) {
     const Result own = session_.ask(
-        std::string("SELECT FROM penstock_states WHERE id = $1 AND token = $2 AND snapshot >= $3 AND tableoid::int = $4") +
+        std::string(
+            "SELECT FROM penstock_states WHERE id = $1 AND token = $2 AND snapshot >= $3 AND tableoid::int = $4") +
             (is_for_update ? " FOR UPDATE" : ""),
         {std::to_string(id_), token_, std::to_string(committed_.load()), space_});
     if (PQntuples(own.get()) == 1) return;
   }
-  lose("its state was deleted or replaced, as when a backup is restored. Restart the program to continue from the present one");
+  lose(
+      "its state was deleted or replaced, as when a backup is restored. Restart the program to continue from the "
+      "present one");
   throw Unavailable(lease_->loss());
 }
 
@@ -249,14 +260,15 @@ void StateLock::take_again() {
   const std::string id = std::to_string(id_);
   end_stalled_holders();
   const Result locked = session_.ask(
-      "SELECT pg_try_advisory_lock(tableoid::int, id), tableoid::int FROM penstock_states WHERE id = $1 AND token = $2", {id, token_});
+      "SELECT pg_try_advisory_lock(tableoid::int, id), tableoid::int FROM penstock_states WHERE id = $1 AND token = $2",
+      {id, token_});
   if (PQntuples(locked.get()) == 1 && cell_of(locked, 0, 0) != "t") return session_.close();
   const Result row = session_.ask("SELECT snapshot, token, holder FROM penstock_states WHERE id = $1", {id});
   if (PQntuples(row.get()) == 0) return lose("its state was deleted");
   if (number_in_cell(row, 0, 0) < committed_) {
-    return lose(
-        "the server has lost snapshot " + std::to_string(committed_.load()) +
-        ", as after a failover to an asynchronous replica or a restore. Restart the program to continue from an earlier one");
+    return lose("the server has lost snapshot " + std::to_string(committed_.load()) +
+                ", as after a failover to an asynchronous replica or a restore. Restart the program to continue from "
+                "an earlier one");
   }
   if (cell_of(row, 0, 1) != token_)
     return lose(std::string(cell_of(row, 0, 2)) + " has taken over. Restart this program to make it a standby");

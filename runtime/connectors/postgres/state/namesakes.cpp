@@ -30,7 +30,8 @@ std::string meet_namesakes(StateSession& session, const std::string& name, std::
     };
     if (fact(kIsRunning) != "t" && (fact(kIsReadable) != "t" || !has_row())) continue;
     return "this copy keeps '" + name + "' in the schema " + fact(kOwnSchema) + ", but the schema " + fact(kSchema) +
-           " has a state of that name too. If both belong to one job, each element is processed twice: connect all copies as "
+           " has a state of that name too. If both belong to one job, each element is processed twice: connect all "
+           "copies as "
            "one user. Otherwise choose another .name, or set a search_path without \"$user\"";
   }
   return "";

@@ -20,7 +20,8 @@ constexpr const char* kSessionSettings =
     "('idle_in_transaction_session_timeout', $1), ('tcp_user_timeout', $1), ('application_name', 'penstock ' || $2), "
     "('statement_timeout', '0'), ('lock_timeout', '0'), ('transaction_timeout', '0'), ('jit', 'off'), "
     "('default_transaction_isolation', 'read committed'), "
-    "('synchronous_commit', regexp_replace(current_setting('synchronous_commit'), 'off|local', 'on'))) AS wanted (name, value) "
+    "('synchronous_commit', regexp_replace(current_setting('synchronous_commit'), 'off|local', 'on'))) AS wanted "
+    "(name, value) "
     "WHERE current_setting(name, true) IS NOT NULL";
 
 }  // namespace

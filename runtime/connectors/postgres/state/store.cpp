@@ -48,9 +48,9 @@ class PostgresStore final : public detail::StateStore {
 
 // Sees one snapshot while a program writes the next.
 struct StateViewer : StateSession {
-  explicit StateViewer(const std::string& address, std::function<bool()> is_cancelled = [] { return false; })
-      : StateSession(
-            {"PostgreSQL", address}, std::move(is_cancelled), [](Duration /*sent*/) {}) {
+  explicit StateViewer(
+      const std::string& address, std::function<bool()> is_cancelled = [] { return false; })
+      : StateSession({"PostgreSQL", address}, std::move(is_cancelled), [](Duration /*sent*/) {}) {
     open();
     run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
   }
@@ -80,7 +80,8 @@ class PostgresStates final : public detail::StateServer {
     return entries;
   }
 
-  detail::StoredState peek(const std::string& address, const Entry& entry, std::function<bool()> is_cancelled) const override {
+  detail::StoredState peek(const std::string& address, const Entry& entry,
+                           std::function<bool()> is_cancelled) const override {
     StateViewer session(address, std::move(is_cancelled));
     const Result id = session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = $2 AND snapshot > 0",
                                   {entry.name, std::to_string(static_cast<std::size_t>(entry.shard.index))});

@@ -74,7 +74,8 @@ void register_state(StateSession& session, const detail::StateClaim& claim) {
     session.ask(
         "INSERT INTO penstock_states (name, shard, shards, key_sample) "
         "SELECT $1, generate_series(0, $2::int - 1), $2::int, $3 ON CONFLICT (name, shard) DO NOTHING",
-        {claim.name, std::to_string(claim.shards), claim.shards > 1 ? "since " + std::to_string(now.time_since_epoch().count()) : ""});
+        {claim.name, std::to_string(claim.shards),
+         claim.shards > 1 ? "since " + std::to_string(now.time_since_epoch().count()) : ""});
   }
   session.run("COMMIT");
 }

@@ -11,8 +11,8 @@ namespace penstock::postgres {
 // SQL for the advisory locks (pid, space, key) in this database whose space meets the condition.
 inline std::string advisory_locks(const std::string& condition) {
   return "(SELECT pid, classid AS space, objid::int AS key FROM pg_locks WHERE locktype = 'advisory' AND granted AND "
-         "objsubid = 2 AND classid " + condition +
-         " AND database = (SELECT oid FROM pg_database WHERE datname = current_database())) AS locks ";
+         "objsubid = 2 AND classid " +
+         condition + " AND database = (SELECT oid FROM pg_database WHERE datname = current_database())) AS locks ";
 }
 
 // The same for the locks of the states. The key is the id of a state for its holder, and the negative id for a standby.

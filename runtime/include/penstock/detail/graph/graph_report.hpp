@@ -102,6 +102,7 @@ struct GraphReport {
   // Why the stream has failed if it ends now, without a full stop. Errors that a policy has handled do not count.
   std::string failure = {};
   bool is_standby = false;
+  bool is_ready = false;  // persist() has loaded the state, or has checked it as a standby
 };
 
 // While it exists, the reports of the graph say that it waits for its state. Thread-safe.
@@ -111,6 +112,8 @@ class StandbyMark {
   ~StandbyMark();
   StandbyMark(const StandbyMark&) = delete;
   StandbyMark& operator=(const StandbyMark&) = delete;
+
+  void set_ready() const;
 
  private:
   const std::uint64_t graph_;
