@@ -47,7 +47,7 @@ target_link_libraries(penstock_worker
 penstock_library(penstock_worker_options options.cpp)
 target_link_libraries(penstock_worker_options PUBLIC absl::statusor PRIVATE penstock_command_line penstock_runtime absl::strings)
 
-penstock_program(penstock-worker main.cpp)
+penstock_program(penstock-worker main.cpp system/ready_port.cpp)
 target_link_libraries(penstock-worker
   PRIVATE penstock_worker penstock_worker_options penstock_proto gRPC::grpc++ spdlog::spdlog fmt::fmt
           penstock_plugin_host)  # --load

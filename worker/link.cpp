@@ -126,7 +126,7 @@ std::optional<LinkEnd> Link::wait_until(Clock::time_point deadline) {
 void Link::serve_values() {
   if (value_server_ || !driver_->values()->keeps_values()) return;
   const auto host = proto_address::local_address_towards(
-      options_.channel ? "" : options_.credentials.current_address(options_.scheduler));
+      options_.channel ? "" : options_.credentials.reached_address(options_.scheduler));
   if (!host.ok()) return;  // the connection fails too, and says so
   auto server = ValueServer::start(driver_->values(), *host, options_.credentials);
   if (server.ok()) {
@@ -148,7 +148,8 @@ std::shared_ptr<proto_link::Poller> Link::poller() {
 }
 
 void Link::up(const std::shared_ptr<Connection>& connection, const v1::Welcome&) {
-  log().info("connected to the scheduler at {} as {} with {} thread{}", options_.scheduler, options_.identity.name,
+  log().info("connected to the scheduler at {} as {} with {} thread{}",
+             options_.credentials.reached_address(options_.scheduler), options_.identity.name,
              options_.identity.threads, options_.identity.threads == 1 ? "" : "s");
   if (options_.black_box) options_.black_box->note_connected();
   const auto session = std::make_shared<Session>(*this, connection);

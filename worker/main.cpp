@@ -25,6 +25,7 @@
 #include "worker/supervisor/program_host.hpp"
 #include "worker/supervisor/supervisor.hpp"
 #include "worker/system/process_stat.hpp"
+#include "worker/system/ready_port.hpp"
 #include "worker/system/stop_signals.hpp"
 #include "worker/worker_parts.hpp"
 
@@ -32,6 +33,8 @@ namespace penstock::worker {
 namespace {
 
 using Supervisors = std::vector<std::unique_ptr<Supervisor>>;
+
+constexpr int kReadyCheckMs = 200;
 
 // Returns the options that workers of any program have.
 SupervisorOptions worker_options(const ProgramOptions& program) {
@@ -82,6 +85,11 @@ bool all_ended(Supervisors& supervisors) {
                      [](auto& supervisor) { return supervisor->wait_for(std::chrono::milliseconds(0)).has_value(); });
 }
 
+bool all_were_connected(const Supervisors& supervisors) {
+  return std::all_of(supervisors.begin(), supervisors.end(),
+                     [](const auto& supervisor) { return supervisor->was_connected(); });
+}
+
 int exit_code(Supervisors& supervisors) {
   const bool all_well = std::all_of(supervisors.begin(), supervisors.end(), [](auto& supervisor) {
     return supervisor->wait().reason == SupervisorEnd::Reason::kStopped;
@@ -89,8 +97,8 @@ int exit_code(Supervisors& supervisors) {
   return all_well ? kExitLeft : kExitRefused;
 }
 
-// The first signal lets running tasks finish, and the second one stops the workers at once.
-int run(const ProgramOptions& program) {
+// The first signal lets running tasks finish, and the second one stops the workers at once. `ready` may be null.
+int run(const ProgramOptions& program, const ReadyPort* ready) {
   const int end_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   const auto on_end = [end_fd] {
     const std::uint64_t one = 1;
@@ -109,7 +117,10 @@ int run(const ProgramOptions& program) {
   bool stopping = false;
   // If there are also workers for --app or --load, the program ends with them.
   while (supervisors.empty() ? !host->has_ended() : !all_ended(supervisors)) {
-    poll(wanted.data(), wanted.size(), -1);
+    poll(wanted.data(), wanted.size(), ready != nullptr ? kReadyCheckMs : -1);
+    if (ready != nullptr && (supervisors.empty() ? host->was_connected() : all_were_connected(supervisors))) {
+      ready->answer();
+    }
     std::uint64_t count = 0;
     [[maybe_unused]] const ssize_t taken = read(end_fd, &count, sizeof count);
     if (!wait_for_stop_signal(std::chrono::milliseconds(0))) continue;
@@ -121,7 +132,7 @@ int run(const ProgramOptions& program) {
 }
 
 // The same for workers that an engine places, or whose number follows the load.
-int launch(const ProgramOptions& program) {
+int launch(const ProgramOptions& program, const ReadyPort* ready) {
   Launcher launcher({app_options(program), program.through, program.workers, program.max_workers,
                      program.settings.reconnect_timeout});
   bool stopping = false;
@@ -129,6 +140,7 @@ int launch(const ProgramOptions& program) {
     if (const auto end = launcher.wait_for(std::chrono::milliseconds(100))) {
       return end->reason == SupervisorEnd::Reason::kStopped ? kExitLeft : kExitRefused;
     }
+    if (ready != nullptr && launcher.was_connected()) ready->answer();
     if (wait_for_stop_signal(std::chrono::milliseconds(0))) launcher.request_stop(std::exchange(stopping, true));
   }
 }
@@ -149,5 +161,14 @@ int main(int argc, char** argv) {
   setenv(penstock::proto_log::kEnvironment, level.c_str(), 1);  // for the worker processes
   log().set_level(spdlog::level::from_str(level));
   stop_signal_fd();
-  return parsed.options->needs_launcher() ? launch(*parsed.options) : run(*parsed.options);
+  std::unique_ptr<ReadyPort> ready;
+  if (parsed.options->ready_port != 0) {
+    auto reserved = ReadyPort::reserve(static_cast<std::uint16_t>(parsed.options->ready_port));
+    if (!reserved.ok()) {
+      log().error("{}. Choose another --ready-port", std::string(reserved.status().message()));
+      return kExitRefused;
+    }
+    ready = *std::move(reserved);
+  }
+  return parsed.options->needs_launcher() ? launch(*parsed.options, ready.get()) : run(*parsed.options, ready.get());
 }

@@ -103,6 +103,10 @@ void declare(CommandLine& line, ProgramOptions& options) {
   line.add_number(
       {"--max-programs", "N", "PENSTOCK_MAX_PROGRAMS", "Maximum number of uploaded programs that run at the same time"},
       options.max_programs, 1, kMaxPrograms);
+  line.add_number({"--ready-port", "PORT", "PENSTOCK_READY_PORT",
+                   "TCP port for readiness probes. It opens when the workers have connected to the scheduler,\n"
+                   "and then stays open. 0 means none"},
+                  options.ready_port, 0, 65535);
   line.add_log_level(options.log_level);
 }
 

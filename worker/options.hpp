@@ -24,6 +24,7 @@ struct ProgramOptions {
   bool accept_uploads = false;            // run programs that clients upload
   unsigned max_programs = 4;              // how many of them run at the same time
   std::string log_level = "info";
+  unsigned ready_port = 0;  // 0: none
 
   bool needs_launcher() const { return !through.empty() || workers < max_workers; }
 };

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
+#include <cstdlib>
 #include <functional>
 #include <vector>
 
@@ -18,6 +20,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/log.hpp"
 #include "proto/access/certificate.hpp"
+#include "proto/address.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/link/token.hpp"
 
@@ -171,6 +174,30 @@ void log_exposure(const Access& access) {
   if (!access.warning.empty()) detail::log(LogLevel::kWarning, "access", access.warning);
 }
 
+// Returns the channel whose handshake succeeds, or null. Tries `second` only if `first` fails or is slow.
+std::shared_ptr<grpc::Channel> first_to_answer(const std::shared_ptr<grpc::Channel>& first,
+                                               const std::shared_ptr<grpc::Channel>& second) {
+  constexpr std::chrono::milliseconds kHeadStart{500};
+  constexpr std::chrono::milliseconds kChoiceTimeout{2000};
+  const auto advance = [](grpc::Channel& channel) {  // a channel makes progress only while it is watched
+    if (const auto state = channel.GetState(true); state < GRPC_CHANNEL_READY) {
+      channel.WaitForStateChange(state, std::chrono::system_clock::now() + std::chrono::milliseconds(20));
+    }
+    return channel.GetState(false);
+  };
+  const auto begin = std::chrono::steady_clock::now();
+  for (auto now = begin; now < begin + kChoiceTimeout; now = std::chrono::steady_clock::now()) {
+    const auto of_first = advance(*first);
+    if (of_first == GRPC_CHANNEL_READY) return first;
+    const bool has_failed = of_first == GRPC_CHANNEL_TRANSIENT_FAILURE;
+    if (!has_failed && now < begin + kHeadStart) continue;
+    const auto of_second = advance(*second);
+    if (of_second == GRPC_CHANNEL_READY) return second;
+    if (has_failed && of_second == GRPC_CHANNEL_TRANSIENT_FAILURE) break;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 struct Credentials::State {
@@ -188,9 +215,12 @@ struct Credentials::State {
   std::string path;
   Role role = Role::kClient;  // that the process needs
   std::string first_address;
-  MemoryFile content;  // of from_text()
+  std::string default_address;  // of the container image
+  MemoryFile content;           // of from_text()
   detail::Mutex mutex;
   std::shared_ptr<const Access> access PENSTOCK_GUARDED_BY(mutex);
+  std::string reached PENSTOCK_GUARDED_BY(mutex);  // the last choice between these addresses
+  std::string remark PENSTOCK_GUARDED_BY(mutex);   // for errors, if neither has answered
   Revoked revoked PENSTOCK_GUARDED_BY(mutex);
   MemoryFile for_server PENSTOCK_GUARDED_BY(mutex);  // gRPC changes the certificate of a server only through files
   MemoryFile last_usable PENSTOCK_GUARDED_BY(mutex);
@@ -208,6 +238,9 @@ absl::StatusOr<Credentials> Credentials::from_file(const std::string& path, Role
   if (!access.ok()) return access.status();
   log_exposure(*access);
   made.state_->first_address = access->address;
+  if (const char* const address = std::getenv("PENSTOCK_DEFAULT_SCHEDULER")) {
+    made.state_->default_address = proto_address::complete(address).value_or("");
+  }
   const detail::MutexLock lock(made.state_->mutex);
   made.state_->access = std::make_shared<const Access>(*std::move(access));
   return made;
@@ -278,6 +311,18 @@ std::string Credentials::current_address(const std::string& address) const {
   return now.empty() ? address : now;
 }
 
+std::string Credentials::preferred_to(const std::string& address) const {
+  if (!state_ || state_->default_address.empty() || current_address(address) != state_->default_address) return "";
+  const std::string in_file = proto_address::complete(access()->address).value_or("");
+  return in_file == state_->default_address ? "" : in_file;
+}
+
+std::string Credentials::reached_address(const std::string& address) const {
+  if (preferred_to(address).empty()) return current_address(address);
+  const detail::MutexLock lock(state_->mutex);
+  return state_->reached.empty() ? address : state_->reached;
+}
+
 void Credentials::set_revoked(Revoked names) const {
   if (!state_) return;
   const detail::MutexLock lock(state_->mutex);
@@ -293,13 +338,30 @@ bool Credentials::has_revoked(const Holder& holder) const {
 std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, Role server) const {
   if (!state_) return proto_channel::connect(address);
   quieten_handshakes();
-  tls::TlsChannelCredentialsOptions options;
-  set_certificates(options, *access());
-  options.set_verify_server_certs(false);  // the verifier does it, and can say what is wrong
-  options.set_check_call_host(false);
-  options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(*this, server));
-  return grpc::CreateCustomChannel(server == Role::kScheduler ? current_address(address) : address,
-                                   tls::TlsCredentials(options), proto_channel::client_arguments());
+  const auto channel_to = [&](const std::string& target) {
+    tls::TlsChannelCredentialsOptions options;
+    set_certificates(options, *access());
+    options.set_verify_server_certs(false);  // the verifier does it, and can say what is wrong
+    options.set_check_call_host(false);
+    options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<ServerVerifier>(*this, server));
+    return grpc::CreateCustomChannel(target, tls::TlsCredentials(options), proto_channel::client_arguments());
+  };
+  if (server != Role::kScheduler) return channel_to(address);
+  const std::string preferred = preferred_to(address);
+  if (preferred.empty()) return channel_to(current_address(address));
+
+  const auto first = channel_to(preferred);
+  const auto second = channel_to(address);
+  const auto chosen = first_to_answer(first, second);
+  const detail::MutexLock lock(state_->mutex);
+  state_->remark = chosen ? "" : absl::StrCat(" (tried ", preferred, " from the access file first)");
+  if (chosen) {
+    state_->reached = chosen == first ? preferred : address;
+    return chosen;
+  }
+  // A slow handshake may still succeed.
+  const bool is_first_hopeless = first->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+  return is_first_hopeless && second->GetState(false) != GRPC_CHANNEL_TRANSIENT_FAILURE ? second : first;
 }
 
 absl::StatusOr<Holder> Credentials::check_server(std::string_view chain, Role server) const {
@@ -341,7 +403,9 @@ std::string Credentials::explain(const grpc::Status& status) const {
   if (state_ && absl::StrContains(status.error_message(), "Handshake read failed")) {
     return "it closed the connection during the TLS handshake, as a scheduler without --access does";
   }
-  return status.error_message();
+  if (!state_) return status.error_message();
+  const detail::MutexLock lock(state_->mutex);
+  return status.error_message() + state_->remark;
 }
 
 absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> Credentials::for_server() const {

@@ -52,12 +52,18 @@ class Credentials {
   absl::Status refresh() const;
   // Returns the address in the file now, if `address` is empty or was the one in the file at first.
   std::string current_address(const std::string& address) const;
+  // The same, but if connect() has two addresses to choose from, returns the one that answered last.
+  std::string reached_address(const std::string& address) const;
 
   // The scheduler tells each peer which names are revoked. Neither callers nor servers are then accepted with them.
   void set_revoked(Revoked names) const;
   bool has_revoked(const Holder& holder) const;
 
   // `server` is kScheduler or kWorker. Uses a new channel, because gRPC delays a reconnect on an old one.
+  //
+  // An address that equals PENSTOCK_DEFAULT_SCHEDULER is only the default of a container image, so the one in the file is
+  // tried first. That can block for 2 s. Each call chooses again, because the file may have the IP address of a container
+  // that is replaced later.
   std::shared_ptr<grpc::Channel> connect(const std::string& address, Role server = Role::kScheduler) const;
   // Checks the certificates of a server in the same way as connect().
   absl::StatusOr<Holder> check_server(std::string_view chain, Role server) const;
@@ -75,6 +81,8 @@ class Credentials {
   struct State;
 
   absl::Status read_again() const;
+  // Returns the address in the file if it comes before `address`, and otherwise an empty string.
+  std::string preferred_to(const std::string& address) const;
 
   std::string token_;
   std::shared_ptr<State> state_;  // null without TLS

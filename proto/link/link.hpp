@@ -190,6 +190,8 @@ class Link final : private Connection<Up, Down>::Owner {
       return post(distrusted(std::string(file.message()), 1));
     }
     const std::string key = watch_.begin_session();
+    // Before hello(), which needs the address that has answered.
+    const auto remote = options_.channel ? nullptr : options_.credentials.connect(options_.address);
     Outgoing hello;
     owner_.hello(hello);
     std::shared_ptr<Poller> poller = owner_.poller();
@@ -204,7 +206,7 @@ class Link final : private Connection<Up, Down>::Owner {
           options_.channel ? proto_access::Credentials(options_.credentials.token()) : options_.credentials, hello,
           key);
     };
-    if (!options_.channel) return start(options_.credentials.connect(options_.address));
+    if (remote) return start(remote);
     if (!options_.channel->start_call(start)) {
       post(Ended{Ending::kRefused,
                  "the local cluster has stopped: keep the result of Client::local() while you use the cluster", 0});

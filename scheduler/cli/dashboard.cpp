@@ -59,7 +59,7 @@ void Dashboard::log_in() {
   check(credentials_.refresh());
   const std::string given = credentials_.current_address(options_.scheduler);
   if (given.empty()) throw std::runtime_error(credentials_.path() + " has no address. Add --scheduler HOST:PORT");
-  const auto scheduler = proto_address::complete(given);
+  auto scheduler = proto_address::complete(given);
   check(scheduler.status());
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kLoginTimeout);
@@ -68,6 +68,7 @@ void Dashboard::log_in() {
   if (!status.ok()) {
     throw std::runtime_error("cannot log in at the scheduler at " + *scheduler + ": " + credentials_.explain(status));
   }
+  scheduler = credentials_.reached_address(*scheduler);
   if (login.dashboard().empty()) throw std::runtime_error("the scheduler at " + *scheduler + " has no dashboard");
   ticket_ = login.ticket();
   logged_in_ = std::chrono::steady_clock::now();

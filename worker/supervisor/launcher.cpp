@@ -73,13 +73,16 @@ class Launcher::Thread {
         fleet_({worker_.settings.name, options_.min_workers, options_.max_workers, worker_.settings.grace,
                 worker_.settings.reconnect_timeout}) {}
 
-  SupervisorEnd run(const Launcher& owner) {
+  SupervisorEnd run(Launcher& owner) {
     proto_descriptors::allow_many();
     if (std::string why = mistake_in(options_.through, worker_); !why.empty()) stop_because(std::move(why));
     while (true) {
       if (owner.stop_requested_) handle(fleet::Stop{owner.at_once_});
       reap();
-      handle(report());
+      fleet::Event event = report();
+      const auto* answer = std::get_if<fleet::Answered>(&event);
+      if (answer != nullptr && answer->connected.size() >= options_.min_workers) owner.was_connected_ = true;
+      handle(std::move(event));
       if (fleet_.is_over()) return end_;
       forward_output_until(Clock::now() + kRound);
     }
@@ -156,8 +159,10 @@ class Launcher::Thread {
   }
 
   void find_addresses() {
-    const auto found = options_.through.empty() ? worker_.settings.scheduler
-                                                : addresses_for_other_machines(worker_.settings.scheduler);
+    const auto found =
+        options_.through.empty()
+            ? worker_.settings.scheduler
+            : addresses_for_other_machines(worker_.credentials.reached_address(worker_.settings.scheduler));
     if (!found.ok()) return stop_because(std::string(found.status().message()));
     addresses_ = *found;
   }

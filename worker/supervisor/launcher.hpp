@@ -38,6 +38,8 @@ class Launcher {
   void request_stop(bool at_once = false);
   // Returns nothing if the launcher has not ended within the timeout.
   std::optional<SupervisorEnd> wait_for(std::chrono::milliseconds timeout) const;
+  // Returns whether the scheduler has had the minimum of workers at any time.
+  bool was_connected() const { return was_connected_; }
 
  private:
   class Thread;
@@ -45,6 +47,7 @@ class Launcher {
   const Surroundings surroundings_;
   std::atomic<bool> stop_requested_{false};
   std::atomic<bool> at_once_{false};
+  std::atomic<bool> was_connected_{false};
   const std::shared_future<SupervisorEnd> end_;
 };
 

@@ -251,6 +251,7 @@ void Supervisor::watch(Life& life) {
         {{life.process.pidfd(), POLLIN, 0}, {life.process.output_fd(), POLLIN, 0}, {stop_fd_, POLLIN, 0}}};
     poll(wanted.data(), wanted.size(), static_cast<int>(std::max<std::int64_t>(wait.count(), 0)));
     life.death = life.process.try_wait();
+    if (life.black_box.was_connected()) was_connected_ = true;
     if (life.process.read_output(life.log_tail)) life.black_box.note_output(life.log_tail.last_lines());
     if (!life.death && life.is_out_of_reach && Clock::now() > *life.killed + kKillOrderTimeout) {
       log().error("{} does not exit, and this process may not kill it: kill process {} yourself",
@@ -390,7 +391,6 @@ std::optional<SupervisorEnd> Supervisor::judge(const Life& life) {
                                      options_.settings.name, options_.settings.scheduler,
                                      std::chrono::duration<double>(options_.settings.reconnect_timeout).count())};
   }
-  was_connected_ = was_connected_ || life.black_box.was_connected();
   // Like a worker that loses its connection, it waits until somebody renews the file or corrects a clock.
   if (is_distrusted(life) && was_connected_ && options_.credentials.is_renewable()) return std::nullopt;
   if (code == kExitRefused || is_distrusted(life)) {

@@ -81,6 +81,8 @@ class Supervisor {
   const std::string& name() const { return options_.settings.name; }
   pid_t child() const { return child_; }  // the process id; 0 if there is none at the moment
   std::uint64_t starts() const { return starts_; }
+  // Returns whether any child has reached the scheduler. The supervisor notices that within a second.
+  bool was_connected() const { return was_connected_; }
 
  private:
   struct Life;  // the state of one child
@@ -114,13 +116,13 @@ class Supervisor {
   std::atomic<bool> at_once_{false};
   std::atomic<pid_t> child_{0};
   std::atomic<std::uint64_t> starts_{0};
+  std::atomic<bool> was_connected_{false};
 
   // Used only by the supervisor's thread.
   std::unique_ptr<Reporter> reporter_;
   std::chrono::milliseconds next_pause_;
   int quick_exits_ = 0;
-  bool was_connected_ = false;  // any child
-  std::string last_stack_;      // the log does not repeat it
+  std::string last_stack_;  // the log does not repeat it
 
   detail::Mutex mutex_;
   std::condition_variable ended_;

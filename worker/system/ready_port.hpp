@@ -1,0 +1,29 @@
+// A TCP port for readiness probes. It refuses connections until the process is ready. Then it accepts and closes them,
+// and neither reads nor writes.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "absl/status/statusor.h"
+
+namespace penstock::worker {
+
+class ReadyPort {
+ public:
+  // Takes the port on all addresses of this machine, or returns why it cannot.
+  static absl::StatusOr<std::unique_ptr<ReadyPort>> reserve(std::uint16_t port);
+  ~ReadyPort();
+  ReadyPort(const ReadyPort&) = delete;
+  ReadyPort& operator=(const ReadyPort&) = delete;
+
+  // Call it regularly once the process is ready. Does not block.
+  void answer() const;
+
+ private:
+  explicit ReadyPort(int fd) : fd_(fd) {}
+
+  const int fd_;
+};
+
+}  // namespace penstock::worker
