@@ -1,4 +1,4 @@
-# A cluster on Kubernetes, with a token. ../kubernetes-tls adds TLS. See docs/operate/engines.md.
+# A cluster on Kubernetes, with a token. ../kubernetes-tls adds TLS. See docs/operate/kubernetes.md.
 #
 #   kubectl -n default create secret generic penstock --from-file=token=<(openssl rand -hex 16 | tr -d '\n')
 #   kubectl apply -k deploy/kubernetes
@@ -8,9 +8,11 @@ namespace: default # also in the URL in scaled-workers.yaml
 resources:
   - scheduler.yaml
   - workers.yaml
-  - scaled-workers.yaml # needs KEDA 2.14 or newer; remove this line for a fixed number of workers
+  # - scaled-workers.yaml # more workers while tasks wait; needs KEDA 2.14 or newer
 images:
   - name: penstock-scheduler
     newName: penstock-scheduler # your registry's name for it
+    newTag: "1"
   - name: penstock-worker
     newName: penstock-demo # the image with your program
+    newTag: "1" # give each build a new tag

@@ -29,6 +29,7 @@ spec:
         labels: {app: penstock-extra-worker}
       spec:
         restartPolicy: Never
+        priorityClassName: penstock-extra-worker
         enableServiceLinks: false # their variables could be taken for options
         automountServiceAccountToken: false
         terminationGracePeriodSeconds: 31 # six seconds more than PENSTOCK_GRACE, for destructors
@@ -45,6 +46,7 @@ spec:
               - {name: PENSTOCK_LEAVE_WHEN_IDLE, value: 60s}
               - {name: PENSTOCK_RECONNECT_TIMEOUT, value: 60s}
             resources:
+              requests: {cpu: "1", memory: 2Gi} # a further worker helps only on a free CPU
               limits: {cpu: "2", memory: 2Gi} # the worker has one thread for each CPU
             securityContext:
               runAsNonRoot: true
@@ -52,3 +54,21 @@ spec:
               allowPrivilegeEscalation: false
               capabilities: {drop: [ALL]}
               seccompProfile: {type: RuntimeDefault}
+---
+# These workers give way to the scheduler and to your programs.
+apiVersion: scheduling.k8s.io/v1
+kind: PriorityClass
+metadata:
+  name: penstock-extra-worker
+value: -1
+preemptionPolicy: Never
+---
+# Lets KEDA read /metrics of a cluster with TLS. From version 2.18, it also needs ../kubernetes-tls/keda-authority.yaml.
+apiVersion: keda.sh/v1alpha1
+kind: TriggerAuthentication
+metadata:
+  name: penstock-metrics
+spec:
+  secretTargetRef:
+    - {parameter: token, name: penstock-scheduler, key: metrics.token}
+    - {parameter: ca, name: penstock-scheduler, key: authority.pem}

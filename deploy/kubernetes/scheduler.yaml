@@ -32,7 +32,7 @@ spec:
             httpGet: {path: /health, port: dashboard}
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests: {cpu: 200m, memory: 512Mi}
             limits: {cpu: "2", memory: 4Gi}
           securityContext:
             runAsNonRoot: true

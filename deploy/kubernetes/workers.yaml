@@ -1,11 +1,13 @@
-# The workers that always run. They need no probes: no Service leads to them, penstock-worker restarts a process that
-# dies, and the scheduler takes the tasks from one that is silent.
+# The workers that always run. They need no liveness probe: penstock-worker restarts a process that dies,
+# and the scheduler takes the tasks from one that is silent.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: penstock-worker
 spec:
   replicas: 2 # also in scaled-workers.yaml
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0} # a new worker connects before an old one stops
   minReadySeconds: 5
   selector:
     matchLabels: {app: penstock-worker}
@@ -26,7 +28,12 @@ spec:
             - {name: PENSTOCK_SCHEDULER, value: "penstock-scheduler:8786"}
             - {name: PENSTOCK_GRACE, value: 25s}
             - {name: PENSTOCK_WORKER_MEMORY_LIMIT, value: 1600MiB} # restarts before the limit below is reached
+            - {name: PENSTOCK_READY_PORT, value: "8788"} # opens when the worker has connected
+          readinessProbe:
+            tcpSocket: {port: 8788}
+            periodSeconds: 2
           resources:
+            requests: {cpu: 100m, memory: 256Mi} # for a small node; raise them to what your tasks use
             limits: {cpu: "2", memory: 2Gi} # the worker has one thread for each CPU
           securityContext:
             runAsNonRoot: true

@@ -1,6 +1,7 @@
 """Tests deploy/kubernetes and deploy/systemd: validates the files, and runs the real programs with their settings."""
 import re
 import shutil
+import tempfile
 import urllib.request
 
 import yaml
@@ -10,8 +11,11 @@ from tls_test import get, penstock
 
 
 def kubernetes_objects(folder="kubernetes"):
-    """Returns what kustomize makes of the folder, by kind and name."""
-    text = run(f"kubectl kustomize '{SOURCE}/deploy/{folder}'")
+    """Returns what kustomize makes of the folder, by kind and name, after a user has named an image and enabled KEDA."""
+    with tempfile.TemporaryDirectory() as copy:
+        text = run(f"cp -r '{SOURCE}'/deploy/kubernetes* . && "
+                   "sed -i 's/# - scaled/- scaled/; s/newName: penstock-demo/newName: myapp/' kubernetes/kustomization.yaml && "
+                   f"kubectl kustomize {folder}", cwd=copy)
     return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(text)}
 
 
@@ -22,10 +26,11 @@ def container_of(spec):
 def kubernetes_accepts_the_objects(cluster):
     objects = kubernetes_objects()
     scaled = objects.pop(("ScaledJob", "penstock-extra-worker"))
+    del objects["TriggerAuthentication", "penstock-metrics"]
     job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": scaled["metadata"], "spec": scaled["spec"]["jobTargetRef"]}
     (cluster.path / "all.yaml").write_text(yaml.safe_dump_all([*objects.values(), job]))
     report = run(f"kubernetes-validate --strict {cluster.path}/all.yaml")
-    assert report.count("passed for resource") == 5, report
+    assert report.count("passed for resource") == 6, report
 
     scheduler = objects["Deployment", "penstock-scheduler"]["spec"]
     workers = objects["Deployment", "penstock-worker"]["spec"]
@@ -33,7 +38,15 @@ def kubernetes_accepts_the_objects(cluster):
     assert objects["Service", "penstock-scheduler"]["spec"]["selector"] == scheduler["template"]["metadata"]["labels"]
     assert objects["PodDisruptionBudget", "penstock-worker"]["spec"]["selector"] == workers["selector"]
     assert scaled["spec"]["scalingStrategy"]["customScalingQueueLengthDeduction"] == workers["replicas"]
-    assert container_of(job["spec"])["image"] == container_of(workers)["image"] == "penstock-demo"
+    assert container_of(job["spec"])["image"] == container_of(workers)["image"] == "myapp:1"
+    assert objects["PriorityClass", job["spec"]["template"]["spec"]["priorityClassName"]]["value"] < 0
+
+
+def kubernetes_job_comes_alone_and_has_the_image_of_the_workers(cluster):
+    for folder in ("kubernetes-job", "kubernetes-job-tls"):
+        job, = kubernetes_objects(folder).values()
+        pod = job["spec"]["template"]["spec"]
+        assert [each["image"] for each in pod["initContainers"] + pod["containers"]] == ["myapp:1", "myapp:1"]
 
 
 def kubernetes_accepts_the_copies_of_a_stream(cluster):
@@ -43,7 +56,7 @@ def kubernetes_accepts_the_copies_of_a_stream(cluster):
     assert run(f"kubernetes-validate --strict {cluster.path}/all.yaml").count("passed for resource") == 2
     assert budget["spec"]["selector"] == copies["spec"]["selector"]
     workers = objects["Deployment", "penstock-worker"]["spec"], objects["ScaledJob", "penstock-extra-worker"]["spec"]["jobTargetRef"]
-    assert {container_of(spec)["image"] for spec in (copies["spec"], *workers)} == {"penstock-billing"}
+    assert {container_of(spec)["image"] for spec in (copies["spec"], *workers)} == {"penstock-billing:1"}
 
 
 def kubernetes_settings_make_a_cluster(cluster):
@@ -87,7 +100,7 @@ def kubernetes_settings_make_a_cluster_with_tls(cluster):
     scaled = objects.pop(("ScaledJob", "penstock-extra-worker"))["spec"]
     login = objects.pop(("TriggerAuthentication", scaled["triggers"][0]["authenticationRef"]["name"]))["spec"]
     (cluster.path / "all.yaml").write_text(yaml.safe_dump_all(objects.values()))
-    assert run(f"kubernetes-validate --strict {cluster.path}/all.yaml").count("passed for resource") == 4
+    assert run(f"kubernetes-validate --strict {cluster.path}/all.yaml").count("passed for resource") == 5
     (cluster.path / "hosts").write_text(f"{BRIDGE} penstock-scheduler penstock-scheduler.default.svc\n")
     run(f"mount --bind {cluster.path}/hosts /etc/hosts")
     access = cluster.path / "cluster"
@@ -97,7 +110,8 @@ def kubernetes_settings_make_a_cluster_with_tls(cluster):
     def start_pod(spec, *command):
         (mount,), (volume,) = container_of(spec)["volumeMounts"], spec["template"]["spec"]["volumes"]
         assert mount["name"] == volume["name"]
-        files = " ".join(secrets[volume["secret"]["secretName"]])
+        name = volume["secret"]["secretName"] if "secret" in volume else volume["projected"]["sources"][0]["secret"]["name"]
+        files = " ".join(secrets[name])
         folder = mount["mountPath"]
         prepare = f"mkdir -p {folder} && mount -t tmpfs tmpfs {folder} && cd {access} && cp {files} {folder} && " \
                   f'mount -o remount,ro {folder} && exec "$@"'

@@ -1,0 +1,8 @@
+# ../kubernetes-job with TLS instead of a token. docs/operate/kubernetes.md has the commands.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: default
+resources:
+  - ../kubernetes-job
+components:
+  - ../kubernetes-tls/access
