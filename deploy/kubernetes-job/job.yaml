@@ -24,7 +24,10 @@ spec:
             - {name: PENSTOCK_SCHEDULER, value: "penstock-scheduler:8786"}
             - {name: PENSTOCK_GRACE, value: 25s}
             - {name: PENSTOCK_WORKER_MEMORY_LIMIT, value: 1600MiB} # restarts before the limit below is reached
-          volumeMounts: [] # files that tasks read
+          workingDir: /data
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
           resources:
             requests: {cpu: 100m, memory: 256Mi} # for a small node; raise them to what your tasks use
             limits: {cpu: "2", memory: 2Gi} # the worker has one thread for each CPU
@@ -47,6 +50,7 @@ spec:
           workingDir: /data
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
           resources:
             requests: {cpu: 100m, memory: 256Mi}
             limits: {memory: 2Gi}
@@ -60,3 +64,4 @@ spec:
       volumes:
         - name: data
           emptyDir: {} # lost with the pod; for results and state, use persistentVolumeClaim: {claimName: NAME}
+        - {name: tmp, emptyDir: {}}

@@ -83,6 +83,7 @@ spec:
             timeoutSeconds: 5
           volumeMounts:
             - {name: orders, mountPath: /orders, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
           resources:
             requests: {cpu: 100m, memory: 1Gi} # a standby needs as much once it takes over
             limits: {memory: 1Gi}
@@ -95,6 +96,7 @@ spec:
       volumes:
         - name: orders
           persistentVolumeClaim: {claimName: orders, readOnly: true}
+        - {name: tmp, emptyDir: {}}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

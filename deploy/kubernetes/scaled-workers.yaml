@@ -33,6 +33,7 @@ spec:
         enableServiceLinks: false # their variables could be taken for options
         automountServiceAccountToken: false
         terminationGracePeriodSeconds: 31 # six seconds more than PENSTOCK_GRACE, for destructors
+        volumes: []
         containers:
           - name: worker
             image: penstock-worker
@@ -45,6 +46,7 @@ spec:
               - {name: PENSTOCK_WORKER_MEMORY_LIMIT, value: 1600MiB} # restarts before the limit below is reached
               - {name: PENSTOCK_LEAVE_WHEN_IDLE, value: 60s}
               - {name: PENSTOCK_RECONNECT_TIMEOUT, value: 60s}
+            volumeMounts: [] # files that tasks read
             resources:
               requests: {cpu: "1", memory: 2Gi} # a further worker helps only on a free CPU
               limits: {cpu: "2", memory: 2Gi} # the worker has one thread for each CPU

@@ -361,7 +361,9 @@ std::shared_ptr<grpc::Channel> Credentials::connect(const std::string& address, 
   }
   // A slow handshake may still succeed.
   const bool is_first_hopeless = first->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
-  return is_first_hopeless && second->GetState(false) != GRPC_CHANNEL_TRANSIENT_FAILURE ? second : first;
+  if (is_first_hopeless && second->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) return first;
+  state_->reached = is_first_hopeless ? address : preferred;
+  return is_first_hopeless ? second : first;
 }
 
 absl::StatusOr<Holder> Credentials::check_server(std::string_view chain, Role server) const {

@@ -26,11 +26,11 @@ patches:
         path: /spec/template/spec/containers/0/env/0
         value: {name: PENSTOCK_ACCESS, value: /run/penstock}
       - op: add
-        path: /spec/template/spec/containers/0/volumeMounts
-        value: [{name: access, mountPath: /run/penstock, readOnly: true}]
+        path: /spec/template/spec/containers/0/volumeMounts/-
+        value: {name: access, mountPath: /run/penstock, readOnly: true}
       - op: add
-        path: /spec/template/spec/volumes
-        value: [{name: access, secret: {secretName: penstock-worker}}]
+        path: /spec/template/spec/volumes/-
+        value: {name: access, secret: {secretName: penstock-worker}}
   - target: {kind: ScaledJob, name: penstock-extra-worker}
     patch: |
       - {op: test, path: /spec/jobTargetRef/template/spec/containers/0/env/0/name, value: PENSTOCK_TOKEN}
@@ -38,11 +38,11 @@ patches:
         path: /spec/jobTargetRef/template/spec/containers/0/env/0
         value: {name: PENSTOCK_ACCESS, value: /run/penstock}
       - op: add
-        path: /spec/jobTargetRef/template/spec/containers/0/volumeMounts
-        value: [{name: access, mountPath: /run/penstock, readOnly: true}]
+        path: /spec/jobTargetRef/template/spec/containers/0/volumeMounts/-
+        value: {name: access, mountPath: /run/penstock, readOnly: true}
       - op: add
-        path: /spec/jobTargetRef/template/spec/volumes
-        value: [{name: access, secret: {secretName: penstock-worker}}]
+        path: /spec/jobTargetRef/template/spec/volumes/-
+        value: {name: access, secret: {secretName: penstock-worker}}
       - {op: replace, path: /spec/triggers/0/metadata/url, value: "https://penstock-scheduler.default.svc:8787/metrics"}
       - {op: add, path: /spec/triggers/0/metadata/authMode, value: bearer}
       - {op: add, path: /spec/triggers/0/authenticationRef, value: {name: penstock-metrics}}
