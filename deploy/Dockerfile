@@ -32,6 +32,7 @@ USER 10001
 WORKDIR /
 STOPSIGNAL SIGTERM
 
+# The build folder stays, because project/Dockerfile adds components to it.
 FROM tools AS sdk
 COPY . .
 ARG CONNECTORS
@@ -43,8 +44,7 @@ RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARK
       penstock_stream_dashboard penstock_formats penstock_persist penstock-connectors example_billing \
  && cmake --install build/$PRESET --strip \
  && strip -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
- && strip -o /usr/local/bin/example_billing build/$PRESET/examples/example_billing \
- && rm -rf build
+ && strip -o /usr/local/bin/example_billing build/$PRESET/examples/example_billing
 
 # Listens on all addresses of its container, so it requires PENSTOCK_ACCESS or PENSTOCK_TOKEN.
 FROM runtime AS scheduler

@@ -3,8 +3,7 @@
 //
 //   example_billing FOLDER DATABASE STATE [NAME [SHARDS]]
 //
-// STATE is a file or the address of a database. The program uses the workers of PENSTOCK_SCHEDULER, or else starts its own.
-#include <cstdlib>
+// STATE is a file or the address of a database. The program uses the cluster that the environment names, or else its own workers.
 #include <iostream>
 #include <penstock/connectors/postgres.hpp>
 #include <penstock/dashboard.hpp>
@@ -34,7 +33,7 @@ Bill next_bill(const Bill& last, const Order& order) {
 int main(int argc, char** argv) try {
   penstock::init();
   if (argc < 4 || argc > 6) throw penstock::Error("usage: example_billing FOLDER DATABASE STATE [NAME [SHARDS]]");
-  const auto client = std::getenv("PENSTOCK_SCHEDULER") ? penstock::Client::connect() : penstock::Client::local();
+  const auto client = penstock::Client::from_environment();
 
   // Each shop has a folder and its own accounts. So all orders of an account are in one shard.
   const auto orders =

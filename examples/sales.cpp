@@ -12,7 +12,7 @@ struct Sale { std::chrono::sys_seconds time; std::string shop; double price; };
 
 int main() {
   penstock::init();
-  const auto client = penstock::Client::local();                             // starts worker processes
+  const auto client = penstock::Client::from_environment();                  // your cluster, or local workers
   const auto sales = penstock::from_csv<Sale>("in/*.csv").named("sales");
   sales.scatter()                                                            // workers parse and aggregate
       .event_time(&Sale::time, {.any_order = true})                          // files and rows need not be sorted

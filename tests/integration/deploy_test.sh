@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Usage: deploy_test.sh [--base]
+# Usage: deploy_test.sh [--base | --sources FOLDER]
 #
 # Builds the images and starts a cluster with three workers from deploy/compose.yaml. Counts words on it while workers
 # are killed, and compares the totals with a count that does not use Penstock. Removes all containers and networks. The
 # images stay (tag "test"), because the next run uses them as a cache.
 #
 # --base only builds the base image and the packages from Debian, which mostly waits for disks and the network.
+# --sources only copies the context of the images to a new FOLDER, so that another test shares their layers.
 #
 # The test needs no registry, because mmdebstrap creates the base image from the mirror that apt uses here. Set
 # PENSTOCK_BASE to use another image of Debian 12. The exit code is 77 if there is no Docker.
@@ -123,8 +124,13 @@ our_images() { docker images -q --no-trunc --filter 'reference=penstock-*:test' 
 copy_sources() {
   local cache copy locale sources=$scratch/sources
   mkdir -p "$sources/build"
-  { sed -n 's/^!//p' "$root/.dockerignore"; echo deploy/compose.yaml; } | tar -C "$root" -c -T - | tar -C "$sources" -x
+  { sed -n 's/^!//p' "$root/.dockerignore"; (cd "$root" && ls deploy/compose*); } |
+    tar -C "$root" -c -T - | tar -C "$sources" -x
   sed "s|^WORKDIR /usr/src/penstock|WORKDIR $root|" "$root/deploy/Dockerfile" >"$sources/deploy/Dockerfile"
+  printf 'deploy/client.json\ndeploy/compose*\n' >"$sources/.dockerignore"
+  # pip in an image trusts the same authorities as this machine, which may be behind a proxy.
+  cp "${PIP_CERT:-/etc/ssl/certs/ca-certificates.crt}" "$sources/build/authorities.pem"
+  sed -i "/^RUN cmake/i ENV PIP_CERT=\"$root/build/authorities.pem\"" "$sources/deploy/Dockerfile"
   cache=$(ccache --get-config cache_dir 2>/dev/null) && [ -z "${PENSTOCK_BASE:-}" ] && [ "$1" != --base ] &&
     [ -d "$cache" ] && [ "$(du -sm "$cache" 2>/dev/null | cut -f1)" -lt 2000 ] || return 0
   # The copy of the cache stays the same while the sources do. So Docker does not build the images again.
@@ -137,7 +143,7 @@ copy_sources() {
   cp -r "$copy" "$sources/build/cache"
   # The locale is part of the cache's keys.
   locale=$(env | sed -nE '/^(LANG|LC_ALL|LC_CTYPE|LC_MESSAGES)=/p' | tr '\n' ' ')
-  sed -i "s|^RUN cmake|RUN export $locale CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"; cmake|" \
+  sed -i "/^RUN cmake/i ENV $locale CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"" \
     "$sources/deploy/Dockerfile"
 }
 
@@ -205,6 +211,7 @@ limit_workers() {
 }
 
 copy_sources "${1:-}"
+[ "${1:-}" != --sources ] || { cp -a "$scratch/sources" "$2"; exit; }
 if [ -z "${PENSTOCK_BASE:-}" ]; then
   make_base
   PENSTOCK_BASE=$base_image

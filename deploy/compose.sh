@@ -1,0 +1,117 @@
+#!/usr/bin/env bash
+# Usage: deploy/compose.sh up [OPTION...]   builds the images, and starts a cluster in the background
+#        deploy/compose.sh dashboard        prints a new link to its dashboard
+#        deploy/compose.sh COMMAND...       runs another command of Compose, such as ps, logs or down
+#
+# The workers run the programs that you start on this machine with PENSTOCK_ACCESS=deploy/client.json.
+# With PENSTOCK_PROJECT=FOLDER, Compose builds that CMake project instead, and runs its program in a container.
+# deploy/README.md has all variables.
+set -euo pipefail
+deploy=$(dirname "$(realpath "$0")")
+usage() { sed -n '2,8s/^# \{0,1\}//p' "$0"; }
+refuse() { echo "compose.sh: $*" >&2; exit 2; }
+
+# Compose reads this file too, but the defaults that this script exports would win over it.
+read_dotenv() {
+  local name value
+  [ -f "$deploy/.env" ] || return 0
+  for name in PENSTOCK_{PROJECT,DATA,USER,COMPONENTS,DASHBOARD_PORT} COMPOSE_PROJECT_NAME; do
+    value=$(sed -nE "s/^(export )?$name=(\"([^\"]*)\".*|'([^']*)'.*|(.*[^ ]) +#.*|(.*[^[:space:]])\s*)$/\3\4\5\6/p" "$deploy/.env" | tail -1)
+    [ -n "${!name+set}" ] || [ -z "$value" ] || export "$name=${value/#\~/$HOME}"
+  done
+}
+
+project_mentions() { grep -rqswE --include=CMakeLists.txt --include='*.cmake' "penstock::($1)" "$PENSTOCK_PROJECT"; }
+
+choose_project() {
+  local name user
+  [ -f "$PENSTOCK_PROJECT/CMakeLists.txt" ] || refuse "PENSTOCK_PROJECT is '$PENSTOCK_PROJECT', which has no CMakeLists.txt"
+  [ -d "${PENSTOCK_DATA:=$PENSTOCK_PROJECT}" ] || refuse "PENSTOCK_DATA is '$PENSTOCK_DATA', which is not a folder"
+  PENSTOCK_PROJECT=$(realpath -- "$PENSTOCK_PROJECT")
+  PENSTOCK_DATA=$(realpath -- "$PENSTOCK_DATA")
+  name=$(printf 'penstock-%s' "${PENSTOCK_PROJECT##*/}" | LC_ALL=C tr '[:upper:]' '[:lower:]' | LC_ALL=C tr -cs 'a-z0-9' -)
+  user=$(id -u)
+  [ "$user" != 0 ] || user=$(stat -c %u "$PENSTOCK_DATA")
+  : "${PENSTOCK_USER:=$user:$(stat -c %g "$PENSTOCK_DATA")}" "${COMPOSE_PROJECT_NAME:=${name%-}}"
+  : "${PENSTOCK_DASHBOARD_PORT:=0}"  # any free port, so that several clusters can run
+  export PENSTOCK_DATA PENSTOCK_USER PENSTOCK_DASHBOARD_PORT COMPOSE_PROJECT_NAME PENSTOCK_DEPLOY=$deploy
+  if [ -z "${PENSTOCK_COMPONENTS:-}" ]; then
+    export PENSTOCK_COMPONENTS=
+    if project_mentions 'kafka|mqtt|net'; then PENSTOCK_COMPONENTS+=" connectors"; fi
+    if project_mentions parquet; then PENSTOCK_COMPONENTS+=" parquet"; fi
+  fi
+  compose+=(-f "$deploy/compose.project.yaml")
+  [ ! -f "$PENSTOCK_PROJECT/compose.penstock.yaml" ] || compose+=(-f "$PENSTOCK_PROJECT/compose.penstock.yaml")
+}
+
+in_scheduler() { "${compose[@]}" exec -T scheduler "$@" </dev/null; }
+
+print_link() {
+  local address link
+  address=$("${compose[@]}" port scheduler 8787) || refuse "the cluster does not run. Start it with: $0 up"
+  link=$(in_scheduler penstock dashboard --scheduler 127.0.0.1:8786 --dashboard "$address")
+  echo "dashboard: $link"
+}
+
+start_for_uploads() {
+  local access draft
+  "${compose[@]}" build --force-rm scheduler worker
+  "${compose[@]}" up -d "$@"
+  access=$(in_scheduler cat /var/lib/penstock/client/client.json)
+  draft=$(mktemp "$deploy/client.json.XXXXXX")  # only its owner can read it
+  echo "$access" >"$draft"
+  [ "$(id -u)" != 0 ] || chown "${SUDO_UID:-0}:${SUDO_GID:-0}" "$draft"
+  mv -f "$draft" "$deploy/client.json"
+  print_link
+  printf 'run your program with: PENSTOCK_ACCESS=%q\n' "$deploy/client.json"
+}
+
+# The old program must take its last snapshot before it loses its workers.
+stop_old_program() {
+  local container name image
+  for container in $("${compose[@]}" ps -q program); do
+    read -r name image < <(docker inspect -f '{{.Config.Image}} {{.Image}}' "$container")
+    [ "$(docker image inspect -f '{{.Id}}' "$name")" = "$image" ] || "${compose[@]}" stop program
+  done
+}
+
+start_project() {
+  "${compose[@]}" build --force-rm compiler scheduler owner
+  "${compose[@]}" build --force-rm program
+  stop_old_program
+  "${compose[@]}" run --rm -T owner </dev/null
+  "${compose[@]}" up -d "$@"
+  print_link
+  printf 'see its output with: PENSTOCK_PROJECT=%q %q logs -f program\n' "$PENSTOCK_PROJECT" "$0"
+}
+
+case ${1:-} in
+  -h | --help) usage; exit ;;
+  "") usage >&2; exit 2 ;;
+esac
+if docker compose version >/dev/null 2>&1; then
+  compose=(docker compose)
+elif command -v docker-compose >/dev/null; then
+  compose=(docker-compose)
+else
+  refuse "Docker Compose is not installed. On Debian, install the packages docker.io and docker-compose"
+fi
+compose+=(-f "$deploy/compose.yaml")
+
+read_dotenv
+if [ -n "${PENSTOCK_PROJECT:-}" ]; then
+  choose_project
+  start=start_project
+else
+  export COMPOSE_PROJECT_NAME=${COMPOSE_PROJECT_NAME:-penstock_uploads}
+  compose+=(-f "$deploy/compose.uploads.yaml")
+  start=start_for_uploads
+fi
+case $1 in
+  up)
+    options=()
+    for option in "${@:2}"; do [[ $option =~ ^(-d|--detach|--build)$ ]] || options+=("$option"); done
+    "$start" "${options[@]}" ;;
+  dashboard) print_link ;;
+  *) exec "${compose[@]}" "$@" ;;
+esac

@@ -1,0 +1,25 @@
+# Makes compose.yaml a cluster for programs that run on this machine and upload themselves. compose.sh uses this file.
+
+services:
+  scheduler:
+    environment:
+      PENSTOCK_ADVERTISE: 127.0.0.1:${PENSTOCK_PORT:-8786}
+      PENSTOCK_TOKEN: "" # so every connection uses TLS
+      PENSTOCK_MAX_PROGRAM_BYTES: ${PENSTOCK_MAX_PROGRAM_BYTES:-}
+    ports:
+      - "127.0.0.1:${PENSTOCK_PORT:-8786}:8786"
+
+  worker:
+    image: penstock-worker:${PENSTOCK_TAG:-latest}
+    build:
+      context: ..
+      target: worker
+    command: [--accept-uploads, --scheduler, scheduler]
+    environment:
+      PENSTOCK_TOKEN: ""
+    tmpfs: [/tmp]
+    deploy:
+      replicas: 2
+
+  demo:
+    profiles: [words] # so it does not start: these workers lack its program
