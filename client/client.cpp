@@ -143,6 +143,7 @@ client::DriverOptions driver_options(const ClientOptions& given) {
   options.max_bytes = given.max_bytes.at_least(1, "ClientOptions::max_bytes");
   options.shared_memory = given.shared_memory;
   options.upload = given.upload;
+  options.exact_build = given.exact_build;
   options.loop = given.loop ? given.loop.get() : LoopThread().loop();
   return options;
 }

@@ -8,6 +8,7 @@
 #include "client/log.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/tasks/task_host.hpp"
+#include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "proto/descriptors.hpp"
 #include "proto/features.hpp"
@@ -114,6 +115,7 @@ void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Conne
     for (Action& action : actions) {
       if (is_sent(action)) add(connection->outgoing, action);
     }
+    for (v1::PlanDefinition& plan : *connection->outgoing.batch.mutable_plans()) build_.add_to(plan);
     streams_.add_to(connection->outgoing.batch);
     connection->send(connection->outgoing);
   }
@@ -242,6 +244,9 @@ std::string Driver::begin() {
 }
 
 void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome& welcome) {
+  if (options_.exact_build && !proto_features::has(welcome, proto_features::kBuilds)) {
+    return link_.hang_up(proto_features::needs_upgrade(options_.address, proto_features::kBuilds), true);
+  }
   Ready ready;
   std::size_t resent = 0;
   bool was_lost = false;
@@ -265,6 +270,7 @@ void Driver::received(ClientLink::Inbox& inbox) {
     cluster_.threads = batch.cluster().threads();
     changes_.notify();
   }
+  for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
   std::vector<Event> events;
   wire::decode(inbox, events);
   if (!batch.send_program().empty() && program_ != nullptr && program_->send(batch.send_program())) {

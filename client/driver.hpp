@@ -20,6 +20,7 @@
 #include "client/driver_options.hpp"
 #include "client/fetcher.hpp"
 #include "client/handles.hpp"
+#include "client/own_build.hpp"
 #include "client/own_program.hpp"
 #include "client/plans.hpp"
 #include "client/published.hpp"
@@ -181,6 +182,7 @@ class Driver final : public detail::TaskPort,
   Published published_{*this};
   StreamReports streams_;
   Fetcher fetcher_;
+  OwnBuild build_{options_.exact_build};
   std::unique_ptr<OwnProgram> program_;  // null unless it is offered
   WaitLog wait_log_;                     // of the thread that reads messages
   ClientLink link_;                      // destroyed first

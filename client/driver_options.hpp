@@ -30,6 +30,7 @@ struct DriverOptions {
   bool upload = false;           // offers this program to workers that do not have it
   bool has_own_workers = false;  // of a local cluster: users do not start others for it
   std::shared_ptr<Loop> loop;
+  bool exact_build = false;  // as in ClientOptions
 };
 
 }  // namespace penstock::client

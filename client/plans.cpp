@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "penstock/detail/tasks/libraries.hpp"
 #include "penstock/detail/tasks/task_host.hpp"
 
 namespace penstock::client {
@@ -25,10 +26,15 @@ detail::PlanPtr CallPlans::find(const Call& call, Make make) {
 }
 
 detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
+  const std::uint64_t libraries = detail::library_generation();
   detail::PlanPtr oldest;  // destroyed after the lock is released
   const detail::MutexLock lock(mutex_);
   auto known = plans_.find(call);
   detail::PlanPtr plan = known != plans_.end() ? known->second.plan.lock() : nullptr;
+  if (plan && known->second.libraries != libraries) {  // other workers may match now
+    oldest = std::exchange(plan, nullptr);
+    if (std::exchange(known->second.recent, nullptr)) recent_.erase(known->second.place);
+  }
   if (!plan) {
     if (plans_.size() >= sweep_at_) {
       std::erase_if(plans_, [](const auto& one) { return one.second.plan.expired(); });
@@ -37,6 +43,7 @@ detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
     plan = make(call.options);
     known = plans_.try_emplace(Key{call.entry, std::string(call.constants), call.options}).first;
     known->second.plan = plan;
+    known->second.libraries = libraries;
   }
   if (call.is_brief) return plan;
   Known& used = known->second;

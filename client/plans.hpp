@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <list>
 #include <map>
@@ -55,6 +56,7 @@ class CallPlans {
     std::weak_ptr<const detail::Plan> plan;
     detail::PlanPtr recent = nullptr;  // if it is among the last ones used
     std::list<Plans::iterator>::iterator place = {};
+    std::uint64_t libraries = 0;  // their generation when the plan was made
   };
 
   detail::PlanPtr find_exactly(const Call& call, Make make);

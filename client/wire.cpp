@@ -176,6 +176,11 @@ void add(ClientBatch& to, SendPlan&& action) {
     definition.add_stages(shortened(name_of(stage), kLongestName));
     definition.add_nodes(stage.node);
     if (stage.module.empty()) continue;  // every worker has it
+    if (stage.module.starts_with(detail::kNamedTask)) {
+      v1::Version& signature = *definition.add_signatures();
+      signature.set_name(stage.module);
+      signature.set_id(stage.signature);
+    }
     const auto& modules = definition.modules();
     if (std::find(modules.begin(), modules.end(), stage.module) == modules.end()) definition.add_modules(stage.module);
   }

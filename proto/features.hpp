@@ -16,8 +16,9 @@ struct Feature {
 
 inline constexpr Feature kManyStreams{"many streams", "show more than 200 streams of a program"};
 inline constexpr Feature kStreamEnds{"stream ends", "show streams that have ended"};
+inline constexpr Feature kBuilds{"builds", "compare the libraries of workers, which ClientOptions::exact_build needs"};
 
-inline constexpr std::array kAll{kManyStreams, kStreamEnds};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds};
 
 // `greeting` is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

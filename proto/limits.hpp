@@ -56,6 +56,11 @@ inline constexpr std::chrono::milliseconds kLongestHoldWithBacklog{8};
 // A run or batch that takes longer than this is interrupted, so that other workers can share the rest.
 inline constexpr std::chrono::milliseconds kLongestRun{20};
 
+// The maximum number of futures' tasks in one batch.
+inline constexpr std::size_t kMostInBatch = 256;
+
+// The exception type in a timeout that means: the task has missed its deadline.
+inline constexpr const char* kDeadline = "deadline";
 // The exception type in a failure that means: the worker does not have the broadcast value that `text` names.
 inline constexpr const char* kSharedValue = "broadcast";
 // The exception type in a refusal that means: the arguments or the result of this task are too large. Other refusals

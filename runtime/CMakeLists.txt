@@ -139,6 +139,7 @@ penstock_public_library(penstock_runtime
   tasks/elf_symbols.cpp
   tasks/function_codec.cpp
   tasks/function_name.cpp
+  tasks/libraries.cpp
   tasks/module.cpp
   tasks/shared_values.cpp
   tasks/task_registry.cpp

@@ -448,6 +448,12 @@ void Driver::perform(SendWait& action) {
   }
 }
 
+void Driver::perform(SendWarning& action) {
+  if (auto* peer = peer_of(action.client)) {
+    peer->append(kItemBytes + action.text.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
+  }
+}
+
 void Driver::perform(SendHeartbeats&) { heartbeat_due_ = true; }
 
 void Driver::perform(CloseClient& action) {

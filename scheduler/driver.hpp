@@ -124,6 +124,7 @@ class Driver {
   void perform(SendLaunch& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendClusterState& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendWait& action) PENSTOCK_REQUIRES(mutex_);
+  void perform(SendWarning& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendHeartbeats& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseClient& action) PENSTOCK_REQUIRES(mutex_);
   void perform(CloseWorker& action) PENSTOCK_REQUIRES(mutex_);

@@ -15,6 +15,19 @@ Resources resources_of(Messages& messages) {
   return resources;
 }
 
+// Further libraries or signatures in one message are not compared.
+constexpr std::size_t kMostVersions = 10'000;
+
+Versions versions_of(const google::protobuf::RepeatedPtrField<v1::Version>& messages) {
+  Versions versions;
+  for (const v1::Version& version : messages) {
+    if (versions.size() < kMostVersions) versions.emplace(version.name(), version.id());
+  }
+  return versions;
+}
+
+Build build_of(const v1::Build& build) { return {build.name(), versions_of(build.libraries())}; }
+
 Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   TaskFinished event{worker, TaskId{done.task()}, done.attempt(),
                      {},     done.thread(),       Duration{static_cast<std::int64_t>(done.run_ns())}};
@@ -47,13 +60,15 @@ WorkerJoined joined_of(WorkerId worker, v1::WorkerHello& hello) {
   WorkerJoined event{
       worker, std::move(*hello.mutable_name()), hello.threads(), {}, hello.memory_limit(), hello.supervised()};
   for (auto& module : *hello.mutable_modules()) {
-    event.modules.push_back({std::move(*module.mutable_build_id()), std::move(*module.mutable_name()), module.tasks()});
+    event.modules.push_back(
+        {std::move(*module.mutable_build_id()), std::move(*module.mutable_name()), module.tasks(), module.signature()});
   }
   event.resources = resources_of(*hello.mutable_resources());
   event.resource_group = std::move(*hello.mutable_resource_group());
   event.leave_when_idle = duration_of(hello.leave_when_idle_ns());
   event.launcher = std::move(*hello.mutable_launcher());
   event.task_key = std::move(*hello.mutable_task_key());
+  event.build = build_of(hello.build());
   return event;
 }
 
@@ -156,6 +171,9 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.resources = resources_of(*plan.mutable_resources());
     for (auto& stage : *plan.mutable_stages()) event.stages.push_back(std::move(stage));
     event.nodes.assign(plan.nodes().begin(), plan.nodes().end());
+    event.libraries = versions_of(plan.libraries());
+    event.signatures = versions_of(plan.signatures());
+    event.exact_build = plan.exact_build();
     events.emplace_back(std::move(event));
   }
   auto input = frame.payloads.begin();
@@ -220,6 +238,7 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
   } else {
     events.emplace_back(WorkerHeard{worker});
   }
+  if (batch.has_build()) events.emplace_back(BuildChanged{worker, build_of(batch.build())});
   if (batch.leaving()) events.emplace_back(WorkerLeaving{worker});
   auto value = frame.payloads.begin();
   for (auto& done : *batch.mutable_done()) {
@@ -335,6 +354,8 @@ void add(ClientInbox& inbox, SendWait&& action) {
   wait.set_reason(std::move(action.reason));
   wait.set_advice(std::move(action.advice));
 }
+
+void add(ClientInbox& inbox, SendWarning&& action) { inbox.batch.add_warnings(std::move(action.text)); }
 
 void add(ClientInbox& inbox, SendWorkers&& action) {
   auto& answer = *inbox.batch.add_answers();

@@ -28,6 +28,7 @@ Event event_of(const v1::LauncherReport& report);
 void add(ClientInbox& inbox, SendOutcome&& action);
 void add(ClientInbox& inbox, const SendClusterState& action);
 void add(ClientInbox& inbox, SendWait&& action);
+void add(ClientInbox& inbox, SendWarning&& action);
 void add(WorkerInbox& inbox, SendPlan&& action);
 void add(WorkerInbox& inbox, const SendForgetPlan& action);
 void add(WorkerInbox& inbox, SendTask&& action);

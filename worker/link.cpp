@@ -5,6 +5,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "penstock/detail/tasks/libraries.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/own_addresses.hpp"
@@ -43,6 +44,9 @@ class Link::Session final : public Outbox {
     switch (driver_->take(outbound_, proto_limits::kBatchBytes)) {
       case Take::kBatch:
         wire::encode(outbound_, identity_, connection_->outgoing);
+        if (const std::uint64_t now = detail::library_generation(); link_.reported_libraries_.exchange(now) != now) {
+          wire::encode_build(*connection_->outgoing.batch.mutable_build());
+        }
         connection_->send(connection_->outgoing);
         break;
       case Take::kNothing:
@@ -139,6 +143,7 @@ void Link::serve_values() {
 
 void Link::hello(SchedulerLink::Outgoing& message) {
   serve_values();
+  reported_libraries_ = detail::library_generation();
   wire::encode_hello(options_.identity, message);
 }
 

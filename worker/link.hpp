@@ -93,7 +93,8 @@ class Link final : private SchedulerLink::Owner {
   const std::shared_ptr<Driver> driver_;
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> leaving_{false};
-  std::atomic<bool> retired_{false};  // the scheduler has asked for that
+  std::atomic<bool> retired_{false};                  // the scheduler has asked for that
+  std::atomic<std::uint64_t> reported_libraries_{0};  // their generation
   std::atomic<LinkEnd::Reason> left_because_{LinkEnd::Reason::kLeft};
   proto_service::Warnings warnings_{log(), "stored values"};
   Inbound inbound_;  // reused by each message

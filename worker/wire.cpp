@@ -1,6 +1,7 @@
 #include "worker/wire.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -11,6 +12,8 @@
 #include "absl/strings/str_cat.h"
 
 #include <penstock/detail/tasks/bound_plan.hpp>
+#include <penstock/detail/tasks/libraries.hpp>
+#include <penstock/detail/tasks/module.hpp>
 #include <penstock/detail/tasks/shared_values.hpp>
 #include <penstock/detail/tasks/task_context.hpp>
 #include <penstock/interval.hpp>
@@ -180,6 +183,19 @@ void wire::encode_hello(const Identity& identity, WorkerBatch& to) {
     out.set_build_id(std::move(module.build_id));
     out.set_name(std::move(module.name));
     out.set_tasks(module.tasks);
+    out.set_signature(std::move(module.signature));
+  }
+  encode_build(*hello.mutable_build());
+}
+
+void wire::encode_build(v1::Build& to) {
+  const std::vector<detail::Library> libraries = detail::loaded_libraries();
+  to.set_name(
+      absl::StrCat(program_invocation_short_name, " ", detail::to_hex(detail::build_identity(libraries).substr(0, 6))));
+  for (const detail::Library& library : libraries) {
+    v1::Version& version = *to.add_libraries();
+    version.set_name(library.name);
+    version.set_id(library.build_id);
   }
 }
 

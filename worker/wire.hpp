@@ -38,6 +38,9 @@ using WorkerInbox = proto_frame::Frame<v1::WorkerInbox>;
 // Creates the first message of a session, which lists the modules that are loaded at the moment.
 void encode_hello(const Identity& identity, WorkerBatch& to);
 
+// Describes the program and the libraries that are loaded at the moment.
+void encode_build(v1::Build& to);
+
 // Moves the payloads out of `from`, and replaces the contents of `to`.
 void encode(Outbound& from, const Identity& identity, WorkerBatch& to);
 

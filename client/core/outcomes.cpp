@@ -105,7 +105,8 @@ void Core::batch_failed(const Submission& submission, const Failure& failure, Ac
 
 // One task of the batch or run may have killed the workers. So each is sent alone, and the others do not suffer from it.
 void Core::failed_with_others(TaskId id, Task& task, const Failure& failure, Actions& out) {
-  if (failure.kind == FailureKind::kCodeNotAvailable || failure.kind == FailureKind::kNoWorker || failure.in_setup) {
+  if (failure.kind == FailureKind::kCodeNotAvailable || failure.kind == FailureKind::kNoWorker || failure.in_setup ||
+      (failure.kind == FailureKind::kBadArguments && failure.outage)) {
     return finish(id, task, std::make_unique<Failure>(failure), {}, out);
   }
   task.alone = true;

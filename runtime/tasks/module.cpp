@@ -11,6 +11,8 @@
 #include <utility>
 
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/tasks/libraries.hpp"
+#include "runtime/tasks/module_list.hpp"
 
 namespace penstock::detail {
 
@@ -98,14 +100,15 @@ void for_each_module(Visit visit) {
       &visit);
 }
 
-// Changes whenever a module is loaded or unloaded.
-std::uint64_t generation() {
-  std::uint64_t count = 0;
-  for_each_module([&](const dl_phdr_info& info) {
-    count = info.dlpi_adds + info.dlpi_subs;
-    return true;
-  });
-  return count;
+std::string soname_in(const dl_phdr_info& info, std::uintptr_t dynamic_section) {
+  std::uintptr_t strings = 0;
+  std::optional<std::uintptr_t> offset;
+  for (const auto* entry = reinterpret_cast<const ElfW(Dyn)*>(dynamic_section); entry->d_tag != DT_NULL; ++entry) {
+    if (entry->d_tag == DT_STRTAB) strings = entry->d_un.d_ptr;
+    if (entry->d_tag == DT_SONAME) offset = entry->d_un.d_val;
+  }
+  if (!holds(info, strings, PF_R)) strings += info.dlpi_addr;  // a read-only section is not relocated
+  return offset && holds(info, strings + *offset, PF_R) ? reinterpret_cast<const char*>(strings + *offset) : "";
 }
 
 // Caches lookups until a module is loaded or unloaded. Each submitted call decodes a pointer, and a walk through the
@@ -118,7 +121,7 @@ class Cache {
 
   template <class Find>
   Found get(const Key& key, Find find) {
-    const std::uint64_t now = generation();
+    const std::uint64_t now = library_generation();
     {
       const MutexLock lock(mutex_);
       if (now != generation_ || found_.size() >= kMaxCached) found_.clear();
@@ -155,6 +158,29 @@ const void* find_address(const std::string& build_id, std::uint64_t offset) {
 }
 
 }  // namespace
+
+std::uint64_t library_generation() {
+  std::uint64_t count = 0;
+  for_each_module([&](const dl_phdr_info& info) {
+    count = info.dlpi_adds + info.dlpi_subs;
+    return true;
+  });
+  return count;
+}
+
+std::vector<ListedModule> list_modules() {
+  std::vector<ListedModule> modules;
+  for_each_module([&](const dl_phdr_info& info) {
+    ListedModule& listed = modules.emplace_back(ListedModule{describe(info), ""});
+    for (int i = 0; i < info.dlpi_phnum; ++i) {
+      if (info.dlpi_phdr[i].p_type != PT_DYNAMIC) continue;
+      listed.address = info.dlpi_addr + info.dlpi_phdr[i].p_vaddr;
+      listed.soname = soname_in(info, listed.address);
+    }
+    return false;
+  });
+  return modules;
+}
 
 std::optional<ModuleView> view_module_of(std::uintptr_t address) {
   std::optional<ModuleView> found;

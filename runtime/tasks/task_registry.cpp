@@ -108,7 +108,9 @@ class TaskTable {
     }
     std::vector<Module> out;
     for (auto& [build_id, module] : modules) out.push_back(std::move(module));
-    for (const auto& [name, entries] : named_) out.push_back({module_of_name(name), "task " + name, 1});
+    for (const auto& [name, entries] : named_) {
+      out.push_back({module_of_name(name), "task " + name, 1, entries.front().call->signature()});
+    }
     return out;
   }
 

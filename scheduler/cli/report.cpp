@@ -316,12 +316,13 @@ std::string streams(const json& overview) {
 }
 
 std::string workers(const json& overview) {
-  std::vector<Row> rows = {{"WORKER", ">BUSY", ">THREADS", ">CPU", ">MEMORY", ">LIMIT", "LONGEST TASK"}};
+  std::vector<Row> rows = {{"WORKER", ">BUSY", ">THREADS", ">CPU", ">MEMORY", ">LIMIT", "LONGEST TASK", "BUILD"}};
   for (const json& worker : overview["workers"]) {
     const double limit = worker["memory_limit"];
+    const std::string build = clean(worker.value("build", json("")));
     rows.push_back({clean(worker["name"]), worker["running"].dump(), worker["threads"].dump(),
                     fmt::format("{:.1f}", worker["cpu"].get<double>()), mebibytes(worker["memory"]),
-                    limit > 0 ? mebibytes(limit) : "-", longest_task(worker["longest"])});
+                    limit > 0 ? mebibytes(limit) : "-", longest_task(worker["longest"]), build.empty() ? "-" : build});
   }
   return rows.size() > 1 ? table(std::move(rows)) : "No worker is connected. Start penstock-worker.\n";
 }

@@ -1,5 +1,6 @@
 # The logic of the scheduler, without network and clock.
 penstock_library(penstock_scheduler_core
+  builds.cpp
   clients.cpp
   core.cpp
   credit.cpp

@@ -121,6 +121,12 @@ struct SendWait {
   std::string advice = {};
 };
 
+// A sentence for the client's log.
+struct SendWarning {
+  ClientId client;
+  std::string text;
+};
+
 // Requests the client's program, which arrives in pieces. Ends with ProgramArrived, ProgramFailed or DropProgram.
 struct SendProgramRequest {
   ClientId client;
@@ -183,6 +189,6 @@ struct Log {
 using Action =
     std::variant<SendPlan, SendForgetPlan, SendTask, SendCancel, SendOutcome, SendFree, SendGoneClient, SendWorkers,
                  SendAnswer, SendNameAsked, SendRetire, SendProgramRequest, DropProgram, SendOrders, RefuseReport,
-                 SendLaunch, SendClusterState, SendWait, SendHeartbeats, CloseClient, CloseWorker, Log>;
+                 SendLaunch, SendClusterState, SendWait, SendWarning, SendHeartbeats, CloseClient, CloseWorker, Log>;
 
 }  // namespace penstock::scheduler

@@ -29,6 +29,7 @@ struct Client {
   std::string name;
   Rights rights;
   std::optional<TimePoint> refusal_logged;
+  std::optional<TimePoint> warned_of_libraries;
   TimePoint joined;
   TimePoint heard;
   std::optional<std::uint64_t> last_id;

@@ -1,9 +1,11 @@
-// The modules (by build-id) and resources that a worker has or that a plan needs.
+// The modules (by build-id), libraries and resources that a worker has or that a plan needs.
 #pragma once
 
 #include <algorithm>
 #include <compare>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "scheduler/core/resources.hpp"
@@ -22,16 +24,40 @@ inline bool has_all(const ModuleSet& had, const ModuleSet& needed) {
   return std::includes(had.begin(), had.end(), needed.begin(), needed.end());
 }
 
+// The name and build-id of a library, or the name and signature of a named task.
+using Version = std::pair<std::string, std::string>;
+using Versions = std::set<Version>;
+
+// Returns the first version with this name, or null.
+inline const Version* find_version(const Versions& versions, const std::string& name) {
+  const auto found = versions.lower_bound({name, ""});
+  return found != versions.end() && found->first == name ? &*found : nullptr;
+}
+
+// Returns a needed version of which `had` has only others, or null. A missing name is no conflict, because a client
+// may load libraries that its tasks never use, and a task may load one later.
+inline const Version* conflict(const Versions& had, const Versions& needed) {
+  for (const Version& version : needed) {
+    if (!had.contains(version) && find_version(had, version.first) != nullptr) return &version;
+  }
+  return nullptr;
+}
+
 struct Kit {
   ModuleSet modules;
   Resources resources;
+  Versions libraries = {};
+  Versions signatures = {};
+  bool exact_build = false;  // of a plan: it never runs with other libraries
 
   friend auto operator<=>(const Kit&, const Kit&) = default;
 };
 
 // Returns whether a worker that has `had` can run a plan that needs `needed`.
 inline bool meets(const Kit& had, const Kit& needed) {
-  return has_all(had.modules, needed.modules) && covers(had.resources, needed.resources);
+  return has_all(had.modules, needed.modules) && covers(had.resources, needed.resources) &&
+         conflict(had.signatures, needed.signatures) == nullptr &&
+         (!needed.exact_build || conflict(had.libraries, needed.libraries) == nullptr);
 }
 
 }  // namespace penstock::scheduler

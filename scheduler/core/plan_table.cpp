@@ -9,25 +9,24 @@ void Plan::measure(Duration run) {
   measured = true;
 }
 
-Plan& PlanTable::intern(const std::string& definition, const std::vector<std::string>& modules,
-                        const Resources& resources, const Owner& owner) {
-  auto& plan = plans_[Key{definition, {make_module_set(modules), resources}, owner}];
+Plan& PlanTable::intern(const PlanDefined& defined, const Owner& owner) {
+  auto& plan = plans_[Key{defined.definition, defined.kit(), owner}];
   if (plan == nullptr) {
     plan = std::make_unique<Plan>();
     plan->id = PlanId{++made_};
     plan->slot = take_slot(*plan);
-    plan->definition = definition;
-    plan->modules = modules;
-    plan->resources = resources;
+    plan->definition = defined.definition;
+    plan->modules = defined.modules;
+    plan->resources = defined.resources;
+    plan->kit = defined.kit();
     plan->owner = owner;
     by_id_.emplace(plan->id, plan.get());
   }
   return *plan;
 }
 
-bool PlanTable::contains(const std::string& definition, const std::vector<std::string>& modules,
-                         const Resources& resources, const Owner& owner) const {
-  return plans_.contains(Key{definition, {make_module_set(modules), resources}, owner});
+bool PlanTable::contains(const PlanDefined& defined, const Owner& owner) const {
+  return plans_.contains(Key{defined.definition, defined.kit(), owner});
 }
 
 void PlanTable::erase(Plan& plan) {
@@ -35,7 +34,7 @@ void PlanTable::erase(Plan& plan) {
   by_id_.erase(plan.id);
   slots_[plan.slot] = nullptr;
   free_slots_.push_back(plan.slot);
-  const Key key{plan.definition, plan.kit(), plan.owner};
+  const Key key{plan.definition, plan.kit, plan.owner};
   PENSTOCK_CHECK(plans_.erase(key) == 1);
 }
 

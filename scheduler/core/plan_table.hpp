@@ -37,6 +37,7 @@ struct Plan {
   std::string definition;
   std::vector<std::string> modules;  // in the client's order, with the module of the first stage first
   Resources resources;
+  Kit kit;
   Timeline::Label label;
   std::string module_name;
   std::vector<Stage> stages;
@@ -51,7 +52,6 @@ struct Plan {
   std::uint64_t done = 0;
   std::uint64_t failed = 0;
 
-  Kit kit() const { return {make_module_set(modules), resources}; }
   void measure(Duration run);
 };
 
@@ -59,10 +59,8 @@ class PlanTable {
  public:
   // Returns the plan with this definition and these needs. A new plan has no references and no requirement yet.
   // Plans of streams belong to one node of one client, so that each stream has figures of its own.
-  Plan& intern(const std::string& definition, const std::vector<std::string>& modules, const Resources& resources,
-               const Owner& owner = {});
-  bool contains(const std::string& definition, const std::vector<std::string>& modules, const Resources& resources,
-                const Owner& owner = {}) const;
+  Plan& intern(const PlanDefined& defined, const Owner& owner);
+  bool contains(const PlanDefined& defined, const Owner& owner) const;
 
   // The plan must have no references.
   void erase(Plan& plan);

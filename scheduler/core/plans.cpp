@@ -22,19 +22,21 @@ void Core::State::on(PlanDefined& event) {
     ++statistics.counters.dropped_other;
     return;
   }
+  // Hosts can start workers with the right libraries, so those of an earlier upload get no tasks.
+  if (client->program != nullptr && !hosts.empty() && !event.libraries.empty()) event.exact_build = true;
   ClientPlan& defined = client->plans[event.plan];
   defined.refusal = refusal_for(event);
   if (!defined.refusal.empty()) {
     log(Log::Level::kWarning, "a plan of client " + in_quotes(client->name) + " is refused: " + defined.refusal);
     return;
   }
-  Plan& plan = plans.intern(event.definition, event.modules, event.resources, owner_of(event));
+  Plan& plan = plans.intern(event, owner_of(event));
   if (plan.requirement == nullptr) {
     plan.label = std::make_shared<const std::string>(std::move(event.label));
     plan.module_name = std::move(event.module_name);
     event.stages.resize(std::min(event.stages.size(), kMostStages));
     for (std::string& name : event.stages) plan.stages.push_back({shortened(name, kLongestStageName), {}});
-    plan.requirement = &pools.require(plan.kit());
+    plan.requirement = &pools.require(plan.kit);
   }
   if (event.modules.empty()) client->keeps_values = true;  // plans without modules store values on workers
   ++plan.references;
@@ -74,15 +76,13 @@ void Core::State::on(PlanForgotten& event) {
 
 std::string Core::State::refusal_for(const PlanDefined& event) const {
   std::string refusal = refusal_of(event);
-  if (!refusal.empty() || plans.contains(event.definition, event.modules, event.resources, owner_of(event)))
-    return refusal;
+  if (!refusal.empty() || plans.contains(event, owner_of(event))) return refusal;
   if (plans.size() >= options.max_plans) {
     return "the scheduler has " + counted(plans.size(), "plan") +
            ", its limit. A plan stays while it has tasks, or futures whose results are stored on workers. Destroy the "
            "futures that you do not need any more";
   }
-  if (pools.requirement_count() >= options.max_module_sets &&
-      !pools.has_requirement({make_module_set(event.modules), event.resources})) {
+  if (pools.requirement_count() >= options.max_module_sets && !pools.has_requirement(event.kit())) {
     return "the plans in the scheduler need " + counted(pools.requirement_count(), "different set") +
            " of modules and resources, its limit";
   }

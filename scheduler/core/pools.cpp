@@ -20,6 +20,30 @@ Worker* first_of(const WorkerList& list, const Requirement& requirement) {
   return worker;
 }
 
+void join(Pool& pool, Requirement& requirement) {
+  requirement.pools.push_back(&pool);
+  pool.requirements.push_back(&requirement);
+  if (!requirement.kit.resources.empty()) ++pool.picky;
+}
+
+void part(Pool& pool, Requirement& requirement) {
+  std::erase(requirement.pools, &pool);
+  std::erase(pool.requirements, &requirement);
+  if (!requirement.kit.resources.empty()) --pool.picky;
+}
+
+// Joins them, unless the requirement has better pools.
+void offer_pool(Pool& pool, Requirement& requirement) {
+  if (!meets(pool.kit, requirement.kit)) return;
+  const bool differs = conflict(pool.kit.libraries, requirement.kit.libraries) != nullptr;
+  if (differs != requirement.has_other_libraries) {
+    if (differs && !requirement.pools.empty()) return;
+    while (!requirement.pools.empty()) part(*requirement.pools.back(), requirement);
+    requirement.has_other_libraries = differs;
+  }
+  join(pool, requirement);
+}
+
 }  // namespace
 
 Worker* Pool::after(const Worker& worker) const {
@@ -55,9 +79,7 @@ Requirement& Pools::require(const Kit& kit) {
   if (requirement == nullptr) {
     requirement = std::make_unique<Requirement>();
     requirement->kit = kit;
-    for (const auto& [had, pool] : pools_) {
-      if (meets(had, kit)) join(*pool, *requirement);
-    }
+    choose_pools(*requirement);
   }
   ++requirement->references;
   return *requirement;
@@ -67,31 +89,23 @@ void Pools::release(Requirement& requirement) {
   PENSTOCK_CHECK(requirement.references > 0);
   if (--requirement.references > 0) return;
   PENSTOCK_CHECK(requirement.ring.empty());
-  for (Pool* pool : requirement.pools) {
-    std::erase(pool->requirements, &requirement);
-    if (!requirement.kit.resources.empty()) --pool->picky;
-  }
+  while (!requirement.pools.empty()) part(*requirement.pools.back(), requirement);
   const Kit key = std::move(requirement.kit);
   requirements_.erase(key);
 }
 
-void Pools::join(Pool& pool, Requirement& requirement) {
-  requirement.pools.push_back(&pool);
-  pool.requirements.push_back(&requirement);
-  if (!requirement.kit.resources.empty()) ++pool.picky;
+void Pools::choose_pools(Requirement& requirement) {
+  for (const auto& [had, pool] : pools_) offer_pool(*pool, requirement);
 }
 
-bool Pools::admit(Worker& worker, const std::vector<ModuleInfo>& modules) {
-  const Kit kit{build_ids_of(modules), worker.resources};
+bool Pools::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules) {
   auto& pool = pools_[kit];
   const bool is_new = pool == nullptr;
   if (is_new) {
     pool = std::make_unique<Pool>();
     pool->kit = kit;
     pool->infos = modules;
-    for (const auto& [needed, requirement] : requirements_) {
-      if (meets(kit, needed)) join(*pool, *requirement);
-    }
+    for (const auto& [needed, requirement] : requirements_) offer_pool(*pool, *requirement);
   }
   ++pool->workers;
   ++workers_;
@@ -106,9 +120,11 @@ bool Pools::withdraw(Worker& worker) {
   worker.pool = nullptr;
   --workers_;
   if (--pool.workers > 0) return false;
-  for (Requirement* requirement : pool.requirements) std::erase(requirement->pools, &pool);
-  const Kit key = std::move(pool.kit);
-  pools_.erase(key);
+  const auto removed = pools_.extract(pool.kit);
+  for (Requirement* requirement : pool.requirements) {
+    std::erase(requirement->pools, &pool);
+    if (requirement->pools.empty()) choose_pools(*requirement);
+  }
   return true;
 }
 
@@ -121,10 +137,14 @@ void set_credit(Worker& worker, Credit credit) {
   worker.credit = credit;
 }
 
-ModuleSet build_ids_of(const std::vector<ModuleInfo>& modules) {
+Kit kit_of(const WorkerJoined& worker) {
   std::vector<std::string> build_ids;
-  for (const ModuleInfo& module : modules) build_ids.push_back(module.build_id);
-  return make_module_set(std::move(build_ids));
+  Versions signatures;
+  for (const ModuleInfo& module : worker.modules) {
+    build_ids.push_back(module.build_id);
+    if (!module.signature.empty()) signatures.emplace(module.build_id, module.signature);
+  }
+  return {make_module_set(std::move(build_ids)), worker.resources, worker.build.libraries, std::move(signatures)};
 }
 
 }  // namespace penstock::scheduler

@@ -41,10 +41,11 @@ struct Pool {
 
 struct Requirement {
   Kit kit;
-  std::uint64_t references = 0;  // plans and lanes that use it
-  LaneRing ring;                 // lanes with waiting tasks; if there are any, no worker with room fits
-  std::vector<Pool*> pools;      // that meet this requirement
-  std::size_t next_pool = 0;     // where the next search begins
+  std::uint64_t references = 0;      // plans and lanes that use it
+  LaneRing ring;                     // lanes with waiting tasks; if there are any, no worker with room fits
+  std::vector<Pool*> pools;          // that meet it; those with other libraries only if there are no others
+  bool has_other_libraries = false;  // these pools have
+  std::size_t next_pool = 0;         // where the next search begins
 
   // As of the last sample of the load; see scaling.cpp.
   std::uint64_t backlog = 0;               // tasks that wait, here or on a worker, while no thread is free for them
@@ -66,8 +67,8 @@ class Pools {
   bool has_requirement(const Kit& kit) const { return requirements_.contains(kit); }
   std::size_t requirement_count() const { return requirements_.size(); }
 
-  // Adds the worker, without credit, to the pool with these modules and its resources. Returns whether the pool is new.
-  bool admit(Worker& worker, const std::vector<ModuleInfo>& modules);
+  // Adds the worker, without credit, to the pool with this kit. Returns whether the pool is new.
+  bool admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules);
   // Removes the worker. Returns whether its pool is removed too, because no other worker is in it.
   bool withdraw(Worker& worker);
   bool has_pool(const Kit& kit) const { return pools_.contains(kit); }
@@ -87,7 +88,7 @@ class Pools {
   }
 
  private:
-  void join(Pool& pool, Requirement& requirement);
+  void choose_pools(Requirement& requirement);
 
   std::map<Kit, std::unique_ptr<Pool>> pools_;
   std::map<Kit, std::unique_ptr<Requirement>> requirements_;
@@ -97,6 +98,6 @@ class Pools {
 // Moves the worker to the list for this credit.
 void set_credit(Worker& worker, Credit credit);
 
-ModuleSet build_ids_of(const std::vector<ModuleInfo>& modules);
+Kit kit_of(const WorkerJoined& worker);
 
 }  // namespace penstock::scheduler

@@ -14,10 +14,11 @@ bool needs(const Requirement& requirement, const Program& program) {
   return std::binary_search(modules.begin(), modules.end(), program.offer.build_id);
 }
 
-bool is_there(const Pools& pools, const Program& program) {
+bool is_there(const Pools& pools, const Program& program, const Requirement& requirement) {
   bool found = false;
   pools.for_each_pool([&](const Pool& pool) {
-    found = found || std::binary_search(pool.kit.modules.begin(), pool.kit.modules.end(), program.offer.build_id);
+    found = found || (std::binary_search(pool.kit.modules.begin(), pool.kit.modules.end(), program.offer.build_id) &&
+                      conflict(pool.kit.libraries, requirement.kit.libraries) == nullptr);
   });
   return found;
 }
@@ -97,7 +98,7 @@ void Core::State::forget(Program& program) {
 
 void Core::State::want_program(const Lane& lane) {
   Program* const program = lane.client->program;
-  if (program == nullptr || !needs(*lane.requirement, *program) || is_there(pools, *program)) return;
+  if (program == nullptr || !needs(*lane.requirement, *program) || is_there(pools, *program, *lane.requirement)) return;
   program->wanted = true;
   program->used = ++moment;
   bring(*program);
@@ -105,7 +106,8 @@ void Core::State::want_program(const Lane& lane) {
 
 bool Core::State::is_uploading(const Lane& lane) const {
   const Program* const program = lane.client->program;
-  if (program == nullptr || !needs(*lane.requirement, *program) || is_there(pools, *program)) return false;
+  if (program == nullptr || !needs(*lane.requirement, *program) || is_there(pools, *program, *lane.requirement))
+    return false;
   if (program->coming) return true;
   return std::any_of(hosts.begin(), hosts.end(), [&](const auto& each) {
     const Hosted* const hosted = each.second.find(*program);

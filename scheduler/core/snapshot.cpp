@@ -26,6 +26,7 @@ WorkerSnapshot show(const Worker& worker, TimePoint now) {
   shown.joined = worker.joined;
   shown.heard = worker.heard;
   shown.output = worker.output;
+  shown.build = worker.build;
   for (const Timeline& timeline : worker.timelines) shown.timeline.push_back(timeline.spans(now));
   return shown;
 }

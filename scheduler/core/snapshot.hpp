@@ -62,6 +62,7 @@ struct WorkerSnapshot {
   std::vector<RunningSnapshot> running;      // the longest first
   std::vector<MemorySample> memory_history;  // of the last 10 min, oldest first
   std::string output;                        // the last lines
+  std::string build = {};                    // its program and own libraries; empty: unknown
 };
 
 struct ClientSnapshot {

@@ -112,9 +112,13 @@ struct Core::State {
   std::string refusal_for(const WorkerJoined& event) const;
   void replace_if_silent(const std::string& name);
   std::shared_ptr<Stock> stock_of(const Worker& worker);
-  void admit(Worker& worker, const std::vector<ModuleInfo>& modules);
+  void admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules);
   void withdraw(Worker& worker);  // it takes no more tasks
   void refresh_credit(Worker& worker);
+
+  // ---- builds.cpp
+  void on(BuildChanged& event);
+  void warn_of_libraries(const Task& task, const Worker& worker);  // if they differ
 
   // ---- loss.cpp
   void on(WorkerExited& event);

@@ -200,12 +200,40 @@ WhyNobody why_no_code(const Plan& plan, const Pools& pools, const Advice& advice
   return {kKind, text + " Modules with tasks on the workers: " + modules_on_workers(pools), advice.no_code};
 }
 
+std::string other_libraries_text(const Kit& had, const Kit& needed) {
+  std::set<std::string> texts;
+  for (const Version& library : needed.libraries) {
+    if (conflict(had.libraries, {library}) == nullptr) continue;
+    texts.insert(named_module(library.first, find_version(had.libraries, library.first)->second) +
+                 " instead of build " + short_build(library.second));
+  }
+  return texts.empty() ? "" : listed(texts);
+}
+
+std::optional<WhyNobody> why_other_version(const Kit& had, const Plan& plan) {
+  if (!has_all(had.modules, plan.kit.modules) || !covers(had.resources, plan.resources)) return std::nullopt;
+  if (const Version* const task = conflict(had.signatures, plan.kit.signatures)) {
+    return WhyNobody{FailureKind::kBadArguments,
+                     "task " + in_quotes(task_name(task->first).value_or("")) +
+                         " has a different signature on the workers: caller " + shortened(task->second, kLongestLabel) +
+                         ", worker " + shortened(find_version(had.signatures, task->first)->second, kLongestLabel),
+                     "Rebuild the task library or the caller."};
+  }
+  return WhyNobody{
+      FailureKind::kCodeNotAvailable,
+      "code not available: the workers for " + *plan.label + " have " + other_libraries_text(had, plan.kit),
+      "Start workers with the same libraries."};
+}
+
 WhyNobody why_nobody(const Plan& plan, const Pools& pools, const Advice& advice) {
   const ModuleSet modules = make_module_set(plan.modules);
   std::set<std::string> there;  // the resources of workers with the code
+  std::optional<WhyNobody> other_version;
   pools.for_each_pool([&](const Pool& pool) {
+    if (!other_version) other_version = why_other_version(pool.kit, plan);
     if (has_all(pool.kit.modules, modules)) there.insert(in_words(pool.kit.resources));
   });
+  if (other_version) return *other_version;
   if (there.empty()) return why_no_code(plan, pools, advice);
   return {FailureKind::kNoWorker,
           "no worker has the resources that the task needs: " + in_words(plan.resources) +

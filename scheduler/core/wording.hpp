@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,7 @@ namespace penstock::scheduler {
 // Limits for texts from outside within these messages.
 inline constexpr std::size_t kLongestReason = 4096;
 inline constexpr std::size_t kMostHostsNamed = 3;
+inline constexpr std::size_t kLongestBuild = 256;
 
 // Returns at most `limit` bytes of the text, with an ellipsis if it was longer. Never cuts a UTF-8 character apart.
 std::string shortened(std::string_view text, std::size_t limit);
@@ -45,6 +47,10 @@ struct WhyNobody {
   std::string text() const { return reason + ". " + advice; }
 };
 WhyNobody why_no_code(const Plan& plan, const Pools& pools, const Advice& advice);
+// Returns "libx.so (build 01ab) instead of build 23cd" for each library that differs.
+std::string other_libraries_text(const Kit& had, const Kit& needed);
+// For a worker that has the plan's modules, but another signature or library than the plan allows.
+std::optional<WhyNobody> why_other_version(const Kit& had, const Plan& plan);
 // For the case that workers are connected.
 WhyNobody why_nobody(const Plan& plan, const Pools& pools, const Advice& advice);
 // For the case that no worker is connected. `last_end` says how the last one ended, as in "'w' died: exit code 1".

@@ -49,6 +49,7 @@ struct Worker {
   TimePoint launcher_heard;
   std::string task_key;
   std::string certificate;
+  std::string build;                    // for people
   std::optional<TimePoint> task_ended;  // the last time
 
   Pool* pool = nullptr;  // null while it is leaving

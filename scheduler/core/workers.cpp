@@ -35,6 +35,7 @@ void Core::State::on(WorkerJoined& event) {
     emit(CloseWorker{event.worker, std::move(refusal), kind});
     return;
   }
+  const Kit kit = kit_of(event);
   auto worker = std::make_unique<Worker>();
   worker->id = event.worker;
   worker->name = std::move(event.name);
@@ -48,9 +49,10 @@ void Core::State::on(WorkerJoined& event) {
   worker->launcher = std::move(event.launcher);
   worker->task_key = std::move(event.task_key);
   worker->certificate = std::move(event.certificate);
+  worker->build = shortened(event.build.name, kLongestBuild);
   worker->joined = worker->heard = worker->needed = worker->launcher_heard = now;
   worker->timelines.resize(event.threads);
-  admit(workers.add(std::move(worker)), event.modules);
+  admit(workers.add(std::move(worker)), kit, event.modules);
 }
 
 void Core::State::on(WorkerLeft& event) {
@@ -70,6 +72,7 @@ void Core::State::leave(Worker& worker) {
       "worker " + in_quotes(worker.name) + " is leaving with " + counted(worker.assigned.size(), "unfinished task"));
   withdraw(worker);
   tell_cluster_state();
+  dispatch_all();  // workers with other libraries may have to take over
 }
 
 void Core::State::on(WorkersAsked& event) {
@@ -156,8 +159,7 @@ std::string Core::State::refusal_for(const WorkerJoined& event) const {
   if (workers.size() >= options.max_workers) {
     return "the scheduler has " + counted(workers.size(), "worker") + ", its limit";
   }
-  if (pools.pool_count() >= options.max_module_sets &&
-      !pools.has_pool({build_ids_of(event.modules), event.resources})) {
+  if (pools.pool_count() >= options.max_module_sets && !pools.has_pool(kit_of(event))) {
     return "the workers have " + counted(pools.pool_count(), "different set") +
            " of modules and resources, the scheduler's limit. Start all workers with the same build and resources";
   }
@@ -174,7 +176,7 @@ std::shared_ptr<Stock> Core::State::stock_of(const Worker& worker) {
   return stock;
 }
 
-void Core::State::admit(Worker& worker, const std::vector<ModuleInfo>& modules) {
+void Core::State::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>& modules) {
   workers_by_name.emplace(worker.name, &worker);
   history.joined(worker.name, now);
   threads += worker.threads;
@@ -183,7 +185,7 @@ void Core::State::admit(Worker& worker, const std::vector<ModuleInfo>& modules) 
                              " and " + counted(modules.size(), "module") +
                              (worker.resources.empty() ? "" : "; its resources: " + in_words(worker.resources)) +
                              with_certificate(worker.certificate));
-  if (pools.admit(worker, modules)) consider_all_waits();
+  if (pools.admit(worker, kit, modules)) consider_all_waits();
   refresh_credit(worker);
   for (Requirement* requirement : worker.pool->requirements) requirement->backlog_since.reset();
   tell_cluster_state();

@@ -113,6 +113,7 @@ class StatusWriter {
                      {"threads", worker.threads},
                      {"memory", worker.memory},
                      {"memory_limit", worker.memory_limit},
+                     {"build", worker.build},
                      {"cpu", std::round(finite(worker.cpu) * 1000) / 1000},
                      {"assigned", worker.assigned},
                      {"done", worker.done},

@@ -177,6 +177,7 @@ class Writer {
                          {"running", std::min<std::uint64_t>(worker.assigned - worker.waiting, worker.threads)},
                          {"memory", worker.memory},
                          {"memory_limit", worker.memory_limit},
+                         {"build", worker.build},
                          {"cpu", three_digits(worker.cpu)}});
     }
     json ended = json::array();

@@ -259,6 +259,7 @@ class Chaos {
     runs_.erase(worker);
   }
   void watch(const SendCancel&) {}
+  void watch(const SendWarning&) {}
   void watch(const SendFree&) {}
   void watch(const SendAnswer&) {}
   void watch(const SendNameAsked&) {}

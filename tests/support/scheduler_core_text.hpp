@@ -125,6 +125,7 @@ struct ActionText {
     return "cluster c" + number(a.client) + " workers=" + std::to_string(a.workers) +
            " threads=" + std::to_string(a.threads);
   }
+  std::string operator()(const SendWarning& a) const { return "warn c" + number(a.client) + " " + a.text; }
   std::string operator()(const SendWait& a) const {
     const std::string client = "wait c" + number(a.client);
     if (a.reason.empty()) return client + " is over";

@@ -87,6 +87,10 @@ struct ClientOptions {
   // The path of an access file such as client.json, for TLS. It replaces the token, and has the scheduler's address. It
   // is read again at each reconnect. Default: PENSTOCK_ACCESS from the environment, unless `token` is set.
   std::string access = {};
+  // Tasks go to workers that have the same versions of this program's own shared libraries. If there are none, they run
+  // on other workers of this program, with a warning. With this option they wait instead, as for any missing code: after
+  // 10 s (penstock-scheduler --code-timeout) they fail with CodeNotAvailable.
+  bool exact_build = false;
 };
 
 // How Client::local() starts its workers.

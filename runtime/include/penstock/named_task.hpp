@@ -8,8 +8,8 @@
 // - Signature: the types of the result and the parameters, without const and references: double(Trade, int).
 // - name: the name of the task, 1 to 200 bytes.
 //
-// Errors: remote() throws Error for an empty or a longer name. If the types differ from those of the worker's task, the
-// call fails, and its error shows both signatures.
+// Errors: remote() throws Error for an empty or a longer name. A call goes only to workers whose task has the same types.
+// If there is none for 10 s (penstock-scheduler --code-timeout), it fails with BadArguments, which shows both signatures.
 //
 // Thread safety: remote() may be called from any thread. The function runs on a thread of a worker, and several threads
 // may call it at the same time.
@@ -88,8 +88,8 @@ struct FunctionObject {
 
 template <auto kFunction, class Type = decltype(kFunction)>
 struct NamedFunction;
-template <auto kFunction, class R, class... Args>
-struct NamedFunction<kFunction, R (*)(Args...)> {
+template <auto kFunction, class R, class... Args, bool kNoexcept>
+struct NamedFunction<kFunction, R (*)(Args...) noexcept(kNoexcept)> {
   using F = FunctionObject<kFunction>;
   using Call = CallTask<F, std::remove_cvref_t<Args>...>;
 

@@ -63,7 +63,7 @@ function worker_row(worker) {
     const [level, words] = state_of(now);
     set(pill, "class", "pill " + level);
     set_text(pill, words);
-    set_text(resources, resources_text(now));
+    set_text(resources, [now.build, resources_text(now)].filter(Boolean).join(", "));
     threads.update([["fill", now.cpu / Math.max(1, now.threads)]]);
     set_text(cores, `${now.cpu.toFixed(1)} of ${now.threads} cores`);
     set_text(done, rate(now.rate) + " /s");

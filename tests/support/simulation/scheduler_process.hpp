@@ -83,6 +83,7 @@ class SchedulerProcess final : public Listener {
   void perform(scheduler::SendGoneClient& action);
   void perform(scheduler::SendAnswer&) {}
   void perform(scheduler::SendWait&) {}
+  void perform(scheduler::SendWarning&) {}
   void perform(scheduler::SendNameAsked&) {}
   void perform(scheduler::SendWorkers&) {}
   void perform(scheduler::SendRetire& action);

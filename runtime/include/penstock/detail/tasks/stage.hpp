@@ -54,6 +54,7 @@ struct Module {
   std::string build_id;  // raw bytes
   std::string name;      // file name without folders
   std::uint32_t tasks = 0;
+  std::string signature = {};  // of a named task
 };
 
 // Stages that every worker has. They have no module and are identified by Stage::function.

@@ -1,0 +1,136 @@
+#include "penstock/detail/tasks/libraries.hpp"
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include "penstock/detail/mutex.hpp"
+#include "runtime/tasks/module_list.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// FNV-1a, which is the same in every process.
+class BuildHash {
+ public:
+  void add(std::string_view bytes) {
+    for (const char byte : bytes) value_ = (value_ ^ static_cast<unsigned char>(byte)) * 0x100000001b3U;
+  }
+  std::string bytes() const {
+    std::string bytes;
+    for (unsigned shift = 0; shift < 64; shift += 8) bytes += static_cast<char>(value_ >> shift);
+    return bytes;
+  }
+
+ private:
+  std::uint64_t value_ = 0xcbf29ce484222325U;
+};
+
+struct LibraryMapping {
+  std::uintptr_t begin = 0;
+  std::string inode;
+  std::string path;
+};
+
+// By their ends. Unlike the linker's paths, these are absolute, and show whether the file still exists.
+std::map<std::uintptr_t, LibraryMapping> library_mappings() {
+  std::map<std::uintptr_t, LibraryMapping> mappings;
+  std::ifstream maps("/proc/self/maps");
+  std::istringstream fields;
+  fields.imbue(std::locale::classic());
+  for (std::string line; std::getline(maps, line);) {
+    const std::size_t path_at = line.find('/');
+    if (path_at == std::string::npos) continue;
+    LibraryMapping mapping{0, "", line.substr(path_at)};
+    std::uintptr_t end = 0;
+    char dash = 0;
+    std::string skipped;
+    fields.str(line);
+    fields >> std::hex >> mapping.begin >> dash >> end >> skipped >> skipped >> skipped >> mapping.inode;
+    mappings.emplace(end, std::move(mapping));
+  }
+  return mappings;
+}
+
+// The memory of a library would not do, because its variables change. A file that is gone equals only itself.
+std::string hash_of_library(const std::string& path, const std::string& inode) {
+  BuildHash hash;
+  std::ifstream file(path, std::ios::binary);
+  if (!file) hash.add(inode);
+  std::array<char, 4096> block{};
+  while (file.read(block.data(), block.size()).gcount() > 0) {
+    hash.add({block.data(), static_cast<std::size_t>(file.gcount())});
+  }
+  return hash.bytes();
+}
+
+bool is_in_system_folder(std::string_view path) {
+  constexpr std::array kFolders{"/lib/", "/lib64/", "/usr/lib/", "/usr/lib64/"};
+  return std::ranges::any_of(kFolders, [path](const char* folder) { return path.starts_with(folder); });
+}
+
+// Remembers the hashes of loaded libraries, because their files may be replaced.
+class LibraryHashes {
+ public:
+  std::string of(const std::string& path, const LibraryMapping& mapping) {
+    const MutexLock lock(mutex_);
+    if (hashes_.size() >= kMost) hashes_.clear();
+    std::string& hash = hashes_[{mapping.begin, mapping.inode}];
+    // A library that was loaded again can have the address and the inode of its predecessor.
+    if (hash.empty() || !path.empty()) hash = hash_of_library(path, mapping.inode);
+    return hash;
+  }
+
+ private:
+  static constexpr std::size_t kMost = 4096;
+
+  Mutex mutex_;
+  std::map<std::pair<std::uintptr_t, std::string>, std::string> hashes_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+std::vector<Library> loaded_libraries() {
+  static auto& hashes = *new LibraryHashes;
+  const std::vector<ListedModule> modules = list_modules();
+  const auto mappings = library_mappings();
+  std::vector<Library> libraries;
+  for (std::size_t i = 1; i < modules.size(); ++i) {
+    const auto& [module, soname, address] = modules[i];
+    const auto found = mappings.upper_bound(address);
+    if (found == mappings.end() || found->second.begin > address) continue;  // the kernel's library has no file
+    const LibraryMapping& mapping = found->second;
+    Library library{soname.empty() ? module.name : soname, module.build_id, mapping.path,
+                    !is_in_system_folder(mapping.path)};
+    if (library.path.ends_with(" (deleted)"))
+      library.path = module.path.starts_with("/proc/") || mapping.path.starts_with("/memfd:") ? module.path : "";
+    if (library.build_id.empty()) library.build_id = hashes.of(library.path, mapping);
+    libraries.push_back(std::move(library));
+  }
+  std::ranges::sort(libraries, {}, [](const Library& library) { return std::tie(library.name, library.build_id); });
+  return libraries;
+}
+
+std::vector<Library> own_libraries() {
+  std::vector<Library> libraries = loaded_libraries();
+  std::erase_if(libraries, [](const Library& library) { return !library.is_own; });
+  return libraries;
+}
+
+std::string build_identity(const std::vector<Library>& libraries) {
+  std::string identity = list_modules().front().module.build_id;
+  for (const Library& library : libraries) {
+    if (!library.is_own) continue;
+    BuildHash hash;
+    hash.add(identity + library.build_id);
+    identity = hash.bytes();
+  }
+  return identity;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,21 @@
+// Lists the modules that the dynamic linker has loaded.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "penstock/detail/tasks/module.hpp"
+
+namespace penstock::detail {
+
+struct ListedModule {
+  LoadedModule module;
+  std::string soname;          // can be empty
+  std::uintptr_t address = 0;  // in its mapped file
+};
+
+// The program comes first.
+std::vector<ListedModule> list_modules();
+
+}  // namespace penstock::detail
