@@ -1,7 +1,10 @@
 #include "penstock/persist.hpp"
 
+#include <cstdlib>
+#include <filesystem>
 #include <new>
 #include <optional>
+#include <system_error>
 #include <utility>
 
 #include "penstock/error.hpp"
@@ -21,6 +24,20 @@
 extern "C" void penstock_may_persist() {}
 
 namespace penstock {
+namespace {
+
+// A state that exists only in the working directory stays in use, because a new one would repeat the output.
+std::string in_state_folder(const std::filesystem::path& path) {
+  const char* const folder = std::getenv("PENSTOCK_STATE_FOLDER");  // NOLINT(concurrency-mt-unsafe): nothing sets it
+  if (folder == nullptr || *folder == '\0' || path.empty() || path.is_absolute()) return path;
+  const std::filesystem::path moved = folder / path;
+  std::error_code ignored;  // opening the file reports it
+  if (std::filesystem::exists(path, ignored) && !std::filesystem::exists(moved, ignored)) return path;
+  if (std::filesystem::is_directory(folder, ignored)) std::filesystem::create_directories(moved.parent_path(), ignored);
+  return moved;
+}
+
+}  // namespace
 
 void Persistence::save() const { snapshots_->save(); }
 
@@ -30,7 +47,7 @@ Shard Persistence::shard() const { return snapshots_->shard(); }
 
 Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string& path, const PersistOptions& options) {
   const bool is_on_server = is_server_address(path);
-  const std::string file = is_on_server ? "" : path;
+  const std::string file = is_on_server ? "" : in_state_folder(path);
   const std::string subject = is_on_server ? "persist(PostgreSQL)" : "persist('" + file + "')";
   options.every.positive(subject + ": every");
   const std::vector<NodePtr> nodes = node.pin()->graph()->nodes();

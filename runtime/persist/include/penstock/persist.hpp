@@ -24,6 +24,7 @@
 //
 // Parameters:
 // - path: the state file, which only one program can use at a time. Or "postgresql://user@host/database", or "host=... dbname=...".
+//   If PENSTOCK_STATE_FOLDER is set, a relative path begins in that folder, unless the file exists only in the working directory.
 // - options: see persist_options.hpp.
 //
 // Returns: a Persistence. You need not keep it, because the snapshots belong to the graph.
