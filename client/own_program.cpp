@@ -8,16 +8,23 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <set>
 #include <utility>
 
+#include "client/log.hpp"
+#include "penstock/detail/tasks/libraries.hpp"
 #include "penstock/detail/tasks/module.hpp"
+#include "proto/appended_library.hpp"
 #include "proto/limits.hpp"
 #include "proto/sha256.hpp"
 
 namespace penstock::client {
 namespace {
 
-// Reads `size` bytes, or fewer at the end of the file.
+// The default of the scheduler's --max-program-bytes.
+constexpr std::uint64_t kMaxBytesWithLibraries = std::uint64_t{256} << 20;
+
+// Reads `size` bytes.
 absl::StatusOr<std::string> read_at(int fd, std::uint64_t offset, std::size_t size) {
   std::string bytes(size, '\0');
   std::size_t have = 0;
@@ -25,24 +32,68 @@ absl::StatusOr<std::string> read_at(int fd, std::uint64_t offset, std::size_t si
     const ssize_t got = pread(fd, bytes.data() + have, size - have, static_cast<off_t>(offset + have));
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return absl::ErrnoToStatus(errno, "cannot read the file of this program");
-    if (got == 0) break;
+    if (got == 0) return absl::DataLossError("the program's file became shorter during the upload");
     have += static_cast<std::size_t>(got);
   }
-  bytes.resize(have);
   return bytes;
 }
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<OwnProgram>> OwnProgram::open() {
-  const int fd = ::open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return absl::ErrnoToStatus(errno, "cannot upload this program: opening /proc/self/exe");
-  std::unique_ptr<OwnProgram> program(new OwnProgram(fd));
+  std::unique_ptr<OwnProgram> program(new OwnProgram);
+  if (!program->add_file("/proc/self/exe")) {
+    return absl::ErrnoToStatus(errno, "cannot upload this program: opening /proc/self/exe");
+  }
+  program->add_libraries();
   if (absl::Status status = program->look(); !status.ok()) return status;
   return program;
 }
 
-OwnProgram::~OwnProgram() { close(fd_); }
+OwnProgram::~OwnProgram() { keep_files(0); }
+
+bool OwnProgram::add_file(const std::string& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd >= 0) files_.push_back({fd, static_cast<std::uint64_t>(lseek(fd, 0, SEEK_END)), ""});
+  return fd >= 0;
+}
+
+void OwnProgram::keep_files(std::size_t count) {
+  for (; files_.size() > count; files_.pop_back()) close(files_.back().fd);
+}
+
+// Beyond the limits it adds none, because a library may look for another one in its own folder.
+void OwnProgram::add_libraries() {
+  std::set<std::string> names;
+  for (const detail::Library& library : detail::own_libraries()) {
+    // The dynamic linker does not search for a name with a slash.
+    if (library.name.find('/') != std::string::npos || !names.insert(library.name).second) continue;
+    if (!add_file(library.path)) {
+      log().warn("an upload of this program will lack {}, because its file was replaced or is unreadable",
+                 library.name);
+      continue;
+    }
+    files_.back().label = proto_upload::label_of(library.name, files_.back().size);
+    if (names.size() > proto_upload::kMaxLibraries || size() > kMaxBytesWithLibraries) {
+      log().info("an upload of this program will lack its own libraries, because they exceed {} MiB or {} files",
+                 kMaxBytesWithLibraries >> 20, proto_upload::kMaxLibraries);
+      return keep_files(1);
+    }
+  }
+}
+
+std::uint64_t OwnProgram::size() const {
+  std::uint64_t bytes = 0;
+  for (const File& file : files_) bytes += file.size + file.label.size();
+  return bytes;
+}
+
+absl::StatusOr<std::string> OwnProgram::piece_at(std::uint64_t offset) const {
+  auto file = files_.begin();
+  for (; offset >= file->size + file->label.size(); ++file) offset -= file->size + file->label.size();
+  if (offset >= file->size) return file->label.substr(offset - file->size);
+  return read_at(file->fd, offset, std::min<std::uint64_t>(file->size - offset, proto_limits::kProgramPieceBytes));
+}
 
 absl::Status OwnProgram::look() {
   // Uses the program's entry point, because this code may be in a shared library.
@@ -51,17 +102,15 @@ absl::Status OwnProgram::look() {
     return absl::FailedPreconditionError(
         "cannot upload this program, because it has no build-id: link it with -Wl,--build-id");
   }
+  offer_.set_size(size());
   proto_sha256::Sha256 sum;
-  std::uint64_t size = 0;
-  while (true) {
-    absl::StatusOr<std::string> bytes = read_at(fd_, size, proto_limits::kProgramPieceBytes);
+  for (std::uint64_t offset = 0; offset < offer_.size();) {
+    absl::StatusOr<std::string> bytes = piece_at(offset);
     if (!bytes.ok()) return bytes.status();
-    if (bytes->empty()) break;
     sum.add(*bytes);
-    size += bytes->size();
+    offset += bytes->size();
   }
   offer_.set_sha256(sum.finish());
-  offer_.set_size(size);
   offer_.set_build_id(module->build_id);
   offer_.set_name(module->name);
   return absl::OkStatus();
@@ -78,18 +127,15 @@ bool OwnProgram::send(const std::string& sha256) {
 bool OwnProgram::fill(v1::ProgramPiece& piece) {
   const detail::MutexLock lock(mutex_);
   if (!sending_) return false;
-  const std::uint64_t left = offer_.size() - offset_;
-  absl::StatusOr<std::string> bytes =
-      read_at(fd_, offset_, static_cast<std::size_t>(std::min<std::uint64_t>(left, proto_limits::kProgramPieceBytes)));
+  absl::StatusOr<std::string> bytes = piece_at(offset_);
   piece.set_sha256(offer_.sha256());
   piece.set_offset(offset_);
-  if (bytes.ok() && !bytes->empty()) {
+  if (bytes.ok()) {
     offset_ += bytes->size();
     piece.set_bytes(*std::move(bytes));
     sending_ = offset_ < offer_.size();
   } else {
-    piece.set_failure(bytes.ok() ? "the program's file became shorter during the upload"
-                                 : std::string(bytes.status().message()));
+    piece.set_failure(std::string(bytes.status().message()));
     sending_ = false;
   }
   return true;

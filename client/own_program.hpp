@@ -1,9 +1,11 @@
-// The program of this process, for upload to workers that do not have it.
+// The program of this process and its own libraries, for upload to workers that do not have them. They travel as one file: see
+// proto/appended_library.hpp.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -28,10 +30,22 @@ class OwnProgram {
   bool fill(v1::ProgramPiece& piece);
 
  private:
-  explicit OwnProgram(int fd) : fd_(fd) {}
+  struct File {
+    int fd;  // stays valid if the file is replaced
+    std::uint64_t size;
+    std::string label;  // follows its bytes
+  };
+
+  OwnProgram() = default;
+  bool add_file(const std::string& path);
+  void keep_files(std::size_t count);
+  void add_libraries();
+  std::uint64_t size() const;
+  // `offset` is less than size(). The piece is not empty.
+  absl::StatusOr<std::string> piece_at(std::uint64_t offset) const;
   absl::Status look();
 
-  const int fd_;  // refers to the running program, even if its file was replaced
+  std::vector<File> files_;  // the program is the first
   v1::ProgramOffer offer_;
   detail::Mutex mutex_;
   bool sending_ PENSTOCK_GUARDED_BY(mutex_) = false;

@@ -5,7 +5,7 @@ services:
     environment:
       PENSTOCK_ADVERTISE: 127.0.0.1:${PENSTOCK_PORT:-8786}
       PENSTOCK_TOKEN: "" # so every connection uses TLS
-      PENSTOCK_MAX_PROGRAM_BYTES: ${PENSTOCK_MAX_PROGRAM_BYTES:-}
+      PENSTOCK_MAX_PROGRAM_BYTES: 1GiB # programs with debug information are large
     ports:
       - "127.0.0.1:${PENSTOCK_PORT:-8786}:8786"
 
@@ -14,9 +14,10 @@ services:
     build:
       context: ..
       target: worker
-    command: [--accept-uploads, --scheduler, scheduler]
+    command: [--accept-uploads]
     environment:
       PENSTOCK_TOKEN: ""
+      PENSTOCK_DEFAULT_SCHEDULER: "" # the address in the access file is for the host
     tmpfs: [/tmp]
     deploy:
       replicas: 2

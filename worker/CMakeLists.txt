@@ -28,6 +28,7 @@ penstock_library(penstock_worker
   supervisor/scheduler_address.cpp
   supervisor/supervisor.cpp
   supervisor/surroundings.cpp
+  supervisor/uploaded_libraries.cpp
   system/black_box.cpp
   system/control_groups.cpp
   system/environment.cpp

@@ -1,6 +1,6 @@
 # Local clusters and init(): the only code that uses client, scheduler and worker together. Applications link this
 # target.
-penstock_public_library(penstock init.cpp local_cluster.cpp)
+penstock_public_library(penstock from_environment.cpp init.cpp local_cluster.cpp)
 set_target_properties(penstock PROPERTIES UNITY_BUILD OFF)  # programs without Client::local() must not link a scheduler
 target_link_libraries(penstock
   PUBLIC penstock_client penstock_runtime

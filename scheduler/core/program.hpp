@@ -34,6 +34,14 @@ struct Program {
   std::optional<Deadlines::Key> idle;  // when the program is removed, because no client has it
 };
 
+// Hosts name their workers "HOST/1234abcd" or "HOST/1234abcd-2", after the SHA-256 of the program.
+inline bool is_uploaded_worker(const std::string& name) {
+  const std::size_t slash = name.rfind('/');
+  if (slash == std::string::npos) return false;
+  const std::string digits = name.substr(slash + 1, name.find('-', slash) - slash - 1);
+  return digits.size() == 8 && digits.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
 // A program on a host.
 struct Hosted {
   enum class State : std::uint8_t {

@@ -9,9 +9,12 @@
 namespace penstock::scheduler {
 namespace {
 
+// A task may be in one of the libraries that come with the program. A plan without modules stores a value on any worker.
 bool needs(const Requirement& requirement, const Program& program) {
   const ModuleSet& modules = requirement.kit.modules;
-  return std::binary_search(modules.begin(), modules.end(), program.offer.build_id);
+  const auto is_needed = [&](const std::string& build_id) { return std::ranges::binary_search(modules, build_id); };
+  return modules.empty() || is_needed(program.offer.build_id) ||
+         std::ranges::any_of(requirement.kit.libraries, is_needed, &Version::second);
 }
 
 bool is_there(const Pools& pools, const Program& program, const Requirement& requirement) {

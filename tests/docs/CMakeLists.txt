@@ -14,7 +14,7 @@ set_tests_properties(docs PROPERTIES LABELS unit)
 set(pages learn/streams learn/back-pressure learn/errors learn/windows learn/dashboard
           do/commits do/finite-jobs do/testing do/loops do/distributed-streams do/futures do/graphs
           do/images-and-arrays do/models-and-batches do/event-time
-          operate/services operate/engines look-up/worker-process)
+          operate/services operate/compose operate/engines look-up/worker-process)
 set(connectors)
 if(PENSTOCK_BUILD_CONNECTORS)
   set(connectors penstock::net penstock::kafka penstock::mqtt)

@@ -19,6 +19,17 @@ add_dependencies(unit_tests large_value)
 penstock_test_program(uploader uploader.cpp)
 target_link_libraries(uploader PRIVATE penstock::penstock)
 
+# The same with a shared library, which tests replace through LD_LIBRARY_PATH.
+add_library(factor SHARED ${PROJECT_SOURCE_DIR}/tests/deploy/project/factor.cpp)
+target_compile_definitions(factor PRIVATE FACTOR=2)
+penstock_test_program(products ${PROJECT_SOURCE_DIR}/tests/deploy/project/products.cpp)
+target_link_libraries(products PRIVATE factor penstock::penstock)
+target_link_options(products PRIVATE LINKER:--enable-new-dtags)
+if(TARGET penstock_kafka AND TARGET penstock_parquet)
+  target_link_libraries(products PRIVATE penstock::kafka penstock::parquet)
+  target_compile_definitions(products PRIVATE WITH_COMPONENTS)
+endif()
+
 # A pipeline in a shared library, and a program that loads it.
 add_library(pipeline_plugin MODULE pipeline_plugin.cpp)
 target_link_libraries(pipeline_plugin PRIVATE $<BUILD_INTERFACE:penstock_warnings> penstock::plugin)
@@ -94,6 +105,15 @@ foreach(case
     says_why_it_does_not_run_a_clients_program)
   penstock_cluster_test(${case} integration upload_test.py)
 endforeach()
+foreach(case
+    is_local_only_if_the_environment_names_no_cluster
+    uploads_each_build_of_a_library
+    names_a_library_of_the_system_that_is_too_old)
+  penstock_cluster_test(${case} integration own_libraries_test.py)
+endforeach()
+if(TARGET example_sales)
+  penstock_cluster_test(keeps_a_new_state_in_the_folder_of_the_environment integration own_libraries_test.py)
+endif()
 foreach(case
     is_reached_without_the_proxy_for_the_web
     wants_its_token

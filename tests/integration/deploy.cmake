@@ -13,3 +13,8 @@ set_tests_properties(deploy_test PROPERTIES
   LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 1500 PROCESSORS 2 COST 100 FIXTURES_REQUIRED deploy_base FIXTURES_SETUP images)
 add_test(NAME deploy_standby COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/deploy/standby_test.py)
 set_tests_properties(deploy_standby PROPERTIES LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 600 FIXTURES_REQUIRED images)
+if(TARGET example_sales)
+  add_test(NAME deploy_compose
+           COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/deploy/compose_test.py ${PROJECT_BINARY_DIR})
+  set_tests_properties(deploy_compose PROPERTIES LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 1500 COST 100 FIXTURES_REQUIRED images)
+endif()

@@ -127,7 +127,7 @@ copy_sources() {
   { sed -n 's/^!//p' "$root/.dockerignore"; (cd "$root" && ls deploy/compose*); } |
     tar -C "$root" -c -T - | tar -C "$sources" -x
   sed "s|^WORKDIR /usr/src/penstock|WORKDIR $root|" "$root/deploy/Dockerfile" >"$sources/deploy/Dockerfile"
-  printf 'deploy/client.json\ndeploy/compose*\n' >"$sources/.dockerignore"
+  printf 'deploy/client.json\ndeploy/.env\ndeploy/compose*\n' >"$sources/.dockerignore"
   # pip in an image trusts the same authorities as this machine, which may be behind a proxy.
   cp "${PIP_CERT:-/etc/ssl/certs/ca-certificates.crt}" "$sources/build/authorities.pem"
   sed -i "/^RUN cmake/i ENV PIP_CERT=\"$root/build/authorities.pem\"" "$sources/deploy/Dockerfile"

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -68,6 +69,28 @@ absl::Status ProgramFile::append(std::string_view bytes) {
   return absl::OkStatus();
 }
 
+std::uint64_t ProgramFile::size() const { return static_cast<std::uint64_t>(lseek(fd_, 0, SEEK_END)); }
+
+bool ProgramFile::read_end(std::span<std::byte> bytes) const {
+  return size() >= bytes.size() &&
+         pread(fd_, bytes.data(), bytes.size(), static_cast<off_t>(size() - bytes.size())) == std::ssize(bytes);
+}
+
+absl::Status ProgramFile::cut_off(std::uint64_t count) {
+  if (ftruncate(fd_, static_cast<off_t>(size() - count)) == 0) return absl::OkStatus();
+  return absl::ErrnoToStatus(errno, "cannot write the program");
+}
+
+absl::Status ProgramFile::move_end(std::uint64_t count, ProgramFile& to) {
+  const auto end = static_cast<off_t>(size());
+  for (off_t offset = end - static_cast<off_t>(count); offset < end;) {
+    const ssize_t copied = sendfile(to.fd_, fd_, &offset, static_cast<std::size_t>(end - offset));
+    if (copied < 0 && errno == EINTR) continue;
+    if (copied <= 0) return absl::ErrnoToStatus(copied < 0 ? errno : EIO, "cannot write a library of the program");
+  }
+  return cut_off(count);
+}
+
 absl::Status ProgramFile::seal() {
   constexpr int kSeals = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE;
   if (fcntl(fd_, F_ADD_SEALS, kSeals) == 0) return absl::OkStatus();
@@ -82,5 +105,7 @@ absl::Status ProgramFile::seal() {
 }
 
 std::string ProgramFile::path() const { return path_of(fd_); }
+
+std::string ProgramFile::path_for_others() const { return absl::StrCat("/proc/", getpid(), "/fd/", fd_); }
 
 }  // namespace penstock::worker

@@ -1,6 +1,9 @@
 // A program that runs from memory. It is not written to a disk, and is freed with the last process that runs it.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,10 +23,17 @@ class ProgramFile {
   ProgramFile& operator=(ProgramFile&&) = delete;
 
   absl::Status append(std::string_view bytes);
+  std::uint64_t size() const;
+  // Fills `bytes` with the end of the file. Returns false if the file is shorter.
+  bool read_end(std::span<std::byte> bytes) const;
+  // Removes the last `count` bytes, of which the file must have enough. move_end() first appends them to another file.
+  absl::Status cut_off(std::uint64_t count);
+  absl::Status move_end(std::uint64_t count, ProgramFile& to);
   // Prevents any further change of the file.
   absl::Status seal();
   // Returns the path of the file, for this process and for children while they are being started.
   std::string path() const;
+  std::string path_for_others() const;
 
  private:
   explicit ProgramFile(int fd) : fd_(fd) {}

@@ -9,6 +9,7 @@
 
 #include <penstock/detail/tasks/module.hpp>
 
+#include "absl/strings/match.h"
 #include "cluster.grpc.pb.h"
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
@@ -17,6 +18,7 @@
 #include "worker/log.hpp"
 #include "worker/supervisor/program_file.hpp"
 #include "worker/supervisor/scheduler_calls.hpp"
+#include "worker/supervisor/uploaded_libraries.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -38,6 +40,19 @@ bool may_come_later(const absl::Status& status) {
          absl::IsDeadlineExceeded(status);
 }
 
+// The dynamic linker's message names the library. The advice comes first, because the scheduler shortens long texts.
+std::string failure_of_program(const SupervisorEnd& end) {
+  if (end.reason == SupervisorEnd::Reason::kStopped) return "a client retired its workers";
+  for (const char* sign :
+       {"error while loading shared libraries", "not found (required by", "symbol lookup error", "Exec format error"}) {
+    if (!absl::StrContains(end.text, sign)) continue;
+    return "the program does not fit the system's libraries there. Install them, or build the program for that "
+           "system. For Compose, run: PENSTOCK_PROJECT=FOLDER deploy/compose.sh up\n" +
+           end.text;
+  }
+  return end.text;
+}
+
 }  // namespace
 
 struct ProgramHost::Program {
@@ -47,6 +62,7 @@ struct ProgramHost::Program {
   std::string failure;
   // Used only by the thread that starts and stops programs:
   std::optional<ProgramFile> file;
+  std::optional<UploadedLibraries> libraries;
   std::vector<std::unique_ptr<Supervisor>> supervisors;
 };
 
@@ -245,6 +261,7 @@ absl::Status ProgramHost::bring(Program& program) {
   if (!file.ok()) return file.status();
   program.file.emplace(*std::move(file));
   if (absl::Status status = read(program); !status.ok()) return status;
+  if (absl::Status status = program.libraries.emplace().take_from(*program.file); !status.ok()) return status;
   if (absl::Status status = program.file->seal(); !status.ok()) return status;
   start(program);
   return absl::OkStatus();
@@ -300,6 +317,7 @@ void ProgramHost::start(Program& program) {
   for (unsigned number = 1; number <= options_.workers; ++number) {
     SupervisorOptions worker = options_.worker;
     worker.program = program.file->path();
+    worker.variables = program.libraries->variables();
     if (program.offer.has_certificate() && worker.credentials.uses_tls())
       worker.credentials = worker.credentials.without_token();
     worker.title = program.offer.name();
@@ -327,7 +345,7 @@ void ProgramHost::look_after(Program& program) {
   for (const auto& supervisor : program.supervisors) {
     const std::optional<SupervisorEnd> end = supervisor->wait_for(Milliseconds(0));
     if (!end) continue;
-    program.failure = end->reason == SupervisorEnd::Reason::kStopped ? "a client retired its workers" : end->text;
+    program.failure = failure_of_program(*end);
     program.running = false;
     return;
   }

@@ -77,9 +77,9 @@ struct ClientOptions {
   // Gives large arguments to workers on this machine through shared memory: they are copied once and can have any size.
   // Otherwise they travel in messages. Raises the soft limit on open files (ulimit -n) of this program.
   bool shared_memory = true;
-  // Uploads this program if no worker has the code of a task. Only workers that were started with --accept-uploads run
-  // it. main() must begin with penstock::init(), and the workers' machines must have the libraries that the program
-  // needs.
+  // Uploads this program and its own shared libraries if no worker has their build. Only workers that were started with
+  // --accept-uploads run it. main() must begin with penstock::init(), and the workers' machines must have the system's
+  // libraries that the program needs.
   bool upload = false;
   // The loop on which gather() delivers if the local stream has none. Default: a thread of the client. With
   // async_connect(): the executor of the completion token.
@@ -158,6 +158,10 @@ class Client {
 
   // Starts a scheduler in this process and workers, which stop with the client.
   static Client local(LocalOptions options = {});
+
+  // Connects to the cluster that PENSTOCK_ACCESS, PENSTOCK_SCHEDULER or options.client.access names, and offers this program
+  // for upload. If none of them is set, it calls local(options). It throws Error if the named cluster does not answer.
+  static Client from_environment(LocalOptions options = {});
 
   // Returns the newest client that still exists, or in a task a client of its cluster. Throws Error if there is none.
   static Client current();

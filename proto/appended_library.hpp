@@ -1,0 +1,38 @@
+// The form of an uploaded file: the program, and then each of its own libraries with a label after it.
+//
+// The kernel ignores bytes at the end of a program. So a host that knows no labels runs the file with its own libraries, and the
+// scheduler need not know them. The SHA-256 of the file changes with each library.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace penstock::proto_upload {
+
+// Each library takes a file descriptor in the client and in each host.
+inline constexpr std::size_t kMaxLibraries = 200;
+
+// It has the byte order of the program.
+struct LibraryLabel {
+  static constexpr std::array<char, 24> kMark{"\177penstock own library 1"};
+
+  std::uint64_t size = 0;        // of the library
+  std::array<char, 256> name{};  // its file name, filled up with zeros
+  std::array<char, 24> mark{};
+};
+
+inline std::string label_of(std::string_view name, std::uint64_t size) {
+  LibraryLabel label{.size = size, .mark = LibraryLabel::kMark};
+  name.copy(label.name.data(), label.name.size());
+  return {reinterpret_cast<const char*>(&label), sizeof label};
+}
+
+inline std::string name_in(const LibraryLabel& label) {
+  return {label.name.begin(), std::ranges::find(label.name, '\0')};
+}
+
+}  // namespace penstock::proto_upload

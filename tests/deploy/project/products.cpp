@@ -1,0 +1,46 @@
+// products COUNT [FILE]: prints the different results of COUNT tasks that multiply 7 by the factor in its shared library.
+// With WITH_COMPONENTS, it also writes them to a Parquet FILE and lets workers read that, and a task calls librdkafka.
+#include <exception>
+#include <iostream>
+#include <penstock/penstock.hpp>
+#include <set>
+#include <string>
+#include <vector>
+
+#ifdef WITH_COMPONENTS
+#include <librdkafka/rdkafka.h>
+
+#include <penstock/parquet.hpp>
+#endif
+
+extern "C" int factor();
+
+struct Product {
+  int value = 0;
+};
+
+int main(int argc, char** argv) try {
+  penstock::init();
+  if (argc < 2) throw penstock::Error("usage: products COUNT [FILE]");
+  const auto client = penstock::Client::from_environment({.workers = 1, .dashboard = false});
+  client.wait_for_workers(1);  // before any task needs the program
+  const auto sevens = client.scatter(std::string(1 << 20, 7));
+  const auto multiply = [](int index, const std::string& numbers) { return numbers.at(index) * factor(); };
+  const auto all = client.gather(client.map(multiply, std::vector<int>(std::stoul(argv[1])), sevens));
+  for (const int value : std::set(all.begin(), all.end())) std::cout << "product " << value << '\n';
+#ifdef WITH_COMPONENTS
+  if (argc < 3) return 0;
+  std::cout << "kafka " << client.submit([] { return rd_kafka_version() > 0; }).get() << '\n';
+  const auto written = penstock::from_iterable(std::vector{Product{all.at(0)}});
+  written.pipe(penstock::to_parquet(argv[2]));
+  if (penstock::run(written) != 0) return 1;
+  const auto rows = penstock::from_parquet<Product>(argv[2]);
+  rows.scatter().map([](const Product& row) { return row.value; }).gather().sink([](int value) {
+    std::cout << "parquet " << value << '\n';
+  });
+  return penstock::run(rows);
+#endif
+} catch (const std::exception& error) {
+  std::cerr << error.what() << '\n';
+  return 1;
+}

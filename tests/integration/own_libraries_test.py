@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+"""Tests Client::from_environment(), and uploads with shared libraries. own_libraries_test.py --build DIR CASE runs a case."""
+
+import os
+import pathlib
+import signal
+import subprocess
+
+import cluster_test
+from cluster_test import SOURCE, free_port, tasks_done
+
+
+def build_library(path, factor, *options):
+    path.parent.mkdir(exist_ok=True)
+    subprocess.run(["c++", "-shared", "-fPIC", f"-DFACTOR={factor}", SOURCE / "tests/deploy/project/factor.cpp", "-o", path,
+                    "-Wl,--no-as-needed", *options], check=True)
+
+
+def products(cluster, factor, env, *options, count=50):
+    """Starts the program with a new build of its library."""
+    folder = pathlib.Path(cluster.folder.name) / f"my libraries {len(cluster.started)}"
+    build_library(folder / "libfactor.so", factor, *options)
+    return cluster.start("products", [cluster.build / "tests/integration/products", count, folder / "products.parquet"],
+                         {"LD_LIBRARY_PATH": str(folder), **env})
+
+
+def expect_product(program, product):
+    assert program.wait(120) == 0, program.log()
+    assert program.out() in (f"product {product}\n", f"product {product}\nkafka 1\nparquet {product}\n"), program.out() + program.log()
+
+
+def expect_advice(program, cause):
+    assert program.wait(120) == 1, program.out()
+    assert cause in program.log() and "PENSTOCK_PROJECT=FOLDER deploy/compose.sh up" in program.log(), program.log()
+
+
+def host(cluster, **env):
+    return cluster.start("host", [cluster.worker_bin, "--scheduler", cluster.address, "--threads", 1, "--accept-uploads"],
+                         {"TMPDIR": cluster.folder.name, **env})
+
+
+def is_local_only_if_the_environment_names_no_cluster(cluster):
+    expect_product(products(cluster, 3, {"PENSTOCK_SCHEDULER": "", "PENSTOCK_ACCESS": ""}), 21)
+    for name, value in ("PENSTOCK_SCHEDULER", f"127.0.0.1:{free_port()}"), ("PENSTOCK_ACCESS", "missing.json"):
+        program = products(cluster, 3, {name: value})
+        assert program.wait() == 1 and value in program.log(), program.log()
+
+
+def uploads_each_build_of_a_library(cluster):
+    port = free_port()
+    scheduler = cluster.scheduler(port=port)
+    env = {"PENSTOCK_SCHEDULER": cluster.address}
+    early = products(cluster, 3, env)
+    early.wait_for_log("worker")
+    worker = host(cluster)
+    expect_product(early, 21)
+    for factor in 4, 3:
+        expect_product(products(cluster, factor, env), 7 * factor)
+    assert scheduler.log().count("requesting program") == 2, scheduler.log()
+    for factor in 5, 6:
+        expect_product(products(cluster, factor, env, "-Wl,--build-id=none"), 7 * factor)
+
+    # It replaces the oldest of four programs. Workers of the other three may reconnect before their host.
+    done = tasks_done(cluster.status())
+    program = products(cluster, 7, env, count=3000)
+    cluster.wait_for_done(done + 5)
+    for child in worker.children():
+        os.kill(child, signal.SIGKILL)
+    scheduler.kill()
+    scheduler.wait()
+    cluster.scheduler(port=port)
+    expect_product(program, 49)
+    folder = pathlib.Path(cluster.folder.name)
+    assert list(folder.glob("penstock-*/libfactor.so"))
+    worker.kill(signal.SIGTERM)
+    assert worker.wait() == 0 and not list(folder.glob("penstock-*"))
+
+
+def names_a_library_of_the_system_that_is_too_old(cluster):
+    folder = pathlib.Path(cluster.folder.name)
+    (folder / "versions").write_text("OLD { *; };")
+    (folder / "newer.cpp").write_text('extern "C" int omp_get_num_procs(); int cpus() { return omp_get_num_procs(); }')
+    build_library(folder / "system/libgomp.so.1", 0, f"-Wl,--version-script={folder}/versions")
+    scheduler = cluster.scheduler("--code-timeout", "1")
+    host(cluster, LD_LIBRARY_PATH=str(folder / "system"))
+    scheduler.wait_for_log("accepts programs")
+    expect_advice(products(cluster, 3, {"PENSTOCK_SCHEDULER": cluster.address}, folder / "newer.cpp", "-lgomp"),
+                  "libgomp.so.1: version `OMP_1.0' not found")
+
+
+def keeps_a_new_state_in_the_folder_of_the_environment(cluster):
+    os.chdir(cluster.folder.name)
+    for name in "in", "states":
+        os.mkdir(name)
+
+    def add_sale(name):
+        pathlib.Path(f"in/{name}.csv").write_text("time,shop,price\n2026-01-01T10:00:00Z,north,1.25\n")
+        program = cluster.start("sales", [cluster.build / "examples/example_sales"], {"PENSTOCK_STATE_FOLDER": "states"})
+        assert program.wait() == 0, program.log()
+        os.remove(f"in/{name}.csv")
+        return [str(path) for path in pathlib.Path().rglob("state.db")]
+
+    assert add_sale("first") == ["states/state.db"]
+    for path in pathlib.Path("states").iterdir():
+        path.rename(path.name)
+    assert add_sale("second") == ["state.db"]
+    assert ",2.5\n" in pathlib.Path("income.csv").read_text()
+
+
+if __name__ == "__main__":
+    cluster_test.main(cluster_test.cases_of(globals()))

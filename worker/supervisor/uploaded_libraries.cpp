@@ -1,0 +1,74 @@
+#include "worker/supervisor/uploaded_libraries.hpp"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <span>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "proto/appended_library.hpp"
+#include "worker/supervisor/surroundings.hpp"
+
+namespace penstock::worker {
+
+UploadedLibraries::~UploadedLibraries() {
+  std::error_code ignored;
+  if (!folder_.empty()) std::filesystem::remove_all(folder_, ignored);
+}
+
+absl::Status UploadedLibraries::take_from(ProgramFile& program) {
+  proto_upload::LibraryLabel label;
+  while (program.read_end(std::as_writable_bytes(std::span(&label, 1))) &&
+         label.mark == proto_upload::LibraryLabel::kMark) {
+    const std::string name = proto_upload::name_in(label);
+    if (name.empty() || absl::StrContains(name, '/') || label.size > program.size() - sizeof label ||
+        files_.size() >= proto_upload::kMaxLibraries) {
+      return absl::InvalidArgumentError("the list of the program's libraries is damaged or too long");
+    }
+    auto file = ProgramFile::create(name);
+    if (!file.ok()) return file.status();
+    absl::Status status = program.cut_off(sizeof label);
+    if (status.ok()) status = program.move_end(label.size, *file);
+    if (status.ok()) status = file->seal();
+    if (status.ok()) status = add(name, *std::move(file));
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status UploadedLibraries::add(const std::string& name, ProgramFile file) {
+  if (absl::Status status = folder_.empty() ? make_folder() : absl::OkStatus(); !status.ok()) return status;
+  if (symlink(file.path_for_others().c_str(), absl::StrCat(folder_, "/", name).c_str()) != 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot add the library ", name, " to ", folder_, ": ", std::generic_category().message(errno)));
+  }
+  files_.push_back(std::move(file));
+  return absl::OkStatus();
+}
+
+// Even a read-only container can write to /dev/shm.
+absl::Status UploadedLibraries::make_folder() {
+  const std::string chosen(Surroundings().value_of("TMPDIR"));
+  for (const char* parent : {chosen.c_str(), "/dev/shm", "/tmp"}) {
+    std::string folder = absl::StrCat(parent, "/penstock-XXXXXX");
+    const bool fits_search_path = *parent == '/' && folder.find_first_of(":;$") == std::string::npos;
+    if (!fits_search_path || mkdtemp(folder.data()) == nullptr) continue;
+    folder_ = std::move(folder);
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      "cannot create a folder for the program's libraries in /dev/shm or /tmp. Set TMPDIR to a writable folder");
+}
+
+Variables UploadedLibraries::variables() const {
+  if (folder_.empty()) return {};
+  const std::string others(Surroundings().value_of("LD_LIBRARY_PATH"));
+  return {{"LD_LIBRARY_PATH", others.empty() ? folder_ : absl::StrCat(folder_, ":", others)}};
+}
+
+}  // namespace penstock::worker
