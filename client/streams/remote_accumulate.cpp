@@ -9,6 +9,7 @@
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/unneeded.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -76,6 +77,7 @@ void RemoteAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
 }
 
 void RemoteAccumulateNode::saves(SavedState& saved) {
+  detail::declare_no_key(saved);
   saved.setting("runs", "on workers");
   const std::size_t slot = saved.encoded_type(state_signature_());
   if (!saved.flag(state_.has_value())) return;

@@ -89,6 +89,7 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     saved.text(bytes);
     bytes = saved.upgraded(keys, std::move(bytes));
     if (keys_.contains(bytes)) return;
+    saved.work().note_key(bytes);
     Row& row = add_key(std::move(bytes), "");
     Key& key = row.change();
     saved.numbers(key.last_use);

@@ -1,10 +1,13 @@
 #include "penstock/detail/nodes/sliding_aggregate.hpp"
 
+#include "penstock/detail/state/shard_keys.hpp"
+
 namespace penstock::detail {
 
 template class Fifo<TimePoint>;
 
 void WindowBounds::saves(SavedState& saved) const {
+  declare_no_key(saved);
   saved.setting(interval ? "limit" : "n", static_cast<std::int64_t>(elements));
   saved.added_setting("interval in ns", interval.value_or(Duration()).count());
 }

@@ -334,8 +334,11 @@ std::shared_ptr<Snapshot> Restoration::accept() {
     const bool was_stored = stored_as(plans_[i].name) != nullptr;
     if (chosen_[i] == nullptr && (was_stored || stored_.number == 0)) warn_of_old_lines(plans_[i], was_stored);
   }
-  if (stored_.number > 0 && !starts_afresh_)
-    log(LogLevel::kInfo, "persist", subject_ + " continues from snapshot " + std::to_string(stored_.number));
+  if (stored_.number == 0 || starts_afresh_) return first;
+  for (const NodePlan& plan : plans_) {
+    if (plan.form.when_continued) plan.form.when_continued();
+  }
+  log(LogLevel::kInfo, "persist", subject_ + " continues from snapshot " + std::to_string(stored_.number));
   return first;
 }
 

@@ -52,6 +52,7 @@ void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* share
   SavedState saved(work);
   try {
     plan.node->saves(saved);
+    if (plan.form.keys) nodes[index].key_sample = *plan.form.keys;
     for (std::size_t i = work.next_slot; i < plan.form.slots.size(); ++i) {
       if (!plan.form.slots[i].is_setting) throw Error("its saves() must make the same calls each time");
     }

@@ -15,6 +15,7 @@
 #include "runtime/persist/participant.hpp"
 #include "runtime/sources/interrupts.hpp"
 #include "runtime/state/lease.hpp"
+#include "runtime/state/reach.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -298,6 +299,9 @@ bool Snapshots::step_down() {
     const auto error = std::make_exception_ptr(Unavailable(lease_->loss()));
     writer_->refuse_all(error);
     plans_.front().node->graph()->report(error);
+    for (const NodePlan& plan : plans_) {
+      if (plan.form.reach) plan.form.reach->abandon();
+    }
   }
   return stop_sources();
 }

@@ -21,7 +21,11 @@ void KeySample::add_hash(std::uint64_t hash) {
 
 std::string KeySamples::update(const std::vector<NodeChanges>& nodes) {
   for (const NodeChanges& node : nodes) {
-    for (const std::uint64_t hash : node.key_sample.hashes) samples_[node.key_sample.node].add_hash(hash);
+    const KeySample& sample = node.key_sample;
+    for (const std::uint64_t hash : sample.hashes) samples_[sample.node].add_hash(hash);
+    if (!sample.has_no_key || samples_.contains(sample.node)) continue;
+    const std::size_t state = std::hash<std::string>()(node.state.bytes);
+    if (first_states_.try_emplace(sample.node, state).first->second != state) (samples_[sample.node] = sample).add("");
   }
   std::string text;
   for (const auto& [node, sample] : samples_) {
@@ -37,9 +41,16 @@ void KeySamples::compare(std::size_t other_shard, std::string_view its_text) {
   const auto is_shared = [&others](std::uint64_t hash) { return others.contains(hash); };
   for (const auto& [node, sample] : samples_) {
     if (std::ranges::none_of(sample.hashes, is_shared) || !warned_.insert(node).second) continue;
-    const std::string text = "'" + node + "' has keys that shard " + std::to_string(other_shard) +
-                             " has too, so each shard computes only a part of their results. Unless you combine these "
-                             "parts later, partition the input by the key of that node";
+    const std::string other = "shard " + std::to_string(other_shard);
+    const std::string text =
+        "'" + node + "' " +
+        (sample.has_no_key
+             ? "has no key, and gets elements in " + other +
+                   " too, so each shard computes its results from only a part "
+                   "of the input. Unless you combine these parts later, give that node a key, or use one shard"
+             : "has keys that " + other +
+                   " has too, so each shard computes only a part of their results. Unless you "
+                   "combine these parts later, partition the input by the key of that node");
     log(LogLevel::kWarning, "persist", text);
     if (finding_.empty()) finding_ = text;
   }

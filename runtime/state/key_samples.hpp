@@ -1,7 +1,9 @@
 // Notices that two shards have state for the same key, which means that the keys do not follow the partitions.
 //
-// A sample has the smallest hashes of the keys that a node has saved in this run. All shards choose by the same rule, so a
+// A sample has the smallest hashes of the keys that a node has had in this run. All shards choose by the same rule, so a
 // key that is in two shards tends to be in both samples or in neither. Random samples would hardly ever meet.
+//
+// A node without a key counts as having the empty one, as soon as its state has changed.
 #pragma once
 
 #include <cstddef>
@@ -25,6 +27,7 @@ struct KeySample {
 
   std::string node;
   std::vector<std::uint64_t> hashes;  // sorted
+  bool has_no_key = false;
 };
 
 // Of one shard. Not thread-safe.
@@ -38,7 +41,8 @@ class KeySamples {
   const std::string& finding() const { return finding_; }
 
  private:
-  std::map<std::string, KeySample> samples_;  // by node
+  std::map<std::string, KeySample> samples_;         // by node
+  std::map<std::string, std::size_t> first_states_;  // their hashes, for nodes without a key
   std::set<std::string> warned_;
   std::string finding_;
 };

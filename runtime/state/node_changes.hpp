@@ -88,7 +88,7 @@ struct NodeChanges {
   StateBytes values;       // of the rows
   std::uint64_t keys = 0;  // that the node has
   std::string position;    // for people
-  KeySample key_sample;    // of the keys in `rows`; only with shards
+  KeySample key_sample;    // only with shards
 
   // These run on the writer's thread. The first may throw.
   std::function<void()> before_commit;

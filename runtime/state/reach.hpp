@@ -22,9 +22,15 @@ class Reach {
   bool is_in_outage() const { return is_in_outage_; }
   void probe() const { probe_(); }
 
+  // This copy has lost its state. A sink then fails its elements with kAbandoned instead of reconnecting, so that the program ends.
+  void abandon() { is_abandoned_ = true; }
+  bool is_abandoned() const { return is_abandoned_; }
+  static constexpr const char* kAbandoned = "the server is unreachable, and this copy no longer runs the stream";
+
  private:
   const std::function<void()> probe_;
   std::atomic<bool> is_in_outage_{false};
+  std::atomic<bool> is_abandoned_{false};
 };
 
 }  // namespace penstock::detail

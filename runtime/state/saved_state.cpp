@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/error.hpp"
 #include "runtime/state/state_work.hpp"
@@ -58,10 +59,25 @@ void StateWork::check_input(bool is_at_end) const {
 }
 
 void StateWork::note_key(std::string_view encoded) const {
-  if (form.shard.count == 1) return;
-  KeySample& sample = changes->key_sample;
-  if (sample.hashes.empty()) sample.node = node.name();
-  sample.add(encoded);
+  if (form.keys) form.keys->add(encoded);
+}
+
+void declare_no_key(SavedState& saved) {
+  if (saved.work().is_describing()) saved.work().form.has_no_key = true;
+}
+
+void PassingKeys::saves(SavedState& saved) {
+  NodeForm& form = saved.work().form;
+  const auto slot = std::ranges::find_if(form.slots, &StateSlot::is_key);
+  if (!form.keys || slot == form.slots.end()) return;
+  sample_ = form.keys;
+  encode_ = slot->type.write;
+}
+
+void PassingKeys::sample(const void* key) const {
+  std::string encoded;
+  encode_(key, encoded);
+  sample_->add(encoded);
 }
 
 // The flight is from the end of the snapshot on, because the elements that hold a snapshot up may wait for a drain().
@@ -230,12 +246,16 @@ void SavedState::value(std::size_t slot, void* value) {
   }
   if (of.conversion == nullptr) {
     if (!of.type.read(*work_.in, value)) work_.check_input(false);
-    return;
+  } else {
+    std::string converted;
+    of.conversion->convert(*work_.in, converted);
+    Decoder in(converted);
+    if (converted.empty() || !of.type.read(in, value)) work_.check_input(false);
   }
-  std::string converted;
-  of.conversion->convert(*work_.in, converted);
-  Decoder in(converted);
-  if (converted.empty() || !of.type.read(in, value)) work_.check_input(false);
+  if (!of.is_key || !work_.form.keys) return;
+  std::string key;
+  of.type.write(value, key);
+  work_.note_key(key);
 }
 
 std::string SavedState::upgraded(std::size_t slot, std::string value) const {

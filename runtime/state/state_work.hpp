@@ -76,12 +76,12 @@ struct NodeForm {
   EventNanos latest_watermark = kEndOfTime;  // a later one is not loaded, here and in the nodes after this one
   // Of a sink, for a job that starts afresh. It gets the sink's old state, or null.
   std::function<void(SavedState* old)> remove_output;
-  std::shared_ptr<Reach> reach;  // of a connector
+  std::function<void()> when_continued;  // for a node without a state: persist() has loaded a snapshot
+  std::shared_ptr<Reach> reach;          // of a connector
   // When the first of several shards began. It is set like `shard`, but only until this shard has its first snapshot.
   std::optional<std::chrono::system_clock::time_point> start_of_shards;
-  bool has_no_key = false;  // see declare_no_key()
-  bool is_divided = false;  // it gets only a share of each input, so shards compare its keys
-  KeySample unsaved_keys;   // for the next snapshot: those that were loaded, or have only passed
+  bool has_no_key = false;          // see declare_no_key()
+  std::shared_ptr<KeySample> keys;  // of this run; null unless the node gets only a share of each input
 };
 
 struct LoadedRow {
@@ -108,7 +108,7 @@ struct StateWork {
   void when_over(std::function<void(OpenSnapshot::Fate)> notice) const;
   // Throws Error if the loaded bytes were invalid, or with `is_at_end` if some are left.
   void check_input(bool is_at_end) const;
-  // Tells KeySamples about a key that is being saved.
+  // Tells KeySamples about a key that is being saved or loaded.
   void note_key(std::string_view encoded) const;
 
   Mode mode;

@@ -24,10 +24,12 @@ std::string message_of(const T& element) {
   return bytes;
 }
 
-// Each start() calls `open` on the loop. With `starts_behind`, the receiver must call Emitter::set_caught_up().
+// Each start() calls `open` on the loop. With `starts_behind`, the receiver must call Emitter::set_caught_up(). persist()
+// calls `when_loaded` if the source continues an earlier run.
 template <class T>
 Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::AfterFailure after_failure,
-                              OpenReceiver<T> open, bool starts_behind = false) {
+                              OpenReceiver<T> open, bool starts_behind = false,
+                              const std::function<void()>& when_loaded = {}) {
   const auto journal = std::make_shared<Journal>(kind, after_failure);
   auto body = [journal, open = std::move(open), starts_behind](Emitter<T> out) {
     if (starts_behind) out.set_caught_up(false);
@@ -48,12 +50,13 @@ Source<T> make_durable_source(const char* kind, const LoopRef& loop, Journal::Af
     return journal->run(
         std::move(host), [&open, out, &of = *journal] { return open(out, of); }, emit);
   };
-  return detail::make_coroutine_source<T>(kind, std::move(body),
-                                          {.loop = loop,
-                                           .winds_down = true,
-                                           .saves = [journal](SavedState& saved) { journal->saves(saved); },
-                                           .has_own_position = true,
-                                           .facts = {.can_be_durable = true}});
+  const auto saves = [journal, when_loaded](SavedState& saved) {
+    journal->saves(saved);
+    if (saved.is_loading() && when_loaded) when_loaded();
+  };
+  return detail::make_coroutine_source<T>(
+      kind, std::move(body),
+      {.loop = loop, .winds_down = true, .saves = saves, .has_own_position = true, .facts = {.can_be_durable = true}});
 }
 
 }  // namespace penstock::connectors

@@ -15,10 +15,8 @@
 #include <mqtt_protocol.h>
 #endif
 
-#include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
-#include "runtime/connectors/secrets.hpp"
 #include "runtime/connectors/tls/tls_failure.hpp"
 
 namespace penstock::mqtt {
@@ -26,6 +24,7 @@ namespace {
 
 constexpr int kReadsInARow = 64;  // then the loop runs other callbacks
 constexpr auto kLeaveTimeout = std::chrono::seconds{5};
+constexpr auto kLongestTick = std::chrono::seconds{2};
 constexpr Duration kLongLived = std::chrono::minutes{1};
 
 std::string text_of(int error) { return error == MOSQ_ERR_ERRNO ? std::strerror(errno) : mosquitto_strerror(error); }
@@ -38,29 +37,6 @@ std::string lower_without_stop(std::string text) {
 }
 
 }  // namespace
-
-void check_qos(const char* call, int qos) {
-  if (qos < 0 || qos > 2) throw Error(std::string(call) + ": qos must be 0, 1 or 2, but is " + std::to_string(qos));
-}
-
-void check(const Settings& settings) {
-  using std::chrono::seconds;
-  const std::string call = settings.call;
-  if (settings.host.empty()) throw Error(call + ": host must not be empty");
-  connectors::check_has_no_login(call + ": host", settings.host);
-  if (settings.port == 0) throw Error(call + ": port must not be 0");
-  if (settings.keepalive < seconds(5) || settings.keepalive > seconds(65'535)) {
-    throw Error(call + ": keepalive must be between 5 s and 65,535 s");
-  }
-  settings.connect_timeout.positive(call + ": connect_timeout");
-  if (settings.username.empty() && !settings.password.empty()) {
-    throw Error(call + ": a password needs a username");
-  }
-  if (!detail::is_utf8(settings.client_id) || !detail::is_utf8(settings.username)) {
-    throw Error(call + ": client_id and username must be UTF-8");
-  }
-  detail::check_reconnect(settings.call, settings.reconnect);
-}
 
 void check_publishable(const char* call, const std::string& topic, std::size_t bytes) {
   if (topic.empty()) throw Error(std::string(call) + ": the message has no topic");
@@ -90,9 +66,7 @@ struct Connection::Callbacks {
   }
   static void on_unsubscribe(mosquitto*, void* object, int) { self(object).unsubscribed_ = true; }
   static void on_subscribe(mosquitto*, void* object, int, int count, const int* granted) {
-    if (std::any_of(granted, granted + count, [](int qos) { return qos > 2; })) {
-      self(object).refusal_ = "no permission to subscribe";
-    }
+    self(object).granted_.emplace(granted, granted + count);
   }
   static void on_message(mosquitto*, void* object, const mosquitto_message* message) {
     if (self(object).state_ == State::kLeaving && message->qos < 2) return;  // the broker gets no acknowledgement
@@ -181,6 +155,7 @@ void Connection::leave() {
   mosquitto_threaded_set(client_.get(), true);  // libmosquitto then writes only in mosquitto_loop_write()
   state_ = State::kLeaving;
   loop_->cancel(ticker_);
+  loop_->cancel(timer_);
   call_later(timer_, kLeaveTimeout, &Connection::timed_out);
   wait_readable();
 }
@@ -205,7 +180,7 @@ void Connection::hang_up() {
   resolver_.reset();
   reading_ = writing_ = false;
   answer_.reset();
-  refusal_.clear();
+  granted_.reset();
   if (!socket_) return;
   ::shutdown(socket_->native_handle(), SHUT_RDWR);  // libmosquitto may still have its own descriptor open
   socket_.reset();
@@ -313,6 +288,7 @@ void Connection::failed(const std::string& reason) {
     if (const auto events = events_.lock()) events->lost();
   }
   if (tell) detail::notice(settings_.reconnect, settings_.call, text + "; trying again");
+  if (const auto events = events_.lock()) events->pauses();
 }
 
 void Connection::refuse(const std::string& why) {
@@ -401,11 +377,12 @@ bool Connection::settle(int error) {
     }
     check_from_ = TimePoint::min();
     last_ping_ = loop_->now();
-    call_later(ticker_, settings_.keepalive / 5, &Connection::tick);
+    call_later(ticker_, std::min<Duration>(settings_.keepalive / 5, kLongestTick), &Connection::tick);
     events->connected(session_present_);
     if (attempt_ != current) return false;
   }
   for (auto& message : std::exchange(received_, {})) {
+    has_received_ = true;
     events->received(std::move(message));
   }
   for (const int number : std::exchange(published_, {})) {
@@ -413,7 +390,11 @@ bool Connection::settle(int error) {
   }
   if (attempt_ != current) return false;
   if (unsubscribed_ && state_ == State::kLeaving) return finish_leaving(), false;
-  if (!refusal_.empty()) return refuse(std::exchange(refusal_, "")), false;
+  if (const auto granted = std::exchange(granted_, std::nullopt); granted && state_ == State::kUp) {
+    loop_->cancel(timer_);
+    events->subscribed(*granted);
+    if (attempt_ != current) return false;
+  }
   if (error != MOSQ_ERR_SUCCESS || mosquitto_socket(client_.get()) == -1) {
     return failed(explain(error)), false;
   }
@@ -424,7 +405,16 @@ void Connection::subscribe(const std::vector<std::string>& filters, int qos) {
   std::vector<char*> raw;
   for (const auto& filter : filters) raw.push_back(const_cast<char*>(filter.c_str()));
   mosquitto_subscribe_multiple(client_.get(), nullptr, static_cast<int>(raw.size()), raw.data(), qos, 0, nullptr);
+  has_received_ = false;
+  call_later(timer_, settings_.connect_timeout, &Connection::miss_subscription);
   watch();
+}
+
+// The answer may come after the messages that the session has kept.
+void Connection::miss_subscription() {
+  if (!std::exchange(has_received_, false) && !paused_ && !holding_ && !more_to_read())
+    return failed("the broker has not confirmed the subscription");
+  call_later(timer_, settings_.connect_timeout, &Connection::miss_subscription);
 }
 
 int Connection::publish(const std::string& topic, std::string_view payload, int qos, bool retained) {
@@ -462,10 +452,12 @@ void Connection::acknowledge() {
 }
 
 void Connection::tick() {
-  call_later(ticker_, settings_.keepalive / 5, &Connection::tick);
+  call_later(ticker_, std::min<Duration>(settings_.keepalive / 5, kLongestTick), &Connection::tick);
   if (paused_ || holding_) return ping_by_hand();
   if (loop_->now() < check_from_) return;
-  if (settle(wire_.run([this] { return mosquitto_loop_misc(client_.get()); }))) watch();
+  if (!settle(wire_.run([this] { return mosquitto_loop_misc(client_.get()); }))) return;
+  watch();
+  if (const auto events = events_.lock()) events->ticked();
 }
 
 // Replaces libmosquitto's own pings while nothing is read. libmosquitto would close the connection, because it does not

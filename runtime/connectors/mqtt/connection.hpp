@@ -63,8 +63,11 @@ void check_publishable(const char* call, const std::string& topic, std::size_t b
 class Events {
  public:
   virtual void connected(bool session_present) = 0;
+  virtual void subscribed(const std::vector<int>& /*granted*/) {}  // a QoS or a refusal for each filter
+  virtual void ticked() {}                                         // regularly, while it is connected and reads
   virtual void lost() {}
-  virtual void left() {}  // the connection has closed after leave()
+  virtual void pauses() {}  // before the next attempt
+  virtual void left() {}    // the connection has closed after leave()
   // The broker refused the connection. It is not tried again until the next open().
   virtual void refused(const std::string& why) = 0;
   virtual void received(MqttMessage&&) {}
@@ -96,11 +99,18 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool connected() const { return state_ == State::kUp; }
   const Limits& limits() const { return limits_; }  // see Settings::asks_for_limits
 
-  // Call it only while connected(). If the broker refuses a filter, Events::refused() is called.
+  // Call it only while connected(). If Events::subscribed() does not follow in time, the connection counts as lost.
   void subscribe(const std::vector<std::string>& filters, int qos);
   // Returns the number of the message. At QoS 1 and 2, it is resent after each reconnection until it is acknowledged.
   // Throws Error if the message can never be sent.
   int publish(const std::string& topic, std::string_view payload, int qos, bool retained);
+
+  // Closes the connection, and calls Events::refused().
+  void refuse(const std::string& why);
+  // Gives a notice that begins with the broker's address.
+  void complain(const std::string& text) const {
+    detail::notice(settings_.reconnect, settings_.call, where() + " " + text);
+  }
 
   // Stops or continues reading from the socket. The connection stays open.
   void pause();
@@ -133,7 +143,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool settle(int error);
   std::string explain(int error) const;
   void failed(const std::string& reason);
-  void refuse(const std::string& why);
+  void miss_subscription();
   std::string note_loss();
   void finish_leaving();
   void hang_up();
@@ -163,9 +173,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool reading_ = false;
   bool writing_ = false;
   bool paused_ = false;
-  bool holding_ = false;      // libmosquitto has queued acknowledgements, and any write would send them
-  bool was_writing_ = false;  // a packet before them may be incomplete
-  TimePoint check_from_{};    // libmosquitto does not check before this time whether the broker still answers
+  bool has_received_ = false;  // a message, since miss_subscription() last looked
+  bool holding_ = false;       // libmosquitto has queued acknowledgements, and any write would send them
+  bool was_writing_ = false;   // a packet before them may be incomplete
+  TimePoint check_from_{};     // libmosquitto does not check before this time whether the broker still answers
   TimePoint last_ping_{};
   TimePoint up_since_{};
   int brief_in_a_row_ = 0;  // connections that were lost soon after they began
@@ -177,7 +188,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool session_present_ = false;
   bool unsubscribed_ = false;
   Limits limits_;
-  std::string refusal_;
+  std::optional<std::vector<int>> granted_;
   std::vector<MqttMessage> received_;
   std::vector<int> published_;
 };

@@ -8,17 +8,17 @@
 #include "penstock/error.hpp"
 #include "runtime/connectors/journal/durable_source.hpp"
 #include "runtime/connectors/mqtt/connection.hpp"
+#include "runtime/connectors/mqtt/subscription.hpp"
 
 namespace penstock::mqtt {
 namespace {
 
 // The state that a source keeps from one start() to the next.
 struct DurableSession {
-  std::vector<std::string> filters;
+  Subscription subscription;
   Settings settings;
   std::size_t max_waiting;
   std::size_t max_waiting_bytes;
-  bool is_subscribed = false;
 };
 
 // libmosquitto can only send all of its queued acknowledgements at once. So this reads what has arrived, stops reading,
@@ -40,21 +40,21 @@ class Batches final : public Events, public std::enable_shared_from_this<Batches
   }
   void close() { connection_->close(); }
   void note_backlog() const {
-    out_.set_caught_up(connection_->connected() && batch_.empty() && !is_storing_ && !journal_.has_backlog());
+    out_.set_caught_up(connection_->connected() && session_.subscription.is_confirmed() && batch_.empty() &&
+                       !is_storing_ && !journal_.has_backlog());
   }
 
  private:
-  // If the session still has the subscriptions, subscribing again would only repeat all retained messages.
   void connected(bool session_present) override {
-    if (!session_present || !session_.is_subscribed) connection_->subscribe(session_.filters, 1);
-    session_.is_subscribed = true;
+    session_.subscription.connected(*connection_, session_present);
+    note_backlog();
+  }
+  void subscribed(const std::vector<int>& granted) override {
+    session_.subscription.subscribed(*connection_, granted);
     note_backlog();
   }
   void lost() override { note_backlog(); }
-  void refused(const std::string& why) override {
-    session_.is_subscribed = false;
-    journal_.fail(std::make_exception_ptr(Unavailable(why)));
-  }
+  void refused(const std::string& why) override { journal_.fail(std::make_exception_ptr(Unavailable(why))); }
   void received(MqttMessage&& message) override {
     if (batch_.empty()) {
       out_.loop()->post([weak = weak_from_this()] {
@@ -121,15 +121,17 @@ Source<MqttMessage> make_durable_subscriber(std::vector<std::string> filters, co
         (options.qos == 0 ? ", which has no acknowledgements" : ", which is acknowledged before it can be stored") +
         ". Use qos 1, and drop repeated messages with unique()");
   }
-  const auto session = std::make_shared<DurableSession>(DurableSession{
-      std::move(filters), settings_of("from_mqtt()", options), options.max_waiting, options.max_waiting_bytes});
+  const auto session = std::make_shared<DurableSession>(DurableSession{{std::move(filters), options},
+                                                                       settings_of("from_mqtt()", options),
+                                                                       options.max_waiting,
+                                                                       options.max_waiting_bytes});
   session->settings.holds_acknowledgements = true;
   return connectors::make_durable_source<MqttMessage>(
       "from_mqtt", options.loop, connectors::Journal::AfterFailure::kRetry,
       [session](Emitter<MqttMessage> out, connectors::Journal& journal) {
         return std::make_unique<DurableSubscriber>(std::make_shared<Batches>(out, journal, *session));
       },
-      /*starts_behind=*/true);
+      /*starts_behind=*/true, [session] { session->subscription.expect_session(); });
 }
 
 }  // namespace penstock::mqtt

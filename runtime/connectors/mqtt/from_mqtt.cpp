@@ -9,12 +9,14 @@
 
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/loop/coroutine.hpp"
-#include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/mqtt/connection.hpp"
 #include "runtime/connectors/mqtt/durable_subscriber.hpp"
+#include "runtime/connectors/mqtt/subscription.hpp"
+#include "runtime/connectors/tcp_reach.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 namespace mqtt {
@@ -52,7 +54,8 @@ class WaitingLimit {
 class Subscriber final : public Events {
  public:
   Subscriber(std::vector<std::string> filters, const FromMqttOptions& options)
-      : filters_(std::move(filters)),
+      : subscription_(std::move(filters), options),
+        reach_(connectors::tcp_reach(kFromMqtt, options.host, std::to_string(options.port))),
         qos_(options.qos),
         has_session_(has_session(options)),
         reconnect_(options.reconnect),
@@ -73,6 +76,10 @@ class Subscriber final : public Events {
     return made;
   }
 
+  void describe(detail::NodeForm& form) {
+    form.reach = reach_;
+    form.when_continued = [this] { subscription_.expect_session(); };
+  }
   void begin() {
     error_ = nullptr;
     stopped_ = false;
@@ -144,16 +151,17 @@ class Subscriber final : public Events {
   void forget_listener() { on_change_ = nullptr; }
 
  private:
-  // If the session still has the subscriptions, subscribing again would only repeat all retained messages.
   void connected(bool session_present) override {
-    if (!session_present || !subscribed_) connection_->subscribe(filters_, qos_);
-    subscribed_ = true;
+    subscription_.connected(*connection_, session_present);
+    note_backlog();
+  }
+  void subscribed(const std::vector<int>& granted) override {
+    subscription_.subscribed(*connection_, granted);
     note_backlog();
   }
   void lost() override { note_backlog(); }
   void left() override { changed(); }
   void refused(const std::string& why) override {
-    subscribed_ = false;
     error_ = std::make_exception_ptr(Unavailable(why));
     changed();
   }
@@ -166,14 +174,16 @@ class Subscriber final : public Events {
 
   bool is_full() const { return waiting_.size() >= limit_.messages() || bytes_ >= max_bytes_; }
   void note_backlog() const {
-    if (set_is_behind_) set_is_behind_(!connection_->connected() || !waiting_.empty());
+    if (set_is_behind_) set_is_behind_(!connection_->connected() || !subscription_.is_confirmed() || !waiting_.empty());
+    reach_->set_in_outage(!stopped_ && !connection_->connected() && waiting_.empty());  // a handover would lose these
   }
   void changed() {
     note_backlog();
     if (auto call = std::exchange(on_change_, nullptr)) call();
   }
 
-  const std::vector<std::string> filters_;
+  Subscription subscription_;
+  const std::shared_ptr<detail::Reach> reach_;
   const int qos_;
   const bool has_session_;  // whether the broker keeps messages while the source is disconnected
   const ReconnectOptions reconnect_;
@@ -181,7 +191,6 @@ class Subscriber final : public Events {
   const std::size_t max_bytes_;
   std::deque<MqttMessage> waiting_;
   std::size_t bytes_ = 0;
-  bool subscribed_ = false;
   bool stopped_ = false;
   const std::shared_ptr<std::atomic<bool>> outage_ = std::make_shared<std::atomic<bool>>(false);
   std::exception_ptr error_;
@@ -232,11 +241,12 @@ asio::awaitable<void> emit_messages(Emitter<MqttMessage> out, std::shared_ptr<Su
 void check_filters(const std::vector<std::string>& filters) {
   if (filters.empty()) throw Error("from_mqtt(): no topic filter is given; use {\"#\"} for all topics");
   for (const auto& filter : filters) {
-    if (mosquitto_sub_topic_check2(filter.data(), filter.size()) == MOSQ_ERR_SUCCESS && detail::is_utf8(filter))
+    if (!filter.empty() && mosquitto_sub_topic_check2(filter.data(), filter.size()) == MOSQ_ERR_SUCCESS &&
+        mosquitto_validate_utf8(filter.data(), static_cast<int>(filter.size())) == MOSQ_ERR_SUCCESS)
       continue;
-    throw Error(
-        "from_mqtt(): '" + filter +
-        "' is not a valid topic filter: it must be UTF-8, + must be a whole level, and # must be the last level");
+    throw Error("from_mqtt(): '" + filter +
+                "' is not a valid topic filter: it must be UTF-8 without control characters, + must be a whole level, "
+                "and # must be the last level");
   }
 }
 
@@ -258,7 +268,10 @@ Source<MqttMessage> from_mqtt(std::vector<std::string> filters, FromMqttOptions 
         out.node().set_is_behind(true);
         return mqtt::emit_messages(out, subscriber);
       },
-      {.loop = options.loop, .on_stop = [subscriber] { subscriber->stop(); }, .facts = {.can_be_durable = true}});
+      {.loop = options.loop,
+       .on_stop = [subscriber] { subscriber->stop(); },
+       .saves = [subscriber](SavedState& saved) { subscriber->describe(saved.work().form); },
+       .facts = {.can_be_durable = true}});
 }
 
 }  // namespace penstock

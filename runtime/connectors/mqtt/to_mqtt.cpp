@@ -9,6 +9,9 @@
 #include "penstock/detail/nodes/sending_sink.hpp"
 #include "penstock/error.hpp"
 #include "runtime/connectors/mqtt/connection.hpp"
+#include "runtime/connectors/stall_watch.hpp"
+#include "runtime/connectors/tcp_reach.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 namespace mqtt {
@@ -99,6 +102,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
     connection_->close();
     if (query_) query_->close();
   }
+  const std::shared_ptr<detail::Reach>& reach() const { return reach_; }
 
  private:
   // Not reentrant, so that an element which is sent because another one has failed stays behind those that wait.
@@ -110,6 +114,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
       publish(std::move(next));
     }
     publishing_ = false;
+    reach_->set_in_outage(!waiting_.empty());
     close_if_done();
   }
 
@@ -140,6 +145,8 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
 
   // In a session, libmosquitto resends messages of QoS 1 and 2. It drops those of QoS 0 that were not written.
   void lost() override {
+    reach_->set_in_outage(true);
+    stalls_.note_progress();
     if (has_session()) {
       take_back(std::stable_partition(published_.begin(), published_.end(),
                                       [](const Outgoing& outgoing) { return outgoing.qos > 0; }));
@@ -190,6 +197,7 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
     if (found == published_.end()) return;
     Outgoing outgoing = std::move(*found);
     published_.erase(found);
+    stalls_.note_progress();
     if (outgoing.qos > 0) connection_->works();
     if (std::exchange(outgoing.doubtful, false)) {
       waiting_.push_back(std::move(outgoing));
@@ -197,6 +205,20 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
       outgoing.sent(nullptr);
     }
     publish_waiting();
+  }
+
+  // Posted, because an attempt can fail within send().
+  void pauses() override {
+    if (!reach_->is_abandoned()) return;
+    loop_->post([self = shared_from_this()] {
+      self->close();
+      self->refused(std::string(kToMqtt) + ": " + detail::Reach::kAbandoned);
+    });
+  }
+
+  void ticked() override {
+    stalls_.look(!published_.empty(), settings_.reconnect,
+                 "to_mqtt(" + settings_.host + ":" + std::to_string(settings_.port) + ")");
   }
 
   void close_if_done() {
@@ -214,6 +236,9 @@ class Publisher final : public Events, public std::enable_shared_from_this<Publi
   bool ending_ = false;
   const std::shared_ptr<Connection> connection_;
   std::shared_ptr<LimitsQuery> query_;
+  const std::shared_ptr<detail::Reach> reach_ =
+      connectors::tcp_reach(kToMqtt, settings_.host, std::to_string(settings_.port));
+  connectors::StallWatch stalls_;
 };
 
 template <class T>
@@ -227,6 +252,7 @@ class MqttSink : public detail::SendingSink<MqttSink<T>, T> {
         publisher_(Publisher::make(*options_)) {}
 
   void start() override { this->need_loop(options_->loop); }
+  void saves(SavedState& saved) override { saved.work().form.reach = publisher_->reach(); }
 
   void send(const T& value, typename Base::Sent sent) {
     Outgoing outgoing = outgoing_of(value);

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "runtime/connectors/tcp_reach.hpp"
 
 namespace penstock::net {
 namespace {
@@ -39,7 +40,8 @@ Uplink::Uplink(const boost::asio::any_io_executor& executor, Destination destina
       backoff_(reconnect_),
       resolver_(executor),
       wake_(executor, kNever),
-      timer_(executor) {}
+      timer_(executor),
+      reach_(connectors::tcp_reach(destination_.subject, destination_.host, destination_.port)) {}
 
 void Uplink::start() {
   boost::asio::post(executor_, [self = shared_from_this()] { self->run_if_needed(); });
@@ -76,6 +78,7 @@ void Uplink::finish_first(std::exception_ptr error) {
   outgoing_.pop_front();
   --written_;
   ++first_;
+  stalls_.note_progress();
   sent(std::move(error));
   backoff_.connected();  // not earlier, because a peer may accept connections and close them immediately
 }
@@ -86,6 +89,13 @@ void Uplink::blame(std::exception_ptr refusal) {
   suspects_end_ = std::max(suspects_end_, written());
 }
 
+void Uplink::fail_if_replaced() {
+  while (reach_->is_abandoned() && !abandoned_ && !outgoing_.empty()) {
+    ++written_;
+    finish_first(std::make_exception_ptr(Unavailable(destination_.subject + ": " + detail::Reach::kAbandoned)));
+  }
+}
+
 // How many of the elements may be written to this connection.
 std::size_t Uplink::writable() const {
   return first_ < suspects_end_ ? std::min<std::size_t>(outgoing_.size(), 1) : outgoing_.size();
@@ -94,7 +104,18 @@ std::size_t Uplink::writable() const {
 void Uplink::run_if_needed() {
   if (running_ || is_done()) return;
   running_ = true;
+  watch_for_stalls();
   boost::asio::co_spawn(executor_, run(shared_from_this()), boost::asio::detached);
+}
+
+void Uplink::watch_for_stalls() {
+  ticker_.expires_after(connectors::StallWatch::kPatience / 5);
+  ticker_.async_wait([weak = weak_from_this()](error_code error) {
+    const auto self = weak.lock();
+    if (!self || error || self->is_done()) return;
+    self->watch_for_stalls();
+    self->stalls_.look(self->written_ > 0, self->reconnect_, self->destination_.subject);
+  });
 }
 
 awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
@@ -115,6 +136,7 @@ awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
     auto complaint = self->take_complaint();
     if (complaint.refusal && !self->abandoned_) self->blame(std::move(complaint.refusal));
     self->written_ = 0;
+    self->fail_if_replaced();
     if (self->is_done()) break;
     if (std::string problem = self->channel_->problem(); !problem.empty()) {
       why = std::move(problem);
@@ -124,6 +146,8 @@ awaitable<void> Uplink::run(std::shared_ptr<Uplink> self) {
     co_await self->pause();
   }
   self->running_ = false;
+  self->ticker_.cancel();
+  self->reach_->set_in_outage(false);
   if (self->abandoned_) std::exchange(self->outgoing_, {}).clear();
 }
 
@@ -143,6 +167,7 @@ awaitable<void> Uplink::connect_in_time() {
   if (timer_.cancel() == 0) throw Error("no answer within 5 s");  // the timer has expired
   if (error) std::rethrow_exception(error);
   lost_ = nullptr;
+  reach_->set_in_outage(false);
   if (std::exchange(outage_, false)) detail::notice(reconnect_, destination_.subject, "connected again");
 }
 
@@ -216,6 +241,7 @@ awaitable<void> Uplink::pause() {
 
 // An outage gets one notice, and another one if the peer then refuses the connection.
 void Uplink::lost(const std::string& why, bool declined) {
+  reach_->set_in_outage(true);
   if (std::exchange(outage_, true) && (!declined || why == told_)) return;
   told_ = why;
   detail::notice(reconnect_, destination_.subject, "no connection (" + why + "); connecting again");

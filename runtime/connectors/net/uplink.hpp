@@ -17,6 +17,8 @@
 #include "absl/functional/any_invocable.h"
 #include "penstock/error.hpp"
 #include "penstock/reconnect.hpp"
+#include "runtime/connectors/stall_watch.hpp"
+#include "runtime/state/reach.hpp"
 
 namespace penstock::net {
 
@@ -46,6 +48,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   void finish();
   // Closes the connection now and drops the elements that were not sent. Any thread.
   void abandon();
+  const std::shared_ptr<detail::Reach>& reach() const { return reach_; }
 
  protected:
   using Batch = std::vector<const std::string*>;
@@ -94,8 +97,10 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   boost::asio::awaitable<void> leave();
   boost::asio::awaitable<void> pause();
   void run_if_needed();
+  void watch_for_stalls();
   void lost(const std::string& why, bool declined);
   void blame(std::exception_ptr refusal);
+  void fail_if_replaced();
   void finish_first(std::exception_ptr error);
   std::size_t writable() const;
   bool is_done() const { return abandoned_ || (finished_ && outgoing_.empty()); }
@@ -123,6 +128,9 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   bool outage_ = false;  // whether a notice was sent about the lost connection
   bool finished_ = false;
   bool abandoned_ = false;
+  const std::shared_ptr<detail::Reach> reach_;
+  connectors::StallWatch stalls_;
+  boost::asio::steady_timer ticker_{executor_};  // while it is running
 };
 
 }  // namespace penstock::net

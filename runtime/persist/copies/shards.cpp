@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
+#include <memory>
 #include <set>
 #include <vector>
 
@@ -97,6 +99,29 @@ std::string mark_divided_sources(Survey& survey, const std::vector<std::string>&
   return problems;
 }
 
+// All shards rightly have the keys of an input that they read whole. And streams from the same sources may meet without a key,
+// because the branches of an element stay in its shard.
+void choose_compared_nodes(Survey& survey) {
+  using Sources = std::set<const NodeBase*>;
+  std::map<const NodeBase*, Sources> divided;  // the divided sources that feed each node
+  {
+    const MutexLock lock(shape_mutex());
+    for (const NodePlan& plan : survey.plans) {
+      if (!plan.form.takes_shard && !has_own_shard(plan)) continue;
+      for (const NodeBase* const node : walk({plan.node}, Direction::kDown)) divided[node].insert(plan.node);
+    }
+  }
+  for (NodePlan& plan : survey.plans) {
+    std::vector<Sources> inputs(plan.inlets.size());
+    for (const NodePlan::Edge& edge : plan.edges)
+      inputs[edge.inlet].insert(divided[edge.from].begin(), divided[edge.from].end());
+    if (inputs.empty() || std::ranges::count(inputs, Sources()) > 0) continue;
+    const bool has_no_key = plan.form.has_no_key && std::ranges::none_of(plan.form.slots, &StateSlot::is_key);
+    if (has_no_key && inputs.size() > 1 && std::ranges::count(inputs, inputs.front()) == std::ssize(inputs)) continue;
+    plan.form.keys = std::make_shared<KeySample>(KeySample{plan.name, {}, has_no_key});
+  }
+}
+
 // Equal copies have equal paths.
 std::string outputs_of_all_shards(const Survey& survey) {
   std::string problems;
@@ -127,6 +152,7 @@ std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, 
   const std::string problems =
       mark_divided_sources(survey, options.undivided) + (fixed ? "" : outputs_of_all_shards(survey));
   if (!problems.empty()) throw Error(subject + ": the graph cannot be divided into shards." + problems);
+  if (is_on_server) choose_compared_nodes(survey);
   return fixed;
 }
 

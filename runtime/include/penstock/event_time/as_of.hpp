@@ -82,7 +82,7 @@ class AsOfNode : public EventJoinNode<AsOfNode<A, B, KeyA, KeyB>, std::pair<A, s
   void saves(SavedState& saved) override {
     saved.added_setting("tolerance in ns", -this->setup_.lower);
     this->saves_watermark(saved);
-    const auto keys = saved.type<K>();
+    const auto keys = saved.keys<K>();
     const auto lefts = saved.type<A>();
     const auto rights = saved.type<B>();
     saves_waiting(std::get<0>(waiting_), saved, keys, lefts);

@@ -29,10 +29,12 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/time/join_buffer.hpp"
 #include "penstock/detail/time/join_node.hpp"
 
@@ -56,6 +58,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
   // The node finishes its changes before it pushes the pairs, because a function downstream may emit into it again.
   template <std::size_t kSide, class T>
   void take(K key, T&& value, Delivery& delivery) {
+    passing_.note(std::addressof(key));
     const EventNanos time = delivery.event_time();
     const EventNanos first = time_plus(time, kSide == 0 ? this->setup_.lower : -this->setup_.upper);
     const EventNanos last = time_plus(time, kSide == 0 ? this->setup_.upper : -this->setup_.lower);
@@ -90,7 +93,8 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     saved.added_setting("lower bound in ns", this->setup_.lower);
     saved.added_setting("upper bound in ns", this->setup_.upper);
     this->saves_watermark(saved);
-    const auto keys = saved.type<K>();
+    const auto keys = saved.keys<K>();
+    passing_.saves(saved);
     std::get<0>(buffers_).saves(saved, keys);
     std::get<1>(buffers_).saves(saved, keys);
     this->saves_losses(saved);
@@ -119,6 +123,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
 
   std::tuple<JoinBuffer<K, A>, JoinBuffer<K, B>> buffers_;
   std::vector<Match> spare_;
+  PassingKeys passing_;
 };
 
 }  // namespace penstock::detail

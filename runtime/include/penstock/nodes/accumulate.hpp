@@ -35,6 +35,7 @@
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/accumulate_check.hpp"
 #include "penstock/detail/nodes/running_state.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -66,7 +67,10 @@ class AccumulateNode : public Operator<AccumulateNode<F, T, State>, T, State> {
         [&] { state_.push_down(*this, delivery); });
   }
 
-  void saves(SavedState& saved) override { state_.saves(saved); }
+  void saves(SavedState& saved) override {
+    declare_no_key(saved);
+    state_.saves(saved);
+  }
 
  private:
   const F function_;
@@ -120,7 +124,10 @@ class AccumulateWithOutputNode : public Operator<AccumulateWithOutputNode<F, T, 
         [&](Emitted&& out) { this->push_down(std::move(out), delivery); });
   }
 
-  void saves(SavedState& saved) override { saved.type<State>().maybe(state_); }
+  void saves(SavedState& saved) override {
+    declare_no_key(saved);
+    saved.type<State>().maybe(state_);
+  }
 
  private:
   Emitted step(const T& value) {

@@ -37,6 +37,7 @@
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/latest.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {
@@ -74,6 +75,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = watermark; }
 
   void saves(SavedState& saved) override {
+    declare_no_key(saved);
     [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
       (std::get<kIndex>(latest_).saves(saved, this->template port<kIndex>()), ...);
     }(Indices{});

@@ -27,6 +27,7 @@
 
 #include <limits>
 
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -61,6 +62,7 @@ class SliceNode : public Operator<SliceNode<T>, T, T> {
   }
 
   void saves(SavedState& saved) override {
+    declare_no_key(saved);
     saved.setting("start, end, step",
                   std::to_string(start_) + ", " + std::to_string(end_) + ", " + std::to_string(step_));
     saved.numbers(left_, until_next_);

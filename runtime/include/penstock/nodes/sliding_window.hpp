@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "penstock/detail/nodes/window_tokens.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/accumulate.hpp"
 
 namespace penstock {
@@ -66,6 +67,7 @@ class SlidingWindowNode : public Operator<SlidingWindowNode<T>, T, std::vector<T
   }
 
   void saves(SavedState& saved) override {
+    declare_no_key(saved);
     saved.setting("n", static_cast<std::int64_t>(n_));
     saved.elements<T>(*this).all(window_.get());
     saved.numbers(next_);

@@ -29,6 +29,7 @@
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/with_extra.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/saved_state.hpp"
 
@@ -55,7 +56,10 @@ class TakeUntilNode : public Operator<TakeUntilNode<F, T>, T, T> {
         });
   }
 
-  void saves(SavedState& saved) override { has_found_ = saved.flag(has_found_); }
+  void saves(SavedState& saved) override {
+    declare_no_key(saved);
+    has_found_ = saved.flag(has_found_);
+  }
   void on_restored(Delivery& delivery) override {
     if (!has_found_) return;
     log_earlier_end(*this);

@@ -40,6 +40,7 @@
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/side.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {
@@ -93,6 +94,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
   }
 
   void saves(SavedState& saved) override {
+    declare_no_key(saved);
     [&]<std::size_t... kSide>(std::index_sequence<kSide...>) {
       (std::get<kSide>(sides_).saves(saved, this->template port<kSide>()), ...);
     }(Indices{});

@@ -35,6 +35,7 @@
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/latest.hpp"
 #include "penstock/detail/nodes/side.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock {
@@ -91,6 +92,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
   bool refuse_vain_waits() override { return lossless_.refuse_waiting(options_.maxsize, *this); }
 
   void saves(SavedState& saved) override {
+    declare_no_key(saved);
     lossless_.saves(saved, this->template port<0>());
     [&]<std::size_t... kOther>(std::index_sequence<kOther...>) {
       (std::get<kOther>(latest_).saves(saved, this->template port<kOther + 1>()), ...);

@@ -25,6 +25,9 @@
 //
 // Messages that were published before the first subscription are received only if they were retained.
 //
+// The source reconnects if the broker does not confirm the subscription within connect_timeout. It calls on_notice if the broker
+// grants a lower QoS, or has lost the session. To notice a loss between two runs, it needs persist().
+//
 // The source acknowledges a message when it receives it. So stop() and close() disconnect, and then deliver the
 // messages that were received, up to max_waiting. drain() and close() wait for that, and a start() connects after it.
 // These messages are lost if the program crashes or destroys the source. A message that fails downstream is not
@@ -62,7 +65,7 @@
 // or, at QoS 0, when it was written to the socket. Its token is released then. The sink sends at most 20 unacknowledged
 // messages at a time. After a connection loss, it resends unacknowledged messages: at QoS 1, a message can arrive
 // twice; at QoS 2, it arrives once if there is a client_id and the broker has kept its session. The end of the stream
-// waits for all acknowledgements, then disconnects.
+// waits for all acknowledgements, then disconnects. If none arrives for 10 s, the sink calls on_notice.
 //
 // MQTT 3.1.1 cannot report that a broker refuses a message. A broker does one of two things instead:
 //

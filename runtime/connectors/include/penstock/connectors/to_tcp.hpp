@@ -4,7 +4,7 @@
 //   receiver  -a\n-b\n-----c\n-d\n-      before c the connection is lost and found again
 //
 // The sink connects as soon as it is created. If the connection fails or is lost, the sink reconnects without limit,
-// with growing pauses. It calls reconnect.on_notice when the connection is lost and when it works again.
+// with growing pauses. It calls reconnect.on_notice when the connection is lost, when it works again, and when the server takes no element for 10 s.
 //
 // Delivery: an element counts as delivered when the operating system has accepted it for sending, because TCP does not
 // report more. So elements can be lost if the connection breaks before the receiver has read them. Elements that the

@@ -5,7 +5,7 @@
 //   done    ---a-------b-c----d-      the server has read it: the token is released
 //
 // The sink connects as soon as it is created. If the connection fails or is lost, the sink reconnects without limit,
-// with growing pauses. It calls reconnect.on_notice when the connection is lost and when it works again.
+// with growing pauses. It calls reconnect.on_notice when the connection is lost, when it works again, and when the server takes no element for 10 s.
 //
 // Delivery: each element arrives at least once. An element counts as delivered when the server has answered a ping that
 // follows it. When the connection breaks, the sink resends the other elements in order. So a server can get some

@@ -1,0 +1,39 @@
+// Notices that a server keeps the connection of a sink open, but confirms no element.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "penstock/reconnect.hpp"
+
+namespace penstock::connectors {
+
+// It costs an element neither a timer nor a look at the clock. Use it on the loop's thread.
+class StallWatch {
+ public:
+  static constexpr std::chrono::seconds kPatience{10};
+
+  void note_progress() {
+    since_.reset();
+    is_told_ = false;
+  }
+  // Call it regularly. It gives one notice for each stall.
+  void look(bool is_waiting, const ReconnectOptions& options, std::string_view subject) {
+    if (!is_waiting) return note_progress();
+    const auto now = std::chrono::steady_clock::now();
+    if (!since_) since_ = now;
+    if (now - *since_ < kPatience || std::exchange(is_told_, true)) return;
+    detail::notice(options, subject,
+                   "elements have waited more than " + std::to_string(kPatience.count()) +
+                       " s for the server to take them, although the connection is open");
+  }
+
+ private:
+  std::optional<std::chrono::steady_clock::time_point> since_;
+  bool is_told_ = false;
+};
+
+}  // namespace penstock::connectors

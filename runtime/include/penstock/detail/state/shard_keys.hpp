@@ -1,0 +1,35 @@
+// Further ways than SavedState::keys() for a node to show that shards divide its results. See runtime/state/key_samples.hpp.
+#pragma once
+
+#include <memory>
+#include <string>
+
+namespace penstock {
+class SavedState;
+}
+
+namespace penstock::detail {
+
+struct KeySample;
+
+// Says in saves() that the results depend on all elements, unless the node also declares keys.
+void declare_no_key(SavedState& saved);
+
+// For a node whose keys may come and go between two snapshots.
+class PassingKeys {
+ public:
+  // Call it in saves(), which must also call SavedState::keys().
+  void saves(SavedState& saved);
+  void note(const void* key) const {
+    if (sample_ != nullptr) [[unlikely]]
+      sample(key);
+  }
+
+ private:
+  void sample(const void* key) const;
+
+  std::shared_ptr<KeySample> sample_;  // null without shards
+  void (*encode_)(const void* key, std::string& out) = nullptr;
+};
+
+}  // namespace penstock::detail
