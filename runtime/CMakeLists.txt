@@ -43,6 +43,7 @@ penstock_public_library(penstock_runtime
   graph/shape.cpp
   graph/shortage.cpp
   graph/stream.cpp
+  graph/table_paths.cpp
   graph/timing.cpp
   graph/token.cpp
   graph/unflushed.cpp
@@ -64,7 +65,12 @@ penstock_public_library(penstock_runtime
   nodes/join_wait.cpp
   nodes/sliding_aggregate.cpp
   nodes/sorted_window.cpp
+  nodes/key_expiry.cpp
+  nodes/row_choice.cpp
+  nodes/state_access.cpp
+  nodes/state_reader.cpp
   nodes/table_load.cpp
+  nodes/table_sweep.cpp
   nodes/text_file.cpp
   nodes/truncation.cpp
   nodes/window_tokens.cpp
@@ -113,11 +119,13 @@ penstock_public_library(penstock_runtime
   sources/blocks/read_ahead.cpp
   sources/blocks/text_blocks.cpp
   sources/readable.cpp
+  sources/refreshing_source.cpp
   sources/tail/rotated_files.cpp
   sources/tail/rotations.cpp
   sources/run.cpp
   sources/inputs/saved_files.cpp
   sources/source_pace.cpp
+  sources/table_refresh.cpp
   sources/tail/tail.cpp
   sources/text/text_decoder.cpp
   sources/inputs/unread_bytes.cpp

@@ -32,6 +32,12 @@ bool read_keyed(std::string_view bytes, std::string_view& key, std::string_view&
          in.left() == 0;
 }
 
+void skip_results(KeyedBatchReader& in, std::size_t elements) {
+  for (std::size_t i = 0; i < elements; ++i) {
+    if (in.text().empty()) in.text();
+  }
+}
+
 }  // namespace
 
 RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(const NodeContext& context, PortPtr port,
@@ -39,6 +45,7 @@ RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(const NodeContext& context,
                                                      const TaskOptions& options, std::string start,
                                                      std::size_t max_keys, Signatures signatures)
     : Operator(context, "keyed_accumulate", kConsumingNode),
+      StateAccess(static_cast<EncodedStates*>(this), typeid(EncodedStates*)),
       port_(std::move(port)),
       gate_(std::move(gate)),
       start_(std::move(start)),
@@ -73,6 +80,7 @@ void RemoteKeyedAccumulateNode::set_name(std::string name) {
 }
 
 void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
+  const Change change(*this);
   saved.setting("runs", "on workers");
   const std::size_t keys = saved.encoded_type(signatures_.key());
   const std::size_t states = saved.encoded_type(signatures_.state());
@@ -95,9 +103,26 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     saved.numbers(key.last_use);
     saved.text(key.state);
     key.state = saved.upgraded(states, std::move(key.state));
+    key.is_readable = true;
     note_idle(row);
   });
   saved.numbers(uses_);
+}
+
+bool RemoteKeyedAccumulateNode::has_types(const std::string& key, const std::string& state) const {
+  return key == signatures_.key() && state == signatures_.state();
+}
+
+const std::string* RemoteKeyedAccumulateNode::state_of(const std::string& key) const {
+  const auto found = keys_.find(key);
+  return found != keys_.end() && found->second->is_readable ? &found->second->state : nullptr;
+}
+
+void RemoteKeyedAccumulateNode::each_state(
+    absl::FunctionRef<void(const std::string&, const std::string&)> visit) const {
+  for (const auto& [key, row] : keys_) {
+    if (row->is_readable) visit(key, row->state);
+  }
 }
 
 // ---- elements -----------------------------------------------------------------------------------
@@ -191,6 +216,7 @@ void RemoteKeyedAccumulateNode::pass_on(Ticket ticket, CellPtr cell, std::size_t
 
 // Counts an element. Above max_keys, a new key evicts the least recently used keys that have no elements in flight.
 RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::use(std::string_view key) {
+  const Change change(*this);
   const auto found = keys_.find(key);
   while (found == keys_.end() && keys_.size() >= max_keys_ && !idle_.empty())
     keys_.erase(keys_.find(*(*idle_.extract(idle_.begin()).value().second)->bytes));
@@ -304,9 +330,7 @@ std::exception_ptr RemoteKeyedAccumulateNode::check(const Task& task) const {
   KeyedBatchReader in(outcome.bytes());
   in.text();
   for (const Share& share : task.shares) {
-    for (std::size_t i = 0; i < share.elements; ++i) {
-      if (in.text().empty()) in.text();
-    }
+    skip_results(in, share.elements);
     in.text();
     in.number();
     if (in.is_at_end()) break;
@@ -342,6 +366,14 @@ void RemoteKeyedAccumulateNode::failed(const Task& task, const std::exception_pt
 
 void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader& in) {
   Key& key = share.row->change();
+  {
+    // The state changes before its results leave, so that a reader who has seen one finds the state.
+    KeyedBatchReader ahead = in;
+    skip_results(ahead, share.elements);
+    const Change change(*this);
+    key.state = ahead.text();
+    key.is_readable = true;
+  }
   for (std::size_t i = 0; i < share.elements; ++i) {
     if (const std::string_view result = in.text(); !result.empty()) {
       key.first->run->finish(*key.first, *key.bytes, result);
@@ -354,7 +386,7 @@ void RemoteKeyedAccumulateNode::read_share(const Share& share, KeyedBatchReader&
     }
     end_element(key);
   }
-  key.state = in.text();
+  in.text();
   key.pace = batching_.observe(key.pace, Duration(in.number()), share.elements);
   end_share(share);
 }

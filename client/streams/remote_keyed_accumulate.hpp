@@ -20,6 +20,8 @@
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/nodes/encoded_states.hpp"
+#include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "runtime/state/node_changes.hpp"
@@ -32,7 +34,9 @@ namespace penstock::detail {
 // A key is in at most one task at a time, with its state. Quick keys share tasks. A key stays on its worker, so that the
 // function finds its caches there, until that worker is busy while another is idle.
 class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, RemoteElement, RemoteElement>,
-                                  public Cancellable {
+                                  public Cancellable,
+                                  public EncodedStates,
+                                  public StateAccess {
  public:
   struct Signatures {
     std::string (*key)();
@@ -49,6 +53,10 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   void report(NodeReport& report) const override;
   void set_name(std::string name) override;
   void saves(SavedState& saved) override;
+
+  bool has_types(const std::string& key, const std::string& state) const override;
+  const std::string* state_of(const std::string& key) const override;
+  void each_state(absl::FunctionRef<void(const std::string&, const std::string&)> visit) const override;
 
  private:
   // A snapshot that gets the state when so many more elements are finished.
@@ -67,6 +75,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
     std::size_t unfinished = 0;
     std::size_t suspects = 0;  // so many of the first elements run alone
     std::list<Owed> owed = {};
+    bool is_readable = false;  // it is not before its first result
   };
   using Row = SavedTable<Key>::Row;
   struct Hash : std::hash<std::string_view> {
@@ -122,7 +131,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   const Signatures signatures_;
   std::shared_ptr<OrderedQueue> queue_;
 
-  // On the client's loop only.
+  // On the client's loop only, except for the readers of keys_.
   PlanPtr plan_;
   SavedTable<Key> rows_;
   std::unordered_map<std::string, Row, Hash, std::equal_to<>> keys_;

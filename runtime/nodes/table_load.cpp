@@ -1,6 +1,7 @@
 #include "penstock/detail/nodes/table_load.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -13,49 +14,86 @@
 #include "runtime/graph/probe.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/nodes/table_sweep.hpp"
 
 namespace penstock::detail {
 
-TableLoad::TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options,
-                     absl::AnyInvocable<void(Delivery&)> changed)
+struct TableLoad::Sources {
+  std::optional<std::uint64_t> shape;  // of `all`
+  std::vector<TableSource> all;
+  TableSweep applied;
+  std::set<std::string> warnings;
+};
+
+TableLoad::TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options, Calls calls)
     : JoinPause(node, elements, rows),
       max_rows_(options.max_rows),
       max_waiting_(options.max_waiting),
-      changed_(std::move(changed)),
-      state_(options.wait_for_table ? State::kLoading : State::kLoaded) {}
+      waits_(options.wait_for_table),
+      keeps_missing_rows_(options.keep_missing_rows),
+      calls_(calls),
+      table_sources_(new Sources) {}
+
+TableLoad::~TableLoad() = default;
+
+TableLoad::Sources& TableLoad::sources() {
+  if (const std::uint64_t shape = shape_version(); std::exchange(table_sources_->shape, shape) != shape)
+    table_sources_->all = sources_of_table(*inputs_[1]);
+  return *table_sources_;
+}
+
+// A row that arrives before any source has started was in flight at the last snapshot, which has not saved its origin.
+RowOrigin TableLoad::origin_of(const Delivery& delivery) {
+  if (may_be_restoring_) {
+    watch_sources();
+    may_be_restoring_ = join_.saving() != nullptr && std::ranges::all_of(sources().all, [](const TableSource& source) {
+                          return source.pace && source.pace->run() == SourcePace::Run::kNew;
+                        });
+    if (may_be_restoring_) return kEarlierUnknownRow;
+  }
+  const RowOrigin origin = delivery.partition();
+  if (!is_refreshed_row(origin) || keeps_missing_rows_) return kPlainRow;
+  for (const TableSource& source : sources().all) {
+    const auto version = source.pace && source.obstacle.empty() ? source.pace->table() : nullptr;
+    if (version && have_one_source(version->last, origin)) return origin;
+  }
+  return kPlainRow;
+}
 
 TableLoad::State TableLoad::look() {
-  if (is_loaded()) return state_;
   watch_sources();
+  follow_sources();
   state_ = find_state();
-  if (is_loaded() && log_timer_) join_.loop()->cancel(*log_timer_);
+  if (is_loaded() && !std::exchange(was_loaded_, true) && log_timer_) join_.loop()->cancel(*log_timer_);
+  if (is_loaded()) log_stale_rows();
   resume_unless_needed();
   return state_;
 }
 
 // If one source feeds both inputs, a wait for its end would store all of its elements.
 TableLoad::State TableLoad::find_state() {
-  if (share_a_source()) return State::kLoaded;
+  if (!waits_ || share_a_source()) return State::kLoaded;
   bool has_sources = false;
-  bool have_caught_up = true;
   for (const Source& source : sources_of(1)) {
     if (!source.pace) continue;
     has_sources = true;
-    const bool is_over = source.life->closed() || source.pace->run() == SourcePace::Run::kFailed;
-    if (source.pace->has_caught_up()) continue;
-    have_caught_up = false;
-    if (!is_over) continue;
+    const bool is_cut_off = !was_loaded_ && source.life->closed() && !source.pace->has_caught_up();
+    if (!is_cut_off && source.pace->run() != SourcePace::Run::kFailed) continue;
     broken_source_ = source.life->name();
     return State::kBroken;
   }
-  const bool is_complete = !has_sources || inputs_[1]->is_over() || (have_caught_up && have_rows_arrived());
+  const bool is_complete = was_loaded_ || !has_sources || inputs_[1]->is_over() || sources().applied.has_caught_up();
   return is_complete ? State::kLoaded : State::kLoading;
 }
 
-// The rows may still be in a queue or on a worker.
-bool TableLoad::have_rows_arrived() {
-  if (own_loop() == nullptr) return true;
-  if (probe_ != Arrival::kUnknown) return probe_ == Arrival::kArrived;
+// The rows may still be in a queue or on a worker. So news of the sources count only after a probe has followed these.
+void TableLoad::follow_sources() {
+  const bool have_arrived = own_loop() == nullptr || inputs_[1]->is_over();
+  if (probe_ != Probing::kIdle && !have_arrived) return;
+  TableSweep now(sources().all);
+  const bool ends_wait = now.has_caught_up() && waits_ && !was_loaded_ && !share_a_source();
+  if (now == sources().applied || (!ends_wait && !now.may_drop_rows())) return;
+  if (have_arrived) return apply(now);
   Probe probe;
   {
     const MutexLock lock(shape_mutex());
@@ -64,17 +102,38 @@ bool TableLoad::have_rows_arrived() {
     probe.nodes = lives_of(feeders_first(walk(feeders, Direction::kUp)));
   }
   probe.visit = [](NodeBase& /*node*/, Delivery& /*delivery*/) {};
-  probe.then = [this] {
-    if (std::exchange(probe_, Arrival::kArrived) == Arrival::kSent) on_sources_changed();
+  probe.then = [this, sweep = std::move(now)] {
+    apply(sweep);
+    if (std::exchange(probe_, Probing::kIdle) == Probing::kSent) on_sources_changed();
   };
-  probe_ = Arrival::kSending;
+  probe_ = Probing::kSending;
   send_probe(join_, std::move(probe));
-  if (probe_ == Arrival::kSending) probe_ = Arrival::kSent;
-  return probe_ == Arrival::kArrived;
+  if (probe_ == Probing::kSending) probe_ = Probing::kSent;
+}
+
+void TableLoad::apply(const TableSweep& sweep) {
+  sources().applied = sweep;
+  if (sweep.may_drop_rows() && !keeps_missing_rows_) calls_.sweep(join_, sweep);
 }
 
 void TableLoad::on_sources_changed() {
-  if (!is_loaded()) run_on_behalf_of_nobody(join_, [this](Delivery& delivery) { changed_(delivery); });
+  run_on_behalf_of_nobody(join_, [this](Delivery& delivery) { calls_.changed(join_, delivery); });
+}
+
+void TableLoad::log_stale_rows() {
+  const auto warn = [this](const std::string& text) {
+    if (table_sources_->warnings.insert(text).second)
+      log(LogLevel::kWarning, "stream", "'" + join_.name() + "' " + text);
+  };
+  for (const TableSource& source : sources().all) {
+    if (!source.pace) continue;
+    if (source.pace->run() == SourcePace::Run::kFailed)
+      warn("goes on with the rows that it has, although '" + source.name + "' has failed");
+    if (!source.obstacle.empty() && !keeps_missing_rows_ && source.pace->table()) {
+      warn("keeps the rows that are deleted from '" + source.name + "', because '" + source.obstacle +
+           "' between them has a state. Remove that node, or set keep_missing_rows");
+    }
+  }
 }
 
 // A source that is new may be about to start, because run() starts one after the other.
@@ -85,6 +144,11 @@ bool TableLoad::must_wait(std::size_t /*side*/) {
 }
 
 std::exception_ptr TableLoad::error() const {
+  if (was_loaded_) {
+    return std::make_exception_ptr(Unavailable("the table of '" + join_.name() + "' is out of date, because '" +
+                                               broken_source_ +
+                                               "' has failed. Start that source or the program again"));
+  }
   return std::make_exception_ptr(Unavailable("the table of '" + join_.name() + "' is incomplete, because '" +
                                              broken_source_ + "' has failed or was closed before its end"));
 }

@@ -9,6 +9,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/sources/table_refresh.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -286,7 +287,7 @@ asio::awaitable<void> CoroutineNode::wind_down(std::function<std::size_t()> unre
 }
 
 bool CoroutineNode::ends_later(Delivery& delivery) {
-  pace_->set_run(SourcePace::Run::kStopped);
+  if (!has_failed_) pace_->set_run(SourcePace::Run::kStopped);
   if (alarm_ && has_coroutine()) {
     end_before_coroutine(delivery);
     return true;
@@ -372,6 +373,10 @@ void CoroutineNode::begin(Flight flight) {
   if (own_position_) own_position_->after_stop = 0;
   if (own_position_ && partitions_) {
     for (const auto& [id, partition] : partitions_->all()) partitions_->remove(id);
+    partition_ = 0;
+  }
+  if (refresh_) {
+    refresh_->restart();
     partition_ = 0;
   }
   set_position_is_pending(false);

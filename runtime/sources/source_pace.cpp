@@ -4,6 +4,16 @@
 
 namespace penstock::detail {
 
+void SourcePace::set_table(std::shared_ptr<const TableVersion> table) {
+  const MutexLock lock(mutex_);
+  table_.swap(table);
+}
+
+std::shared_ptr<const TableVersion> SourcePace::table() {
+  const MutexLock lock(mutex_);
+  return table_;
+}
+
 // These functions release a delivery after the lock, because that wakes the source.
 
 void SourcePace::set_run(Run run) {

@@ -68,6 +68,17 @@ class Emitter {
   // The same for a source without partitions. If it is false before the first co_await, look_up() and any_order wait until it is true.
   void set_caught_up(bool is_caught_up) const { source_->set_is_behind(!is_caught_up); }
 
+  // Whether all elements of the source become rows of look_up(), and nothing else.
+  bool only_feeds_tables() const { return source_->only_feeds_tables(); }
+  // Begins to read a whole table, for the first time or again. If the reading fails, just begin again. Throws Error if the source
+  // has partitions.
+  void begin_refresh() const { source_->begin_refresh(); }
+  // Call it for each row of the table, with a hash of the whole row. If it returns true, the row is new or has changed: emit it
+  // before the next call. The source remembers each hash until a complete refresh lacks it. Throws Error outside of a refresh.
+  bool is_new_row(std::uint64_t hash) const { return source_->is_new_row(hash); }
+  // Says that the table has no further rows. look_up() then drops the rows that are gone. Throws Error outside of a refresh.
+  void end_refresh() const { source_->end_refresh(); }
+
   // Returns the last position(), also that of an earlier run with persist(), or `first` if there is none. Throws Error if
   // it has another type.
   template <class Position>

@@ -132,10 +132,19 @@ struct TimeDoor {
   template <class Out, class K, class State, class E, class W>
   static auto keyed_process(const Stream<T>& stream, K key, State start, E on_element, W on_timer,
                             const KeyedProcessOptions& options) {
-    require_times("keyed_process", *stream.pin());
-    auto& node = stream.template attach<KeyedProcessNode<T, Out, K, State, E, W>>(
-        std::move(key), std::move(start), std::move(on_element), std::move(on_timer), options);
-    return EventResults<Out, T>(stream.handle(node), &node.late());
+    static_assert(!std::is_void_v<Out>,
+                  "keyed_process() with timers needs the type of its output: write keyed_process<Out>(key, start, "
+                  "on_element, on_timer)");
+    if constexpr (std::is_void_v<Out>) {
+      return refused_stream();
+    } else {
+      require_times("keyed_process", *stream.pin());
+      if (options.expire_after)
+        throw Error("keyed_process(): expire_after is not possible with timers. Call context.forget() in a timer");
+      auto& node = stream.template attach<KeyedProcessNode<T, Out, K, State, E, W>>(
+          std::move(key), std::move(start), std::move(on_element), std::move(on_timer), options);
+      return EventResults<Out, T>(stream.handle(node), &node.late());
+    }
   }
 };
 

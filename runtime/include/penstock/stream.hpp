@@ -43,6 +43,7 @@
 #include "penstock/nodes/flatten.hpp"
 #include "penstock/nodes/frequencies.hpp"
 #include "penstock/nodes/keyed_accumulate.hpp"
+#include "penstock/nodes/keyed_process.hpp"
 #include "penstock/nodes/latest.hpp"
 #include "penstock/nodes/look_up.hpp"
 #include "penstock/nodes/map.hpp"

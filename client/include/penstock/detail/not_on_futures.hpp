@@ -97,9 +97,16 @@ class NotOnFutures : public RemoteStream {
   auto look_up(const Row& table, const LookUpOptions& options = {}) const {
     return here<Row>().look_up(table.gather(), options);
   }
-  template <class Out, class... Arguments>
-  auto keyed_process(const Arguments&... arguments) const {
-    return here<Out>().template keyed_process<Out>(arguments...);
+  template <class Out = void, class K, class State, class F>
+  auto keyed_process(const K& key, const State& start, const F& function,
+                     const KeyedProcessOptions& options = {}) const {
+    return here<F>().template keyed_process<Out>(key, start, function, options);
+  }
+  template <class Out = void, class K, class State, class E, class W>
+    requires(!std::is_same_v<W, KeyedProcessOptions>)
+  auto keyed_process(const K& key, const State& start, const E& on_element, const W& on_timer,
+                     const KeyedProcessOptions& options = {}) const {
+    return here<E>().template keyed_process<Out>(key, start, on_element, on_timer, options);
   }
 
  private:

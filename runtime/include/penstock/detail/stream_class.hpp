@@ -38,6 +38,7 @@ struct ScatterOptions;
 struct GatherOptions;
 namespace detail {
 class Runner;
+class StateReading;
 struct PersistDoor;
 template <class T>
 struct ScatterDoor;
@@ -187,6 +188,7 @@ class NodeHandle {
 
   friend class ErrorPolicy;
   friend class detail::Runner;
+  friend class detail::StateReading;
   friend struct detail::PersistDoor;
   template <class T>
   friend class Stream;
@@ -326,6 +328,9 @@ class Stream : public NodeHandle {
   // Emits a running value for each key, and limits the number of keys. See nodes/keyed_accumulate.hpp.
   template <class K = Function, class F = Function, class State, class... Extra>
   auto keyed_accumulate(K key, F function, State start, KeyOptions options, Extra... extra) const;
+  // Calls function(state, x) with the state of the key of x, and emits the result. See nodes/keyed_process.hpp.
+  template <class Out = void, class K = Function, class State, class F = Function>
+  auto keyed_process(K key, State start, F function, const KeyedProcessOptions& options = {}) const;
   // Counts how often each distinct element has occurred. See nodes/frequencies.hpp.
   auto frequencies() const;
 
@@ -499,8 +504,9 @@ class Stream : public NodeHandle {
     return detail::time_door<Door>().interval_join(*this, right, lower, upper, options);
   }
   // Calls your functions in the order of event time, with a state and timers for each key. See event_time/keyed_process.hpp.
-  template <class Out, class K = Function, class State, class E = Function, class W = Function,
+  template <class Out = void, class K = Function, class State, class E = Function, class W = Function,
             class Door = detail::TimeDoor<T>>
+    requires(!std::is_same_v<W, KeyedProcessOptions>)
   auto keyed_process(K key, State start, E on_element, W on_timer, const KeyedProcessOptions& options = {}) const {
     return detail::time_door<Door>().template keyed_process<Out>(*this, std::move(key), std::move(start),
                                                                  std::move(on_element), std::move(on_timer), options);

@@ -3,12 +3,16 @@
 //   in   -1--2-------9--|      the times of one key
 //   out  ------------7--|      an alert when it has been silent for 5
 //
-// Use it for rules that windows and joins cannot express, such as "alert if a sensor is silent for five minutes".
+// Use it for rules that windows and joins cannot express, such as "alert if a sensor is silent for five minutes". Without timers,
+// you need no event time: see nodes/keyed_process.hpp. The application can read the states: see key_states.hpp.
 //
 // The stream needs event_time() before it: see event_time.hpp. Elements wait until the watermark has passed them. So the
 // functions get elements and timers in the order of their times, whatever the order of arrival. At equal times, timers
 // come first. An element that is behind the watermark goes to late() of the results. Without it, such elements are
 // counted and logged.
+//
+// With options.process_late, on_element gets a late element at once instead, with its own time, and context.is_late() is true. If it
+// sets a timer that the watermark has passed, that fires right afterwards. The results of both are late for the nodes after this one.
 //
 // At the end of the stream, the remaining timers fire, and context.has_ended() is true for them. They cannot set new timers.
 //
@@ -44,8 +48,9 @@
 #include <cstddef>
 #include <utility>
 
+#include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/time/by_time.hpp"
-#include "penstock/detail/time/key_timers.hpp"
+#include "penstock/detail/time/key_slot.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 
 namespace penstock {
@@ -60,6 +65,8 @@ class KeyContext {
   EventTime time() const { return detail::event_time_of(stamp_.time); }
   // Returns whether the timer fires only because the stream has ended.
   bool has_ended() const { return has_ended_; }
+  // Returns whether the element has come after the watermark had passed it, which needs the option process_late.
+  bool is_late() const { return is_late_; }
 
   // Emits an element with the event time time(), after the function has returned.
   void emit(Out value) { due_.add(std::move(value), stamp_); }
@@ -76,22 +83,25 @@ class KeyContext {
   template <class, class, class, class, class, class>
   friend class detail::KeyedProcessNode;
 
-  KeyContext(const K& key, detail::KeyTimers& timers, detail::KeyTimers::Own& own, detail::Stamp stamp, bool has_ended)
-      : key_(key), timers_(timers), own_(own), stamp_(std::move(stamp)), has_ended_(has_ended) {}
+  KeyContext(const K& key, detail::KeyTimers& timers, detail::KeyTimers::Own& own, detail::Stamp stamp, bool has_ended,
+             detail::DueResults<Out>& due)
+      : key_(key), timers_(timers), own_(own), stamp_(std::move(stamp)), has_ended_(has_ended), due_(due) {}
 
   const K& key_;
   detail::KeyTimers& timers_;
   detail::KeyTimers::Own& own_;
   const detail::Stamp stamp_;
   const bool has_ended_;
+  bool is_late_ = false;
   bool forgets_ = false;
-  detail::DueResults<Out> due_;
+  detail::DueResults<Out>& due_;
 };
 
 namespace detail {
 
 template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
-class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, OnElement, OnTimer>, T, Out> {
+class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, OnElement, OnTimer>, T, Out>,
+                         public StateAccess {
   using K = KeyOf<Key, T>;
   using Context = KeyContext<K, Out>;
   static_assert(std::is_invocable_v<const OnElement&, State&, const T&, Context&> &&
@@ -103,35 +113,31 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   KeyedProcessNode(const NodeContext& context, Key key, State start, OnElement on_element, OnTimer on_timer,
                    const KeyedProcessOptions& options)
       : Operator<KeyedProcessNode, T, Out>(context, "keyed_process", kWindowingNode),
+        StateAccess(&slots_, typeid(&slots_)),
         key_(std::move(key)),
         start_(std::move(start)),
         on_element_(std::move(on_element)),
         on_timer_(std::move(on_timer)),
         max_keys_(options.max_keys.at_least(1, "keyed_process(): max_keys")),
         max_elements_(options.max_elements.at_least(1, "keyed_process(): max_elements")),
+        processes_late_(options.process_late),
         timers_(*this, options.max_timers.at_least(1, "keyed_process(): max_timers")) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     const EventNanos time = required_time(*this, delivery);
     late_.count_input();
-    if (time < figures_.watermark()) return late_.take<T>(std::forward<U>(value), figures_.watermark(), delivery);
-    if (waiting_.size() >= max_elements_) refuse_more(*this, "elements that wait", "max_elements", max_elements_);
+    const bool is_late = time < figures_.watermark();
+    if (is_late && !processes_late_) return late_.take<T>(std::forward<U>(value), figures_.watermark(), delivery);
+    if (!is_late && waiting_.size() >= max_elements_)
+      refuse_more(*this, "elements that wait", "max_elements", max_elements_);
     waiting_.add(time, Item{keep<T>(std::forward<U>(value)), delivery.token()});
+    if (is_late) run_until(figures_.watermark(), true, delivery);
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override {
-    if (!figures_.advance(*this, watermark)) return watermark;
-    for (;;) {
-      const bool has_element = waiting_.has_before(watermark);
-      if (const auto timer = timers_.take_until(has_element ? waiting_.first_time() : watermark)) {
-        wake(*static_cast<Slot&>(*timer->own).row, timer->time, !has_element && watermark == kEndOfTime, delivery);
-      } else if (has_element) {
-        process_first(delivery);
-      } else {
-        return watermark;
-      }
-    }
+    if (figures_.advance(*this, watermark)) run_until(watermark, false, delivery);
+    return watermark;
   }
   void flush(Delivery& delivery) {
     on_watermark(kEndOfTime, delivery);
@@ -147,6 +153,7 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   LateElements& late() { return late_; }
 
   void saves(SavedState& saved) override {
+    const Change change(*this);
     figures_.saves(saved);
     const auto elements = saved.type<T>();
     const auto keys = saved.keys<K>();
@@ -173,22 +180,37 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
     T value;
     Token token;
   };
-  struct Slot;
+  using Slot = KeySlot<K, State>;
   using Row = typename SavedTable<Slot>::Row;
-  struct Slot : KeyTimers::Own {
-    explicit Slot(const State& start) : state(start) {}
-    State state;
-    const K* key = nullptr;
-    Row* row = nullptr;  // for its timers
-  };
 
-  void process_first(Delivery& delivery) {
+  void run_until(EventNanos watermark, bool is_late, Delivery& delivery) {
+    for (;;) {
+      const bool has_element = waiting_.has_before(watermark);
+      if (const auto timer = timers_.take_until(has_element ? waiting_.first_time() : watermark)) {
+        wake(*static_cast<Slot&>(*timer->own).row, timer->time, !has_element && watermark == kEndOfTime, delivery);
+      } else if (has_element) {
+        process_first(is_late, delivery);
+      } else {
+        return;
+      }
+    }
+  }
+
+  void process_first(bool is_late, Delivery& delivery) {
     auto first = waiting_.take_first();
     T& value = first.item.value;
     const WithStamp own(delivery, {std::move(first.item.token), first.time});
     try {
-      call(slot_of(detail::invoke(key_, std::as_const(value))), false, delivery,
-           [&](State& state, Context& context) { detail::invoke(on_element_, state, std::as_const(value), context); });
+      const auto on_element = [&](State& state, Context& context) {
+        context.is_late_ = is_late;
+        detail::invoke(on_element_, state, std::as_const(value), context);
+      };
+      DueResults<Out> due;
+      {
+        const Change change(*this);
+        call(slot_of(detail::invoke(key_, std::as_const(value))), false, delivery, on_element, due);
+      }
+      due.push(*this, delivery);
     } catch (...) {
       std::any element;
       if constexpr (kRetriable<T>) element = Carefully<T>::to_any(std::addressof(value), true);
@@ -198,7 +220,14 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
 
   void wake(Row& slot, EventNanos time, bool has_ended, Delivery& delivery) {
     const WithStamp own(delivery, {{}, time});
-    guarded(*this, delivery, [&] { call(slot, has_ended, delivery, on_timer_); });
+    guarded(*this, delivery, [&] {
+      DueResults<Out> due;
+      {
+        const Change change(*this);
+        call(slot, has_ended, delivery, on_timer_, due);
+      }
+      due.push(*this, delivery);
+    });
   }
 
   Row& slot_of(const K& key) {
@@ -216,16 +245,15 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   }
 
   template <class F>
-  void call(Row& row, bool has_ended, Delivery& delivery, const F& function) {
+  void call(Row& row, bool has_ended, Delivery& delivery, const F& function, DueResults<Out>& due) {
     Slot& slot = row.change();
-    Context context(*slot.key, timers_, slot, delivery.stamp(), has_ended);
+    Context context(*slot.key, timers_, slot, delivery.stamp(), has_ended, due);
     detail::invoke(function, slot.state, context);
     if (context.forgets_) {
       timers_.cancel(slot);
       slots_.erase(slots_.find(*slot.key));
       figures_.set_open(slots_.size());
     }
-    context.due_.push(*this, delivery);
   }
 
   const Key key_;
@@ -234,9 +262,10 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   const OnTimer on_timer_;
   const std::size_t max_keys_;
   const std::size_t max_elements_;
+  const bool processes_late_;
   ByEventTime<Item> waiting_;
   SavedTable<Slot> rows_;
-  KeyMap<K, Row> slots_;
+  KeySlots<K, State> slots_;
   KeyTimers timers_;
   TimeFigures figures_;
   LateElements late_{*this, "late()"};

@@ -98,6 +98,10 @@ struct KeyedProcessOptions {
   Size max_timers = 10'000'000;
   // The number of elements that can wait for the watermark. Default: 10 million.
   Size max_elements = 10'000'000;
+  // With timers: on_element also gets the late elements, as soon as they arrive. Default: false.
+  bool process_late = false;
+  // Without timers: forgets a key that has had no element for this long, by the clock. Default: unlimited.
+  std::optional<Interval> expire_after = {};
 };
 
 }  // namespace penstock

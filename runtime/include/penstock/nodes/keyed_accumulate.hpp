@@ -6,6 +6,9 @@
 // More parameters may follow: s.keyed_accumulate(key, f, start, options, returns_state, with_state, args...). All after
 // `start` are optional, but their order is fixed.
 //
+// To emit something else than the state without copying that, or to forget keys, use nodes/keyed_process.hpp. The application can read
+// the states: see key_states.hpp.
+//
 // Parameters:
 // - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <.
 // - f: combines the state of the key with the element, as in accumulate.hpp.
@@ -34,6 +37,7 @@
 
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/nodes/accumulate.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -45,12 +49,14 @@ inline bool needs_order(const NodeBase& node, std::size_t max_keys) {
 }
 
 template <class K, class F, class T, class Key, class State>
-class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, State>, T, std::pair<Key, State>> {
+class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, State>, T, std::pair<Key, State>>,
+                            public StateAccess {
   using Item = std::pair<Key, State>;
 
  public:
   KeyedAccumulateNode(NodeContext context, K key, F function, State start, std::size_t max_keys)
       : Operator<KeyedAccumulateNode, T, Item>(std::move(context), "keyed_accumulate", kConsumingNode),
+        StateAccess(&items_, typeid(&items_)),
         key_(std::move(key)),
         function_(std::move(function)),
         start_(std::move(start)),
@@ -62,6 +68,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
     call_user(
         *this, delivery,
         [&] {
+          const Change change(*this);
           item = &item_of(detail::invoke(key_, std::as_const(value)));
           State& state = item->get().second;
           if constexpr (InPlace<F, State, T>) {
@@ -78,6 +85,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
   }
 
   void saves(SavedState& saved) override {
+    const Change change(*this);
     const auto keys = saved.keys<Key>();
     const auto states = saved.type<State>();
     items_.saves(
@@ -108,10 +116,12 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
 // With returns_state or with_state: emits a pair of the key and what accumulate() would emit.
 template <class K, class F, class T, class State, class Step,
           class Emitted = std::pair<KeyOf<K, T>, typename Step::template Emitted<State>>>
-class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputNode<K, F, T, State, Step>, T, Emitted> {
+class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputNode<K, F, T, State, Step>, T, Emitted>,
+                                      public StateAccess {
  public:
   KeyedAccumulateWithOutputNode(NodeContext context, K key, F function, State start, std::size_t max_keys)
       : Operator<KeyedAccumulateWithOutputNode, T, Emitted>(std::move(context), "keyed_accumulate", kConsumingNode),
+        StateAccess(&states_, typeid(&states_)),
         key_(std::move(key)),
         function_(std::move(function)),
         start_(std::move(start)),
@@ -125,6 +135,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
   }
 
   void saves(SavedState& saved) override {
+    const Change change(*this);
     const auto keys = saved.keys<KeyOf<K, T>>();
     const auto states = saved.type<State>();
     states_.saves(
@@ -138,6 +149,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
  private:
   Emitted step(const T& value) {
     KeyOf<K, T> key = detail::invoke(key_, value);
+    const Change change(*this);
     State& state = states_.use(
         key, [&] { return start_; }, needs_order(*this, max_keys_));
     while (states_.size() > max_keys_) states_.drop_oldest();

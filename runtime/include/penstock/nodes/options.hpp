@@ -107,8 +107,10 @@ struct LookUpOptions {
   Size max_rows = 10'000'000;
   // The number of elements that can wait until the table is loaded. At least 1.
   Size max_waiting = 10'000'000;
-  // If false, elements do not wait until the table is loaded.
+  // If false, elements do not wait until the table is loaded, and do not fail if its source has failed.
   bool wait_for_table = true;
+  // If true, a row stays in the table although its source no longer has it. Tombstones still delete rows.
+  bool keep_missing_rows = false;
 };
 
 // The options of window(interval).

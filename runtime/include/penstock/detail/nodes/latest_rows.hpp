@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/nodes/row_choice.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 
 namespace penstock::detail {
@@ -16,6 +18,7 @@ class LatestRows {
   struct Entry {
     Row row;
     Token token;
+    mutable RowChoice choice;  // a sweep visits each, and replaces only the entries that it changes
     const K* key = nullptr;
   };
 
@@ -26,14 +29,36 @@ class LatestRows {
     return found != by_key_.end() ? &*found->second : nullptr;
   }
 
-  void set(K key, Row row, Token token) {
-    Token replaced;  // released last, because its callback may emit
-    if (const auto old = by_key_.find(key); old != by_key_.end()) {
-      replaced = old->second->token;
-      by_key_.erase(old);
+  const auto& by_key() const { return by_key_; }
+
+  // These return the tokens of the rows that have left. Release them last, because their callbacks may emit.
+  Token set(K key, Row row, Token token, RowOrigin origin) {
+    const Entry* const old = is_refreshed_row(origin) ? find(key) : nullptr;
+    if (old == nullptr) return put(std::move(key), std::move(row), std::move(token), RowChoice(origin));
+    Row chosen = copy_of(old->choice.add(std::addressof(old->row), std::addressof(row), origin, kElementCalls<Row>));
+    return put(std::move(key), std::move(chosen), std::move(token), std::move(old->choice));
+  }
+  Token erase(const K& key) {
+    const auto old = by_key_.find(key);
+    if (old == by_key_.end()) return {};
+    Token token = old->second->token;
+    by_key_.erase(old);
+    return token;
+  }
+  std::vector<Token> apply(const TableSweep& sweep) {
+    std::vector<Token> tokens;
+    // The loop may visit a replaced entry again, which does not change it.
+    for (auto next = by_key_.begin(); next != by_key_.end();) {
+      const Entry& entry = *next->second;
+      ++next;
+      const RowChoice::Verdict verdict = entry.choice.apply(sweep);
+      if (verdict == RowChoice::Verdict::kGone) tokens.push_back(erase(*entry.key));
+      if (verdict != RowChoice::Verdict::kChanged) continue;
+      Row chosen = copy_of(entry.choice.chosen());
+      entry.choice.shrink();
+      put(*entry.key, std::move(chosen), entry.token, std::move(entry.choice));
     }
-    auto& [own_key, entry] = *by_key_.try_emplace(std::move(key), saved_, std::move(row), std::move(token)).first;
-    entry.change().key = &own_key;
+    return tokens;
   }
 
   // The rows stay, because the next run may need them.
@@ -49,14 +74,32 @@ class LatestRows {
     const auto write = [&](Entry& entry) {
       keys.write(*entry.key);
       rows.write(entry.row);
+      if (const void* const fallback = entry.choice.save(saved)) rows.write(*static_cast<const Row*>(fallback));
     };
     saved_.saves(saved, size(), write, [&] {
       K key = keys.read();
-      if (find(key) == nullptr) set(std::move(key), rows.read(), {});
+      if (find(key) != nullptr) return;
+      Row row = rows.read();
+      RowChoice choice(kEarlierUnknownRow);
+      if (choice.load(saved)) {
+        const Row fallback = rows.read();
+        choice.add_fallback(std::addressof(row), std::addressof(fallback), kElementCalls<Row>);
+      }
+      put(std::move(key), std::move(row), {}, std::move(choice));
     });
   }
 
  private:
+  static Row copy_of(const void* row) { return *static_cast<const Row*>(row); }
+
+  Token put(K key, Row&& row, Token token, RowChoice choice) {
+    Token replaced = erase(key);
+    auto& [own_key, entry] =
+        *by_key_.try_emplace(std::move(key), saved_, std::move(row), std::move(token), std::move(choice)).first;
+    entry.change().key = &own_key;
+    return replaced;
+  }
+
   SavedTable<Entry> saved_;
   KeyMap<K, typename SavedTable<Entry>::Row> by_key_;
 };

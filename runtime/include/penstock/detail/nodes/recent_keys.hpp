@@ -44,6 +44,15 @@ class RecentKeys {
     return found != table_.end() ? &found->second.row->value : nullptr;
   }
 
+  const auto& by_key() const { return table_; }
+
+  // Requires a known key.
+  void erase(const Key& key) {
+    const auto found = table_.find(key);
+    unlink(found->second);
+    table_.erase(found);
+  }
+
   // These require that the map is not empty.
   const Value& oldest() const { return oldest_->row->value; }
   template <class Last>

@@ -23,6 +23,8 @@ class RunningState {
   // Requires empty().
   void set(State&& state) { first_.emplace(std::move(state)); }
 
+  // Another thread may call it during push_down().
+  const State& peek() const { return copies_.empty() ? *first_ : copies_.front(); }
   // Returns the state for modification.
   State& get() {
     if constexpr (kCopyable<State>) {
@@ -62,6 +64,7 @@ class RunningState<State, Passing::kRegister> {
   explicit RunningState(std::optional<State> start) : state_(std::move(start)) {}
   bool empty() const { return !state_; }
   void set(State&& state) { state_.emplace(std::move(state)); }
+  const State& peek() const { return *state_; }
   State& get() { return *state_; }
   void push_down(Outlet<State>& outlet, Delivery& delivery) { outlet.push_down(std::as_const(*state_), delivery); }
 

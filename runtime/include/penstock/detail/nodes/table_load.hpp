@@ -1,4 +1,4 @@
-// Decides whether the elements of look_up() must wait for the first rows of its table.
+// Decides whether the elements of look_up() must wait for its table, and when the rows that are gone leave it.
 #pragma once
 
 #include <cstddef>
@@ -7,30 +7,40 @@
 #include <optional>
 #include <string>
 
-#include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/nodes/join_pause.hpp"
+#include "penstock/detail/nodes/row_origin.hpp"
 #include "penstock/nodes/options.hpp"
 
 namespace penstock::detail {
+
+class TableSweep;
 
 // The table is loaded when its sources have caught up, and their rows have arrived. Use it on the node's thread.
 class TableLoad final : public JoinPause {
  public:
   enum class State : std::uint8_t {
     kLoading,
-    kLoaded,  // for good
-    kBroken,  // a source has failed or was closed before it had caught up
+    kLoaded,
+    kBroken,  // a source has failed, or was closed before it had caught up
   };
 
-  // It calls changed() when look() may have another answer, and no element or end tells the node of that.
-  TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options,
-            absl::AnyInvocable<void(Delivery&)> changed);
+  // Functions of the node.
+  struct Calls {
+    void (*changed)(NodeBase& node, Delivery& delivery);  // look() may have another answer
+    void (*sweep)(NodeBase& node, const TableSweep& sweep);
+  };
+
+  TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options, Calls calls);
+  ~TableLoad() override;
 
   bool is_loaded() const { return state_ == State::kLoaded; }
   State look();
   // For the elements, if it is broken.
   std::exception_ptr error() const;
+  // Call it for each row that arrives.
+  RowOrigin origin_of(const Delivery& delivery);
+  using JoinPause::watch_sources;
 
   // These throw Error at a limit. Call the first one before one more element waits.
   void admit_element(std::size_t waiting);
@@ -42,16 +52,26 @@ class TableLoad final : public JoinPause {
   bool may_pause(const SourcePace& /*source*/) const override { return true; }
   void on_sources_changed() override;
 
+  struct Sources;
+
+  Sources& sources();
   State find_state();
-  bool have_rows_arrived();
+  void follow_sources();
+  void apply(const TableSweep& sweep);
   void log_idle_source();
+  void log_stale_rows();
 
   const std::size_t max_rows_;
   const std::size_t max_waiting_;
-  absl::AnyInvocable<void(Delivery&)> changed_;
-  State state_;
+  const bool waits_;
+  const bool keeps_missing_rows_;
+  const Calls calls_;
+  const Owned<Sources> table_sources_;
+  State state_ = State::kLoading;
+  bool was_loaded_ = false;
+  bool may_be_restoring_ = true;
   std::string broken_source_;
-  enum class Arrival : std::uint8_t { kUnknown, kSending, kSent, kArrived } probe_ = Arrival::kUnknown;
+  enum class Probing : std::uint8_t { kIdle, kSending, kSent } probe_ = Probing::kIdle;
   std::optional<Loop::Timer> log_timer_;
 };
 

@@ -23,6 +23,8 @@
 
 namespace penstock::detail {
 
+class TableRefresh;
+
 // start() runs the coroutine run_body(). When it returns, the stream ends. stop() cancels it, and the next start() runs
 // it again. If it throws, the node's error policy applies and the source stops. A running source keeps its graph alive.
 // A drain() after a stop() waits until the coroutine has ended.
@@ -99,6 +101,12 @@ class CoroutineNode : public NodeBase, public SourceControl {
   Partitions& own_partitions() const;
   std::uint64_t add_partition(std::string name) const { return own_partitions().add(std::move(name)); }
 
+  // These are in runtime/sources/refreshing_source.cpp.
+  bool only_feeds_tables();
+  void begin_refresh();
+  bool is_new_row(std::uint64_t digest);
+  void end_refresh();
+
   // Returns null if there is no position. Throws Error if it has another type. From now on, cuts wait for set_position()
   // after each element.
   const std::string* position(std::string signature);
@@ -170,6 +178,8 @@ class CoroutineNode : public NodeBase, public SourceControl {
   const Owned<OwnPosition> own_position_;
   std::function<void(NodeReport&)> add_lag_;  // protected by shape_mutex()
   SourceProgress progress_;
+  Owned<TableRefresh> refresh_;  // null before the first one
+  bool stamps_rows_ = false;
   bool is_position_pending_ = false;
   std::uint64_t partition_ = 0;
   std::atomic<bool> wanted_{false};

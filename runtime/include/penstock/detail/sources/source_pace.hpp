@@ -3,11 +3,14 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
+
+struct TableVersion;
 
 // A pause holds the delivery of the source's next element, as a slow node would. So the source's position is exact, cuts pass,
 // and the queues after it run empty. Thread-safe.
@@ -29,8 +32,12 @@ class SourcePace {
   void set_run(Run run);
   // A finite source has come to its end, or a live one to the end of its backlog. Returns false if it had before.
   bool catch_up() { return !has_caught_up_.exchange(true); }
+  // See runtime/sources/table_refresh.hpp.
+  void set_table(std::shared_ptr<const TableVersion> table);
 
   // ---- for joins ----
+  // Null unless the source reads a whole table.
+  std::shared_ptr<const TableVersion> table();
   Kind kind() const { return kind_; }
   Run run() const { return run_; }
   bool has_caught_up() const { return has_caught_up_; }
@@ -50,6 +57,7 @@ class SourcePace {
   std::atomic<std::uint64_t> elements_{0};
   Mutex mutex_;
   Delivery held_ PENSTOCK_GUARDED_BY(mutex_);
+  std::shared_ptr<const TableVersion> table_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::detail

@@ -1,0 +1,46 @@
+// Decides when keyed_process() forgets an idle key, by the time that the job has run.
+//
+// The time between two runs does not count. Otherwise an outage would remove the states of keys whose elements wait in a backlog.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/event_time/options.hpp"
+
+namespace penstock::detail {
+
+template <class State>
+struct UsedState {
+  State state;
+  Duration used;
+};
+
+// Use it on the node's thread. drain() does not wait for its timer.
+class KeyExpiry {
+ public:
+  // Throws Error for invalid options. The timer calls `expire`.
+  KeyExpiry(Method expire, const KeyedProcessOptions& options);
+
+  bool is_on() const { return after_.has_value(); }
+  Duration now() const { return is_on() ? earlier_ + (expire_.node->loop()->now() - since_) : earlier_; }
+  bool is_due(Duration used, Duration now) const { return after_ && now - used >= *after_; }
+  // Sets the timer for the oldest key, unless it is set.
+  void watch(Duration used);
+  void stop();
+  void saves(SavedState& saved);
+
+ private:
+  const Method expire_;
+  std::optional<Duration> after_;
+  Duration earlier_{};  // the time of all runs before since_
+  TimePoint since_;
+  std::optional<Loop::Timer> timer_;
+};
+
+// These throw Error.
+[[noreturn]] void refuse_key(const NodeBase& node, std::size_t limit);
+[[noreturn]] void refuse_nested_step(const NodeBase& node);
+
+}  // namespace penstock::detail

@@ -1,0 +1,65 @@
+// One call of the function of keyed_process() without event time. It knows no node, table or clock.
+#pragma once
+
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/invoke.hpp"
+
+namespace penstock::detail {
+
+// The context that the function gets. Out is void if the function returns its output.
+template <class K, class Out>
+class StepContext {
+  using Emitted = std::conditional_t<std::is_void_v<Out>, char, Out>;
+
+ public:
+  explicit StepContext(const K& key) : key_(key) {}
+  // A function that took a copy would lose its calls.
+  StepContext(const StepContext&) = delete;
+  StepContext& operator=(const StepContext&) = delete;
+
+  const K& key() const { return key_; }
+  void forget() { forgets_ = true; }
+  template <class U = Emitted>
+  void emit(U&& value) {
+    static_assert(!std::is_void_v<Out>, "context.emit() needs the type of the output: write keyed_process<Out>(...)");
+    if constexpr (!std::is_void_v<Out>) emitted_.push_back(std::forward<U>(value));
+  }
+  template <class Time>
+  void wake_at(const Time& /*time*/) {
+    static_assert(std::is_void_v<Time>,
+                  "timers need event time: write keyed_process<Out>(key, start, on_element, on_timer)");
+  }
+
+  bool forgets() const { return forgets_; }
+  std::vector<Emitted>& emitted() { return emitted_; }
+
+ private:
+  const K& key_;
+  bool forgets_ = false;
+  std::vector<Emitted> emitted_;
+};
+
+template <class F, class State, class T, class Context>
+concept StepFunction =
+    std::is_invocable_v<const F&, State&, const T&, Context&> || std::is_invocable_v<const F&, State&, const T&>;
+
+// Returns a copy of a result that refers to the state.
+template <class F, class State, class T, class Context>
+auto run_step(const F& function, State& state, const T& element, Context& context) {
+  if constexpr (std::is_invocable_v<const F&, State&, const T&, Context&>) {
+    return detail::invoke(function, state, element, context);
+  } else {
+    return detail::invoke(function, state, element);
+  }
+}
+
+// Whether a function would change only its own copy of the state. A parameter with auto cannot be deduced from braces.
+template <class F, class State, class T, class Context>
+concept CopiesState = requires(const F& function, const T& element, Context& context) {
+  function({std::declval<State>()}, element, context);
+} || requires(const F& function, const T& element) { function({std::declval<State>()}, element); };
+
+}  // namespace penstock::detail

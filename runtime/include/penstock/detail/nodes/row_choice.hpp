@@ -1,0 +1,43 @@
+// The origin of the row that look_up() has for a key, and the rows that take its place if a refresh no longer has it.
+#pragma once
+
+#include <cstdint>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/nodes/row_origin.hpp"
+#include "penstock/detail/owned.hpp"
+
+namespace penstock::detail {
+
+class TableSweep;
+
+// Most keys have one row, which the table stores. For the others, this class has a copy of each *candidate*.
+class RowChoice {
+ public:
+  enum class Verdict : std::uint8_t { kSame, kChanged, kGone };
+
+  explicit RowChoice(RowOrigin origin);
+  RowChoice(RowChoice&& other) noexcept;
+  ~RowChoice();
+
+  // Another row has come for the key. Returns the row that counts now, which the caller must copy.
+  const void* add(const void* present, const void* row, RowOrigin origin, const ElementCalls& calls);
+  // After kChanged, the caller must copy chosen(), and then call shrink().
+  Verdict apply(const TableSweep& sweep);
+  const void* chosen() const;
+  void shrink();
+
+  // Only a plain candidate is saved, because the next run refreshes the others again. Returns it for the caller to write, or null.
+  const void* save(SavedState& saved) const;
+  // Returns true if such a row follows. Pass it to add_fallback().
+  bool load(SavedState& saved);
+  void add_fallback(const void* present, const void* fallback, const ElementCalls& calls);
+
+ private:
+  struct Candidates;
+
+  RowOrigin origin_;
+  Owned<Candidates> candidates_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,72 @@
+// Lets other threads read the states of a node with keys: see key_states.hpp.
+#pragma once
+
+#include <atomic>
+#include <typeinfo>
+
+namespace penstock::detail {
+
+// A base of such a node. It only points to the table, so that only a program that reads it compiles the code for that.
+//
+// A node without readers takes no lock. It only notes which thread is changing the table. The first reader creates the lock, and
+// waits for the end of that change. A thread that has the lock may take it again.
+class StateAccess {
+ public:
+  // The node keeps one while it changes its table, but not while it emits.
+  class Change {
+   public:
+    [[gnu::always_inline]] explicit Change(StateAccess& access)
+        : access_(access), outer_(access.unlocked_.load(std::memory_order_relaxed)) {
+      access.unlocked_.store(this_thread(), std::memory_order_relaxed);
+      std::atomic_signal_fence(std::memory_order_seq_cst);  // share() makes it a fence between threads
+      is_locked_ = access.lock_.load(std::memory_order_relaxed) != nullptr;
+      if (is_locked_) [[unlikely]]
+        access.lock_for_change(outer_);
+    }
+    [[gnu::always_inline]] ~Change() {
+      if (is_locked_) [[unlikely]]
+        access_.unlock();
+      access_.unlocked_.store(outer_, std::memory_order_release);
+    }
+    Change(const Change&) = delete;
+    Change& operator=(const Change&) = delete;
+
+   private:
+    StateAccess& access_;
+    const void* const outer_;
+    bool is_locked_ = false;
+  };
+
+  // `type` is that of the pointer to the table.
+  StateAccess(const void* table, const std::type_info& type) : table_(table), type_(type) {}
+  StateAccess(const StateAccess&) = delete;
+  StateAccess& operator=(const StateAccess&) = delete;
+
+  // ---- for readers, on any thread ----
+  // Returns null if the table has another type.
+  template <class Table>
+  const Table* table_as() const {
+    return type_ == typeid(Table*) ? static_cast<const Table*>(table_) : nullptr;
+  }
+  // Call it before the first lock().
+  void share();
+  // Throws Error instead of a deadlock between the functions of two nodes.
+  void lock();
+  void unlock();
+
+ protected:
+  ~StateAccess();
+
+ private:
+  struct Lock;
+
+  [[gnu::always_inline]] static const void* this_thread() { return __builtin_thread_pointer(); }
+  void lock_for_change(const void* outer);
+
+  std::atomic<const void*> unlocked_{nullptr};  // the thread that changes the table without the lock
+  std::atomic<Lock*> lock_{nullptr};            // owned
+  const void* const table_;
+  const std::type_info& type_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,182 @@
+// s.keyed_process(key, start, f, options): calls f with the state of each element's key, and emits its result.
+//
+//   in   -a1-b5-a2-|
+//   out  -1--5--3--|      keyed_process(letter, 0, sum += number)
+//
+// The function changes the state in place, so a large state is never copied. It gets the elements in the order of their arrival,
+// and each result has the event time of its element, if that has one. For timers and the order of event time, see
+// event_time/keyed_process.hpp. The application can read the states: see key_states.hpp.
+//
+// The function may take a context as its third argument, which is valid during the call:
+// - context.key() returns the key.
+// - context.forget() removes the key and its state after the function has returned.
+// - context.emit(x) emits any number of results after the function has returned. It needs their type, as in
+//   keyed_process<Alert>(...), and a function that returns nothing.
+//
+// Parameters:
+// - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <.
+// - start: the state of a new key.
+// - f: a function of (State&, const T&) or (State&, const T&, auto& context).
+// - options.max_keys: the number of keys that can have a state. Default: 10 million.
+// - options.expire_after: forgets a key that has had no element for this long, by the clock. With persist(), the time between two
+//   runs does not count. A graph without a loop gets the default one. No key expires after the end of the stream. Default: unlimited.
+//
+// Errors: throws Error for invalid options. The node's error policy (failure.hpp) applies if a function throws. This call then
+// emits nothing and does not forget its key, but its changes of the state stay. retry() is not possible. A reached limit is an
+// outage (error.hpp).
+//
+// Thread safety: the functions run on the graph's loop. Without a loop, they run on the thread that calls emit(), and only one
+// thread at a time may call it. emit() blocks until the results have been delivered.
+//
+// Example:
+//
+//   // Numbers the orders of each symbol, and begins again after a quiet hour.
+//   orders.keyed_process(&Order::symbol, 0, [](int& count, const Order&) { return ++count; }, {.expire_after = 1h});
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/nodes/key_expiry.hpp"
+#include "penstock/detail/nodes/key_step.hpp"
+#include "penstock/detail/nodes/recent_keys.hpp"
+#include "penstock/detail/nodes/state_access.hpp"
+#include "penstock/detail/stream_class.hpp"
+
+namespace penstock {
+namespace detail {
+
+// With kReturns, the function returns its output.
+template <class T, class Out, bool kReturns, class Key, class State, class F>
+class KeyedStepNode : public Operator<KeyedStepNode<T, Out, kReturns, Key, State, F>, T, Out>, public StateAccess {
+  using K = KeyOf<Key, T>;
+  using Context = StepContext<K, std::conditional_t<kReturns, void, Out>>;
+  using Slot = UsedState<State>;
+
+ public:
+  KeyedStepNode(const NodeContext& context, Key key, State start, F function, const KeyedProcessOptions& options)
+      : Operator<KeyedStepNode, T, Out>(context, "keyed_process", kConsumingNode),
+        StateAccess(&slots_, typeid(&slots_)),
+        key_(std::move(key)),
+        start_(std::move(start)),
+        function_(std::move(function)),
+        max_keys_(options.max_keys.at_least(1, "keyed_process(): max_keys")),
+        expiry_(method<&KeyedStepNode::expire>(this), options) {}
+
+  void receive(const T& value, Delivery& delivery) {
+    const K& key = detail::invoke(key_, value);
+    Context context(key);
+    if constexpr (kReturns) {
+      Out result = step(value, context);
+      if (context.forgets()) forget(key);
+      this->push_down(std::move(result), delivery);
+    } else {
+      step(value, context);
+      if (context.forgets()) forget(key);
+      for (auto&& result : context.emitted()) this->push_down(std::move(result), delivery);
+    }
+  }
+  void flush(Delivery& /*delivery*/) { expiry_.stop(); }
+
+  const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
+
+  void saves(SavedState& saved) override {
+    const Change change(*this);
+    saved.setting("order", "arrival");
+    const auto keys = saved.keys<K>();
+    const auto states = saved.type<State>();
+    expiry_.saves(saved);
+    const auto write = [&](Slot& slot) {
+      states.write(slot.state);
+      saved.number(static_cast<std::uint64_t>(slot.used.count()));
+    };
+    slots_.saves(saved, keys, write, [&](const K& key) {
+      Slot slot{states.read(), Duration(static_cast<Duration::rep>(saved.number(0)))};
+      saved.require(slot.used >= Duration::zero());
+      slots_.use(key, [&] { return std::move(slot); });
+    });
+  }
+  void on_restored(Delivery& /*delivery*/) override { expire(); }
+
+ private:
+  struct Running {
+    ~Running() { is_running = false; }
+    bool& is_running;
+  };
+
+  auto step(const T& value, Context& context) {
+    if (std::exchange(is_running_, true)) refuse_nested_step(*this);
+    const Running until_the_end{is_running_};
+    const Change change(*this);
+    const Duration now = expiry_.now();
+    if (expiry_.is_on()) drop_idle(now);  // a busy loop delays the timer
+    if (slots_.size() >= max_keys_ && slots_.find(checked_key(context.key())) == nullptr) refuse_key(*this, max_keys_);
+    Slot& slot = slots_.use(
+        context.key(),
+        [&] {
+          return Slot{start_, now};
+        },
+        expiry_.is_on() || this->saving() != nullptr);
+    slot.used = now;
+    if (expiry_.is_on()) expiry_.watch(slots_.oldest().used);
+    return run_step(function_, slot.state, value, context);
+  }
+
+  void forget(const K& key) {
+    const Change change(*this);
+    slots_.erase(key);
+  }
+
+  void drop_idle(Duration now) {
+    while (slots_.size() > 0 && expiry_.is_due(slots_.oldest().used, now)) slots_.drop_oldest();
+  }
+
+  void expire() {
+    const Change change(*this);
+    drop_idle(expiry_.now());
+    if (slots_.size() > 0) expiry_.watch(slots_.oldest().used);
+  }
+
+  const Key key_;
+  const State start_;
+  const F function_;
+  const std::size_t max_keys_;
+  RecentKeys<K, Slot> slots_;
+  KeyExpiry expiry_;
+  bool is_running_ = false;
+};
+
+}  // namespace detail
+
+template <class T>
+template <class Out, class K, class State, class F>
+auto Stream<T>::keyed_process(K key, State start, F function, const KeyedProcessOptions& options) const {
+  using Kept = detail::Stored<State>;
+  using Context = detail::StepContext<detail::KeyOf<K, T>, Out>;
+  if constexpr (!detail::Known<T> || !detail::KeyCall<K, T>::kFits) {
+    return detail::refused_stream();
+  } else if constexpr (!detail::StepFunction<F, Kept, T, Context> || detail::CopiesState<F, Kept, T, Context>) {
+    static_assert(std::is_void_v<F>,
+                  "keyed_process(key, start, f) needs f(State& state, const T& element) or f(State& state, const T& "
+                  "element, auto& context), where State is the type of start. f must not be mutable");
+    return detail::refused_stream();
+  } else {
+    using Result =
+        decltype(detail::run_step(function, std::declval<Kept&>(), std::declval<const T&>(), std::declval<Context&>()));
+    constexpr bool kReturns = std::is_void_v<Out>;
+    constexpr bool kFits = kReturns != std::is_void_v<Result> && !detail::AwaitableResult<Result>;
+    static_assert(kFits,
+                  "the function of keyed_process(...) must return its output, and that of keyed_process<Out>(...) must "
+                  "return nothing and call context.emit(). Neither can be a coroutine");
+    if constexpr (kFits) {
+      using Node = detail::KeyedStepNode<T, std::conditional_t<kReturns, Result, Out>, kReturns, K, Kept, F>;
+      return handle(attach<Node>(std::move(key), std::move(start), std::move(function), options));
+    } else {
+      return detail::refused_stream();
+    }
+  }
+}
+
+}  // namespace penstock

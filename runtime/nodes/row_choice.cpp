@@ -1,0 +1,100 @@
+#include "penstock/detail/nodes/row_choice.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "penstock/saved_state.hpp"
+#include "runtime/nodes/table_sweep.hpp"
+#include "runtime/state/file_identity.hpp"
+
+namespace penstock::detail {
+
+struct RowChoice::Candidates {
+  struct One {
+    std::unique_ptr<void, void (*)(void*)> row;
+    RowOrigin origin;
+  };
+
+  void add(const void* row, RowOrigin origin, const ElementCalls& calls) {
+    One copy{{calls.keep(const_cast<void*>(row), false), calls.free}, origin};
+    // A row comes again only after an incomplete result, so a key with many rows is rarely searched.
+    if (!all.empty() && (origin <= newest || !have_one_source(origin, newest)))
+      std::erase_if(all, [origin](const One& each) { return each.origin == origin; });
+    newest = std::max(newest, origin);
+    all.push_back(std::move(copy));
+  }
+
+  std::vector<One> all;  // the last one is chosen, and only the first one can be plain
+  RowOrigin newest = kPlainRow;
+  bool is_ordered = false;  // the order of a result has decided between them
+};
+
+RowChoice::RowChoice(RowOrigin origin) : origin_(origin) {}
+RowChoice::RowChoice(RowChoice&& other) noexcept = default;
+RowChoice::~RowChoice() = default;
+
+const void* RowChoice::add(const void* present, const void* row, RowOrigin origin, const ElementCalls& calls) {
+  if (!candidates_) {
+    if (origin == origin_ || origin_ == kEarlierRefreshedRow || origin_ == kEarlierUnknownRow) {
+      origin_ = origin;
+      return row;
+    }
+    Owned<Candidates> first(new Candidates);
+    first->add(present, origin_, calls);
+    candidates_ = std::move(first);
+  }
+  candidates_->add(row, origin, calls);
+  auto& all = candidates_->all;
+  // Only the end of the result shows whether an edited row is the last one of its key.
+  if (candidates_->is_ordered && origin != origin_ && have_one_source(origin, origin_))
+    std::swap(all.back(), all[all.size() - 2]);
+  origin_ = all.back().origin;
+  return chosen();
+}
+
+// The source whose row has come last counts, and of its rows the last one in its result.
+RowChoice::Verdict RowChoice::apply(const TableSweep& sweep) {
+  if (!candidates_) return sweep.position_of(origin_) ? Verdict::kSame : Verdict::kGone;
+  auto& all = candidates_->all;
+  const auto gone = std::erase_if(all, [&](const Candidates::One& each) { return !sweep.position_of(each.origin); });
+  if (all.empty()) return Verdict::kGone;
+  auto best = all.end() - 1;
+  candidates_->is_ordered = false;
+  for (auto other = all.begin(); other != all.end() - 1; ++other) {
+    if (!have_one_source(other->origin, best->origin)) continue;
+    candidates_->is_ordered = true;
+    if (sweep.position_of(other->origin) > sweep.position_of(best->origin)) best = other;
+  }
+  std::rotate(best, best + 1, all.end());
+  const RowOrigin before = std::exchange(origin_, all.back().origin);
+  return gone > 0 || before != origin_ ? Verdict::kChanged : Verdict::kSame;
+}
+
+const void* RowChoice::chosen() const { return candidates_->all.back().row.get(); }
+
+void RowChoice::shrink() {
+  if (candidates_->all.size() == 1) candidates_.reset();
+}
+
+const void* RowChoice::save(SavedState& saved) const {
+  if (origin_ == kEarlierUnknownRow || !saved.flag(!is_plain_row(origin_))) return nullptr;
+  const bool has_fallback = candidates_ && is_plain_row(candidates_->all.front().origin);
+  saved.flag(has_fallback);
+  return has_fallback ? candidates_->all.front().row.get() : nullptr;
+}
+
+bool RowChoice::load(SavedState& saved) {
+  if (!has_more(saved)) return false;
+  origin_ = saved.flag(false) ? kEarlierRefreshedRow : kEarlierPlainRow;
+  return origin_ == kEarlierRefreshedRow && saved.flag(false);
+}
+
+void RowChoice::add_fallback(const void* present, const void* fallback, const ElementCalls& calls) {
+  candidates_.reset(new Candidates);
+  candidates_->add(fallback, kEarlierPlainRow, calls);
+  candidates_->add(present, origin_, calls);
+}
+
+}  // namespace penstock::detail

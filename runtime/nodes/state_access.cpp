@@ -1,0 +1,95 @@
+#include "penstock/detail/nodes/state_access.hpp"
+
+#include <linux/membarrier.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <mutex>
+#include <thread>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/waiter.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock::detail {
+namespace {
+
+thread_local int held_state_locks = 0;
+
+// Makes the earlier stores of all threads visible. Without the system call, it waits far longer than a processor delays a store.
+void fence_all_threads() {
+  if (::syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) != 0 ||
+      ::syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0)
+    std::this_thread::sleep_for(std::chrono::milliseconds{20});
+}
+
+void poll_for_states(absl::FunctionRef<bool()> is_free) {
+  if (is_free()) return;
+  const auto deadline = std::chrono::steady_clock::now() + patience.until_log.load();
+  while (!is_free()) {
+    if (std::chrono::steady_clock::now() > deadline) {
+      throw Error(
+          "states_of(): the function of the node does not return. If the functions of two nodes read each other's "
+          "states, run both on one loop");
+    }
+    std::this_thread::sleep_for(std::chrono::microseconds{50});
+  }
+}
+
+}  // namespace
+
+struct StateAccess::Lock {
+  void take(bool may_deadlock) {
+    if (owner.load(std::memory_order_relaxed) != this_thread()) {
+      const auto acquire = [may_deadlock](std::mutex& mutex) {
+        may_deadlock ? poll_for_states([&mutex] { return mutex.try_lock(); }) : mutex.lock();
+      };
+      acquire(next);
+      const std::lock_guard is_next(next, std::adopt_lock);
+      acquire(table);
+      owner.store(this_thread(), std::memory_order_relaxed);
+    }
+    ++depth;
+    ++held_state_locks;
+  }
+
+  std::mutex next;  // a waiting thread has it, so that a busy one cannot take `table` again and again
+  std::mutex table;
+  std::atomic<const void*> owner{nullptr};
+  int depth = 0;
+  std::once_flag fence;
+};
+
+StateAccess::~StateAccess() { delete lock_.load(); }
+
+void StateAccess::share() {
+  if (lock_.load() == nullptr) {
+    auto* const made = new Lock;
+    if (Lock* none = nullptr; !lock_.compare_exchange_strong(none, made)) delete made;
+  }
+  std::call_once(lock_.load()->fence, fence_all_threads);
+}
+
+void StateAccess::lock() {
+  poll_for_states([this] {
+    const void* const thread = unlocked_.load(std::memory_order_acquire);
+    return thread == nullptr || thread == this_thread();
+  });
+  lock_.load()->take(held_state_locks > 0);
+}
+
+void StateAccess::lock_for_change(const void* outer) {
+  unlocked_.store(outer, std::memory_order_release);
+  lock_.load()->take(false);
+}
+
+void StateAccess::unlock() {
+  Lock& held = *lock_.load();
+  --held_state_locks;
+  if (--held.depth > 0) return;
+  held.owner.store(nullptr, std::memory_order_relaxed);
+  held.table.unlock();
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,40 @@
+// The functions of CoroutineNode for a source that fills a table.
+#include <utility>
+
+#include "penstock/detail/sources/coroutine_source.hpp"
+#include "runtime/graph/table_paths.hpp"
+#include "runtime/sources/table_refresh.hpp"
+
+namespace penstock::detail {
+
+bool CoroutineNode::only_feeds_tables() { return detail::only_feeds_tables(*this); }
+
+void CoroutineNode::begin_refresh() {
+  if (partitions_) throw Error("'" + name() + "' has partitions, so it cannot use begin_refresh()");
+  if (!refresh_) {
+    refresh_.reset(new TableRefresh);
+    pace_->set_table(refresh_->first_version());
+  }
+  stamps_rows_ = feeds_a_table(*this);
+  refresh_->begin();
+}
+
+bool CoroutineNode::is_new_row(std::uint64_t digest) {
+  if (!refresh_ || !refresh_->has_begun())
+    throw Error("'" + name() + "' must call begin_refresh() before is_new_row()");
+  const TableRefresh::Noted row = refresh_->note(digest);
+  partition_ = stamps_rows_ ? row.origin : 0;
+  return row.is_new;
+}
+
+void CoroutineNode::end_refresh() {
+  if (!refresh_ || !refresh_->has_begun())
+    throw Error("'" + name() + "' must call begin_refresh() before end_refresh()");
+  partition_ = 0;
+  if (auto version = refresh_->end()) {
+    pace_->set_table(std::move(version));
+    graph()->announce(Graph::Change::kSources);
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,69 @@
+#include "runtime/sources/table_refresh.hpp"
+
+#include <algorithm>
+#include <atomic>
+
+namespace penstock::detail {
+namespace {
+
+RowOrigin origin_of_new_source() {
+  static std::atomic<std::uint64_t> sources{0};
+  return kFirstRefreshedRow | (sources++ << kRowNumberBits);
+}
+
+}  // namespace
+
+std::optional<std::size_t> TableVersion::position_of(RowOrigin origin) const {
+  if (origin > last) return SIZE_MAX;
+  const auto found = std::ranges::lower_bound(positions, std::pair(origin, std::size_t{0}));
+  if (found == positions.end() || found->first != origin) return std::nullopt;
+  return found->second;
+}
+
+TableRefresh::TableRefresh() : last_(origin_of_new_source()) {}
+
+std::shared_ptr<const TableVersion> TableRefresh::first_version() const {
+  return std::make_shared<TableVersion>(TableVersion{.last = last_, .is_complete = false});
+}
+
+void TableRefresh::restart() {
+  ++result_;
+  has_begun_ = false;
+}
+
+void TableRefresh::begin() {
+  rows_ = 0;
+  has_begun_ = true;
+}
+
+// A row that an incomplete result lacked may have changed twice, so it is new too.
+TableRefresh::Noted TableRefresh::note(std::uint64_t digest) {
+  if (rows_++ == 0) ++result_;
+  const auto [entry, is_unknown] = by_digest_.try_emplace(digest, Known{{last_ + 1, true}, result_, rows_});
+  Known& known = entry->second;
+  if (is_unknown) ++last_;
+  if (known.result != result_) known.noted.is_new = known.result + 1 != result_;
+  has_changed_ = has_changed_ || known.noted.is_new || known.position != rows_;
+  known.result = result_;
+  known.position = rows_;
+  return known.noted;
+}
+
+std::shared_ptr<const TableVersion> TableRefresh::end() {
+  has_begun_ = false;
+  const std::size_t before = std::exchange(rows_before_, rows_);
+  if (!std::exchange(has_changed_, false) && rows_ == before) return nullptr;
+  TableVersion version{.last = last_};
+  for (auto next = by_digest_.begin(); next != by_digest_.end();) {
+    const auto entry = next++;
+    if (rows_ > 0 && entry->second.result == result_) {
+      version.positions.emplace_back(entry->second.noted.origin, entry->second.position);
+    } else {
+      by_digest_.erase(entry);
+    }
+  }
+  std::ranges::sort(version.positions);
+  return std::make_shared<TableVersion>(std::move(version));
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,65 @@
+// Compares the results of a source that reads a whole table again and again.
+//
+// Each distinct row gets a RowOrigin, which travels as the partition in the stamp of its element. After a complete result, the
+// source publishes the origins that are left, and look_up() drops the other rows. So no unchanged row is emitted again, and the
+// source need not know the keys.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/nodes/row_origin.hpp"
+#include "penstock/detail/tables/flat_table.hpp"
+
+namespace penstock::detail {
+
+// The rows of one result.
+struct TableVersion {
+  // Returns the position of a row in the result, or nothing if it is gone. The rows of later results come last.
+  std::optional<std::size_t> position_of(RowOrigin origin) const;
+
+  std::vector<std::pair<RowOrigin, std::size_t>> positions = {};  // sorted
+  RowOrigin last = kPlainRow;                                     // the newest one that the source has given out
+  bool is_complete = true;                                        // false before the end of the first result
+};
+
+class TableRefresh {
+ public:
+  struct Noted {
+    RowOrigin origin;
+    bool is_new;
+  };
+
+  TableRefresh();
+
+  // For the time before the end of the first result.
+  std::shared_ptr<const TableVersion> first_version() const;
+  // All rows are new again.
+  void restart();
+  void begin();
+  bool has_begun() const { return has_begun_; }
+  Noted note(std::uint64_t digest);
+  // Returns null if the result equals the one before.
+  std::shared_ptr<const TableVersion> end();
+
+ private:
+  struct Known {
+    Noted noted;
+    std::uint64_t result;  // the last one that had the row
+    std::size_t position;
+  };
+
+  FlatMap<std::uint64_t, Known> by_digest_;
+  RowOrigin last_;
+  std::uint64_t result_ = 0;  // counts the results that had rows
+  std::size_t rows_ = 0;      // of this result
+  std::size_t rows_before_ = 0;
+  bool has_begun_ = false;
+  bool has_changed_ = true;
+};
+
+}  // namespace penstock::detail
