@@ -368,7 +368,7 @@ std::string Core::State::upload_text(const Lane& lane) const {
   if (!client.no_program.empty()) return "The client offers its program, but " + client.no_program;
   if (client.program == nullptr || !needs(*lane.requirement, *client.program)) return "";
   const Program& program = *client.program;
-  if (is_there(pools, program)) return "";  // something else than the code is missing
+  if (is_there(pools, program, *lane.requirement)) return "";  // something else than the code is missing
   if (!program.failure.empty()) return "The upload of its program failed: " + program.failure;
   if (hosts.empty()) {
     return "The client offers its program, but no worker accepts programs. Start workers with "
