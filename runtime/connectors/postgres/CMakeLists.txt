@@ -15,6 +15,8 @@ endif()
 penstock_connector(postgres connection.cpp from_postgres.cpp result_cursor.cpp table.cpp to_postgres.cpp values.cpp
   state/census.cpp state/handover.cpp state/lock.cpp state/namesakes.cpp
   state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
+  column_type.cpp conversion.cpp hosts.cpp time_text.cpp value_reader.cpp value_writer.cpp
+  state/census.cpp state/lock.cpp state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
 target_link_libraries(penstock_postgres PUBLIC penstock_formats PRIVATE PostgreSQL::PostgreSQL absl::time absl::strings)
 # persist() refers to the store only weakly, which takes nothing out of a static library.
 target_link_options(penstock_postgres INTERFACE LINKER:--undefined=penstock_state_server)

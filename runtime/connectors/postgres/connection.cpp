@@ -1,16 +1,15 @@
 #include "runtime/connectors/postgres/connection.hpp"
 
 #include <poll.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <initializer_list>
 #include <utility>
 
 #include "penstock/detail/utf8.hpp"
+#include "penstock/log.hpp"
 #include "runtime/connectors/secrets.hpp"
 
 namespace penstock::postgres {
@@ -18,6 +17,26 @@ namespace {
 
 constexpr int kLookForCancelMs = 50;
 constexpr std::size_t kLongestMessage = 2000;
+constexpr std::chrono::seconds kLongWait{5};
+constexpr std::chrono::seconds kLongestInquiry{4};  // less than kLongWait, so an inquiry starts no further one
+constexpr std::chrono::seconds kBetweenInquiries{60};
+
+// Behind a pooler, only the statement identifies the process. The statements of others may have secrets, so they stay out.
+constexpr const char* kWaitQuery = R"(
+  SELECT own.wait_event, (
+    SELECT string_agg(CASE WHEN id = 0 THEN 'a prepared transaction' ELSE format('process %s (%s)', id, concat_ws(', ',
+      'user ' || other.usename, 'application ' || nullif(other.application_name, ''), other.state,
+      'since ' || date_trunc('second', other.xact_start))) END, ' and ')
+    FROM unnest(pg_blocking_pids(own.pid)) id LEFT JOIN pg_stat_activity other ON other.pid = id),
+    (SELECT min(relation::regclass::text) FROM pg_locks WHERE pid = own.pid AND NOT granted)
+  FROM pg_stat_activity own
+  WHERE own.pid = $1 OR (own.usename = session_user AND own.state = 'active' AND starts_with(own.query, $2))
+  ORDER BY own.pid <> $1, 2 LIMIT 1)";
+
+std::string field_of_error(const PGresult* result, int which) {
+  const char* const text = PQresultErrorField(result, which);
+  return text != nullptr ? text : "";
+}
 
 bool has_class(std::string_view code, std::initializer_list<std::string_view> classes) {
   return std::ranges::any_of(classes, [code](std::string_view each) { return code.starts_with(each); });
@@ -59,19 +78,28 @@ Address::Address(std::string its_subject, std::string its_text)
     const std::string_view key = option->keyword;
     const std::string_view value = option->val != nullptr ? option->val : "";
     if (key == "password") password = value;
-    if (key == "connect_timeout") std::from_chars(value.data(), value.data() + value.size(), connect_seconds);
     if (key == "port" && value.find_first_not_of("0123456789, ") != std::string_view::npos)
       throw Error(subject + ": the port of the connection is not a number");
   }
 }
 
+std::vector<std::string> first_column_of(const Result& result) {
+  std::vector<std::string> cells(static_cast<std::size_t>(PQntuples(result.get())));
+  for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = cell_of(result, static_cast<int>(i), 0);
+  return cells;
+}
+
+std::string ServerError::field(int which) const { return field_of_error(result_.get(), which); }
+
 // The classes are in appendix A of PostgreSQL's manual. P0 is raised by triggers. Some faults of a row have the code of a wrong
-// setup: row security, a trigger's own code, and the syntax of values for text search.
-ServerError::ServerError(const std::string& message, std::string_view code, std::string_view origin)
-    : Error(message),
-      is_of_row_(has_class(code, {"21", "22", "23", "27", "44", "54", "P0"}) ||
-                 has_class(origin, {"ExecWithCheckOptions", "exec_stmt_raise", "prssyntaxerror"})),
-      is_duplicate_(has_class(code, {"23505", "42P07", "42710"})) {}
+// setup: row security, a trigger's own code, and the syntax of values for text search, ltree and hstore.
+bool ServerError::is_of_row() const {
+  return has_class(code(), {"21", "22", "23", "27", "44", "54", "P0"}) ||
+         has_class(field(PG_DIAG_SOURCE_FUNCTION), {"ExecWithCheckOptions", "exec_stmt_raise", "prssyntaxerror"}) ||
+         has_class(field(PG_DIAG_SOURCE_FILE), {"ltree_io.c", "hstore_io.c"});
+}
+
+bool ServerError::is_duplicate() const { return has_class(code(), {"23505", "42P07", "42710"}); }
 
 std::string quoted_name(std::string_view name) {
   if (name.find('\0') != std::string_view::npos) throw Error("a name in PostgreSQL cannot have the character NUL");
@@ -91,41 +119,93 @@ void Connection::open() {
   connect();
 }
 
-// Later keywords replace earlier ones. Keep-alives and the timeout find a server that has vanished.
-void Connection::connect() {
-  constexpr std::array<const char*, 9> kKeys{
-      "fallback_application_name", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout",
-      "target_session_attrs",      "dbname",          "client_encoding"};
+void Connection::begin(const std::string& statements) {
+  if (link_ && PQtransactionStatus(link_.get()) == PQTRANS_IDLE) {
+    try {
+      return run(statements);
+    } catch (const Unavailable&) {
+      if (is_cancelled_()) throw;
+    }
+  }
+  connect();
+  run(statements);
+}
+
+void Connection::connect(std::vector<Host> hosts) {
+  for (start_connecting(hosts); !finish_connecting(); start_connecting(hosts)) {
+    hosts = further_hosts(link_.get());
+    const std::string why =
+        PQerrorMessage(link_.get()) +
+        ("no answer within " + std::to_string(connect_timeout(link_.get()).count()) + " s (connect_timeout)");
+    if (hosts.empty()) fail(why);
+    detail::log(LogLevel::kInfo, "postgres", message(why + ". It tries the next host"));
+  }
+  has_logged_in_ = true;
+  check(PQsetnonblocking(link_.get(), 1) == 0 ? 1 : 0);
+}
+
+// Later keywords replace earlier ones, unless they are empty. Keep-alives and the timeout find a server that has vanished.
+void Connection::start_connecting(const std::vector<Host>& hosts) {
+  constexpr std::array<const char*, 12> kKeys{"fallback_application_name",
+                                              "keepalives_idle",
+                                              "keepalives_interval",
+                                              "keepalives_count",
+                                              "tcp_user_timeout",
+                                              "target_session_attrs",
+                                              "dbname",
+                                              "client_encoding",
+                                              "host",
+                                              "hostaddr",
+                                              "port"};
   const bool locks = address_.lock_timeout.has_value();
   const std::string timeout = std::to_string(address_.lock_timeout.value_or(std::chrono::minutes{1}).count());
-  const std::array<const char*, 9> values{"penstock",      locks ? "1" : "10",        locks ? "1" : "5",     "3",
-                                          timeout.c_str(), locks ? "read-write" : "", address_.text.c_str(), "UTF8"};
+  const Host lists = as_lists(hosts);
+  const std::array<const char*, 12> values{"penstock",
+                                           locks ? "1" : "10",
+                                           locks ? "1" : "5",
+                                           "3",
+                                           timeout.c_str(),
+                                           locks || address_.needs_primary ? "read-write" : "",
+                                           address_.text.c_str(),
+                                           "UTF8",
+                                           lists.name.c_str(),
+                                           lists.address.c_str(),
+                                           lists.port.c_str()};
   link_.reset(PQconnectStartParams(kKeys.data(), values.data(), 1));
   if (!link_) throw std::bad_alloc();
   PQsetErrorVerbosity(link_.get(), PQERRORS_VERBOSE);  // only the message has the code of a refused login
   PQsetNoticeProcessor(
       link_.get(), [](void* /*unused*/, const char* /*notice*/) {}, nullptr);
-  const auto now = &std::chrono::steady_clock::now;
-  const std::chrono::seconds patience{address_.connect_seconds};
-  auto deadline = now() + patience;
+}
+
+// Returns false if a host has used up its time.
+bool Connection::finish_connecting() {
+  const std::chrono::seconds patience = connect_timeout(link_.get());
+  Host host;
+  auto deadline = Clock::now() + patience;
   for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;) {
     if (state == PGRES_POLLING_FAILED || PQstatus(link_.get()) == CONNECTION_BAD) fail_to_connect();
+    if (const Host current = current_host(link_.get()); std::exchange(host, current) != current)
+      deadline = Clock::now() + patience;
     if (wait(state == PGRES_POLLING_READING ? POLLIN : POLLOUT)) {
       state = PQconnectPoll(link_.get());
-    } else if (patience.count() > 0 && now() > deadline) {
-      ::shutdown(PQsocket(link_.get()), SHUT_RDWR);  // libpq then tries the next host
-      deadline = now() + patience;
+    } else if (patience.count() > 0 && Clock::now() > deadline) {
+      return false;
     }
   }
-  has_logged_in_ = true;
-  check(PQsetnonblocking(link_.get(), 1) == 0 ? 1 : 0);
+  return true;
 }
 
 // After the first login, a refusal may be temporary, as during a change of the password.
 void Connection::fail_to_connect() {
   const std::string why = PQerrorMessage(link_.get());
   const auto says = [&why](const char* text) { return why.find(text) != std::string::npos; };
-  const bool is_refused = PQconnectionNeedsPassword(link_.get()) != 0 || why.starts_with("invalid ") ||
+  // PgBouncer has one code for all its errors.
+  const bool pooler_refuses =
+      says(" 08P01: ") &&
+      std::ranges::any_of(std::array{"authentication failed", "no such user", "no such database"}, says);
+  const bool is_refused = pooler_refuses || PQconnectionNeedsPassword(link_.get()) != 0 ||
+                          why.starts_with("invalid ") ||
                           std::ranges::any_of(std::array{" 28P01: ", " 28000: ", " 3D000: ", " 42501: "}, says);
   if (has_logged_in_ || !is_refused) fail(why);
   close();
@@ -149,18 +229,58 @@ bool Connection::wait(short events) {
   return ::poll(&socket, 1, kLookForCancelMs) > 0;
 }
 
+void Connection::note_start(const std::string& statement) {
+  constexpr std::size_t kEnoughToIdentify = 100;
+  first_words_.assign(statement, 0, statement.rfind(' ', kEnoughToIdentify));
+  started_ = Clock::now();
+  next_inquiry_ = started_ + kLongWait;
+}
+
+void Connection::wait_for_server(short events) {
+  if (wait(events)) return check(PQconsumeInput(link_.get()));
+  if (Clock::now() < next_inquiry_) return;
+  const std::string cause = cause_of_wait(events);
+  const auto waited = std::chrono::floor<std::chrono::seconds>(Clock::now() - started_);
+  next_inquiry_ = Clock::now() + (cause.empty() ? std::min(waited, kBetweenInquiries) : kBetweenInquiries);
+  if (cause.empty()) return;
+  detail::log(LogLevel::kWarning, "postgres",
+              message("it has waited " + std::to_string(waited.count()) + " s for " + cause));
+}
+
+// Asks on a second connection, but only until the first one can continue. Returns an empty text if there is nothing to report.
+std::string Connection::cause_of_wait(short events) {
+  const bool is_very_long = Clock::now() - started_ >= kBetweenInquiries;
+  Connection second(address_, [this, events, deadline = Clock::now() + kLongestInquiry] {
+    pollfd first{socket(), events, 0};
+    return is_cancelled_() || Clock::now() > deadline || ::poll(&first, 1, 0) > 0;
+  });
+  try {
+    second.connect({current_host(link_.get())});
+    const Result found = second.ask(
+        kWaitQuery, std::array<const char*, 2>{std::to_string(announced_process()).c_str(), first_words_.c_str()});
+    if (PQntuples(found.get()) == 0) return is_very_long ? "the server, which does not run its statement" : "";
+    const std::string event(cell_of(found, 0, 0));
+    const std::string holders(cell_of(found, 0, 1));
+    const std::string table(cell_of(found, 0, 2));
+    if (event == "advisory" && address_.lock_timeout) return "";  // that is the job of a standby
+    if (event == "SyncRep") return "a synchronous replica to confirm its commit";
+    if (!holders.empty()) return "a lock" + (table.empty() ? "" : " on " + table) + ". It is blocked by " + holders;
+    return is_very_long ? "a statement that the server still runs" : "";
+  } catch (const Error&) {
+    return is_very_long ? "the server, and a second connection could not find the cause" : "";
+  }
+}
+
 void Connection::flush() {
   for (int left = 0; (left = PQflush(link_.get())) != 0;) {
     check(left);
-    if (wait(POLLIN | POLLOUT)) check(PQconsumeInput(link_.get()));
+    wait_for_server(POLLIN | POLLOUT);
   }
 }
 
 Result Connection::next_result() {
   flush();
-  while (PQisBusy(link_.get()) != 0) {
-    if (wait(POLLIN)) check(PQconsumeInput(link_.get()));
-  }
+  while (PQisBusy(link_.get()) != 0) wait_for_server(POLLIN);
   return Result(PQgetResult(link_.get()));
 }
 
@@ -173,16 +293,13 @@ Result Connection::last_result() {
     if (!failed) (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? last : failed) = std::move(result);
     if (PQstatus(link_.get()) == CONNECTION_BAD) break;
   }
-  if (failed) throw_error_of(failed);
+  if (failed) throw_error_of(std::move(failed));
   check(last && PQstatus(link_.get()) == CONNECTION_OK ? 1 : 0);
   return last;
 }
 
-void Connection::throw_error_of(const Result& result) {
-  const auto field = [&result](int which) {
-    const char* const text = PQresultErrorField(result.get(), which);
-    return std::string(text != nullptr ? text : "");
-  };
+void Connection::throw_error_of(Result result) {
+  const auto field = [&result](int which) { return field_of_error(result.get(), which); };
   const std::string code = field(PG_DIAG_SQLSTATE);
   if (code.empty()) fail(PQresultErrorMessage(result.get()));
   const std::string detail = field(PG_DIAG_MESSAGE_DETAIL);
@@ -190,15 +307,17 @@ void Connection::throw_error_of(const Result& result) {
   if ((!address_.lock_timeout && has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"})) ||
       PQstatus(link_.get()) == CONNECTION_BAD)
     fail(text);
-  throw ServerError(message(text), code, field(PG_DIAG_SOURCE_FUNCTION));
+  throw ServerError(message(text), std::move(result));
 }
 
 void Connection::run(const std::string& statements) {
+  note_start(statements);
   check(PQsendQuery(link_.get(), statements.c_str()));
   last_result();
 }
 
 Result Connection::ask(const std::string& statement, std::span<const char* const> parameters, bool wants_binary) {
+  note_start(statement);
   check(PQsendQueryParams(link_.get(), statement.c_str(), static_cast<int>(parameters.size()), nullptr,
                           parameters.data(), nullptr, nullptr, wants_binary ? 1 : 0));
   return last_result();

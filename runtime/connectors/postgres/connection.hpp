@@ -1,11 +1,12 @@
 // A connection to PostgreSQL, whose calls block until they are done or cancelled.
 //
-// It turns SQLSTATE codes into outages, bad rows and other errors. The sink matches members with columns in a Table,
+// It tells outages from other errors, and logs the cause of a long wait. The sink matches members with columns in a Table,
 // and halves a refused statement under savepoints to find its bad rows. The source reads with a ResultCursor.
 #pragma once
 
 #include <libpq-fe.h>
 
+#include <charconv>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -13,9 +14,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "penstock/error.hpp"
+#include "runtime/connectors/postgres/hosts.hpp"
 
 namespace penstock::postgres {
 
@@ -27,24 +30,9 @@ struct Address {
   std::string subject;
   std::string text;
   std::string password;
-  int connect_seconds = 10;
+  bool needs_primary = false;
   // For a session with a lock, how long the server may be unreachable. It needs a primary, and survives failed statements.
   std::optional<std::chrono::milliseconds> lock_timeout;
-};
-
-// An error of a statement, which is not an outage.
-class ServerError : public Error {
- public:
-  // `origin` is the function of the server that has raised it.
-  ServerError(const std::string& message, std::string_view code, std::string_view origin);
-  // Whether the values of a row may have caused it.
-  bool is_of_row() const { return is_of_row_; }
-  // Whether another session has just created the same thing.
-  bool is_duplicate() const { return is_duplicate_; }
-
- private:
-  bool is_of_row_;
-  bool is_duplicate_;
 };
 
 struct ClearResult {
@@ -55,6 +43,32 @@ using Result = std::unique_ptr<PGresult, ClearResult>;
 inline std::string_view cell_of(const Result& result, int row, int column) {
   return {PQgetvalue(result.get(), row, column), static_cast<std::size_t>(PQgetlength(result.get(), row, column))};
 }
+
+template <class Number>
+Number number_of(const Result& result, int row, int column) {
+  const std::string_view text = cell_of(result, row, column);
+  Number number = 0;
+  std::from_chars(text.begin(), text.end(), number);
+  return number;
+}
+
+std::vector<std::string> first_column_of(const Result& result);
+
+// An error of a statement, which is not an outage.
+class ServerError : public Error {
+ public:
+  ServerError(const std::string& message, Result result) : Error(message), result_(std::move(result)) {}
+  // A part of the server's report, such as PG_DIAG_TABLE_NAME. It is empty if the report lacks it.
+  std::string field(int which) const;
+  std::string code() const { return field(PG_DIAG_SQLSTATE); }
+  // Whether the values of a row may have caused it.
+  bool is_of_row() const;
+  // Whether another session has just created the same thing.
+  bool is_duplicate() const;
+
+ private:
+  std::shared_ptr<const PGresult> result_;
+};
 
 // A name for SQL. Throws Error if it has a NUL.
 std::string quoted_name(std::string_view name);
@@ -67,6 +81,8 @@ class Connection {
 
   // Makes sure that there is a connection without an open transaction. Throws Error if the first login is refused.
   void open();
+  // Opens, and runs the first statements of a transaction. It is no outage if the server has closed an idle connection.
+  void begin(const std::string& statements);
   void close() { link_.reset(); }
   int socket() const { return PQsocket(link_.get()); }
   // The id of the server's process. A pooler makes one up.
@@ -86,20 +102,32 @@ class Connection {
     void operator()(PGconn* link) const { PQfinish(link); }
   };
 
-  void connect();
+  using Clock = std::chrono::steady_clock;
+
+  // Without hosts, it takes those of the address.
+  void connect(std::vector<Host> hosts = {});
+  void start_connecting(const std::vector<Host>& hosts);
+  bool finish_connecting();
   [[noreturn]] void fail_to_connect();
   [[noreturn]] void fail(std::string_view why);
   void check(int status);
   bool wait(short events);
+  void note_start(const std::string& statement);
+  void wait_for_server(short events);
+  std::string cause_of_wait(short events);
   void flush();
   Result next_result();
   Result last_result();
-  [[noreturn]] void throw_error_of(const Result& result);
+  [[noreturn]] void throw_error_of(Result result);
 
   const Address address_;
   const std::function<bool()> is_cancelled_;
   std::unique_ptr<PGconn, Finish> link_;
   bool has_logged_in_ = false;
+  // Of the current statement:
+  std::string first_words_;
+  Clock::time_point started_;
+  Clock::time_point next_inquiry_;
 };
 
 }  // namespace penstock::postgres

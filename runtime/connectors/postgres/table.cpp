@@ -15,41 +15,14 @@ constexpr const char* kTableQuery =
     "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
     "WHERE c.oid = coalesce(pg_catalog.to_regclass($1), pg_catalog.to_regclass($2))";
 
-// A domain has the category and the output function of its base type. A trigger may fill in a column.
+// A trigger may fill in a column.
 constexpr const char* kColumnQuery =
-    "SELECT a.attname, pg_catalog.format_type(a.atttypid, a.atttypmod), t.typcategory, "
-    "'byteaout'::regproc IN (t.typoutput, (SELECT typoutput FROM pg_catalog.pg_type WHERE oid = t.typelem)), "
+    "SELECT a.attname, a.atttypid, a.atttypmod, "
     "a.attnotnull AND NOT a.atthasdef AND a.attidentity = '' AND t.typdefault IS NULL AND NOT EXISTS "
-    "(SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = a.attrelid AND NOT tgisinternal), "
-    "'D' IN (t.typcategory, (SELECT typcategory FROM pg_catalog.pg_type WHERE oid = t.typelem)) "
+    "(SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = a.attrelid AND NOT tgisinternal) "
     "FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid "
     "WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum";
-enum ColumnFact : std::uint8_t { kName, kType, kCategory, kIsBytes, kIsRequired, kIsTime };
-
-// The categories of types in which every value would fail or change its meaning. See "pg_type" in PostgreSQL's manual.
-std::string_view unfit_categories(const detail::Shape& shape) {
-  using enum detail::Shape::Kind;
-  switch (shape.kind) {
-    case kBool:
-      return "ADNT";
-    case kSigned:
-    case kUnsigned:
-    case kFloat:
-      return "ADET";
-    case kTime:
-    case kDate:
-      return "ABENT";
-    case kChar:
-    case kString:
-    case kText:
-      return "";
-    case kList:
-    case kArray:
-      return "BDENT";
-    default:
-      return "ABCDENT";
-  }
-}
+enum ColumnFact : std::uint8_t { kName, kType, kModifier, kIsRequired };
 
 void add_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ", ") + item; }
 
@@ -61,7 +34,7 @@ Table::Table(Connection& connection, const detail::PostgresTarget& target, const
   std::vector<std::string> columns(static_cast<std::size_t>(PQntuples(facts.get())));
   for (std::size_t i = 0; i < columns.size(); ++i) columns[i] = cell_of(facts, static_cast<int>(i), kName);
   fields_ = match_columns(row, columns, target.address.subject);
-  check_types(facts, target.address.subject);
+  check_types(connection, facts, target.address.subject);
   std::string list;
   std::string nulls;
   for (const Field& field : fields_) {
@@ -90,7 +63,7 @@ std::string Table::find(Connection& connection, const detail::PostgresTarget& ta
   return schema_ + "." + quoted_name(cell_of(found, 0, 1));
 }
 
-void Table::check_types(const Result& columns, const std::string& subject) {
+void Table::check_types(Connection& connection, const Result& columns, const std::string& subject) {
   for (int column = 0; column < PQntuples(columns.get()); ++column) {
     const auto fact = [&](ColumnFact which) { return cell_of(columns, column, which); };
     const std::string title = subject + ": the column " + detail::quoted_start(fact(kName));
@@ -99,16 +72,9 @@ void Table::check_types(const Result& columns, const std::string& subject) {
       if (fact(kIsRequired) == "t") throw Error(title + " is NOT NULL. Give it a default, or add a member for it");
       continue;
     }
-    field->is_bytes = fact(kIsBytes) == "t";
-    field->is_array = fact(kCategory) == "A";
-    field->is_time = fact(kIsTime) == "t";
-    const detail::Shape& shape = plain_shape(*field);
-    const bool is_list = shape.kind == detail::Shape::Kind::kList || shape.kind == detail::Shape::Kind::kArray;
-    if (unfit_categories(shape).find(fact(kCategory)) != std::string_view::npos ||
-        (field->is_bytes && is_list && !field->is_array)) {
-      throw Error(title + " has the type " + detail::quoted_start(fact(kType)) + ", which does not fit the member '" +
-                  std::string(field->member->name) + "'. Change one of them");
-    }
+    Conversions(connection)
+        .for_writing(*field, number_of<Oid>(columns, column, kType), number_of<int>(columns, column, kModifier),
+                     std::string(fact(kName)));
   }
 }
 

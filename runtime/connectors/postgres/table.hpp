@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "runtime/connectors/postgres/connection.hpp"
-#include "runtime/connectors/postgres/values.hpp"
+#include "runtime/connectors/postgres/conversion.hpp"
 
 namespace penstock::detail {
 
@@ -39,7 +39,7 @@ class Table {
 
  private:
   std::string find(Connection& connection, const detail::PostgresTarget& target);
-  void check_types(const Result& columns, const std::string& subject);
+  void check_types(Connection& connection, const Result& columns, const std::string& subject);
   void choose_key(const std::vector<std::string>& columns, const detail::PostgresTarget& target);
 
   std::vector<Field> fields_;

@@ -1,0 +1,48 @@
+// Describes the types of PostgreSQL, as the server's catalog has them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "runtime/connectors/postgres/connection.hpp"
+
+namespace penstock::postgres {
+
+// A domain is described as its base type.
+struct ColumnType {
+  enum class Family : std::uint8_t {
+    kBool,
+    kInteger,
+    kReal,
+    kDouble,
+    kNumeric,
+    kMoney,
+    kBits,
+    kText,
+    kBytes,
+    kJson,
+    kDate,
+    kTimestamp,
+    kInterval,
+    kEnum,
+    kArray,
+    kComposite,
+    kBracketed,  // ranges and paths, which look like lists in JSON
+    kObject,     // hstore and anonymous records, which the server can turn into JSON
+    kLiteral,    // only a string can have its syntax, as for uuid
+    kUnknown,    // such as the types of extensions
+  };
+
+  Family family = Family::kUnknown;
+  std::string name;                // for SQL
+  int modifier = -1;               // such as a precision
+  int bytes = -1;                  // if the size is fixed
+  char delimiter = ',';            // between such values in an array
+  std::vector<ColumnType> parts;   // the item of an array, or the attributes of a composite type
+  std::vector<std::string> names;  // of these attributes, or the labels of an enum
+};
+
+ColumnType describe_type(Connection& connection, Oid type, int modifier);
+
+}  // namespace penstock::postgres
