@@ -12,12 +12,6 @@ namespace {
 constexpr int kMostPieceRows = 2048;
 constexpr std::size_t kPieceBytes = std::size_t{2} << 20;
 
-// The numbers of built-in types never change.
-constexpr Oid kByteaType = 17;
-constexpr Oid kTextType = 25;
-constexpr Oid kByteaArrayType = 1001;
-constexpr Oid kVarcharType = 1043;
-
 // Back-pressure can keep the transaction idle. A scan must start at the same row each time.
 constexpr const char* kBeginReading =
     "BEGIN READ ONLY; SET LOCAL datestyle = ISO; SET LOCAL timezone = 'UTC'; SET LOCAL extra_float_digits = 3; "
@@ -37,13 +31,9 @@ void ResultCursor::open(const std::optional<std::string>& after) {
   std::string select = "DECLARE result NO SCROLL CURSOR FOR SELECT ";
   for (Field& field : fields_) {
     const Oid type = PQftype(empty.get(), static_cast<int>(field.column));
-    const bool is_as_json = !is_cell(plain_shape(field)) && type != kTextType && type != kVarcharType;
-    if (type == kByteaArrayType)
-      throw Error(query_.address.subject + ": it cannot read the array of bytea " +
-                  detail::quoted_start(columns[field.column]) + ". Select its items with unnest()");
-    field.is_bytes = type == kByteaType;
-    select.append(&field == &fields_.front() ? "" : ", ").append(is_as_json ? "pg_catalog.to_json(q." : "(q.");
-    select.append(quoted_name(columns[field.column])).append(")");
+    const std::string& name = columns[field.column];
+    select.append(&field == &fields_.front() ? "" : ", ");
+    select.append(conversions_.for_reading(field, type, name, "q." + quoted_name(name)));
   }
   const std::string& position = query_.options.position;
   if (position.empty()) return static_cast<void>(connection_.ask(select + from));

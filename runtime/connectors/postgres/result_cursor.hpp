@@ -8,7 +8,7 @@
 
 #include "penstock/connectors/postgres.hpp"
 #include "runtime/connectors/postgres/connection.hpp"
-#include "runtime/connectors/postgres/values.hpp"
+#include "runtime/connectors/postgres/conversion.hpp"
 
 namespace penstock::detail {
 
@@ -45,6 +45,7 @@ class ResultCursor {
   const detail::PostgresQuery& query_;
   const detail::Shape& row_;
   Connection connection_;
+  Conversions conversions_{connection_};
   std::vector<Field> fields_;
   bool is_open_ = false;
   int piece_rows_ = 16;
