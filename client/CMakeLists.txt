@@ -16,6 +16,7 @@ penstock_public_library(penstock_client
   run_task.cpp
   task_error.cpp
   task_options.cpp
+  wait_for_workers.cpp
   wait_log.cpp
   wire.cpp
   blocks/block_results.cpp

@@ -466,14 +466,6 @@ std::string Client::address() const { return driver().address(); }
 std::string Client::token() const { return driver().credentials().token(); }
 std::string Client::dashboard() const { return driver().dashboard(); }
 
-void Client::wait_for_workers(Size count, Interval timeout) const {
-  const unsigned wanted = count.count_at_least(0, "wait_for_workers(): the number");
-  if (driver().wait_for_workers(wanted, timeout.not_negative("wait_for_workers(): the timeout"))) return;
-  throw TimeoutError("timed out waiting for " + std::to_string(wanted) + " workers: the scheduler at " + address() +
-                     " has " + std::to_string(workers()) + ". Start more with `" + client::worker_command(address()) +
-                     "`, or use a longer timeout");
-}
-
 bool Client::has_ended() const { return driver().has_ended(); }
 
 void Client::close() const {

@@ -103,6 +103,7 @@ class Driver final : public detail::TaskPort,
   // Returns false if the time is over first.
   bool wait_for_workers(unsigned count, Interval timeout);
   const std::string& address() const { return options_.address; }
+  bool offers_program() const { return options_.upload; }
   const proto_access::Credentials& credentials() const { return options_.credentials; }
   std::string dashboard() const;
 

@@ -73,13 +73,17 @@ services:
       <<: *penstock
       target: sdk
 
-  # Gives the volumes to the user. Each gets a file, because Docker resets the owner of an empty volume.
-  owner:
+  runtime:
     profiles: [setup]
     image: penstock-worker:${PENSTOCK_TAG:-latest}
     build:
       <<: *penstock
       target: worker
+
+  # Gives the volumes to the user. Each gets a file, because Docker resets the owner of an empty volume.
+  owner:
+    profiles: [setup]
+    image: penstock-scheduler:${PENSTOCK_TAG:-latest} # a new volume gets its links from this image
     user: "0"
     network_mode: none
     working_dir: /var/lib/penstock

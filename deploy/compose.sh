@@ -76,7 +76,7 @@ stop_old_program() {
 }
 
 start_project() {
-  "${compose[@]}" build --force-rm compiler scheduler owner
+  "${compose[@]}" build --force-rm compiler scheduler runtime
   "${compose[@]}" build --force-rm program
   stop_old_program
   "${compose[@]}" run --rm -T owner </dev/null

@@ -48,7 +48,7 @@ struct Kit {
   Resources resources;
   Versions libraries = {};
   Versions signatures = {};
-  bool exact_build = false;  // of a plan: it never runs with other libraries
+  bool exact_build = false;  // the plan and the worker must have the same libraries
 
   friend auto operator<=>(const Kit&, const Kit&) = default;
 };
@@ -57,7 +57,7 @@ struct Kit {
 inline bool meets(const Kit& had, const Kit& needed) {
   return has_all(had.modules, needed.modules) && covers(had.resources, needed.resources) &&
          conflict(had.signatures, needed.signatures) == nullptr &&
-         (!needed.exact_build || conflict(had.libraries, needed.libraries) == nullptr);
+         (!(needed.exact_build || had.exact_build) || conflict(had.libraries, needed.libraries) == nullptr);
 }
 
 }  // namespace penstock::scheduler

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "scheduler/core/program.hpp"
+
 namespace penstock::scheduler {
 namespace {
 
@@ -144,7 +146,8 @@ Kit kit_of(const WorkerJoined& worker) {
     build_ids.push_back(module.build_id);
     if (!module.signature.empty()) signatures.emplace(module.build_id, module.signature);
   }
-  return {make_module_set(std::move(build_ids)), worker.resources, worker.build.libraries, std::move(signatures)};
+  return {make_module_set(std::move(build_ids)), worker.resources, worker.build.libraries, std::move(signatures),
+          is_uploaded_worker(worker.name)};
 }
 
 }  // namespace penstock::scheduler
