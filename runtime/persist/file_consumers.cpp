@@ -53,7 +53,7 @@ void survey_file_consumers(std::vector<NodePlan>& plans) {
   for (const NodePlan& plan : plans) by_node.emplace(plan.node, &plan);
   for (NodePlan& plan : plans) {
     if (plan.form.disposes_of_files) refuse_saved_paths(plan, by_node);
-    plan.form.may_read_again = !plan.form.files.empty() && only_fills_tables(plan, by_node);
+    plan.form.may_read_again = plan.inlets.empty() && only_fills_tables(plan, by_node);
   }
 }
 
