@@ -80,6 +80,7 @@ penstock_public_library(penstock_runtime
   outbox/marker.cpp
   outbox/outbox.cpp
   outbox/outbox_room.cpp
+  outbox/precedence.cpp
   outbox/sender.cpp
   progress/job_figures.cpp
   progress/job_progress.cpp

@@ -42,11 +42,12 @@ std::size_t Markers::compare(const std::string& found, std::span<const std::stri
   if (const auto last = std::ranges::find(waiting, found); last != waiting.end())
     return static_cast<std::size_t>(last - waiting.begin()) + 1;
   const bool is_foreign = !found.empty() && !found.starts_with(id_ + ":");
-  if (found.empty() && !is_in_doubt) {
+  const bool has_expired = may_expire_ && found.empty() && !is_in_doubt;
+  if (has_expired) {
     log(LogLevel::kWarning, "persist",
         "the destination of '" + node + "' has lost its marker. If it has lost rows too, they are not written again");
   }
-  if ((is_foreign && takes_over) || (found.empty() && !is_in_doubt)) {
+  if ((is_foreign && takes_over) || has_expired) {
     arrived_ = found;
     return 0;
   }
@@ -86,6 +87,19 @@ void Markers::saves(SavedState& saved) {
   if (saved.is_saving() && id_.empty()) {
     id_ = random_id(32);
     takes_over_ = work.form.is_forgotten;
+    if (takes_over_ && !starts_afresh_) {
+      log(LogLevel::kWarning, "persist",
+          "'" + work.node.name() +
+              "' is forgotten. If rows were waiting in its outbox, they are lost, unless the sources emit them again");
+    }
+  }
+  if (work.is_describing()) {
+    work.form.remove_output = [this, &node = work.node](SavedState* /*old*/) {
+      starts_afresh_ = true;
+      log(LogLevel::kWarning, "persist",
+          "a fresh start removes only files. The destination of '" + node.name() +
+              "' keeps the rows of earlier runs, unless you have emptied it");
+    };
   }
   saved.text(id_);
   saved.numbers(last_number_);

@@ -47,6 +47,7 @@ class Markers {
   std::string id_;
   std::uint64_t last_number_ = 0;
   std::string arrived_;
+  bool starts_afresh_ = false;
   bool is_loaded_ = false;   // and not yet compared
   bool takes_over_ = false;  // accepts the marker of another state once, because the program has forgotten that state
 };

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <list>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -22,6 +21,7 @@
 #include "runtime/outbox/commit_driver.hpp"
 #include "runtime/outbox/marker.hpp"
 #include "runtime/outbox/outbox_room.hpp"
+#include "runtime/outbox/precedence.hpp"
 #include "runtime/outbox/sender.hpp"
 
 namespace penstock::detail {
@@ -29,18 +29,7 @@ namespace {
 
 constexpr std::size_t kLetInEachTick = 1000;
 
-struct OutboxBatch {
-  std::shared_ptr<OutboxRows> rows;
-  std::vector<Stamp> stamps = {};
-  std::string marker = {};  // empty if it is sent at once
-  std::uint64_t save = 0;   // that has its last change
-  bool is_in_doubt = false;
-  bool has_lost_rows = false;
-  Retried retried = {};
-  std::optional<SavedTable<OutboxBatch*>::Row> saved = {};
-};
-
-class BatchOutbox final : public Outbox, CommittingSink {
+class BatchOutbox final : public PeerOutbox, CommittingSink {
  public:
   BatchOutbox(NodeBase& node, std::shared_ptr<Destination> to, const OutboxOptions& options, MakeRows make_rows)
       : node_(node),
@@ -73,6 +62,7 @@ class BatchOutbox final : public Outbox, CommittingSink {
 
   void added(Delivery& delivery) override {
     open_->stamps.push_back(halt_ ? Stamp() : delivery.stamp());
+    open_->last_row_at = Precedence::now();
     if (halt_) return room_.add_loaded(1);
     room_.add(delivery);
     const std::size_t rows = open_->stamps.size();
@@ -100,7 +90,8 @@ class BatchOutbox final : public Outbox, CommittingSink {
 
   void saves(SavedState& saved, std::size_t slot) override {
     if (saved.work().is_saving()) {
-      has_saved_flush_ = has_saved_flush_ || phase().has_seen_last();
+      has_saved_flush_ =
+          has_saved_flush_ || (phase().has_seen_last() && (!options_.avoids_repeats || has_flushed_rows_));
       driver_.note_save(saved.work());
       room_.stop_letting_in();
       if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;
@@ -108,11 +99,7 @@ class BatchOutbox final : public Outbox, CommittingSink {
     markers_.saves(saved);
     if (saved.work().is_describing()) {
       saved.work().form.checks_lease = true;
-      saved.work().form.remove_output = [this](SavedState* /*old*/) {
-        log(LogLevel::kWarning, "persist",
-            "a fresh start removes only files. The destination of '" + node_.name() +
-                "' keeps the rows of earlier runs, unless you have emptied it");
-      };
+      saved.work().form.reach = sender_.reach();
     }
     if (saved.is_saving() && saved.work().cut == 0) sender_.join(saved.work().form, markers_.id());
     has_saved_flush_ = saved.flag(has_saved_flush_);
@@ -167,7 +154,9 @@ class BatchOutbox final : public Outbox, CommittingSink {
       return halt(
           std::make_exception_ptr(Error("'" + node_.name() + "' writes exactly once, so its graph needs persist()")));
     drop_arrived();
-    for (std::size_t i = 0; i < batches_.size(); ++i) backlog_.entered(node_.graph());
+    for (const OutboxBatch& batch : batches_) {
+      if (!batch.is_continued) backlog_.entered(node_.graph());
+    }
     wants_check_ = true;
     driver_.step();
   }
@@ -185,22 +174,26 @@ class BatchOutbox final : public Outbox, CommittingSink {
   const CommitPhase& phase() const { return driver_.phase(); }
   bool is_active() const { return has_begun_ && !halt_; }
   std::size_t half() const { return (room_.limit() + 1) / 2; }
-  bool uses_markers() const { return node_.saving() != nullptr && !options_.at_once; }
+  bool uses_markers() const override { return node_.saving() != nullptr && !options_.at_once; }
   bool last_is_at_once() const { return !batches_.empty() && batches_.back().marker.empty(); }
-  bool may_send() const {
+  bool may_send() const override {
     return batches_.empty() || batches_.front().marker.empty() || omits_markers_ ||
            phase().is_durable(batches_.front().save);
+  }
+
+  void give_marker(OutboxBatch& batch) {
+    batch.marker = markers_.next();
+    batch.save = phase().next_save();
+    batch.saved.emplace(table_, &batch);
   }
 
   void open_batch() {
     OutboxBatch& batch = batches_.emplace_back(make_rows_());
     open_ = &batch;
+    batch.first_row_at = Precedence::advance_clock();
+    has_flushed_rows_ = phase().has_seen_last();
     if (!halt_) backlog_.entered(node_.graph());
-    if (uses_markers()) {
-      batch.marker = markers_.next();
-      batch.save = phase().next_save();
-      batch.saved.emplace(table_, &batch);
-    }
+    if (uses_markers()) give_marker(batch);
     driver_.step_soon();
     if (!std::exchange(warns_of_flush_, false)) return;
     has_saved_flush_ = false;
@@ -221,10 +214,20 @@ class BatchOutbox final : public Outbox, CommittingSink {
     backlog_.pass(node_, mark, delivery);
   }
 
+  // ---- for the other outboxes ----
+
+  const Precedence& precedence() const override { return precedence_; }
+  const std::list<OutboxBatch>& batches() const override { return batches_; }
+  bool is_halted() const override { return halt_ != nullptr; }
+  void close_batch() override { open_ = nullptr; }
+  void ask_for_snapshot() override { is_awaited_ = true; }
+
   // ---- for the driver ----
 
   bool is_blocked() const { return !may_send() && !phase().is_busy(); }
-  bool needs_no_further_snapshot() const { return options_.idempotent && phase().is_after_last(); }
+  bool needs_no_further_snapshot() const {
+    return options_.idempotent && phase().is_after_last() && (!options_.avoids_repeats || has_flushed_rows_);
+  }
 
   void advance() override {
     if (!has_begun_) return;
@@ -273,7 +276,9 @@ class BatchOutbox final : public Outbox, CommittingSink {
 
   // The cut has passed this node, but another copy of it may be behind an element that waits here.
   void on_tick() override {
-    if (!halt_ && room_.is_full() && !may_send() && !phase().awaits_cut() && node_.saving()->graph().waits_for_cuts())
+    const bool needs_snapshot = !may_send() || last_step_ == Precedence::Step::kWaitForSnapshot;
+    if (!halt_ && room_.is_full() && needs_snapshot && !phase().awaits_cut() &&
+        node_.saving()->graph().waits_for_cuts())
       room_.let_in(kLetInEachTick);
   }
 
@@ -285,15 +290,23 @@ class BatchOutbox final : public Outbox, CommittingSink {
     while (!batches_.empty() && may_send() && batches_.front().rows->size() == 0) finish_first();
     if (!sender_.has_recovered() && (wants_check_ || !batches_.empty())) return recover();
     if (batches_.empty() || !may_send()) return;
+    last_step_ = precedence_.next_step();
+    if (last_step_ == Precedence::Step::kHalt) return halt(nullptr);
+    if (last_step_ == Precedence::Step::kDivide) return divide_first();
+    if (last_step_ != Precedence::Step::kSend) return;
     OutboxBatch& batch = batches_.front();
     if (open_ == &batch) open_ = nullptr;
     batch.is_in_doubt = true;
     room_.stop_letting_in();
     const auto shipment = std::make_shared<Shipment>(Shipment{omits_markers_ ? "" : batch.marker});
+    shipment->patience = precedence_.patience();
+    shipment->is_repeated_after_restart = shipment->marker.empty() && node_.saving() != nullptr;
     sender_.commit(batch.rows, shipment, [this, shipment](const std::exception_ptr& error) {
-      if (!error && shipment->refused.empty()) {
+      if (!error && shipment->is_accepted()) {
         if (!shipment->marker.empty()) markers_.has_arrived(shipment->marker);
         finish_first();
+      } else if (!error && shipment->refused.empty()) {
+        precedence_.postpone(std::move(shipment->postponed));
       } else if (!error) {
         fail_rows(shipment->refused);
       }
@@ -329,37 +342,49 @@ class BatchOutbox final : public Outbox, CommittingSink {
   void finish_first() {
     if (open_ == &batches_.front()) open_ = nullptr;
     const std::size_t rows = batches_.front().rows->size();
+    const bool is_continued = batches_.front().is_continued;
     batches_.pop_front();
+    precedence_.reset();
     is_awaited_ = is_awaited_ && !batches_.empty();
     driver_.note_progress();
     const Flight until_done(node_.graph());
-    backlog_.left(node_);
+    if (!is_continued) backlog_.left(node_);
     room_.remove(rows);
+  }
+
+  // The postponed rows become a batch of their own. Markers ascend, so all batches get new ones.
+  void divide_first() {
+    OutboxBatch& first = batches_.front();
+    OutboxBatch& second = *batches_.emplace(std::next(batches_.begin()), make_rows_());
+    first.move_rows(precedence_.postponed(), second);
+    second.marker = first.marker;
+    second.first_row_at = first.first_row_at;
+    second.last_row_at = first.last_row_at;
+    second.is_continued = std::exchange(first.is_continued, true);
+    first.has_lost_rows = true;
+    for (OutboxBatch& batch : batches_) {
+      if (!batch.marker.empty()) give_marker(batch);
+    }
+    precedence_.reset();
+    driver_.step_soon();
   }
 
   void fail_rows(const Shipment::Refusals& refused) {
     OutboxBatch& batch = batches_.front();
     if (const auto pause = node_.pause_before_retry(refused.begin()->second, batch.retried))
       return driver_.pause(*pause);
-    std::vector<std::pair<std::any, Stamp>> failed;
-    std::vector<Stamp> rest;
-    for (std::size_t i = 0; i < batch.stamps.size(); ++i) {
-      if (refused.contains(i)) {
-        failed.emplace_back(batch.rows->take(i), std::move(batch.stamps[i]));
-      } else {
-        rest.push_back(std::move(batch.stamps[i]));
-      }
-    }
-    batch.rows->erase(refused);
-    batch.stamps.swap(rest);
+    std::vector<std::size_t> indices(refused.size());
+    std::ranges::transform(refused, indices.begin(), [](const auto& entry) { return entry.first; });
+    OutboxBatch failed{make_rows_()};
+    batch.move_rows(indices, failed);
+    sender_.note_failed_rows(refused, batch.stamps.empty());
     batch.has_lost_rows = true;
     batch.save = phase().next_save();
     if (batch.saved) batch.saved->change();
     driver_.note_progress();
-    auto next = failed.begin();
-    for (const auto& [index, error] : refused) {
-      Delivery delivery(std::move(next->second));
-      node_.give_up(error, std::move(next++->first), delivery);
+    for (std::size_t i = 0; i < indices.size(); ++i) {
+      Delivery delivery(std::move(failed.stamps[i]));
+      node_.give_up(refused.at(indices[i]), failed.rows->take(i), delivery);
       report_when_over(node_, std::move(delivery));
     }
     room_.remove(refused.size());
@@ -374,6 +399,7 @@ class BatchOutbox final : public Outbox, CommittingSink {
         Unavailable(error ? text_of_cause(error) : "'" + node_.name() + "' has stopped, because its graph has"));
     fails_emits_ = is_fed_by_emit(node_);
     sender_.reset();
+    precedence_.reset();
     driver_.halt(error);
     release_tokens();
     open_ = nullptr;
@@ -415,6 +441,8 @@ class BatchOutbox final : public Outbox, CommittingSink {
   Backlog backlog_;              // counts the batches, except after a halt
   OutboxRoom room_;
   Markers markers_;
+  Precedence precedence_{node_, *this};
+  Precedence::Step last_step_ = Precedence::Step::kSend;
   std::shared_ptr<SourceWatcher> watcher_;
   std::vector<Delivery> ends_;  // wait for the first recover()
   std::exception_ptr halt_;     // for the elements that come afterwards
@@ -424,6 +452,7 @@ class BatchOutbox final : public Outbox, CommittingSink {
   bool wants_check_ = false;    // recover() is due, also without rows
   bool is_awaited_ = false;     // a mark waits for the batches
   bool omits_markers_ = false;  // after the last snapshot of an idempotent sink
+  bool has_flushed_rows_ = false;
   bool has_saved_flush_ = false;
   bool warns_of_flush_ = false;
   bool fails_emits_ = false;

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/state/lease.hpp"
+#include "runtime/state/reach.hpp"
 
 namespace penstock::detail {
 
@@ -12,6 +14,11 @@ void Shipment::refuse(std::size_t index, std::size_t rows, std::exception_ptr er
   if (index >= rows || !error) throw Error("refuse() needs the index of a row of the transaction, and an error");
   if (!is_fault_of_element(error)) std::rethrow_exception(error);
   refused.try_emplace(index, std::move(error));
+}
+
+bool Shipment::postpone(std::size_t index) {
+  if (patience != Patience::kNone) postponed.push_back(index);
+  return patience != Patience::kNone;
 }
 
 void Destination::check_in_charge() const {
@@ -62,10 +69,23 @@ void Sender::recover(std::string id, std::function<void(const std::string&)> use
 void Sender::commit(std::shared_ptr<const OutboxRows> rows, const std::shared_ptr<Shipment>& shipment, Then then) {
   call([to = to_, rows = std::move(rows), shipment] { rows->send(*to, *shipment); },
        [this, shipment, then = std::move(then)](const std::exception_ptr& error) {
-         has_recovered_ = !error && shipment->refused.empty();
+         has_recovered_ = !error && shipment->is_accepted();
+         if (has_recovered_) failed_since_commit_ = 0;
          if (!error) driver_.note_success();
          then(error);
        });
+}
+
+// Under skip() or with dead letters, a broken destination would otherwise take a whole stream without a message.
+void Sender::note_failed_rows(const Shipment::Refusals& refused, bool are_all) {
+  constexpr std::size_t kSuspiciousRows = 100;
+  constexpr std::chrono::minutes kBetweenWarnings{1};
+  failed_since_commit_ += refused.size();
+  if (!are_all || failed_since_commit_ < kSuspiciousRows || node_.loop()->now() < next_warning_) return;
+  next_warning_ = node_.loop()->now() + kBetweenWarnings;
+  log(LogLevel::kWarning, to_->kind(),
+      "the destination of '" + node_.name() + "' has refused all of the last " + std::to_string(failed_since_commit_) +
+          " rows, so it may be at fault itself. The last error is: " + text_of_cause(refused.rbegin()->second));
 }
 
 void Sender::call(Loop::Callback work, Then then) {
@@ -75,7 +95,10 @@ void Sender::call(Loop::Callback work, Then then) {
         to->check_in_charge();
         work();
       },
-      [flight = Flight(node_.graph()), then = std::move(then)](const std::exception_ptr& error) { then(error); });
+      [this, flight = Flight(node_.graph()), then = std::move(then)](const std::exception_ptr& error) {
+        if (to_->reach_) to_->reach_->set_in_outage(error && is_outage(error));
+        then(error);
+      });
 }
 
 }  // namespace penstock::detail

@@ -26,6 +26,7 @@ class Sender {
 
   // Tells the destination about the other copies of the program. Call it before the first call.
   void join(const NodeForm& form, const std::string& id);
+  const std::shared_ptr<Reach>& reach() const { return to_->reach_; }
   // Whether no call runs and no pause lasts. After a signal, it cancels a call that takes long.
   bool is_ready();
   // Whether commit() may be called without recover().
@@ -33,6 +34,8 @@ class Sender {
 
   void recover(std::string id, std::function<void(const std::string& marker)> use, Then then);
   void commit(std::shared_ptr<const OutboxRows> rows, const std::shared_ptr<Shipment>& shipment, Then then);
+  // `are_all` says whether their batch has no other row.
+  void note_failed_rows(const Shipment::Refusals& refused, bool are_all);
   // The next call must be recover().
   void reset() { has_recovered_ = false; }
 
@@ -43,6 +46,8 @@ class Sender {
   CommitDriver& driver_;
   const std::shared_ptr<Destination> to_;
   bool has_recovered_ = false;
+  std::size_t failed_since_commit_ = 0;
+  TimePoint next_warning_ = TimePoint::min();
 };
 
 }  // namespace penstock::detail

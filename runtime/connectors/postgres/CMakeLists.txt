@@ -16,6 +16,7 @@ penstock_connector(postgres connection.cpp from_postgres.cpp result_cursor.cpp t
   state/census.cpp state/handover.cpp state/lock.cpp state/namesakes.cpp
   state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
   column_type.cpp conversion.cpp hosts.cpp time_text.cpp value_reader.cpp value_writer.cpp
+  base_table.cpp column_type.cpp conversion.cpp hosts.cpp row_search.cpp row_writer.cpp time_text.cpp value_reader.cpp value_writer.cpp
   state/census.cpp state/lock.cpp state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
 target_link_libraries(penstock_postgres PUBLIC penstock_formats PRIVATE PostgreSQL::PostgreSQL absl::time absl::strings)
 # persist() refers to the store only weakly, which takes nothing out of a static library.

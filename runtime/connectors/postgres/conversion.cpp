@@ -113,7 +113,6 @@ class ConversionPlanner {
     to.form = Form::kInterval;
     to.resolution = resolution_of_interval(type.modifier);
     require(shape.unit != 0 && to.resolution != 0);
-    if (!writes_) connection_.run("SET LOCAL intervalstyle = postgres");
   }
 
   // A value is written as the label that would be read as this value.

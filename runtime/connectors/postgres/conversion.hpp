@@ -65,7 +65,7 @@ class Conversions {
 
   // Returns the type.
   ColumnType for_writing(Field& field, Oid type, int modifier, const std::string& column);
-  // Call it in the transaction that reads. Returns the SQL that selects `expression` for read_value().
+  // Returns the SQL that selects `expression` for read_value(). Form::kInterval needs the intervalstyle "postgres".
   std::string for_reading(Field& field, Oid type, const std::string& column, const std::string& expression);
 
   // Returns the same warning for the same text.

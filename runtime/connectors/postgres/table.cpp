@@ -2,53 +2,87 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdint>
 #include <string_view>
 
+#include "absl/strings/str_cat.h"
+#include "runtime/formats/column_binding.hpp"
 #include "runtime/formats/names.hpp"
 
 namespace penstock::postgres {
 namespace {
 
 constexpr const char* kTableQuery =
-    "SELECT n.nspname, c.relname, c.relkind IN ('r', 'p', 'f') AND NOT c.relrowsecurity AND NOT c.relhasrules "
+    "SELECT n.nspname, c.relname, c.relkind IN ('r', 'p', 'f') AND NOT c.relrowsecurity AND NOT c.relhasrules, "
+    "c.relkind = 'v' AND NOT EXISTS (SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = c.oid AND ev_type <> '1') "
     "FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
     "WHERE c.oid = coalesce(pg_catalog.to_regclass($1), pg_catalog.to_regclass($2))";
 
-// A trigger may fill in a column.
 constexpr const char* kColumnQuery =
-    "SELECT a.attname, a.atttypid, a.atttypmod, "
-    "a.attnotnull AND NOT a.atthasdef AND a.attidentity = '' AND t.typdefault IS NULL AND NOT EXISTS "
-    "(SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = a.attrelid AND NOT tgisinternal) "
-    "FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid "
-    "WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum";
-enum ColumnFact : std::uint8_t { kName, kType, kModifier, kIsRequired };
+    "SELECT attname, atttypid, atttypmod FROM pg_catalog.pg_attribute "
+    "WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 
 void add_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ", ") + item; }
 
-}  // namespace
-
-Table::Table(Connection& connection, const detail::PostgresTarget& target, const detail::Shape& row) {
-  const std::string name = find(connection, target);
-  const Result facts = connection.ask(kColumnQuery, std::array{name.c_str()});
-  std::vector<std::string> columns(static_cast<std::size_t>(PQntuples(facts.get())));
-  for (std::size_t i = 0; i < columns.size(); ++i) columns[i] = cell_of(facts, static_cast<int>(i), kName);
-  fields_ = match_columns(row, columns, target.address.subject);
-  check_types(connection, facts, target.address.subject);
-  std::string list;
-  std::string nulls;
-  for (const Field& field : fields_) {
-    add_to_list(list, quoted_name(columns[field.column]));
-    add_to_list(nulls, "NULL");
+// The member that marks a deletion needs no column. For a function, that can be any one member outside of the key.
+const detail::MemberShape* mark_of_deletion(const detail::RowPredicate& deleted, const detail::Shape& row,
+                                            const std::vector<std::string>& columns) {
+  if (!deleted.test) return nullptr;
+  const auto members = row.members();
+  const auto bindings = detail::bind_columns(members, std::vector<std::string_view>(columns.begin(), columns.end()));
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (!bindings[i].column && (deleted.offset < 0 || deleted.offset == members[i].offset)) return &members[i];
   }
-  name_and_columns_ = name + " (" + list + ")";
-  choose_key(columns, target);
-  // This checks the permissions and the unique index, and runs no trigger.
-  connection.ask("EXPLAIN INSERT INTO " + name_and_columns_ + " OVERRIDING SYSTEM VALUE SELECT " + nulls +
-                 " WHERE false" + on_conflict_);
+  return nullptr;
 }
 
-std::string Table::find(Connection& connection, const detail::PostgresTarget& target) {
+// A key must be rounded as it was when its row was written. A text must not be cut, which would find another row.
+std::string cast_for_key(const ColumnType& type) {
+  using enum ColumnType::Family;
+  const ColumnType::Family family = type.family == kArray ? type.parts.front().family : type.family;
+  return family == kText || family == kBits || (type.modifier < 0 && family != kComposite && family != kEnum)
+             ? ""
+             : "::" + type.name;
+}
+
+}  // namespace
+
+Table::Table(Connection& connection, Conversions& conversions, const detail::PostgresTarget& target,
+             const detail::Shape& row)
+    : deletes_(target.deleted.test) {
+  find(connection, target);
+  const Result facts = connection.ask(kColumnQuery, std::array{name_.c_str()});
+  const std::vector<std::string> all = first_column_of(facts);
+  const detail::MemberShape* const mark = mark_of_deletion(target.deleted, row, all);
+  fields_ = match_columns(row, all, target.address.subject, mark);
+  if (mark != nullptr && target.deleted.offset < 0) {
+    conversions
+        .warning("the member " + detail::quoted_start(mark->name) + " has no column, so it is not written. " +
+                 "If it only marks deletions, pass a pointer to a member as deleted")
+        ->log();
+  }
+  for (Field& field : fields_) {
+    const auto at = static_cast<int>(field.column);
+    const std::string& column = columns_.emplace_back(all[field.column]);
+    casts_.push_back(cast_for_key(
+        conversions.for_writing(field, number_of<Oid>(facts, at, 1), number_of<int>(facts, at, 2), column)));
+    add_to_list(list_, quoted_name(column));
+  }
+  choose_key(target);
+  check_statements(connection);
+  base_ = is_view_ ? BaseTable::behind_view(connection, name_, columns_, list_)
+                   : BaseTable::describe(connection, name_, columns_);
+  key_matches_null_ = !key_.empty() && base_.matches_null(connection, key_);
+}
+
+void Table::check_statements(Connection& connection) const {
+  std::string nulls;
+  for (std::size_t i = 0; i < fields_.size(); ++i) add_to_list(nulls, "NULL");
+  connection.ask("EXPLAIN INSERT INTO " + name_ + " (" + list_ + ") OVERRIDING SYSTEM VALUE SELECT " + nulls +
+                 " WHERE false" + on_conflict_);
+  if (deletes_) connection.ask("EXPLAIN " + delete_statement(1), std::vector<const char*>(key_.size()));
+}
+
+void Table::find(Connection& connection, const detail::PostgresTarget& target) {
   const std::string whole = quoted_name(target.table);
   const std::size_t dot = target.table.find('.');
   const std::string in_schema =
@@ -60,41 +94,27 @@ std::string Table::find(Connection& connection, const detail::PostgresTarget& ta
     throw Error(target.address.subject + ": the table does not exist. Create it, or check its schema and letter case");
   schema_ = quoted_name(cell_of(found, 0, 0));
   takes_copy_ = cell_of(found, 0, 2) == "t";
-  return schema_ + "." + quoted_name(cell_of(found, 0, 1));
+  is_view_ = cell_of(found, 0, 3) == "t";
+  name_ = schema_ + "." + quoted_name(cell_of(found, 0, 1));
 }
 
-void Table::check_types(Connection& connection, const Result& columns, const std::string& subject) {
-  for (int column = 0; column < PQntuples(columns.get()); ++column) {
-    const auto fact = [&](ColumnFact which) { return cell_of(columns, column, which); };
-    const std::string title = subject + ": the column " + detail::quoted_start(fact(kName));
-    const auto field = std::ranges::find(fields_, static_cast<std::size_t>(column), &Field::column);
-    if (field == fields_.end()) {
-      if (fact(kIsRequired) == "t") throw Error(title + " is NOT NULL. Give it a default, or add a member for it");
-      continue;
-    }
-    Conversions(connection)
-        .for_writing(*field, number_of<Oid>(columns, column, kType), number_of<int>(columns, column, kModifier),
-                     std::string(fact(kName)));
-  }
-}
-
-void Table::choose_key(const std::vector<std::string>& columns, const detail::PostgresTarget& target) {
+void Table::choose_key(const detail::PostgresTarget& target) {
   std::string key;
   for (const std::string& name : target.key) {
-    auto field = fields_.end();
+    auto column = columns_.end();
     for (const detail::Likeness likeness : detail::kLikenesses) {
-      const auto is_it = [&](const Field& each) { return detail::is_same_name(columns[each.column], name, likeness); };
-      if (field == fields_.end()) field = std::ranges::find_if(fields_, is_it);
+      const auto is_it = [&](const std::string& each) { return detail::is_same_name(each, name, likeness); };
+      if (column == columns_.end()) column = std::ranges::find_if(columns_, is_it);
     }
-    if (field == fields_.end())
+    if (column == columns_.end())
       throw Error(target.address.subject + ": the key has " + detail::quoted_start(name) +
                   ", but no member has that name");
-    key_.push_back(static_cast<std::size_t>(field - fields_.begin()));
-    add_to_list(key, quoted_name(columns[field->column]));
+    key_.push_back(static_cast<std::size_t>(column - columns_.begin()));
+    add_to_list(key, quoted_name(*column));
   }
   std::string changes;
   for (std::size_t i = 0; i < fields_.size(); ++i) {
-    const std::string column = quoted_name(columns[fields_[i].column]);
+    const std::string column = quoted_name(columns_[i]);
     if (std::ranges::find(key_, i) == key_.end()) add_to_list(changes, (column + " = excluded.").append(column));
   }
   if (!key.empty())
@@ -102,10 +122,24 @@ void Table::choose_key(const std::vector<std::string>& columns, const detail::Po
 }
 
 std::string Table::insert_statement(std::size_t rows) const {
-  std::string text = "INSERT INTO " + name_and_columns_ + " OVERRIDING SYSTEM VALUE VALUES ";
+  std::string text = "INSERT INTO " + name_ + " (" + list_ + ") OVERRIDING SYSTEM VALUE VALUES ";
   for (std::size_t i = 0; i < rows * fields_.size(); ++i)
     text.append(i == 0 ? "($" : i % fields_.size() == 0 ? "),($" : ",$").append(std::to_string(i + 1));
   return text + ")" + on_conflict_;
+}
+
+std::string Table::delete_statement(std::size_t rows) const {
+  std::string text = "DELETE FROM " + name_;
+  for (std::size_t i = 0; i < rows * key_.size(); ++i) {
+    const std::size_t field = key_[i % key_.size()];
+    const std::string column = quoted_name(columns_[field]);
+    const std::string value = "$" + std::to_string(i + 1);
+    const char* const joint = i % key_.size() == 0 ? " OR (" : " AND (";
+    absl::StrAppend(&text, i == 0 ? " WHERE (" : joint, column, casts_[field], " = ", value, casts_[field]);
+    if (key_matches_null_) absl::StrAppend(&text, " OR ", column, " IS NULL AND ", value, " IS NULL");
+    text += ')';
+  }
+  return text;
 }
 
 }  // namespace penstock::postgres

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "penstock/connectors/detail/row_predicate.hpp"
+#include "runtime/connectors/postgres/base_table.hpp"
 #include "runtime/connectors/postgres/connection.hpp"
 #include "runtime/connectors/postgres/conversion.hpp"
 
@@ -14,6 +16,7 @@ struct PostgresTarget {
   postgres::Address address;
   std::string table;
   std::vector<std::string> key;
+  RowPredicate deleted;
 };
 
 }  // namespace penstock::detail
@@ -23,31 +26,47 @@ namespace penstock::postgres {
 class Table {
  public:
   // Asks the server. Throws Error if no row of this shape could be written.
-  Table(Connection& connection, const detail::PostgresTarget& target, const detail::Shape& row);
+  Table(Connection& connection, Conversions& conversions, const detail::PostgresTarget& target,
+        const detail::Shape& row);
 
   const std::vector<Field>& fields() const { return fields_; }
   // The indices of the fields of the key.
   const std::vector<std::size_t>& key() const { return key_; }
+  // Whether the index of the key has NULLS NOT DISTINCT.
+  bool key_matches_null() const { return key_matches_null_; }
   // Quoted.
   const std::string& schema() const { return schema_; }
+  const BaseTable& base() const { return base_; }
 
   // False for upserts, views, and tables with rules or row security.
   bool takes_copy() const { return takes_copy_ && key_.empty(); }
-  std::string copy_statement() const { return "COPY " + name_and_columns_ + " FROM STDIN"; }
+  std::string copy_statement() const { return "COPY " + name_ + " (" + list_ + ") FROM STDIN"; }
   // Has a parameter for each field of each row.
   std::string insert_statement(std::size_t rows) const;
+  // Has a parameter for each field of each row's key.
+  std::string delete_statement(std::size_t rows) const;
+  // Throws ServerError if the statements lack a permission or a unique index. It runs no trigger.
+  void check_statements(Connection& connection) const;
 
  private:
-  std::string find(Connection& connection, const detail::PostgresTarget& target);
-  void check_types(Connection& connection, const Result& columns, const std::string& subject);
-  void choose_key(const std::vector<std::string>& columns, const detail::PostgresTarget& target);
+  void find(Connection& connection, const detail::PostgresTarget& target);
+  void choose_key(const detail::PostgresTarget& target);
 
   std::vector<Field> fields_;
+  // For each field:
+  std::vector<std::string> columns_;
+  std::vector<std::string> casts_;
+
   std::vector<std::size_t> key_;
   std::string schema_;
-  std::string name_and_columns_;
+  std::string name_;
+  std::string list_;  // of the columns
   std::string on_conflict_;
+  BaseTable base_;
+  bool deletes_;
+  bool is_view_ = false;
   bool takes_copy_ = false;
+  bool key_matches_null_ = false;
 };
 
 }  // namespace penstock::postgres

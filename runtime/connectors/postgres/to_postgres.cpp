@@ -1,157 +1,15 @@
 // The transactions of to_postgres().
-#include <algorithm>
 #include <array>
-#include <numeric>
-#include <optional>
-#include <span>
-#include <unordered_map>
+#include <chrono>
 #include <utility>
-#include <vector>
 
 #include "penstock/connectors/postgres.hpp"
-#include "runtime/connectors/postgres/table.hpp"
+#include "runtime/connectors/postgres/row_search.hpp"
 #include "runtime/formats/names.hpp"
+#include "runtime/state/reach.hpp"
 
 namespace penstock::postgres {
 namespace {
-
-constexpr std::size_t kCopyPieceBytes = std::size_t{64} << 10;
-constexpr std::size_t kMostInsertRows = 500;
-constexpr std::size_t kMostInsertBytes = std::size_t{16} << 20;
-constexpr std::size_t kMostParameters = 32'767;
-
-void escape_for_copy(std::string& text, std::size_t begin) {
-  const auto is_special = [](char c) { return c == '\\' || c == '\t' || c == '\n' || c == '\r'; };
-  if (std::none_of(text.begin() + static_cast<std::ptrdiff_t>(begin), text.end(), is_special)) return;
-  const std::string plain = text.substr(begin);
-  text.resize(begin);
-  for (const char c : plain) {
-    if (is_special(c)) text += '\\';
-    text += c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : c;
-  }
-}
-
-// Writes the rows of one transaction, and finds all that are refused.
-class RowWriter {
- public:
-  RowWriter(Connection& connection, const Table& table, const void* rows, std::size_t row_bytes)
-      : connection_(connection), table_(table), rows_(static_cast<const char*>(rows)), row_bytes_(row_bytes) {}
-
-  detail::PostgresWriter::Refused write(std::size_t count) {
-    std::vector<std::size_t> all(count);
-    std::iota(all.begin(), all.end(), 0);
-    if (table_.key().empty()) {
-      write_or_split(all);
-      return std::move(refused_);
-    }
-    // One statement cannot change a row twice. If the last row of a key is refused, the one before it counts.
-    const std::vector<std::size_t> earlier = drop_replaced(all);
-    while (!all.empty()) {
-      write_or_split(all);
-      std::erase_if(all, [&](std::size_t index) { return !refused_.contains(index) || earlier[index] == index; });
-      for (std::size_t& index : all) index = earlier[index];
-    }
-    return std::move(refused_);
-  }
-
- private:
-  using Indices = std::span<const std::size_t>;
-
-  // Returns for each row the index of the one that it replaces, or its own.
-  std::vector<std::size_t> drop_replaced(std::vector<std::size_t>& all) {
-    std::vector<std::size_t> earlier = all;
-    std::vector<bool> is_replaced(all.size());
-    std::unordered_map<std::string, std::size_t> last;
-    for (const std::size_t index : all) {
-      std::string key;
-      bool is_known = true;  // NULL equals nothing
-      const bool is_good = encode(index, [&](const void* row) {
-        for (const std::size_t field : table_.key()) {
-          is_known = write_value(table_.fields()[field], row, key) && is_known;
-          key += '\0';
-        }
-      });
-      if (!is_good || !is_known) continue;
-      if (const auto [entry, is_new] = last.try_emplace(std::move(key), index); !is_new)
-        is_replaced[earlier[index] = std::exchange(entry->second, index)] = true;
-    }
-    std::erase_if(all, [&](std::size_t index) { return is_replaced[index]; });
-    return earlier;
-  }
-
-  void write_or_split(Indices indices) {
-    connection_.run("SAVEPOINT part");
-    try {
-      table_.takes_copy() ? copy(indices) : insert(indices);
-      return connection_.run("RELEASE part");
-    } catch (const ServerError& error) {
-      if (!error.is_of_row()) throw;
-      if (indices.size() == 1) refused_.try_emplace(indices.front(), std::make_exception_ptr(Error(error.what())));
-    }
-    connection_.run("ROLLBACK TO part; RELEASE part");
-    if (indices.size() == 1) return;
-    write_or_split(indices.first(indices.size() / 2));
-    write_or_split(indices.subspan(indices.size() / 2));
-  }
-
-  bool encode(std::size_t index, absl::FunctionRef<void(const void*)> write_row) {
-    try {
-      write_row(rows_ + index * row_bytes_);
-      return true;
-    } catch (const Error& error) {
-      refused_.try_emplace(index, std::make_exception_ptr(Error(connection_.message(error.what()))));
-      return false;
-    }
-  }
-
-  void copy(Indices indices) {
-    connection_.copy(table_.copy_statement(), [&](std::string& text) {
-      const auto write_line = [&](const void* row) {
-        for (const Field& field : table_.fields()) {
-          const std::size_t begin = text.size();
-          write_value(field, row, text) ? escape_for_copy(text, begin) : static_cast<void>(text += "\\N");
-          text += '\t';
-        }
-        text.back() = '\n';
-      };
-      for (; !indices.empty() && text.size() < kCopyPieceBytes; indices = indices.subspan(1)) {
-        const std::size_t begin = text.size();
-        if (!encode(indices.front(), write_line)) text.resize(begin);
-      }
-      return !indices.empty();
-    });
-  }
-
-  void insert(Indices indices) {
-    const std::size_t width = table_.fields().size();
-    const std::size_t most_values = std::min(kMostInsertRows, kMostParameters / width) * width;
-    while (!indices.empty()) {
-      std::string text;
-      std::vector<std::optional<std::size_t>> offsets;
-      const auto write_values = [&](const void* row) {
-        for (const Field& field : table_.fields()) {
-          const std::size_t begin = text.size();
-          offsets.push_back(write_value(field, row, text) ? std::optional(begin) : std::nullopt);
-          text += '\0';
-        }
-      };
-      for (; !indices.empty() && offsets.size() < most_values && text.size() < kMostInsertBytes;
-           indices = indices.subspan(1)) {
-        const std::size_t before = offsets.size();
-        if (!encode(indices.front(), write_values)) offsets.resize(before);
-      }
-      std::vector<const char*> values(offsets.size());
-      std::ranges::transform(offsets, values.begin(), [&](const auto& at) { return at ? &text[*at] : nullptr; });
-      if (!values.empty()) connection_.ask(table_.insert_statement(values.size() / width), values);
-    }
-  }
-
-  Connection& connection_;
-  const Table& table_;
-  const char* const rows_;
-  const std::size_t row_bytes_;
-  detail::PostgresWriter::Refused refused_;
-};
 
 class TableWriter final : public detail::PostgresWriter {
  public:
@@ -165,8 +23,8 @@ class TableWriter final : public detail::PostgresWriter {
   // A transaction whose connection has broken may still lock the marker.
   std::string recover(const std::string& id) override {
     connection_.open();
-    table_ = std::make_unique<Table>(connection_, *target_, row_);
     id_ = id;
+    describe_table();
     end_transactions_of(id.empty() ? sink_.id_among_copies() : id);
     if (id.empty()) return "";
     markers_ = table_->schema() + ".penstock_markers";
@@ -175,34 +33,99 @@ class TableWriter final : public detail::PostgresWriter {
     const Result found = connection_.ask(
         "INSERT INTO " + markers_ + " VALUES ($1, '') ON CONFLICT (id) DO UPDATE SET id = excluded.id RETURNING marker",
         own);
-    return marker_ = cell_of(found, 0, 0);
+    marker_ = cell_of(found, 0, 0);
+    compare_table();
+    return marker_;
   }
 
-  Refused commit(const void* rows, std::size_t count, const std::string& marker) override {
-    connection_.run(
-        "BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL statement_timeout = 0; "
+  void commit(const void* rows, std::size_t count, detail::Shipment& shipment) override {
+    try {
+      begin(shipment.marker);
+      write({static_cast<const char*>(rows), count, row_.size}, shipment);
+      // The rows are locked by now. So a copy that takes over after this check writes its newer values after these.
+      sink_.check_in_charge();
+      connection_.run(shipment.is_accepted() ? "COMMIT" : "ROLLBACK");
+    } catch (...) {
+      connection_.close();  // its locks would block a repair of the table
+      throw;
+    }
+    if (shipment.is_accepted() && !shipment.marker.empty()) marker_ = shipment.marker;
+  }
+
+  std::shared_ptr<detail::Reach> make_reach() const override {
+    return std::make_shared<detail::Reach>([address = target_->address] {
+      const auto end = std::chrono::steady_clock::now() + detail::Reach::kLongestProbe;
+      Connection(address, [end] { return std::chrono::steady_clock::now() > end; }).open();
+    });
+  }
+
+ private:
+  void warn_once(const std::string& text) { conversions_.warning(text)->log(); }
+
+  void describe_table() {
+    auto table = std::make_unique<Table>(connection_, conversions_, *target_, row_);
+    if (table_ && table->fields().size() < table_->fields().size())
+      throw Error(connection_.message("the column of a member has been dropped or renamed. Put it back"));
+    const BaseTable& base = table->base();
+    if (!base.required_column.empty()) {
+      const std::string text = connection_.message("the column " + detail::quoted_start(base.required_column) +
+                                                   " is NOT NULL. Give it a default, or add a member for it");
+      if (table_) throw Unavailable(text);
+      throw Error(text);
+    }
+    if (base.is_unlogged)
+      warn_once(
+          "the table or a partition is unlogged, so a crash of the server loses its rows, and they are not written "
+          "again. Use ALTER TABLE ... SET LOGGED");
+    if (base.is_foreign && !id_.empty())
+      warn_once(
+          "the table or a partition is foreign, so its rows do not commit together with the marker, and a crash can "
+          "write them twice. Connect to the server that stores them");
+    table_ = std::move(table);
+  }
+
+  // A restore of the whole database replaces both tables, and then the marker tells its age.
+  void compare_table() {
+    const Result known = connection_.ask(
+        "WITH earlier AS (SELECT marker FROM " + markers_ + " WHERE id = $1), latest AS (INSERT INTO " + markers_ +
+            " VALUES ($1, $2::regclass::oid || ':' || $3) ON CONFLICT (id) DO UPDATE SET marker = excluded.marker "
+            "RETURNING marker) "
+            "SELECT FROM earlier, latest WHERE earlier.marker <> latest.marker "
+            "AND split_part(earlier.marker, ':', 1) = split_part(latest.marker, ':', 1)",
+        std::array<const char*, 3>{(id_ + ":table").c_str(), markers_.c_str(), table_->base().oid.c_str()});
+    if (PQntuples(known.get()) > 0 && !marker_.empty())
+      warn_once(
+          "the earlier rows went to another table, or this one has been created again or restored without "
+          "penstock_markers. Rows that it lacks are not written again");
+  }
+
+  void begin(const std::string& marker) {
+    connection_.begin(
+        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0; "
         "SELECT pg_catalog.set_config('synchronous_commit', 'on', true) "
-        "WHERE pg_catalog.current_setting('synchronous_commit') = 'off'");
+        "WHERE pg_catalog.current_setting('synchronous_commit') IN ('off', 'local')");
     if (!marker.empty()) replace_marker(marker);
     if (const std::string& id = sink_.id_among_copies(); marker.empty() && !id.empty())
       connection_.ask("SELECT pg_catalog.set_config('application_name', 'penstock ' || $1, true)",
                       std::array{id.c_str()});
-    Refused refused = RowWriter(connection_, *table_, rows, row_.size).write(count);
-    check_in_charge();
-    connection_.run(refused.empty() ? "COMMIT" : "ROLLBACK");
-    if (refused.empty() && !marker.empty()) marker_ = marker;
-    return refused;
   }
 
- private:
-  // The rows are locked by now. So a copy that takes over after this check writes its newer values after these.
-  void check_in_charge() {
-    try {
-      sink_.check_in_charge();
-    } catch (const Error&) {
-      connection_.close();
-      throw;
+  void write(RowWriter::Rows rows, detail::Shipment& shipment) {
+    {
+      RowWriter writer(connection_, *table_, target_->deleted, rows, shipment);
+      if (writer.appends_null_key())
+        warn_once(
+            "a row has NULL in its key, so it is appended and replaces no row. To change that, give the index NULLS "
+            "NOT DISTINCT");
+      if (!writer.attempt(writer.remaining()) && shipment.is_accepted()) return;
     }
+    // A migration may have changed the table, so no row is judged by the old description.
+    connection_.run("ROLLBACK");
+    shipment.refused.clear();
+    begin(shipment.marker);
+    describe_table();
+    RowWriter writer(connection_, *table_, target_->deleted, rows, shipment);
+    search_bad_rows(connection_, *table_, writer, shipment);
   }
 
   void end_transactions_of(const std::string& id) {
@@ -238,7 +161,6 @@ class TableWriter final : public detail::PostgresWriter {
                             "RETURNING pg_catalog.set_config('application_name', 'penstock ' || id, true)",
                         std::array{id_.c_str(), marker_.c_str(), marker.c_str()});
     if (PQntuples(changed.get()) == 1) return;
-    connection_.close();
     throw Unavailable(connection_.message("another transaction has changed the marker"));
   }
 
@@ -246,6 +168,7 @@ class TableWriter final : public detail::PostgresWriter {
   const detail::Shape& row_;
   const detail::Destination& sink_;
   Connection connection_;
+  Conversions conversions_{connection_};
   std::unique_ptr<Table> table_;
   std::string markers_;  // the name of their table
   std::string id_;
@@ -265,13 +188,18 @@ std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connect
   if (table.empty() || table.find('\0') != std::string::npos) throw Error(subject + ": that is no name of a table");
   if (options.at_once && options.key.empty())
     throw Error(subject + ": at_once needs a key, because a restart would append rows twice");
+  if (options.deleted.test && options.key.empty()) throw Error(subject + ": deleted needs a key, which finds the row");
   options.max_rows.at_least(1, "to_postgres(): max_rows");
   check_reconnect("to_postgres()", options.reconnect);
-  return std::make_shared<PostgresTarget>(PostgresTarget{{subject, connection}, table, options.key});
+  postgres::Address address(subject, connection);
+  address.needs_primary = true;
+  return std::make_shared<PostgresTarget>(PostgresTarget{std::move(address), table, options.key, options.deleted});
 }
 
 std::unique_ptr<PostgresWriter> PostgresWriter::make(std::shared_ptr<const PostgresTarget> target, const Shape& row,
-                                                     const Destination& sink) {
+                                                     const std::type_info& type, const Destination& sink) {
+  if (target->deleted.test && *target->deleted.row_type != type)
+    throw Error(target->address.subject + ": deleted takes another type than the elements of the stream");
   return std::make_unique<postgres::TableWriter>(std::move(target), row, sink);
 }
 

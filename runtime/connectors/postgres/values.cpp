@@ -11,11 +11,12 @@
 namespace penstock::postgres {
 
 std::vector<Field> match_columns(const detail::Shape& row, std::span<const std::string> columns,
-                                 const std::string& subject) {
+                                 const std::string& subject, const detail::MemberShape* left_out) {
   const std::vector<std::string_view> names(columns.begin(), columns.end());
   std::vector<Field> fields;
-  for (const detail::ColumnBinding& binding : detail::bind_columns(row.members(), names)) {
-    const detail::MemberShape& member = row.members()[fields.size()];
+  for (std::size_t i = 0; const detail::ColumnBinding& binding : detail::bind_columns(row.members(), names)) {
+    const detail::MemberShape& member = row.members()[i++];
+    if (&member == left_out) continue;
     if (!binding.column)
       throw Error(subject + ": there is no column for the member " + detail::quoted_start(member.name) +
                   ". The columns are " + detail::list_of_columns(names));

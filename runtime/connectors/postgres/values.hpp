@@ -24,7 +24,7 @@ struct Field {
 
 // Returns a field for each member. Throws Error, which begins with `subject`, unless each has exactly one column.
 std::vector<Field> match_columns(const detail::Shape& row, std::span<const std::string> columns,
-                                 const std::string& subject);
+                                 const std::string& subject, const detail::MemberShape* left_out = nullptr);
 
 // The shape without its std::optional.
 const detail::Shape& plain_shape(const detail::Shape& shape);

@@ -21,7 +21,8 @@
 //
 // Errors: transactional() throws Error for invalid options. The sink's functions report errors in three ways:
 // - Unavailable (error.hpp) is an outage. The elements wait, and recover() is called again after a pause. Ctrl-C in run() ends that.
-// - Transaction::refuse() fails one element, under the node's ErrorPolicy.
+// - Transaction::refuse() fails one element, under the node's ErrorPolicy. Transaction::postpone() first lets it wait for other
+//   sinks. If 100 rows fail and none arrives, the log has a warning.
 // - Any other exception stops the sources of the graph, and goes to its error handler and the next drain(). So does a marker
 //   that does not fit the state file. With persist(), the next run sends the elements.
 //
@@ -67,6 +68,9 @@ struct OutboxOptions {
   // Whether the destination deletes old markers. Then the state notes at the end of a run that its last rows have arrived.
   // Default: false.
   bool markers_expire = false;
+  // Makes an idempotent sink take a further snapshot if a row fails after the last one, so that a later run does not repeat that
+  // batch. It does not if the end of the stream has flushed rows into the sink. Default: false.
+  bool avoids_repeats = false;
 };
 
 // The argument of TransactionalSink::commit().
@@ -83,8 +87,16 @@ class Transaction {
   // Says that the row with this index is at fault. Refuse all rows that you can find, and roll the transaction back. The
   // others come again.
   void refuse(std::size_t index, std::exception_ptr error) { shipment_.refuse(index, rows_.size(), std::move(error)); }
-  // Whether refuse() was called.
-  bool has_refused() const { return !shipment_.refused.empty(); }
+  // For a row that may only lack a row of another sink in the graph, as with a foreign key. The row comes again when the other
+  // sinks have written their rows, and fails like one of refuse() if that does not help. Roll the transaction back. If sinks wait
+  // for each other, later rows overtake it.
+  void postpone(std::size_t index, std::exception_ptr error) {
+    if (index >= rows_.size() || !shipment_.postpone(index)) refuse(index, std::move(error));
+  }
+  // Whether refuse() or postpone() was called.
+  bool has_refused() const { return !shipment_.is_accepted(); }
+  // For the library.
+  detail::Shipment& shipment() const { return shipment_; }
 
  private:
   std::span<const T> rows_;
@@ -130,11 +142,10 @@ class OutboxRowsOf final : public OutboxRows {
     if constexpr (kRetriable<T>) return std::move(values[index]);
     return {};
   }
-  void erase(const Shipment::Refusals& refused) override {
+  void move_to(OutboxRows& other, absl::FunctionRef<bool(std::size_t)> is_chosen) override {
     std::vector<T> rest;
-    for (std::size_t i = 0; i < values.size(); ++i) {
-      if (!refused.contains(i)) rest.push_back(std::move(values[i]));
-    }
+    for (std::size_t i = 0; i < values.size(); ++i)
+      (is_chosen(i) ? static_cast<OutboxRowsOf&>(other).values : rest).push_back(std::move(values[i]));
     values.swap(rest);
   }
   void transfer(SavedState& saved, std::size_t slot) override { SavedValues<T>(saved, slot).all(values); }
@@ -143,7 +154,7 @@ class OutboxRowsOf final : public OutboxRows {
 };
 
 template <class T>
-class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing> {
+class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing>, public OutboxOwner {
  public:
   OutboxNode(const NodeContext& context, const std::shared_ptr<Destination>& to, const OutboxOptions& options)
       : Operator<OutboxNode, T, Nothing>(context, to->kind()),
@@ -158,6 +169,7 @@ class OutboxNode final : public Operator<OutboxNode<T>, T, Nothing> {
     outbox_->added(delivery);
   }
 
+  Outbox& outbox() const override { return *outbox_; }
   void start() override { outbox_->start(); }
   void mark_now(Mark mark, Delivery& delivery) override {
     if (!outbox_->keeps(mark, delivery)) Upstreams::mark_now(mark, delivery);

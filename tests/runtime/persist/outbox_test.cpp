@@ -30,6 +30,7 @@ struct Database {
   bool has_table = true;
   bool has_one_marker = false;  // for all states, like a topic
   std::function<bool(long)> is_bad = [](long row) { return row < 0; };
+  std::function<bool(long)> must_wait = [](long /*row*/) { return false; };
   std::function<void()> before_commit = [] {};
   std::function<void()> after_commit = [] {};
 };
@@ -49,6 +50,7 @@ class ToModel : public TransactionalSink<long> {
     const auto rows = transaction.rows();
     for (std::size_t i = 0; i < rows.size(); ++i) {
       if (database_.is_bad(rows[i])) transaction.refuse(i, std::make_exception_ptr(std::runtime_error("bad")));
+      if (database_.must_wait(rows[i])) transaction.postpone(i, std::make_exception_ptr(std::runtime_error("orphan")));
     }
     if (transaction.has_refused()) return;
     database_.before_commit();
@@ -325,8 +327,15 @@ class OutboxSimulation {
  public:
   static constexpr long kRows = 120;
 
-  explicit OutboxSimulation(unsigned seed) : random_(seed) {
-    database.is_bad = [](long row) { return row % 17 == 3; };
+  static bool is_bad(long row) { return row % 17 == 3; }
+
+  // With several sinks, a good row needs an earlier one that another sink writes, and a bad row needs one that never comes.
+  OutboxSimulation(unsigned seed, long sinks) : random_(seed), sinks_(sinks) {
+    if (sinks == 1) database.is_bad = is_bad;
+    database.must_wait = [this](long row) {
+      const bool needs_earlier = row % 4 != 0 && !is_bad(row - 1);
+      return sinks_ > 1 && (is_bad(row) || (needs_earlier && std::ranges::count(database.rows, row - 1) == 0));
+    };
     database.before_commit = database.after_commit = [this] {
       if (below(8) == 0) throw Unavailable("the connection has ended");
     };
@@ -342,10 +351,13 @@ class OutboxSimulation {
         .named("bad");
     const OutboxOptions options{
         .max_rows = 1 + below(40), .idempotent = is_idempotent, .at_once = at_once, .markers_expire = below(2) == 0};
-    shaped(in.rate_limit(10ms))
-        .pipe(transactional(std::make_shared<ToModel>(database), options))
-        .named("out")
-        .on_error(ErrorPolicy::dead_letter(errors));
+    const Stream<long> rows = shaped(in.rate_limit(10ms));
+    for (long sink = 0; sink < sinks_; ++sink) {
+      (sinks_ == 1 ? rows : rows.filter([this, sink](long row) { return row % sinks_ == sink; }))
+          .pipe(transactional(std::make_shared<ToModel>(database), options))
+          .named("out " + std::to_string(sink))
+          .on_error(ErrorPolicy::dead_letter(errors));
+    }
     in.persist("state.db", {.every = 20ms * (1 + below(30))});
     in.start();
     for (long turns = may_crash ? below(60) : 0; turns > 0; --turns) {
@@ -388,29 +400,32 @@ class OutboxSimulation {
     const auto is_even = [](long x) { return x % 2 == 0; };
     if (shape_ == 1) return in.buffer(25);
     if (shape_ == 2) return in.partition(7).named("sevens").flatten().buffer(3);
-    if (shape_ == 3) return in.filter(is_even).union_with(in.remove(is_even).buffer(30).rate_limit(30ms)).named("both");
+    if (shape_ == 3 && sinks_ == 1)
+      return in.filter(is_even).union_with(in.remove(is_even).buffer(30).rate_limit(30ms)).named("both");
     if (shape_ == 4) return in.map_blocking([](long x) { return x; }, 3);
     return in;
   }
 
   std::mt19937 random_;
+  const long sinks_;
   const long shape_ = below(5);
 
  public:
   const bool is_idempotent = below(4) == 0;
   const bool at_once = is_idempotent && below(2) == 0;
-  const bool keeps_order = shape_ != 3;
+  const bool keeps_order = shape_ != 3 && sinks_ == 1;
   std::function<void()> restore;
 };
 
-TEST_F(Outbox, WritesEachRowAndEachDeadLetterOnceWhateverFails) {
+void simulate_outboxes(long sinks, std::uint64_t seeds) {
   const std::uint64_t first = from_environment("PENSTOCK_SIM_SEED", 0);
-  for (auto seed = first; seed < first + from_environment("PENSTOCK_SIM_SEEDS", 150) && !HasFailure(); ++seed) {
+  for (auto seed = first;
+       seed < first + from_environment("PENSTOCK_SIM_SEEDS", seeds) && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("PENSTOCK_SIM_SEED=" + std::to_string(seed));
     const InFolder own;
     std::filesystem::create_directory("job");
     std::filesystem::current_path("job");
-    OutboxSimulation simulation(static_cast<unsigned>(seed));
+    OutboxSimulation simulation(static_cast<unsigned>(seed), sinks);
     for (long crashes = simulation.below(6); !simulation.run_once(crashes-- > 0);) simulation.restore();
     simulation.run_once(false);
 
@@ -423,11 +438,14 @@ TEST_F(Outbox, WritesEachRowAndEachDeadLetterOnceWhateverFails) {
     if (!simulation.keeps_order) std::ranges::sort(rows);
     if (!simulation.keeps_order) std::ranges::sort(bad);
     std::vector<long> good = up_to(OutboxSimulation::kRows);
-    std::erase_if(good, simulation.database.is_bad);
+    std::erase_if(good, OutboxSimulation::is_bad);
     EXPECT_EQ(rows, good);
     EXPECT_THAT(bad, ElementsAre(3, 20, 37, 54, 71, 88, 105));
   }
 }
+
+TEST_F(Outbox, WritesEachRowAndEachDeadLetterOnceWhateverFails) { simulate_outboxes(1, 150); }
+TEST_F(Outbox, LetsRowsWaitForThoseOfOtherSinksWhateverFails) { simulate_outboxes(3, 30); }
 
 }  // namespace
 }  // namespace penstock::persist_tests::outbox

@@ -4,6 +4,7 @@ if(NOT TARGET penstock::postgres OR NOT TARGET penstock::persist)
 endif()
 find_package(PostgreSQL REQUIRED)
 penstock_test(postgres_test LABEL integration COST 15 SOURCES from_postgres_test.cpp state_test.cpp to_postgres_test.cpp
+  values_test.cpp
   LIBRARIES penstock::postgres penstock::persist PostgreSQL::PostgreSQL)
 target_compile_definitions(postgres_test PRIVATE POSTGRES_SCRIPT="${PROJECT_SOURCE_DIR}/tests/support/postgres.sh")
 target_compile_definitions(postgres_test PRIVATE POSTGRES_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")
@@ -16,6 +17,12 @@ if(TARGET penstock-cli)
   list(APPEND programs PENSTOCK_COMMAND=$<TARGET_FILE:penstock-cli>)
 endif()
 set_tests_properties(standby PROPERTIES LABELS integration TIMEOUT 600 COST 40 ENVIRONMENT "${programs}")
+
+penstock_test_program(table_writer table_writer.cpp)
+target_link_libraries(table_writer PRIVATE penstock::postgres penstock::persist)
+add_test(NAME postgres_sink COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/sink_test.py)
+set_tests_properties(postgres_sink PROPERTIES LABELS integration TIMEOUT 600 COST 40
+                     ENVIRONMENT TABLE_WRITER=$<TARGET_FILE:table_writer>)
 
 # The tests of persist() on the other store, without compiling them again. The symbol is PersistDoor::open().
 string(CONCAT symbol _ZN8penstock6detail11PersistDoor4openERKNS_10NodeHandleE

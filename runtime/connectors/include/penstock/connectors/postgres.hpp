@@ -5,10 +5,11 @@
 //   out    -a-b-c------b---      from_postgres() with refresh: all rows, and then those that have changed
 //
 // Link the program with penstock::postgres. Members match columns by name, as in CSV. formats.hpp lists their types. An empty
-// std::optional is NULL. A std::string can be bytea. Lists are arrays or JSON, and structs and maps are JSON. A timestamp
-// without a time zone is in UTC.
+// std::optional is NULL. A std::string can be bytea. Lists are arrays or JSON, structs are composite types or JSON, and maps are
+// JSON. Durations can be intervals, and enums match labels by name. A timestamp without a time zone is in UTC. The first value of
+// a column that is rounded causes a warning.
 //
-// to_postgres() appends with COPY, or upserts if it has a key. It writes batches, and columns without a member get their
+// to_postgres() appends with COPY. With a key, it upserts and can delete. It writes batches, and columns without a member get their
 // defaults. With persist() (persist.hpp), each row arrives exactly once, after its snapshot. For that, the sink creates the table
 // penstock_markers in the schema of `table`. Without persist(), rows arrive at once, and at least once. An outage makes the rows
 // wait. transactional_sink.hpp has the details.
@@ -46,6 +47,7 @@
 #include <vector>
 
 #include "penstock/connectors/detail/postgres_rows.hpp"
+#include "penstock/connectors/detail/row_predicate.hpp"
 #include "penstock/reconnect.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "penstock/transactional_sink.hpp"
@@ -62,6 +64,9 @@ struct ToPostgresOptions {
   Size max_rows = 100'000;
   // The pauses between attempts to connect. Default: 100 ms up to 10 s.
   ReconnectOptions reconnect = {};
+  // A pointer to a member, or a function of const T&. If it is true, the element deletes the row with its key. That member needs no
+  // column. A function runs on the sink's thread, possibly several times for an element. Needs a key. Default: none.
+  detail::RowPredicate deleted = {};
 };
 
 // Options of from_postgres().
@@ -85,13 +90,13 @@ class PostgresSink final : public TransactionalSink<T> {
  public:
   explicit PostgresSink(std::shared_ptr<const PostgresTarget> target)
       : TransactionalSink<T>("to_postgres"),
-        writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWrite>(), *this)) {}
+        writer_(PostgresWriter::make(std::move(target), shape_of<T, ShapeUse::kWriteNames>(), typeid(T), *this)) {
+    this->set_reach(writer_->make_reach());
+  }
 
   std::string recover(const std::string& id) override { return writer_->recover(id); }
   void commit(Transaction<T>& transaction) override {
-    for (auto& [index, error] :
-         writer_->commit(transaction.rows().data(), transaction.rows().size(), transaction.marker()))
-      transaction.refuse(index, std::move(error));
+    writer_->commit(transaction.rows().data(), transaction.rows().size(), transaction.shipment());
   }
 
  private:
@@ -130,7 +135,8 @@ inline auto to_postgres(const std::string& connection, const std::string& table,
   const OutboxOptions outbox{.max_rows = options.max_rows,
                              .idempotent = !options.key.empty(),
                              .at_once = options.at_once,
-                             .reconnect = options.reconnect};
+                             .reconnect = options.reconnect,
+                             .avoids_repeats = static_cast<bool>(options.deleted.test)};
   return [target = detail::postgres_target(connection, table, options), outbox]<class T>(const Stream<T>& stream) {
     detail::check_postgres_row<T>();
     return stream.pipe(transactional(std::make_shared<detail::PostgresSink<T>>(target), outbox));

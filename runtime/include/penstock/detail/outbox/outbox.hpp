@@ -4,11 +4,15 @@
 #include <any>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <exception>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/shard.hpp"
 
@@ -19,6 +23,7 @@ struct OutboxOptions;
 namespace penstock::detail {
 
 class Lease;
+class Reach;
 
 // See TransactionalSink.
 class Destination {
@@ -35,6 +40,8 @@ class Destination {
   Shard shard() const { return shard_; }
   // The id of the node in its state, also without markers. Empty unless another copy can take over.
   const std::string& id_among_copies() const { return id_among_copies_; }
+  // Lets a standby take over if only this copy cannot reach the server. Call it in the constructor.
+  void set_reach(std::shared_ptr<Reach> reach) { reach_ = std::move(reach); }
 
  private:
   friend class Sender;
@@ -42,6 +49,7 @@ class Destination {
   std::atomic<bool> is_cancelled_{false};
   std::atomic<bool> is_attached_{false};
   std::shared_ptr<Lease> lease_;
+  std::shared_ptr<Reach> reach_;
   Shard shard_;
   std::string id_among_copies_;
 };
@@ -49,11 +57,20 @@ class Destination {
 // One call of commit().
 struct Shipment {
   using Refusals = std::map<std::size_t, std::exception_ptr>;
+  // Whether rows may be postponed. In the first attempt, a sink need not look further than the first such row.
+  enum class Patience : std::uint8_t { kFirstAttempt, kFurtherAttempt, kNone };
+
+  bool is_accepted() const { return refused.empty() && postponed.empty(); }
+  // Returns false if the row cannot wait.
+  bool postpone(std::size_t index);
   // Throws an error that is not the fault of the row.
   void refuse(std::size_t index, std::size_t rows, std::exception_ptr error);
 
   std::string marker;
   Refusals refused = {};
+  std::vector<std::size_t> postponed = {};
+  Patience patience = Patience::kNone;
+  bool is_repeated_after_restart = false;  // with persist(), but without a marker
 };
 
 // The elements of one transaction.
@@ -64,7 +81,7 @@ class OutboxRows {
   virtual void send(Destination& to, Shipment& shipment) const = 0;
   // For a Failure.
   virtual std::any take(std::size_t index) = 0;
-  virtual void erase(const Shipment::Refusals& refused) = 0;
+  virtual void move_to(OutboxRows& other, absl::FunctionRef<bool(std::size_t)> is_chosen) = 0;
   virtual void transfer(SavedState& saved, std::size_t slot) = 0;
 };
 
@@ -87,6 +104,15 @@ class Outbox {
   virtual void saves(SavedState& saved, std::size_t slot) = 0;
   virtual void dismantle() = 0;
   virtual NodeBase::Holdup holdup() const = 0;
+};
+
+// A base of the node, through which the outboxes of a graph find each other.
+class OutboxOwner {
+ public:
+  virtual Outbox& outbox() const = 0;
+
+ protected:
+  ~OutboxOwner() = default;
 };
 
 // Throws Error.

@@ -22,6 +22,8 @@ struct ToPostgresOptions;
 namespace penstock::detail {
 
 class Destination;
+class Reach;
+struct Shipment;
 
 struct PostgresQuery;
 struct PostgresTarget;
@@ -43,14 +45,13 @@ constexpr void check_postgres_row() {
 // Its functions are those of TransactionalSink.
 class PostgresWriter {
  public:
-  using Refused = std::map<std::size_t, std::exception_ptr>;
   static std::unique_ptr<PostgresWriter> make(std::shared_ptr<const PostgresTarget> target, const Shape& row,
-                                              const Destination& sink);
+                                              const std::type_info& type, const Destination& sink);
   virtual ~PostgresWriter() = default;
 
   virtual std::string recover(const std::string& id) = 0;
-  // Commits nothing if it refuses a row.
-  virtual Refused commit(const void* rows, std::size_t count, const std::string& marker) = 0;
+  virtual void commit(const void* rows, std::size_t count, Shipment& shipment) = 0;
+  virtual std::shared_ptr<Reach> make_reach() const = 0;
 };
 
 // State files have it.

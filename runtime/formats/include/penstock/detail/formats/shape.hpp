@@ -74,13 +74,13 @@ struct Shape {
   std::string (*text)(const void* value) = nullptr;
   void (*parse)(void* value, std::string_view text) = nullptr;
   const std::type_info* type = nullptr;            // for kOther
-  std::span<const EnumName> (*names)() = nullptr;  // for an enum that is read
+  std::span<const EnumName> (*names)() = nullptr;  // for an enum: see ShapeUse
   std::int64_t unit = 0;                           // of a duration, in nanoseconds; 0 unless that is a whole number
   bool is_window = false;                          // then its first two members are the bounds
 };
 
-// kDescribe is for dead letters: it accepts every type.
-enum class ShapeUse : std::uint8_t { kRead, kWrite, kDescribe };
+// kDescribe is for dead letters: it accepts every type. kWriteNames also has the names of enums, which cost time to compile.
+enum class ShapeUse : std::uint8_t { kRead, kWrite, kDescribe, kWriteNames };
 
 template <class T, ShapeUse kUse>
 const Shape& shape_of();
@@ -206,13 +206,13 @@ consteval Shape make_shape() {
   using Is = Shape::Kind;
   constexpr Shape::Kind kKind = shape_kind<T>();
   constexpr bool kFits =
-      kUse == ShapeUse::kDescribe || (kKind != Is::kOther && (kKind != Is::kText || kUse == ShapeUse::kWrite));
+      kUse == ShapeUse::kDescribe || (kKind != Is::kOther && (kKind != Is::kText || kUse != ShapeUse::kRead));
   static_assert(
       kFits,
       "this type cannot be in a CSV or JSON record. Use numbers, bool, std::string, time points, optional, "
       "containers, and structs without a constructor, base class, C array or bit-field: see penstock/formats.hpp");
   Shape shape{kKind, sizeof(T)};
-  if constexpr (std::is_enum_v<T> && kUse == ShapeUse::kRead) {
+  if constexpr (std::is_enum_v<T> && (kUse == ShapeUse::kRead || kUse == ShapeUse::kWriteNames)) {
     shape.names = &enum_names<T>;
   } else if constexpr (kIsDuration<T> && kKind != Is::kOther) {
     constexpr std::int64_t kSecond = std::nano::den;

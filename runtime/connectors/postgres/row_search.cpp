@@ -1,0 +1,169 @@
+// The search halves the batch, so each row is judged after all good rows before it. A row that may only lack another row is a
+// suspect. Suspects first wait for the other sinks, and are then tried again after the rest of the batch.
+#include "runtime/connectors/postgres/row_search.hpp"
+
+#include <algorithm>
+#include <map>
+#include <unordered_map>
+#include <unordered_set>
+
+namespace penstock::postgres {
+namespace {
+
+// The most consecutive rows that are tried as a group, such as the lines of a booking that must balance.
+constexpr std::size_t kLargestGroup = 8;
+// The most rows that are written to tell suspects apart.
+constexpr std::size_t kMostRetriedRows = 2'000'000;
+
+bool violates_foreign_key(const ServerError& error) { return error.code() == "23503" || error.code() == "23001"; }
+bool collides(const ServerError& error) { return error.code() == "23505" || error.code() == "23P01"; }
+// A trigger may look into any table.
+bool may_need_other_table(const ServerError& error) {
+  return violates_foreign_key(error) || error.code().starts_with("P0");
+}
+
+class RowSearch {
+ public:
+  RowSearch(Connection& connection, const Table& table, RowWriter& writer, detail::Shipment& shipment)
+      : connection_(connection), table_(table), writer_(writer), shipment_(shipment) {}
+
+  void run() {
+    writer_.check_encoding();
+    halve(writer_.remaining());
+    if (!shipment_.postponed.empty()) {
+      for (const std::size_t index : suspects()) shipment_.postpone(index);
+      return postpone_later_rows_of_keys();
+    }
+    drop_replaced_suspects();
+    if (suspects_.empty() || !writer_.attempt(suspects())) return;
+    retry_in_groups();
+    blame_by_message();
+  }
+
+ private:
+  struct Suspect {
+    std::string message;
+    bool may_need_later_row = false;
+    bool may_need_group = false;
+  };
+
+  std::vector<std::size_t> suspects() const {
+    std::vector<std::size_t> indices(suspects_.size());
+    std::ranges::transform(suspects_, indices.begin(), [](const auto& entry) { return entry.first; });
+    return indices;
+  }
+
+  void refuse(std::size_t index, const std::string& message) {
+    shipment_.refused.try_emplace(index, std::make_exception_ptr(Error(message)));
+    suspects_.erase(index);
+  }
+
+  void halve(std::vector<std::size_t> indices) {
+    const bool is_first_attempt = shipment_.patience == detail::Shipment::Patience::kFirstAttempt;
+    std::erase_if(indices, [this](std::size_t index) { return postponed_keys_.contains(writer_.key_of(index)); });
+    if (indices.empty() || (is_first_attempt && !shipment_.postponed.empty())) return;
+    const auto rejection = writer_.attempt(indices);
+    if (!rejection) return;
+    if (is_first_attempt && may_need_other_table(rejection->error) && shipment_.postpone(indices.front())) return;
+    if (indices.size() == 1) return judge(indices.front(), *rejection);
+    const auto middle = indices.begin() + std::ssize(indices) / 2;
+    halve({indices.begin(), middle});
+    halve({middle, indices.end()});
+  }
+
+  void judge(std::size_t index, const RowWriter::Rejection& rejection) {
+    const ServerError& error = rejection.error;
+    if (!error.is_of_row() && !writer_.has_invalid_value(index)) throw Error(error.what());
+    check_table(index, error);
+    const bool is_foreign = violates_foreign_key(error);
+    const bool follows_suspect = collides(error) && (!suspects_.empty() || !postponed_keys_.empty());
+    if (may_need_other_table(error) && shipment_.postpone(index)) {
+      postponed_keys_.insert(writer_.key_of(index));
+    } else if (is_foreign || rejection.is_deferred || follows_suspect) {
+      suspects_[index] = {error.what(), !is_foreign || table_.base().refers_to_itself, !is_foreign && !collides(error)};
+    } else {
+      refuse(index, error.what());
+    }
+  }
+
+  // The answer is the same for all rows that violate one constraint.
+  void check_table(std::size_t index, const ServerError& error) {
+    const std::string rule = error.field(PG_DIAG_CONSTRAINT_NAME) + '\0' + error.field(PG_DIAG_COLUMN_NAME);
+    if (writer_.deletes(index) || (rule.size() > 1 && !checked_rules_.insert(rule).second)) return;
+    table_.base().check_own_fault(connection_, error,
+                                  [&](std::size_t field) { return writer_.value_of(index, field); });
+  }
+
+  // The rows of one key keep their order.
+  void postpone_later_rows_of_keys() {
+    const std::unordered_set<std::size_t> rows(shipment_.postponed.begin(), shipment_.postponed.end());
+    std::unordered_set<std::size_t> keys;
+    for (const std::size_t index : writer_.remaining()) {
+      if (rows.contains(index)) keys.insert(writer_.key_of(index));
+      if (keys.contains(writer_.key_of(index))) shipment_.postpone(index);
+    }
+  }
+
+  // Also refuses the suspects that no later row can help.
+  void drop_replaced_suspects() {
+    if (suspects_.empty()) return;
+    std::unordered_map<std::size_t, std::size_t> last_written;
+    for (const std::size_t index : writer_.remaining()) {
+      if (!suspects_.contains(index)) last_written[writer_.key_of(index)] = index;
+    }
+    for (const std::size_t index : suspects()) {
+      const bool is_replaced = last_written[writer_.key_of(index)] > index;
+      if (is_replaced && !writer_.deletes(index)) {
+        suspects_.erase(index);
+      } else if (is_replaced || !suspects_[index].may_need_later_row) {
+        refuse(index, suspects_[index].message);
+      }
+    }
+  }
+
+  void retry_in_groups() {
+    const std::vector<std::size_t> all = suspects();
+    for (Indices rest = all; !rest.empty(); rest = rest.subspan(1)) {
+      for (std::size_t size = 1; size <= std::min(kLargestGroup, rest.size()) && suspects_.contains(rest.front());
+           ++size) {
+        if (const auto rejection = writer_.attempt(rest.first(size))) {
+          if (size == 1) suspects_[rest.front()].message = rejection->error.what();
+          if (!suspects_[rest.front()].may_need_group) break;
+        } else {
+          for (const std::size_t index : rest.first(size)) suspects_.erase(index);
+        }
+      }
+    }
+    drop_replaced_suspects();
+  }
+
+  // The server's message names the value at fault. So a row is guilty if it gets the same message alone as with all others.
+  void blame_by_message() {
+    for (std::size_t retried = 0; !suspects_.empty(); retried += suspects_.size()) {
+      const std::vector<std::size_t> all = suspects();
+      const auto rejection = writer_.attempt(all);
+      if (!rejection) return;
+      const auto matches = [&](std::size_t index) { return suspects_[index].message == rejection->error.what(); };
+      const bool can_tell = retried < kMostRetriedRows && std::ranges::any_of(all, matches);
+      for (const std::size_t index : all) {
+        if (!can_tell || matches(index)) refuse(index, suspects_[index].message);
+      }
+    }
+  }
+
+  Connection& connection_;
+  const Table& table_;
+  RowWriter& writer_;
+  detail::Shipment& shipment_;
+  std::map<std::size_t, Suspect> suspects_;
+  std::unordered_set<std::size_t> postponed_keys_;
+  std::unordered_set<std::string> checked_rules_;
+};
+
+}  // namespace
+
+void search_bad_rows(Connection& connection, const Table& table, RowWriter& writer, detail::Shipment& shipment) {
+  RowSearch(connection, table, writer, shipment).run();
+}
+
+}  // namespace penstock::postgres

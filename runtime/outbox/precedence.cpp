@@ -1,0 +1,91 @@
+#include "runtime/outbox/precedence.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "penstock/log.hpp"
+
+namespace penstock::detail {
+
+std::vector<PeerOutbox*> Precedence::others() const {
+  std::vector<PeerOutbox*> found;
+  for (const NodePtr& node : node_.graph()->nodes()) {
+    const auto* const owner = dynamic_cast<const OutboxOwner*>(node.get());
+    if (owner != nullptr && node.get() != &node_ && node->loop() == node_.loop())
+      found.push_back(&dynamic_cast<PeerOutbox&>(owner->outbox()));
+  }
+  return found;
+}
+
+// An outbox without markers holds up the snapshot that the other one needs.
+bool Precedence::can_wait_for(const PeerOutbox& other) const { return own_.uses_markers() || other.may_send(); }
+
+std::vector<PeerOutbox*> Precedence::awaited() const {
+  std::vector<PeerOutbox*> found = others();
+  std::erase_if(found, [this](const PeerOutbox* other) {
+    return other->batches().empty() || other->batches().front().first_row_at > turn_.horizon || !can_wait_for(*other);
+  });
+  return found;
+}
+
+std::size_t Precedence::awaited_rows() const {
+  std::size_t rows = 0;
+  for (const PeerOutbox* other : awaited()) {
+    for (const OutboxBatch& batch : other->batches())
+      rows += batch.first_row_at <= turn_.horizon ? batch.stamps.size() : 0;
+  }
+  return rows;
+}
+
+void Precedence::postpone(std::vector<std::size_t> rows) {
+  std::ranges::sort(rows);
+  rows.erase(std::unique(rows.begin(), rows.end()), rows.end());
+  turn_.postponed = std::move(rows);
+  if (turn_.patience != Shipment::Patience::kFirstAttempt) return;
+  turn_.horizon = now();
+  for (PeerOutbox* other : others()) {
+    other->close_batch();
+    if (can_wait_for(*other) || std::exchange(has_warned_, true)) continue;
+    log(LogLevel::kWarning, "persist",
+        "'" + node_.name() + "' has at_once, so its rows cannot wait for a sink without it. If they fail because " +
+            "they need the rows of that sink, give both sinks the same at_once");
+  }
+}
+
+bool Precedence::is_stuck() const {
+  return turn_.postponed.size() == own_.batches().front().stamps.size() && turn_.rows_left == awaited_rows();
+}
+
+Precedence::Step Precedence::send_with(Shipment::Patience patience) {
+  turn_.patience = patience;
+  turn_.postponed.clear();
+  turn_.rows_left = awaited_rows();
+  return Step::kSend;
+}
+
+Precedence::Step Precedence::next_step() {
+  if (turn_.postponed.empty()) return Step::kSend;
+  if (std::ranges::any_of(others(), &PeerOutbox::is_halted)) return Step::kHalt;
+  const std::vector<PeerOutbox*> ahead = awaited();
+  if (ahead.empty()) return send_with(Shipment::Patience::kNone);
+  const auto is_writing = [](const PeerOutbox* other) {
+    return other->may_send() && other->precedence().postponed().empty();
+  };
+  if (std::ranges::any_of(ahead, is_writing)) return Step::kWait;
+  if (turn_.rows_left != awaited_rows()) return send_with(Shipment::Patience::kFurtherAttempt);
+  if (const auto unsaved = std::ranges::find_if_not(ahead, &PeerOutbox::may_send); unsaved != ahead.end()) {
+    (*unsaved)->ask_for_snapshot();
+    return Step::kWaitForSnapshot;
+  }
+  if (!is_stuck()) return Step::kDivide;
+  // Among loaded batches, the one with the most batches after it is the oldest.
+  const auto youth = [](const PeerOutbox& outbox) {
+    return std::pair(outbox.batches().front().last_row_at, -std::ssize(outbox.batches()));
+  };
+  const auto goes_first = [&](const PeerOutbox* other) {
+    return !other->precedence().is_stuck() || youth(*other) < youth(own_);
+  };
+  return std::ranges::any_of(ahead, goes_first) ? Step::kWait : send_with(Shipment::Patience::kNone);
+}
+
+}  // namespace penstock::detail
