@@ -80,14 +80,14 @@ services:
       <<: *penstock
       target: worker
 
-  # Gives the volumes to the user. Each gets a file, because Docker resets the owner of an empty volume.
+  # compose.sh runs project/prepare-volumes.sh here.
   owner:
     profiles: [setup]
     image: penstock-scheduler:${PENSTOCK_TAG:-latest} # a new volume gets its links from this image
     user: "0"
     network_mode: none
     working_dir: /var/lib/penstock
-    entrypoint: [bash, -c, 'touch {access,worker,client,state}/.keep && chown -hR "$$0" .', "${PENSTOCK_USER}"]
+    entrypoint: [bash, -c]
     volumes:
       - access:/var/lib/penstock/access
       - worker-access:/var/lib/penstock/worker

@@ -77,9 +77,10 @@ stop_old_program() {
 
 start_project() {
   "${compose[@]}" build --force-rm compiler scheduler runtime
+  "${compose[@]}" run --rm -T owner "$(<"$deploy/project/prepare-volumes.sh")" prepare-volumes.sh \
+    "$PENSTOCK_USER" "$PENSTOCK_DATA" "${PENSTOCK_DATA_MOVED:-0}" </dev/null
   "${compose[@]}" build --force-rm program
   stop_old_program
-  "${compose[@]}" run --rm -T owner </dev/null
   "${compose[@]}" up -d "$@"
   print_link
   printf 'see its output with: PENSTOCK_PROJECT=%q %q logs -f program\n' "$PENSTOCK_PROJECT" "$0"

@@ -147,6 +147,7 @@ def in_containers(_):
     assert (shop.path / "income.csv").stat().st_uid == USER and not (shop.path / "state.db").exists()
 
     down()
+    assert "state belongs to the data in" in compose("up", PENSTOCK_DATA="My Shop/in", fails=True)
     shop.sell("second", 1, 1)
     compose("up", PENSTOCK_PROGRAM="sales")
     assert end_of_program() == (0, 0)
