@@ -183,6 +183,7 @@ std::string worker_lost_text(std::string_view worker, const Plan& plan, bool was
 
 WhyNobody why_no_code(const Plan& plan, const Pools& pools, const Advice& advice) {
   constexpr auto kKind = FailureKind::kCodeNotAvailable;
+  if (plan.modules.empty()) return {kKind, "code not available: no worker runs the client's program", advice.no_code};
   if (std::string missing = missing_task_text(plan, pools); !missing.empty()) {
     return {kKind, std::move(missing), advice.no_code};
   }
