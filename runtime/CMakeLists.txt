@@ -154,6 +154,7 @@ penstock_public_library(penstock_runtime
   tasks/task_registry.cpp
   tasks/this_task.cpp
   tasks/worker_object.cpp
+  time/alignment.cpp
   time/backlog_wait.cpp
   time/calendar.cpp
   time/clock_facts.cpp
@@ -167,6 +168,7 @@ penstock_public_library(penstock_runtime
   time/partition_times.cpp
   time/partitions.cpp
   time/silence.cpp
+  time/source_clocks.cpp
   time/timed_node.cpp
   time/total_node.cpp
   time/watermark_maker.cpp

@@ -7,6 +7,7 @@
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/sources/source_pace.hpp"
+#include "penstock/detail/time/partitions.hpp"
 #include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
@@ -17,6 +18,15 @@ constexpr Duration kPatienceOfPause = std::chrono::seconds{1};
 std::shared_ptr<SourcePace> pace_of(NodeBase& node) {
   const auto* const source = dynamic_cast<SourceControl*>(&node);
   return source != nullptr ? source->pace() : nullptr;
+}
+
+// The backlog is at a server already, so it cannot depend on a paused source.
+bool awaits_backlog_of_partitions(NodeLife& life) {
+  const NodePtr node = life.pin();
+  const auto* const source = dynamic_cast<SourceControl*>(node.get());
+  return source != nullptr && source->is_running() && !source->is_finite() && source->pace() &&
+         !source->pace()->has_caught_up() && !source->pace()->is_paused() && source->partitions() &&
+         !source->partitions()->have_read_backlog();
 }
 
 std::vector<NodeBase*> roots_before(const Upstreams& inlet) PENSTOCK_REQUIRES(shape_mutex()) {
@@ -129,7 +139,8 @@ void JoinPause::look_later() {
   const std::size_t other = 1 - *paused_side_;
   Loop& loop = *join_.loop();
   timer_ = loop.call_at(loop.now() + kPatienceOfPause, join_.while_alive([this, other, before = progress_of(other)] {
-    if (progress_of(other) != before) {
+    const auto is_sure_to_move = [](const Source& source) { return awaits_backlog_of_partitions(*source.life); };
+    if (progress_of(other) != before || std::ranges::any_of(sources_of(other), is_sure_to_move)) {
       look_later();
       return resume_unless_needed();
     }

@@ -29,25 +29,41 @@ void PartitionTimes::follow_sources() {
   for (const auto& source : sources_) {
     for (const auto& [id, partition] : source->all()) {
       lanes_[id] = before[id];
+      lanes_[id].pace = partition.pace;
       if (const auto saved = restored_.extract(partition.name)) lanes_[id].newest = saved.mapped();
     }
   }
   find_slowest();
 }
 
+void PartitionTimes::Lane::advance(EventNanos time) {
+  newest = std::max(newest, time);
+  has_moved = true;
+  is_idle = false;
+}
+
+void PartitionTimes::Lane::measure_pace(EventNanos time) {
+  latest[elements++ % latest.size()] = time;
+  pace->elements.store(elements, std::memory_order_relaxed);
+  if (elements % latest.size() != 0) return;
+  const std::size_t middle = latest.size() / 2;
+  std::ranges::nth_element(latest, latest.begin() + middle);
+  pace->time.store(latest[middle], std::memory_order_relaxed);
+}
+
 void PartitionTimes::note(std::uint64_t partition, EventNanos time) {
   follow_sources();
   if (time > fastest_) fastest_.store(time, std::memory_order_relaxed);
-  const auto advance = [time](Lane& lane) { lane = {.newest = std::max(lane.newest, time)}; };
   if (partition == 0) {
-    for (auto& [id, lane] : lanes_) advance(lane);
+    for (auto& [id, lane] : lanes_) lane.advance(time);
     if (lanes_.empty()) newest_ = fastest_.load();
     return find_slowest();
   }
   const auto found = lanes_.find(partition);
   if (found == lanes_.end()) return;  // another consumer has it now
   const bool may_be_slowest = found->second.is_idle || partition == slowest_;
-  advance(found->second);
+  found->second.advance(time);
+  found->second.measure_pace(time);
   if (may_be_slowest) find_slowest();
 }
 

@@ -1,6 +1,7 @@
 // Follows the newest time of each partition before an event_time().
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -34,9 +35,15 @@ class PartitionTimes {
 
  private:
   struct Lane {
+    void advance(EventNanos time);
+    void measure_pace(EventNanos time);
+
     EventNanos newest = kUntimed;
     bool has_moved = true;
     bool is_idle = false;
+    std::shared_ptr<PartitionPace> pace;
+    std::array<EventNanos, 15> latest{};
+    std::uint64_t elements = 0;
   };
 
   void follow_sources();

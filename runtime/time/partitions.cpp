@@ -9,7 +9,7 @@ std::uint64_t Partitions::add(std::string name) {
   static std::atomic<std::uint64_t> last_id{0};
   const std::uint64_t id = ++last_id;
   const MutexLock lock(mutex_);
-  all_[id].name = std::move(name);
+  all_[id] = {.name = std::move(name), .pace = std::make_shared<PartitionPace>()};
   ++version_;
   return id;
 }
@@ -35,6 +35,27 @@ void Partitions::end_backlog(std::uint64_t id) {
 bool Partitions::have_read_backlog() const {
   const MutexLock lock(mutex_);
   return std::ranges::all_of(all_, [](const auto& each) { return each.second.has_read_backlog; });
+}
+
+std::shared_ptr<PartitionPace> Partitions::pace_of(std::uint64_t id) const {
+  const MutexLock lock(mutex_);
+  const auto found = all_.find(id);
+  return found != all_.end() ? found->second.pace : nullptr;
+}
+
+bool Partitions::has_backlog() const {
+  const MutexLock lock(mutex_);
+  return std::ranges::any_of(all_, [](const auto& each) { return each.second.pace->has_backlog.load(); });
+}
+
+void Partitions::when_woken(std::function<void()> function) {
+  const MutexLock lock(mutex_);
+  when_woken_ = std::move(function);
+}
+
+void Partitions::wake() const {
+  const MutexLock lock(mutex_);
+  if (when_woken_) when_woken_();
 }
 
 Partitions::ById Partitions::all() const {

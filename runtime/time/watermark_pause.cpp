@@ -2,23 +2,49 @@
 
 #include <algorithm>
 
+#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/sources/source_pace.hpp"
+#include "penstock/detail/time/partitions.hpp"
 
 namespace penstock::detail {
+namespace {
+
+bool has_partition_with_backlog(NodeLife& life) {
+  const NodePtr node = life.pin();
+  const auto* const source = dynamic_cast<SourceControl*>(node.get());
+  const auto partitions = source != nullptr ? source->partitions() : nullptr;
+  return partitions && source->is_running() && partitions->has_backlog();
+}
+
+}  // namespace
 
 bool WatermarkPause::must_wait(std::size_t side) {
   const Upstreams& own = *inputs_[side];
   const Upstreams& other = *inputs_[1 - side];
   if (own.is_over() || other.is_over() || other.deserted() || own.input_watermark() <= other.input_watermark())
     return false;
-  return std::ranges::all_of(sources_of(1 - side), [](const Source& source) {
+  bool waits_for_partitions = false;
+  for (const Source& source : sources_of(1 - side)) {
     const SourcePace* const pace = source.pace.get();
-    if (source.life->closed()) return true;
-    return pace != nullptr && pace->kind() != SourcePace::Kind::kLive &&
-           (pace->run() == SourcePace::Run::kRunning || pace->has_caught_up());
-  });
+    if (source.life->closed()) continue;
+    if (pace == nullptr) return false;
+    const bool is_live = pace->kind() == SourcePace::Kind::kLive;
+    const bool catches_up = is_live ? has_partition_with_backlog(*source.life)
+                                    : pace->run() == SourcePace::Run::kRunning || pace->has_caught_up();
+    if (!catches_up) return false;
+    waits_for_partitions = waits_for_partitions || is_live;
+  }
+  // Partitions wait for each other by themselves (alignment.hpp).
+  pausable_.clear();
+  for (const Source& source : sources_of(side)) {
+    if (!source.pace || source.pace->kind() != SourcePace::Kind::kLive) continue;
+    if (!waits_for_partitions && has_partition_with_backlog(*source.life)) pausable_.push_back(source.pace.get());
+  }
+  return true;
 }
 
-bool WatermarkPause::may_pause(const SourcePace& source) const { return source.kind() == SourcePace::Kind::kFinite; }
+bool WatermarkPause::may_pause(const SourcePace& source) const {
+  return source.kind() == SourcePace::Kind::kFinite || std::ranges::count(pausable_, &source) > 0;
+}
 
 }  // namespace penstock::detail

@@ -6,12 +6,14 @@ penstock_connector(kafka
   partitions/assigned_partitions.cpp
   brokers.cpp
   offsets/commit_marks.cpp
+  shards/common_start.cpp
   configuration.cpp
   consumer.cpp
   consumer_findings.cpp
   consumer_offsets.cpp
   consumer_persisted.cpp
   consumer_setup.cpp
+  consumer_waits.cpp
   event_fd.cpp
   sink/exactly_once.cpp
   inspection/fingerprints.cpp
@@ -19,6 +21,7 @@ penstock_connector(kafka
   offsets/group_commits.cpp
   inspection/inspector.cpp
   inspection/lag.cpp
+  partitions/long_waits.cpp
   inspection/lookup_thread.cpp
   inspection/lookups.cpp
   partitions/membership.cpp
@@ -28,9 +31,12 @@ penstock_connector(kafka
   partitions/partition_finder.cpp
   offsets/positions.cpp
   producer.cpp
+  partitions/read_ahead.cpp
   sink/records.cpp
+  sink/refusals.cpp
   shards/share.cpp
   sink/stall_reason.cpp
+  tables/table_use.cpp
   teardown.cpp
   to_kafka.cpp
   tracked_offsets.cpp

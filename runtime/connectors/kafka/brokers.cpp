@@ -27,6 +27,7 @@ rd_kafka_resp_err_t Brokers::on_response(rd_kafka_t*, int, const char*, int32_t,
   auto* self = static_cast<Brokers*>(opaque);
   if (error != RD_KAFKA_RESP_ERR_NO_ERROR || is_before_login(request)) return RD_KAFKA_RESP_ERR_NO_ERROR;
   self->refuses_login_ = false;
+  self->reach_->set_in_outage(false);
   if (!self->away_) return RD_KAFKA_RESP_ERR_NO_ERROR;
   if (!self->answered_.exchange(true)) self->wake_->notify();
   return RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -38,12 +39,15 @@ bool Brokers::take(rd_kafka_resp_err_t error, const char* text) {
     case RD_KAFKA_RESP_ERR__RESOLVE:
     case RD_KAFKA_RESP_ERR__TIMED_OUT:
       reason_ = text;
+      last_failure_ = std::chrono::steady_clock::now();
       return true;
     case RD_KAFKA_RESP_ERR__AUTHENTICATION:
       reason_ = text;
       refuses_login_ = true;
+      reach_->set_in_outage(true);
       return false;
     case RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN:
+      reach_->set_in_outage(true);
       if (away_) return true;
       answered_ = false;
       away_ = true;
@@ -57,6 +61,7 @@ bool Brokers::take(rd_kafka_resp_err_t error, const char* text) {
 void Brokers::look() {
   if (!away_ || !answered_) return;
   away_ = false;
+  last_failure_ = std::chrono::steady_clock::now();
   tell("a broker of " + addresses_ + " answers again");
 }
 

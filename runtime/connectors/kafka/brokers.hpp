@@ -4,23 +4,30 @@
 #include <librdkafka/rdkafka.h>
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <string>
 
 #include "penstock/reconnect.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
+#include "runtime/state/reach.hpp"
 
 namespace penstock::kafka {
 
 // Belongs to one client of librdkafka and must outlive it. Call the functions on the loop's thread.
 class Brokers {
  public:
+  // A broker that starts may not know all topics for so long.
+  static constexpr Duration kLongestStart = std::chrono::seconds{30};
+
   // `wake`: notified when a broker answers again.
-  Brokers(std::string call, std::string addresses, ReconnectOptions options, std::shared_ptr<EventFd> wake)
+  Brokers(std::string call, std::string addresses, ReconnectOptions options, std::shared_ptr<EventFd> wake,
+          std::shared_ptr<detail::Reach> reach)
       : call_(std::move(call)),
         addresses_(std::move(addresses)),
         options_(std::move(options)),
-        wake_(std::move(wake)) {}
+        wake_(std::move(wake)),
+        reach_(std::move(reach)) {}
 
   // Makes the client that is created from `conf` report answers of brokers.
   void watch(rd_kafka_conf_t* conf);
@@ -32,6 +39,7 @@ class Brokers {
   bool away() const { return away_; }
   // Whether a broker has refused the login, and none has answered a request since.
   bool refuses_login() const { return refuses_login_; }
+  bool may_be_starting() const { return away_ || std::chrono::steady_clock::now() - kLongestStart < last_failure_; }
   // Why the last connection failed. Empty if none has.
   const std::string& reason() const { return reason_; }
 
@@ -45,6 +53,8 @@ class Brokers {
   const std::string addresses_;
   const ReconnectOptions options_;
   const std::shared_ptr<EventFd> wake_;
+  const std::shared_ptr<detail::Reach> reach_;
+  TimePoint last_failure_ = TimePoint::min();
   std::string reason_;                 // why the last connection failed
   std::atomic<bool> away_{false};      // set on the loop's thread, read on librdkafka's
   std::atomic<bool> answered_{false};  // set on librdkafka's thread, read on the loop's

@@ -4,9 +4,12 @@
 #include <asio/use_awaitable.hpp>
 #include <thread>
 
+#include "penstock/detail/sources/coroutine_source.hpp"
 #include "runtime/connectors/kafka/message.hpp"
 #include "runtime/connectors/kafka/partitions/partition_list.hpp"
 #include "runtime/connectors/kafka/teardown.hpp"
+#include "runtime/connectors/kafka/temporary_errors.hpp"
+#include "runtime/time/source_clocks.hpp"
 
 namespace penstock::kafka {
 namespace {
@@ -47,6 +50,11 @@ std::size_t most_outstanding(const KafkaSourceOptions& options, bool has_event_t
   return has_event_time && given == KafkaSourceOptions().max_outstanding ? kWithEventTime : given;
 }
 
+// The setting counts only the values of messages, and a ReadAhead counts all of their memory.
+std::size_t most_bytes_ahead(const ConsumerSetup& setup) {
+  return static_cast<std::size_t>(number_of(setup.configure(), "queued.max.messages.kbytes")) * 1024 * 4;
+}
+
 void do_not_wake(const Queue& queue) { rd_kafka_queue_io_event_enable(queue.get(), -1, nullptr, 0); }
 
 }  // namespace
@@ -63,8 +71,12 @@ std::shared_ptr<Consumer> Consumer::join(std::shared_ptr<const ConsumerSetup> se
 Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext context)
     : setup_(std::move(setup)),
       context_(std::move(context)),
-      brokers_(
-          std::make_shared<Brokers>(setup_->call, setup_->options.brokers, setup_->options.reconnect, events_ready_)),
+      brokers_(std::make_shared<Brokers>(setup_->call, setup_->options.brokers, setup_->options.reconnect,
+                                         events_ready_, context_.reach)),
+      read_ahead_(context_.table.exists() ? std::vector<std::shared_ptr<detail::Partitions>>()
+                                          : detail::sources_in_step_with(*context_.node),
+                  most_bytes_ahead(*setup_), *context_.loop,
+                  [this](const PartitionKey& key, bool is_paused) { pause_fetching(key, is_paused); }),
       messages_wait_(messages_ready_->descriptor(context_.executor)),
       events_wait_(events_ready_->descriptor(context_.executor)) {
   const bool has_event_time = assigned_.is_wanted();
@@ -88,15 +100,30 @@ Consumer::Consumer(std::shared_ptr<const ConsumerSetup> setup, ConsumerContext c
   wake_by(messages_, *messages_ready_);
   if (context_.positions) context_.positions->set_brokers_are_away(false);
   if (is_member()) subscribe();
-  if (!is_member() || has_event_time) {
-    const auto saved = context_.positions ? std::optional(context_.positions->all()) : std::nullopt;
-    finder_ = std::make_unique<PartitionFinder>(client_, lookups, *setup_, has_event_time, saved,
-                                                context_.share->shard(), events_ready_);
-  }
-  inspector_ = std::make_unique<Inspector>(lookups, *setup_, has_event_time,
-                                           context_.positions ? context_.positions->own_mark() : "", events_ready_,
-                                           client_, context_.lag);
+  start_lookups(lookups);
+  context_.partitions->when_woken([ready = messages_ready_] { ready->notify(); });
   next_commit_ = context_.loop->now() + setup_->options.commit_interval;
+}
+
+void Consumer::start_lookups(const SharedClient& lookups) {
+  const Positions* const positions = context_.positions.get();
+  const Share& share = *context_.share;
+  if (!is_member() || assigned_.is_wanted()) {
+    const bool has_loaded_table = context_.table.exists() && !context_.node->pace()->has_caught_up();
+    PartitionFinder::Task task{.has_event_time = assigned_.is_wanted(),
+                               .saved = positions != nullptr ? std::optional(positions->all()) : std::nullopt,
+                               .shard = share.shard(),
+                               .start_of_shards = positions != nullptr && positions->is_empty() ? share.start() : 0,
+                               .is_read_by_all = share.is_read_by_all(),
+                               .table = context_.table,
+                               .table_time = has_loaded_table ? context_.table_state->current_at : 0};
+    finder_ = std::make_unique<PartitionFinder>(client_, lookups, *setup_, std::move(task), events_ready_);
+  }
+  const bool must_be_alone = positions != nullptr && !context_.table.reads_all && !share.is_read_by_all();
+  inspector_ = std::make_unique<Inspector>(
+      lookups, *setup_, assigned_.is_wanted(),
+      must_be_alone ? OtherCopies(positions->own_mark(), positions->lease()) : OtherCopies(), events_ready_, client_,
+      context_.lag);
 }
 
 void Consumer::subscribe() {
@@ -129,6 +156,7 @@ void Consumer::leave() {
 }
 
 void Consumer::disconnect(TimePoint deadline) {
+  context_.partitions->when_woken(nullptr);
   do_not_wake(events_);
   do_not_wake(messages_);
   events_.reset();
@@ -168,37 +196,76 @@ bool Consumer::close_before(TimePoint deadline) {
 std::optional<Consumer::Taken> Consumer::take(bool is_for_batch) {
   for (;;) {
     if (failure_) std::rethrow_exception(failure_);
+    if (context_.table.exists()) look_at_table();
     if (!offsets_->has_room()) {
       throw_if_undelivered();
       warn_of_held_messages();
       return std::nullopt;
     }
     if (may_lack_a_partition()) return std::nullopt;
-    const Message message(rd_kafka_consume_queue(messages_.get(), 0));
-    if (!message) return std::nullopt;
-    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-      take_error(*message);
+    std::optional<Fetched> fetched = fetch();
+    is_out_of_messages_ = !fetched;
+    if (!fetched) was_out_of_messages_ = true;
+    context_.lag->set_read_ahead(read_ahead_.size());
+    if (!fetched) return std::nullopt;
+    if (fetched->is_end) {
+      reach_end(fetched->message);
       continue;
     }
-    Taken taken{message_of(*message), {}};
-    const PartitionKey key{taken.message.topic, taken.message.partition};
-    if (returns_to_beginning(key, taken.message.offset, false) || !track(key, taken)) continue;
+    const PartitionKey key = fetched->key();
+    Taken taken{std::move(fetched->message), {}};
+    if (!track(key, taken)) continue;
     if (!context_.share->is_whole()) tell(context_.share->check_key(taken.message));
     taken.partition = assigned_.note_message(key, taken.message.offset, is_for_batch);
     return taken;
   }
 }
 
+std::optional<Fetched> Consumer::fetch() {
+  constexpr int kMostInARow = 1024;  // then the other work of the loop gets its turn
+  for (int i = 0; i < kMostInARow && !failure_; ++i) {
+    if (auto released = read_ahead_.release(false)) return released;
+    const Message message(rd_kafka_consume_queue(messages_.get(), 0));
+    if (!message) return read_ahead_.release(true);
+    if (auto fetched = accept(*message)) return fetched;
+  }
+  messages_ready_->notify();
+  return std::nullopt;
+}
+
+std::optional<Fetched> Consumer::accept(const rd_kafka_message_t& message) {
+  Fetched fetched;
+  fetched.is_end = message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF && message.rkt != nullptr;
+  if (fetched.is_end) {
+    fetched.message = {.topic = rd_kafka_topic_name(message.rkt),
+                       .partition = message.partition,
+                       .offset = message.offset,
+                       .value = {}};
+  } else if (message.err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+    fetched.message = message_of(message);
+  } else {
+    take_error(message);
+    return std::nullopt;
+  }
+  if (returns_to_beginning(fetched.key(), message.offset, fetched.is_end)) return std::nullopt;
+  return read_ahead_.pass(std::move(fetched));
+}
+
+void Consumer::pause_fetching(const PartitionKey& key, bool is_paused) {
+  const PartitionList list = list_of(std::set{key}, RD_KAFKA_OFFSET_INVALID);
+  is_paused ? rd_kafka_pause_partitions(client_, list.get()) : rd_kafka_resume_partitions(client_, list.get());
+}
+
 void Consumer::warn_of_held_messages() {
-  if (!context_.holds_whole_input || std::exchange(has_warned_of_room_, true)) return;
+  if (!(context_.holds_whole_input || context_.table.exists()) || std::exchange(has_warned_of_room_, true)) return;
   tell(
-      "it pauses, because max_outstanding messages are not committed. If they wait in a total, or with any_order for "
+      "it pauses, because max_outstanding messages are not committed. If they wait in a total or a table, or with "
+      "any_order for "
       "the rest of "
       "the backlog, it never continues. Raise max_outstanding, or use persist()");
 }
 
 void Consumer::take_error(const rd_kafka_message_t& failed) {
-  if (failed.err == RD_KAFKA_RESP_ERR__PARTITION_EOF && failed.rkt != nullptr) return reach_end(failed);
   // Without an offset, this error means that the group has no commit.
   if (failed.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET || failed.offset < 0 || failed.rkt == nullptr)
     return handle_error(failed.err, error_text_of(failed));
@@ -221,11 +288,10 @@ bool Consumer::returns_to_beginning(const PartitionKey& key, std::int64_t offset
   return true;
 }
 
-void Consumer::reach_end(const rd_kafka_message_t& end) {
-  const std::string topic = rd_kafka_topic_name(end.rkt);
-  if (returns_to_beginning({topic, end.partition}, end.offset, true)) return;
-  assigned_.note_end({topic, end.partition}, end.offset);
-  PartitionPosition* const saved = context_.positions ? context_.positions->find(topic, end.partition) : nullptr;
+void Consumer::reach_end(const KafkaMessage& end) {
+  assigned_.note_end({end.topic, end.partition}, end.offset);
+  is_table_due_ = true;
+  PartitionPosition* const saved = context_.positions ? context_.positions->find(end.topic, end.partition) : nullptr;
   if (saved != nullptr && end.offset >= 0) saved->reached_end(end.offset);
 }
 
@@ -264,12 +330,19 @@ void Consumer::throw_if_undelivered() const {
 }
 
 asio::awaitable<void> Consumer::ready() {
+  // Nothing tells the source when elements in flight reach their event_time().
+  constexpr Duration kBetweenLooks = std::chrono::milliseconds{20};
+  if (read_ahead_.size() > 0 && context_.loop->now() >= next_turns_) {
+    next_turns_ = context_.loop->now() + kBetweenLooks;
+    context_.loop->call_at(next_turns_, [fd = messages_ready_] { fd->notify(); });
+  }
   co_await messages_wait_.async_wait(asio::posix::stream_descriptor::wait_read, asio::use_awaitable);
   messages_ready_->clear();
 }
 
 asio::awaitable<std::vector<Consumer::Taken>> Consumer::take_batch() {
   assigned_.release_held();
+  is_table_due_ = true;
   std::vector<Taken> batch;
   TimePoint deadline{};
   Loop::Timer alarm;
@@ -282,7 +355,7 @@ asio::awaitable<std::vector<Consumer::Taken>> Consumer::take_batch() {
       batch.push_back(std::move(*taken));
       continue;
     }
-    const bool waits_for_itself = !batch.empty() && !offsets_->has_room();
+    const bool waits_for_itself = !batch.empty() && (!offsets_->has_room() || read_ahead_.size() > 0);
     if (waits_for_itself || (!batch.empty() && context_.loop->now() >= deadline)) break;
     co_await ready();
   }
@@ -299,6 +372,15 @@ Token Consumer::token(std::vector<OffsetTracker::Position> positions) const {
   offsets_->hold(positions.data(), positions.size());
   return Token::with_result([offsets = offsets_, positions = std::move(positions)](bool done) {
     offsets->release(positions.data(), positions.size(), done);
+  });
+}
+
+Token Consumer::token_of_row() const {
+  if (context_.positions->is_persisted()) return {};
+  return Token::with_result([table = context_.table_state, wake = messages_ready_](bool done) {
+    if (done) return;
+    table->lacks_a_row = true;
+    wake->notify();
   });
 }
 
@@ -322,6 +404,10 @@ void Consumer::serve() {
   if (finder_) take_from_finder();
   take_from_inspector();
   if (context_.positions) report_commit_problem();
+  if (!assigned_.is_wanted()) return;
+  tell_of_long_waits();
+  is_table_due_ = true;
+  if (context_.table.exists()) messages_ready_->notify();
 }
 
 void Consumer::handle(rd_kafka_event_t* event) {
@@ -343,6 +429,13 @@ void Consumer::handle(rd_kafka_event_t* event) {
 
 void Consumer::handle_error(rd_kafka_resp_err_t failed, const std::string& text) {
   if (failed == RD_KAFKA_RESP_ERR__PARTITION_EOF || brokers_->take(failed, text.c_str())) return;
+  // The finder reports a topic that stays missing.
+  if (is_of_a_missing_topic(failed) && has_had_partitions_ && (!is_member() || brokers_->may_be_starting()))
+    return tell(text + "; trying again");
+  report_error(failed, text);
+}
+
+void Consumer::report_error(rd_kafka_resp_err_t failed, const std::string& text) const {
   const bool refused = failed == RD_KAFKA_RESP_ERR__AUTHENTICATION ||
                        failed == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
                        failed == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED;

@@ -1,4 +1,4 @@
-// A member of a consumer group, from start() to stop(). With persist() or a shard, it reads fixed partitions without joining.
+// A member of a consumer group, from start() to stop(). With persist(), a shard or a table, it reads fixed partitions without joining.
 //
 // An OffsetTracker decides which offsets can be committed, and a PartitionFinder watches the partitions. An Inspector
 // confirms their ends, compares Fingerprints and looks for other copies. Each to_kafka has a Producer instead.
@@ -8,6 +8,7 @@
 
 #include <asio/awaitable.hpp>
 #include <asio/posix/stream_descriptor.hpp>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -26,12 +27,25 @@
 #include "runtime/connectors/kafka/offsets/offset_resets.hpp"
 #include "runtime/connectors/kafka/offsets/positions.hpp"
 #include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
+#include "runtime/connectors/kafka/partitions/long_waits.hpp"
 #include "runtime/connectors/kafka/partitions/membership.hpp"
 #include "runtime/connectors/kafka/partitions/partition_finder.hpp"
+#include "runtime/connectors/kafka/partitions/read_ahead.hpp"
 #include "runtime/connectors/kafka/shards/share.hpp"
+#include "runtime/connectors/kafka/tables/table_use.hpp"
 #include "runtime/connectors/kafka/tracked_offsets.hpp"
 
+namespace penstock::detail {
+class CoroutineNode;
+}
+
 namespace penstock::kafka {
+
+// It outlives stop().
+struct TableState {
+  detail::EventNanos current_at = 0;     // when the source last had no backlog; 0 if never
+  std::atomic<bool> lacks_a_row{false};  // because of an outage, in a graph without persist()
+};
 
 // The type-independent part of an Emitter.
 struct ConsumerContext {
@@ -39,12 +53,16 @@ struct ConsumerContext {
   asio::any_io_executor executor;
   std::function<void(std::exception_ptr)> report;
   std::shared_ptr<detail::Partitions> partitions;
-  std::shared_ptr<Positions> positions;  // null unless the graph is persisted
+  std::shared_ptr<Positions> positions;  // null if the group keeps the offsets
   std::shared_ptr<TrackedOffsets> offsets;
   std::shared_ptr<Fingerprints> fingerprints;
   std::shared_ptr<Lag> lag;
   std::shared_ptr<Share> share;
   bool holds_whole_input = false;  // a node after the source does
+  detail::CoroutineNode* node = nullptr;
+  std::shared_ptr<detail::Reach> reach;
+  TableUse table;
+  std::shared_ptr<TableState> table_state;
 };
 
 // Use it on the loop's thread. It handles rebalances, errors and commits immediately, even while the stream is slow,
@@ -55,7 +73,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
     KafkaMessage message;
     OffsetTracker::Position position;
     std::uint64_t partition = 0;         // its id for event_time()
-    PartitionPosition* saved = nullptr;  // instead of `position`, if the graph is persisted
+    PartitionPosition* saved = nullptr;  // instead of `position`, if the context has positions
   };
 
   // Joins the group. Throws Error if that is not possible.
@@ -73,6 +91,8 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   // Returns a token that marks the messages as done when it is released, unless they failed because of an outage.
   Token token(OffsetTracker::Position position) const;
   Token token(std::vector<OffsetTracker::Position> positions) const;
+  // For messages with `saved`. Without persist(), it notices a row that does not reach its table.
+  Token token_of_row() const;
   std::size_t unreleased() const { return offsets_->unreleased(); }
 
   // Commits the messages that are done and leaves the group. Blocks for up to close_timeout, and 6 s more to leave the
@@ -87,12 +107,16 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void serve();
   void handle(rd_kafka_event_t* event);
   void handle_error(rd_kafka_resp_err_t error, const std::string& text);
+  void report_error(rd_kafka_resp_err_t failed, const std::string& text) const;
   void fail(std::exception_ptr error);
   void throw_if_undelivered() const;
   void warn_of_held_messages();
+  std::optional<Fetched> fetch();
+  std::optional<Fetched> accept(const rd_kafka_message_t& message);
+  void pause_fetching(const PartitionKey& key, bool is_paused);
   void take_error(const rd_kafka_message_t& failed);
   bool returns_to_beginning(const PartitionKey& key, std::int64_t offset, bool is_end);
-  void reach_end(const rd_kafka_message_t& end);
+  void reach_end(const KafkaMessage& end);
   bool track(const PartitionKey& key, Taken& taken);
 
   // ---- in consumer_offsets.cpp ----
@@ -124,7 +148,12 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   void compare_next_messages();
   void stop_in_replaced_topic(const PartitionKey& key);
 
+  // ---- in consumer_waits.cpp ----
+  void look_at_table();
+  void tell_of_long_waits();
+
   // ---- in consumer.cpp ----
+  void start_lookups(const SharedClient& lookups);
   void subscribe();
   void disconnect(TimePoint deadline);
   bool close_before(TimePoint deadline);
@@ -145,6 +174,14 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   rd_kafka_t* client_ = nullptr;
   std::unique_ptr<PartitionFinder> finder_;  // null for a member without event time
   std::unique_ptr<Inspector> inspector_;
+  ReadAhead read_ahead_;
+  TimePoint next_turns_{};
+  LongWaits long_waits_;
+  bool has_had_partitions_ = false;
+  bool is_out_of_messages_ = true;    // as opposed to a stream that takes none
+  bool was_out_of_messages_ = false;  // since the last tell_of_long_waits()
+  bool is_loading_table_ = context_.table.exists();
+  bool is_table_due_ = false;  // for look_at_table()
   std::set<PartitionKey> reading_;
   std::set<PartitionKey> returning_;  // to their beginning, until their next message
   Membership membership_;             // only for a member with event time

@@ -28,6 +28,7 @@ void Consumer::skip_markers() {
   if (rd_kafka_position(client_, list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
   each(list.get(), [this](const rd_kafka_topic_partition_t& part) {
     if (returning_.contains({part.topic, part.partition})) return;  // its position is still at the end
+    if (read_ahead_.holds({part.topic, part.partition})) return;
     offsets_->with([&](OffsetTracker& tracker) { tracker.skip_to({part.topic, part.partition, part.offset}); });
   });
 }
@@ -103,6 +104,8 @@ void Consumer::rebalance(rd_kafka_event_t* event) {
 void Consumer::prepare_to_read(const char* topic, std::int32_t partition) {
   reading_.insert({topic, partition});
   assigned_.assign({topic, partition});
+  read_ahead_.assign({topic, partition}, assigned_.pace_of({topic, partition}));
+  has_had_partitions_ = true;
   const Queue queue(rd_kafka_queue_get_partition(client_, topic, partition));
   if (queue) rd_kafka_queue_forward(queue.get(), messages_.get());
 }
@@ -128,6 +131,7 @@ void Consumer::revoke(const rd_kafka_topic_partition_list_t* partitions) {
     offsets_->with([&](OffsetTracker& tracker) { tracker.suspend(part.topic, part.partition); });
     const PartitionKey key{part.topic, part.partition};
     assigned_.revoke(key);
+    read_ahead_.revoke(key);
     reading_.erase(key);
     returning_.erase(key);
     resets_->forget(key);

@@ -5,14 +5,21 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/sources/coroutine_source.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/connectors/kafka/partitions/partition_list.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
+#include "runtime/graph/table_paths.hpp"
 
 namespace penstock::kafka {
 
 void Consumer::assign_found(const PartitionFinder::Findings& found) {
+  if (found.reloads_table) {
+    fingerprints_.keep_only({});
+    context_.table_state->current_at = kIsReloading;
+    detail::announce_whole_table(*context_.node);
+  }
   std::vector<Commit> starts;
   for (const Commit& start : found.starts) {
     const PartitionKey key{start.topic, start.partition};
@@ -34,7 +41,9 @@ void Consumer::assign_found(const PartitionFinder::Findings& found) {
       tell(context_.share->check_size(topic, partitions));
     }
   }
-  for (const PartitionFinder::Problem& problem : found.problems) handle_error(problem.error, problem.text);
+  for (const PartitionFinder::Problem& problem : found.problems) {
+    if (!brokers_->take(problem.error, problem.text.c_str())) report_error(problem.error, problem.text);
+  }
 }
 
 // If the comparison has failed, the consumer meets the same error and reports it. The comparison is repeated later.

@@ -8,6 +8,7 @@
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 namespace kafka {
@@ -19,13 +20,46 @@ using SetupPtr = std::shared_ptr<const ConsumerSetup>;
 struct Memory {
   std::shared_ptr<Positions> positions;
   std::shared_ptr<Share> share;
+  std::shared_ptr<detail::Reach> reach;
   std::shared_ptr<TrackedOffsets> offsets = std::make_shared<TrackedOffsets>();
   std::shared_ptr<Fingerprints> fingerprints = std::make_shared<Fingerprints>();
+  std::shared_ptr<TableState> table = std::make_shared<TableState>();
+
+  void saves(SavedState& saved) const {
+    share->learn(saved);
+    positions->saves(saved);
+    fingerprints->saves(saved);
+    if (saved.work().is_describing()) {
+      saved.work().form.reach = reach;
+    } else if (saved.is_loading() ? saved.work().in->left() > 0 : !share->is_whole() || table->current_at != 0) {
+      share->saves(saved);
+      saved.watermark(table->current_at);
+    }
+  }
 };
 
+// Call it before the coroutine begins, because look_up() takes a source for caught up unless it says otherwise.
+TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, const Memory& memory) {
+  TableUse use = table_use_of(source, setup);
+  if (!use.exists()) return use;
+  source.partitions()->want();
+  source.set_is_behind(true);
+  if (memory.table->lacks_a_row.exchange(false)) {
+    memory.positions->clear();
+    memory.fingerprints->keep_only({});
+  }
+  if (!use.reads_all && source.saving() == nullptr) {
+    detail::notice(setup.options.reconnect, setup.call,
+                   "the table of '" + use.look_up + "' lacks the messages that the group " + setup.options.group +
+                       " has committed or gives to other members. Give the table a source of its own, with topics "
+                       "instead of patterns");
+  }
+  return use;
+}
+
 template <class T>
-std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memory& memory) {
-  auto positions = out.node().saving() != nullptr ? memory.positions : nullptr;
+std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memory& memory, const TableUse& table) {
+  auto positions = out.node().saving() != nullptr || table.reads_all ? memory.positions : nullptr;
   const bool holds_whole_input =
       std::ranges::any_of(detail::walk_and_pin({&out.node()}, detail::Direction::kDown, detail::carries_elements),
                           [](const detail::NodePtr& node) { return node->facts().needs_whole_input; });
@@ -35,9 +69,9 @@ std::shared_ptr<Consumer> join(const Emitter<T>& out, SetupPtr setup, const Memo
   const auto report = [out](std::exception_ptr error) { out.report(std::move(error)); };
   const auto lag = std::make_shared<Lag>(setup->reset_offset());
   out.node().set_lag([lag](detail::NodeReport& to) { lag->add_to(to); });
-  return Consumer::join(std::move(setup),
-                        {out.loop(), out.executor(), report, out.node().partitions(), std::move(positions), offsets,
-                         memory.fingerprints, lag, memory.share, holds_whole_input});
+  return Consumer::join(std::move(setup), {out.loop(), out.executor(), report, out.node().partitions(),
+                                           std::move(positions), offsets, memory.fingerprints, lag, memory.share,
+                                           holds_whole_input, &out.node(), memory.reach, table, memory.table});
 }
 
 // Call it before each emit(). If emit() threw before it sent the element, the token would mark an unprocessed message
@@ -62,6 +96,7 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
       Token token;
       if (taken->saved != nullptr) {
         count_as_emitted(out.node(), *taken->saved, taken->message);
+        token = consumer.token_of_row();
       } else {
         token = consumer.token(taken->position);
       }
@@ -76,7 +111,7 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
 struct MessageBatch {
   std::vector<KafkaMessage> messages;
   std::vector<OffsetTracker::Position> positions;
-  std::vector<PartitionPosition*> saved;  // instead of `positions`, if the graph is persisted
+  std::vector<PartitionPosition*> saved;  // instead of `positions`: see Consumer::Taken
 };
 
 // An element has only one partition for event_time(). Without that node, all ids are 0.
@@ -96,8 +131,8 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
     auto batches = by_partition(std::move(taken));
     for (auto& batch : batches) {
       co_await go_on_unless_stopped();
-      Token token;
-      if (batch.second.saved.empty()) token = consumer.token(std::move(batch.second.positions));
+      Token token =
+          batch.second.saved.empty() ? consumer.token(std::move(batch.second.positions)) : consumer.token_of_row();
       for (std::size_t i = 0; i < batch.second.saved.size(); ++i)
         count_as_emitted(out.node(), *batch.second.saved[i], batch.second.messages[i]);
       out.node().set_partition(batch.first);
@@ -108,8 +143,8 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
 
 // Emits until the source stops or fails. Then stays in the group until the elements in flight can be committed.
 template <class T>
-asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory) {
-  const auto consumer = join(out, setup, memory);
+asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory, TableUse table) {
+  const auto consumer = join(out, setup, memory, table);
   std::exception_ptr end;
   try {
     co_await emit_all(out, *consumer);
@@ -126,17 +161,16 @@ asio::awaitable<void> consume(Emitter<T> out, SetupPtr setup, Memory memory) {
 template <class T>
 Source<T> source_of(const char* kind, SetupPtr setup) {
   const LoopRef loop = setup->options.loop;
-  const Memory memory{std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard)};
-  return detail::make_coroutine_source<T>(
-      kind, [setup = std::move(setup), memory](Emitter<T> out) { return consume(out, setup, memory); },
-      {.loop = loop,
-       .winds_down = true,
-       .partitions = std::make_shared<detail::Partitions>(),
-       .saves = [memory](SavedState& saved) {
-         memory.share->saves(saved);
-         memory.positions->saves(saved);
-         memory.fingerprints->saves(saved);
-       }});
+  const Memory memory{std::make_shared<Positions>(setup), std::make_shared<Share>(setup->options.shard),
+                      make_reach(setup->call, setup->options.brokers, setup->options.config)};
+  return detail::make_coroutine_source<T>(kind,
+                                          [setup = std::move(setup), memory](Emitter<T> out) {
+                                            return consume(out, setup, memory, begin_table(out.node(), *setup, memory));
+                                          },
+                                          {.loop = loop,
+                                           .winds_down = true,
+                                           .partitions = std::make_shared<detail::Partitions>(),
+                                           .saves = [memory](SavedState& saved) { memory.saves(saved); }});
 }
 
 SetupPtr checked(const char* call, std::vector<std::string> topics, KafkaSourceOptions options) {

@@ -8,6 +8,7 @@
 #include "runtime/connectors/kafka/brokers.hpp"
 #include "runtime/connectors/kafka/event_fd.hpp"
 #include "runtime/connectors/kafka/sink/records.hpp"
+#include "runtime/connectors/kafka/sink/refusals.hpp"
 #include "runtime/connectors/kafka/sink/stall_reason.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
 
@@ -30,7 +31,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
       : setup_(std::move(setup)),
         loop_(std::move(loop)),
         graph_(std::move(graph)),
-        brokers_("to_kafka()", setup_->options.brokers, setup_->options.reconnect, ready_),
+        brokers_("to_kafka()", setup_->options.brokers, setup_->options.reconnect, ready_, setup_->reach),
         wait_(ready_->descriptor(loop_->executor())) {
     connect();
   }
@@ -255,9 +256,9 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
     delivery->over(std::move(outcome));
   }
 
-  std::exception_ptr failure(const KafkaPayload& payload, rd_kafka_resp_err_t error) const {
+  std::exception_ptr failure(const KafkaPayload& payload, rd_kafka_resp_err_t error) {
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return nullptr;
-    if (is_fault_of(payload, error)) return std::make_exception_ptr(Error(message(text_of(error))));
+    if (is_fault_of(payload, error)) return refusals_.error_for(client_, payload, error);
     const bool has_reason = (brokers_.away() || brokers_.refuses_login()) && !brokers_.reason().empty();
     return std::make_exception_ptr(
         Unavailable(message(has_reason ? text_of(error) + " (" + brokers_.reason() + ")" : text_of(error))));
@@ -270,6 +271,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   const detail::Shared<detail::Graph> graph_;
   const std::shared_ptr<EventFd> ready_ = std::make_shared<EventFd>();
   Brokers brokers_;
+  Refusals refusals_{*setup_};
   rd_kafka_t* client_ = nullptr;
   Queue events_;
   asio::posix::stream_descriptor wait_;

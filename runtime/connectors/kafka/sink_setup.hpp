@@ -1,16 +1,19 @@
 // The arguments of to_kafka().
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "penstock/connectors/to_kafka.hpp"
 #include "runtime/connectors/kafka/configuration.hpp"
+#include "runtime/connectors/kafka/inspection/lookups.hpp"
 
 namespace penstock::detail {
 
 struct KafkaSinkSetup {
   std::string topic;
   KafkaSinkOptions options;
+  std::shared_ptr<Reach> reach = kafka::make_reach("to_kafka()", options.brokers, options.config);
 
   void check() const;  // throws Error
   kafka::Conf configure() const;

@@ -27,4 +27,9 @@ inline bool is_of_a_busy_partition(rd_kafka_resp_err_t error) {
          error == RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT;
 }
 
+inline bool is_of_a_missing_topic(rd_kafka_resp_err_t error) {
+  return error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || error == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC ||
+         error == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION;
+}
+
 }  // namespace penstock::kafka

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/connectors/kafka/sink_setup.hpp"
+#include "runtime/state/state_work.hpp"
 
 namespace penstock {
 namespace detail {
@@ -51,6 +52,10 @@ kafka::Conf KafkaSinkSetup::configure() const {
 
 kafka::Conf KafkaSinkSetup::configure_transactions(const std::string& name) const {
   return configure_producer(options, {{"transactional.id", name}, {"delivery.report.only.error", "false"}}, {});
+}
+
+void declare_brokers(const KafkaSinkSetup& setup, SavedState& saved) {
+  if (saved.work().is_describing()) saved.work().form.reach = setup.reach;
 }
 
 }  // namespace detail

@@ -3,7 +3,7 @@ if(NOT PENSTOCK_BUILD_CONNECTORS)
   return()
 endif()
 
-penstock_test(kafka_tracker_test LABEL unit SOURCES kafka_knowledge_test.cpp offset_tracker_test.cpp
+penstock_test(kafka_tracker_test LABEL unit SOURCES kafka_alignment_test.cpp kafka_knowledge_test.cpp offset_tracker_test.cpp
   LIBRARIES penstock::kafka)
 
 set(c11_threads)
@@ -32,9 +32,10 @@ add_dependencies(connectors_test kafka_consumer example_kafka_word_count)
 if(TARGET penstock::persist)
   penstock_test_program(kafka_billing kafka_billing.cpp ${c11_threads})
   target_link_libraries(kafka_billing PRIVATE penstock::kafka penstock::persist)
-  target_sources(connectors_test PRIVATE kafka_persist_test.cpp kafka_shards_test.cpp)
+  target_sources(connectors_test PRIVATE kafka_backlog_test.cpp kafka_persist_test.cpp kafka_shards_test.cpp)
   target_link_libraries(connectors_test PRIVATE penstock::persist)
-  target_compile_definitions(connectors_test PRIVATE KAFKA_BILLING="$<TARGET_FILE:kafka_billing>")
+  target_compile_definitions(connectors_test PRIVATE KAFKA_BILLING="$<TARGET_FILE:kafka_billing>"
+    SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/samples")
   add_dependencies(connectors_test kafka_billing)
 endif()
 if(TARGET penstock::persist AND TARGET penstock::postgres)

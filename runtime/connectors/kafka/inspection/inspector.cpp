@@ -19,15 +19,15 @@ constexpr Duration kComparerPatience = std::chrono::milliseconds{20};
 
 }  // namespace
 
-Inspector::Inspector(SharedClient client, const ConsumerSetup& setup, bool has_event_time, std::string own_mark,
+Inspector::Inspector(SharedClient client, const ConsumerSetup& setup, bool has_event_time, OtherCopies copies,
                      std::shared_ptr<EventFd> wake, rd_kafka_t* consumer, std::shared_ptr<Lag> lag)
     : client_(std::move(client)),
       wake_(std::move(wake)),
       consumer_(consumer),
       lag_(std::move(lag)),
       has_event_time_(has_event_time),
-      own_mark_(std::move(own_mark)),
-      interval_(setup.look_interval(has_event_time || !own_mark_.empty())),
+      copies_(std::move(copies)),
+      interval_(setup.look_interval(has_event_time || copies_.are_watched())),
       longest_grace_(std::min<Duration>(setup.options.reconnect.longest_pause, kLongestGrace)) {
   thread_.start([this] {
     run();
@@ -71,7 +71,7 @@ void Inspector::run() {
       wake_->notify();
     }
     if (!is_due) continue;
-    if (!partitions.empty() && !own_mark_.empty() && !has_seen_copy_) look_at_commits(partitions);
+    if (!partitions.empty() && copies_.are_watched() && !has_seen_copy_) look_at_commits(partitions);
     if (!partitions.empty() && has_event_time_ && !thread_.is_stopping()) look_at_ends(partitions);
     next_round = now() + interval_;
     wake_->notify();
@@ -103,16 +103,13 @@ void Inspector::look_at_ends(const std::set<PartitionKey>& partitions) {
   findings_.ends = std::move(ends);
 }
 
-// The mark that is there at first may be from an earlier run. Only a program that still runs changes it.
 void Inspector::look_at_commits(const std::set<PartitionKey>& partitions) {
   const PartitionList list = list_of(partitions, RD_KAFKA_OFFSET_INVALID);
   if (rd_kafka_committed(client_.get(), list.get(), timeout_in_ms(kInspectionTimeout)) != RD_KAFKA_RESP_ERR_NO_ERROR)
     return;
   each(list.get(), [this](const rd_kafka_topic_partition_t& commit) {
     if (commit.err != RD_KAFKA_RESP_ERR_NO_ERROR) return;
-    const std::string_view mark = mark_in(commit);
-    const std::string& first = first_marks_.try_emplace({commit.topic, commit.partition}, mark).first->second;
-    if (!mark.empty() && mark != first && !mark.starts_with(own_mark_)) has_seen_copy_ = true;
+    if (copies_.is_proof({commit.topic, commit.partition}, mark_in(commit))) has_seen_copy_ = true;
   });
   const detail::MutexLock lock(mutex_);
   findings_.has_other_copy = has_seen_copy_;

@@ -17,6 +17,7 @@
 #include "runtime/connectors/kafka/inspection/lag.hpp"
 #include "runtime/connectors/kafka/inspection/lookup_thread.hpp"
 #include "runtime/connectors/kafka/inspection/lookups.hpp"
+#include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 
 namespace penstock::kafka {
 
@@ -33,9 +34,9 @@ class Inspector {
     bool has_other_copy = false;  // true only once
   };
 
-  // `own_mark`: from mark_of_run(), or empty if the graph is not persisted. `wake`: notified after each round. It
+  // `wake`: notified after each round. It
   // measures the `lag` of `consumer`, which must outlive it.
-  Inspector(SharedClient client, const ConsumerSetup& setup, bool has_event_time, std::string own_mark,
+  Inspector(SharedClient client, const ConsumerSetup& setup, bool has_event_time, OtherCopies copies,
             std::shared_ptr<EventFd> wake, rd_kafka_t* consumer, std::shared_ptr<Lag> lag);
 
   void watch(std::set<PartitionKey> partitions);
@@ -55,14 +56,13 @@ class Inspector {
   rd_kafka_t* const consumer_;
   const std::shared_ptr<Lag> lag_;
   const bool has_event_time_;
-  const std::string own_mark_;
+  OtherCopies copies_;  // belongs to the thread
   const Duration interval_;
   const Duration longest_grace_;
 
   // These belong to the thread.
   std::map<PartitionKey, TimePoint> unknown_since_;  // the end of these partitions
   std::map<PartitionKey, TimePoint> trusted_from_;
-  std::map<PartitionKey, std::string> first_marks_;
   bool has_seen_copy_ = false;
 
   detail::Mutex mutex_;

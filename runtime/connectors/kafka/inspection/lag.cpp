@@ -62,6 +62,7 @@ void Lag::measure(rd_kafka_t* consumer, rd_kafka_t* lookups, const std::set<Part
   const PartitionList list = list_of(partitions, RD_KAFKA_OFFSET_INVALID);
   if (rd_kafka_position(consumer, list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
   Offsets positions = known_offsets_in(list);
+  const std::uint64_t held = read_ahead_;
   if (!add_starts(lookups, ends, positions)) return;
   std::set<PartitionKey> behind;
   for (const auto& [partition, end] : ends) {
@@ -75,6 +76,7 @@ void Lag::measure(rd_kafka_t* consumer, rd_kafka_t* lookups, const std::set<Part
     if (behind.contains(partition) && !beginnings.contains(partition)) continue;
     messages_[partition] = std::max<std::int64_t>(end - std::max(positions[partition], beginnings[partition]), 0);
   }
+  held_ = held;
   measured_ = std::chrono::steady_clock::now();
 }
 
@@ -111,7 +113,7 @@ void Lag::add_to(detail::NodeReport& report) {
   is_wanted_ = true;
   const detail::MutexLock lock(mutex_);
   if (messages_.empty()) return;
-  std::uint64_t sum = 0;
+  std::uint64_t sum = held_;
   for (const auto& [partition, messages] : messages_) sum += static_cast<std::uint64_t>(messages);
   report.lag = {.amount = sum};
 }

@@ -36,16 +36,20 @@ class Lag {
   void forget();
   // Adds nothing unless a partition has a figure.
   void add_to(detail::NodeReport& report);
+  // The messages that the source has taken from librdkafka, but holds back. Any thread.
+  void set_read_ahead(std::uint64_t messages) { read_ahead_.store(messages, std::memory_order_relaxed); }
 
  private:
   bool add_starts(rd_kafka_t* lookups, const Offsets& ends, Offsets& positions);
 
   const std::int64_t reset_offset_;
+  std::atomic<std::uint64_t> read_ahead_{0};
   std::atomic<bool> is_wanted_{false};
   mutable detail::Mutex mutex_;
   Offsets starts_ PENSTOCK_GUARDED_BY(mutex_);  // until the consumer has a position
   Offsets messages_ PENSTOCK_GUARDED_BY(mutex_);
   TimePoint measured_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::min();
+  std::uint64_t held_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // read_ahead_ at that time
 };
 
 }  // namespace penstock::kafka

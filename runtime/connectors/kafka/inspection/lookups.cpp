@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 #include <utility>
 
 #include "runtime/connectors/kafka/consumer_setup.hpp"
@@ -20,6 +21,8 @@ SharedClient make_lookup_client(const ConsumerSetup& setup) {
                        {"fetch.wait.max.ms", "10"},
                        {"fetch.min.bytes", "1"},
                        {"client.rack", ""}};
+  // Otherwise a partition would seem to end at an open transaction, although messages wait after it.
+  settings["isolation.level"] = "read_uncommitted";
   // After an outage, it should know of new partitions before the consumer gets messages.
   constexpr long kLongestPauseMs = 1000;
   for (const char* key : {"reconnect.backoff.ms", "reconnect.backoff.max.ms"})
@@ -49,6 +52,38 @@ TopicSize size_in(const rd_kafka_metadata_t& metadata, const std::string& topic)
     return {.partitions = found.partition_cnt};
   }
   return {.error = RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC};
+}
+
+Settings ask_for_settings(rd_kafka_t* client, const std::string& topic, Duration timeout) {
+  const Queue replies(rd_kafka_queue_new(client));
+  rd_kafka_ConfigResource_t* resource = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str());
+  rd_kafka_DescribeConfigs(client, &resource, 1, nullptr, replies.get());
+  rd_kafka_ConfigResource_destroy(resource);
+  const Event reply(rd_kafka_queue_poll(replies.get(), timeout_in_ms(timeout)));
+  Settings settings;
+  if (!reply || rd_kafka_event_error(reply.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return settings;
+  std::size_t count = 0;
+  const auto* const resources =
+      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(reply.get()), &count);
+  if (count == 0) return settings;
+  const auto* const entries = rd_kafka_ConfigResource_configs(resources[0], &count);
+  for (const rd_kafka_ConfigEntry_t* entry : std::span(entries, count)) {
+    if (const char* const value = rd_kafka_ConfigEntry_value(entry)) settings[rd_kafka_ConfigEntry_name(entry)] = value;
+  }
+  return settings;
+}
+
+std::shared_ptr<detail::Reach> make_reach(const char* call, const std::string& brokers, const Settings& users) {
+  return std::make_shared<detail::Reach>([call, brokers, users] {
+    Conf conf = Connection{call, brokers, {}}.configure({}, {}, users);
+    rd_kafka_conf_set_log_cb(conf.get(), nullptr);
+    const std::unique_ptr<rd_kafka_t, Destroy<rd_kafka_destroy>> client(
+        make_client(call, RD_KAFKA_PRODUCER, std::move(conf)));
+    Metadata ignored;
+    if (const auto failed = ask_for_metadata(client.get(), nullptr, detail::Reach::kLongestProbe, ignored))
+      throw Unavailable(std::string(call) + ": no broker of " + brokers +
+                        " answers and accepts the login: " + text_of(failed));
+  });
 }
 
 // In Kafka's protocol, the logical offsets for the beginning and the end are special timestamps.

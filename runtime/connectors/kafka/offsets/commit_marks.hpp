@@ -5,8 +5,14 @@
 #include <librdkafka/rdkafka.h>
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
+
+#include "runtime/connectors/kafka/partitions/partition_key.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::kafka {
 
@@ -17,6 +23,29 @@ void set_marks(rd_kafka_topic_partition_list_t& commits, const std::string& run,
 
 // Empty unless a snapshot has made this commit.
 std::string_view mark_in(const rd_kafka_topic_partition_t& commit);
+
+// Concludes from the marks that another program reads the same partitions.
+class OtherCopies {
+ public:
+  OtherCopies() = default;
+  // `own_run`: from mark_of_run(). `lease` is null unless another copy can take over.
+  OtherCopies(std::string own_run, std::shared_ptr<detail::Lease> lease)
+      : own_run_(std::move(own_run)), lease_(std::move(lease)) {}
+
+  bool are_watched() const { return !own_run_.empty(); }
+  // Takes the mark that the partition has now.
+  bool is_proof(const PartitionKey& partition, std::string_view mark);
+
+ private:
+  struct Marks {
+    std::string first;
+    std::string last_foreign = {};
+  };
+
+  std::string own_run_;
+  std::shared_ptr<detail::Lease> lease_;
+  std::map<PartitionKey, Marks> seen_;
+};
 
 // Ends the notices about several members or copies.
 inline constexpr const char* kAdviceOnShards =

@@ -5,6 +5,7 @@
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "penstock/log.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -33,6 +34,7 @@ std::string summary_of(const std::vector<Commit>& offsets) {
 
 void Positions::saves(SavedState& saved) {
   node_ = &saved.work().node;
+  lease_ = saved.work().form.lease;
   if (saved.is_loading()) return load(saved);
   std::vector<Commit> offsets = all();
   saved.count(offsets.size());
@@ -58,6 +60,18 @@ void Positions::load(SavedState& saved) {
     if (next.partition < 0 || next.offset < 0) saved.work().check_input(false);
     partitions_.insert_or_assign({next.topic, next.partition}, PartitionPosition(next.offset));
   }
+  saved.work().when_accepted = [this] { warn_of_other_topics(); };
+}
+
+// The program may have moved to a new topic on purpose.
+void Positions::warn_of_other_topics() const {
+  const auto is_read = [this](const auto& entry) { return std::ranges::count(setup_->topics, entry.first.first) > 0; };
+  if (partitions_.empty() || std::ranges::any_of(partitions_, is_read)) return;
+  detail::log(LogLevel::kWarning, "persist",
+              "'" + node_->name() + "' reads the topic " + setup_->topics.front() +
+                  ", but its state is from the topic " + partitions_.begin()->first.first +
+                  ", so the results include both. If that state belongs to another program, give persist() another "
+                  "file or name");
 }
 
 void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) const {
@@ -68,7 +82,9 @@ void Positions::commit_after(SavedState& saved, std::vector<Commit> offsets) con
   detail::NodeBase& node = saved.work().node;
   const bool has_stopped = node.life()->closed() || !dynamic_cast<detail::SourceControl&>(node).is_running();
   const Duration patience = brokers_are_away_ ? Duration::zero() : Duration(setup_->options.close_timeout);
-  saved.work().changes->after_commit = [commits = commits_, offsets = std::move(offsets), has_stopped, patience] {
+  saved.work().changes->after_commit = [commits = commits_, offsets = std::move(offsets), has_stopped, patience,
+                                        lease = lease_] {
+    if (lease && !lease->is_held()) return;
     has_stopped ? commits->send_last(offsets, patience) : commits->send(offsets);
   };
 }
@@ -83,7 +99,8 @@ std::vector<Commit> Positions::all() const {
 std::string Positions::own_mark() const { return mark_of_run(&node_->saving()->graph()); }
 
 void Positions::start_at(const Commit& start) {
-  if (!commits_) commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure(), own_mark());
+  if (!commits_ && is_persisted())
+    commits_ = std::make_shared<GroupCommits>(setup_->call, setup_->configure(), own_mark());
   started_.emplace(start.topic, start.partition);
   if (partitions_.insert_or_assign({start.topic, start.partition}, PartitionPosition(start.offset)).second)
     has_new_starts_ = true;
@@ -96,6 +113,7 @@ void Positions::expect(const std::string& topic, std::int32_t partition) {
 
 void Positions::save_new_starts() {
   if (!std::exchange(has_new_starts_, false) || setup_->reset_offset() != RD_KAFKA_OFFSET_END) return;
+  if (!is_persisted()) return;
   node_->loop()->post(node_->while_alive([node = node_] { node->saving()->graph().begin_snapshot(); }));
 }
 

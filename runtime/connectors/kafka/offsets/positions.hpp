@@ -1,4 +1,4 @@
-// The position of a source in a persisted graph: the next offset of each partition.
+// The position of a source in a persisted graph, or of one that only feeds tables: the next offset of each partition.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,7 @@
 #include "runtime/connectors/kafka/consumer_setup.hpp"
 #include "runtime/connectors/kafka/offset_tracker.hpp"
 #include "runtime/connectors/kafka/offsets/group_commits.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::kafka {
 
@@ -55,11 +56,15 @@ class Positions {
   void expect(const std::string& topic, std::int32_t partition);
   // Begins a snapshot if there is a new offset that another run would not find again.
   void save_new_starts();
+  bool is_empty() const { return partitions_.empty(); }
+  void clear() { partitions_.clear(); }
+  bool is_persisted() const { return node_ != nullptr && node_->saving() != nullptr; }
   // Returns null for an unknown partition. The object lives as long as this one.
   PartitionPosition* find(const std::string& topic, std::int32_t partition);
 
   // The beginning of the marks that the commits of these snapshots have.
   std::string own_mark() const;
+  const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
   // A snapshot does not wait for its commit if the brokers did not answer at the end of the last run.
   void set_brokers_are_away(bool are_away) { brokers_are_away_ = are_away; }
   GroupCommits::Problem take_commit_problem() { return commits_ ? commits_->take_problem() : GroupCommits::Problem(); }
@@ -67,6 +72,7 @@ class Positions {
  private:
   void refuse_patterns(SavedState& saved) const;
   void load(SavedState& saved);
+  void warn_of_other_topics() const;
   void commit_after(SavedState& saved, std::vector<Commit> offsets) const;
 
   const std::shared_ptr<const ConsumerSetup> setup_;
@@ -74,6 +80,7 @@ class Positions {
   std::set<std::pair<std::string, std::int32_t>> started_;
   std::shared_ptr<GroupCommits> commits_;  // null until the source has read a partition
   detail::NodeBase* node_ = nullptr;
+  std::shared_ptr<detail::Lease> lease_;
   bool has_new_starts_ = false;
   bool brokers_are_away_ = false;
 };

@@ -1,5 +1,6 @@
 #include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace penstock::kafka {
@@ -15,7 +16,9 @@ AssignedPartitions::~AssignedPartitions() {
 }
 
 void AssignedPartitions::await_assignment() {
-  if (list_ && placeholder_ == 0) placeholder_ = list_->add("not assigned yet");
+  if (!list_ || placeholder_ != 0) return;
+  placeholder_ = list_->add("not assigned yet");
+  list_->pace_of(placeholder_)->has_backlog = true;
 }
 
 void AssignedPartitions::assignment_done() {
@@ -23,7 +26,11 @@ void AssignedPartitions::assignment_done() {
 }
 
 void AssignedPartitions::assign(const PartitionKey& key) {
-  if (list_ && !all_.contains(key)) all_[key].id = list_->add(name_of(key));
+  if (!list_ || all_.contains(key)) return;
+  Assigned& partition = all_[key];
+  partition.id = list_->add(name_of(key));
+  partition.pace = list_->pace_of(partition.id);
+  publish(partition);
 }
 
 void AssignedPartitions::revoke(const PartitionKey& key) { note_end(key, kUnknown); }
@@ -57,6 +64,7 @@ void AssignedPartitions::note_end(const PartitionKey& key, std::int64_t offset) 
   Assigned* const partition = find(key);
   if (partition == nullptr) return;
   partition->reached = offset;
+  partition->last_end = std::max(partition->last_end, offset);
   publish(*partition);
 }
 
@@ -64,9 +72,48 @@ void AssignedPartitions::confirm(const std::map<PartitionKey, std::int64_t>& end
   for (auto& [key, partition] : all_) {
     const auto end = ends.find(key);
     partition.confirmed = end != ends.end() ? end->second : kUnknown;
-    if (partition.first_end == kUnknown) partition.first_end = partition.confirmed;
+    if (partition.confirmed != kUnknown) {
+      partition.last_end = partition.confirmed;
+      if (partition.first_end == kUnknown) partition.first_end = partition.confirmed;
+    }
     publish(partition);
   }
+}
+
+std::shared_ptr<detail::PartitionPace> AssignedPartitions::pace_of(const PartitionKey& key) {
+  const Assigned* const partition = find(key);
+  return partition != nullptr ? partition->pace : nullptr;
+}
+
+bool AssignedPartitions::is_current() const {
+  return placeholder_ == 0 && std::ranges::all_of(all_, [](const auto& entry) {
+           return entry.second.confirmed != kUnknown && !entry.second.pace->has_backlog;
+         });
+}
+
+std::optional<AssignedPartitions::Holdup> AssignedPartitions::holdup_in(const PartitionKey& key,
+                                                                        const Assigned& partition) {
+  using enum Holdup::Cause;
+  if (partition.is_caught_up) return Holdup{name_of(key), kSilence, partition.pace->elements};
+  const auto next = static_cast<std::uint64_t>(partition.next);
+  if (partition.confirmed == kUnknown) return Holdup{name_of(key), kLeader, next};
+  if (partition.reached != kUnknown && !partition.is_held) return Holdup{name_of(key), kTransaction, next};
+  return std::nullopt;
+}
+
+std::optional<AssignedPartitions::Holdup> AssignedPartitions::holdup_of(const std::string& partition) const {
+  for (const auto& [key, each] : all_) {
+    if (name_of(key) == partition) return holdup_in(key, each);
+  }
+  return std::nullopt;
+}
+
+std::optional<AssignedPartitions::Holdup> AssignedPartitions::holdup_of_backlog() const {
+  if (placeholder_ != 0) return Holdup{"the source", Holdup::Cause::kUnassigned};
+  for (const auto& [key, partition] : all_) {
+    if (!partition.has_read_backlog) return holdup_in(key, partition);
+  }
+  return std::nullopt;
 }
 
 AssignedPartitions::Assigned* AssignedPartitions::find(const PartitionKey& key) {
@@ -79,9 +126,12 @@ void AssignedPartitions::publish(Assigned& partition) {
       !partition.is_held && partition.confirmed != kUnknown && partition.reached >= partition.confirmed;
   if (std::exchange(partition.is_caught_up, is_caught_up) != is_caught_up)
     list_->set_caught_up(partition.id, is_caught_up);
-  const bool has_read_backlog =
-      !partition.is_held && partition.first_end != kUnknown && partition.next >= partition.first_end;
+  const bool has_read_backlog = !partition.is_held && partition.first_end != kUnknown &&
+                                (is_caught_up || std::max(partition.next, partition.reached) >= partition.first_end);
   if (has_read_backlog && !std::exchange(partition.has_read_backlog, true)) list_->end_backlog(partition.id);
+  // The last offset may be the marker of a transaction.
+  const bool has_more = partition.last_end == kUnknown || partition.next + 1 < partition.last_end;
+  partition.pace->has_backlog.store(partition.reached == kUnknown && has_more, std::memory_order_relaxed);
 }
 
 }  // namespace penstock::kafka

@@ -5,6 +5,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "penstock/detail/time/partitions.hpp"
 #include "runtime/connectors/kafka/partitions/partition_key.hpp"
@@ -40,6 +42,24 @@ class AssignedPartitions {
   // The ends that the leaders report now. The other partitions are not caught up.
   void confirm(const std::map<PartitionKey, std::int64_t>& ends);
 
+  // Null unless the partition is assigned.
+  std::shared_ptr<detail::PartitionPace> pace_of(const PartitionKey& key);
+  // Whether the source has read up to the ends that the leaders have confirmed.
+  bool is_current() const;
+
+  // Why a partition gives no messages.
+  struct Holdup {
+    enum class Cause : std::uint8_t { kSilence, kTransaction, kLeader, kUnassigned };
+    std::string partition;
+    Cause cause;
+    std::uint64_t progress = 0;  // changes when the wait is over
+
+    friend bool operator==(const Holdup&, const Holdup&) = default;
+  };
+  // These return nothing for a partition of another source, or one whose messages are being fetched.
+  std::optional<Holdup> holdup_of(const std::string& partition) const;
+  std::optional<Holdup> holdup_of_backlog() const;
+
  private:
   static constexpr std::int64_t kUnknown = -1;
 
@@ -49,11 +69,14 @@ class AssignedPartitions {
     std::int64_t confirmed = kUnknown;
     std::int64_t next = kUnknown;       // the offset after the last message
     std::int64_t first_end = kUnknown;  // the first one that was confirmed
+    std::int64_t last_end = kUnknown;   // that was confirmed or reached
+    std::shared_ptr<detail::PartitionPace> pace;
     bool has_read_backlog = false;
     bool is_held = false;
     bool is_caught_up = false;
   };
 
+  static std::optional<Holdup> holdup_in(const PartitionKey& key, const Assigned& partition);
   Assigned* find(const PartitionKey& key);
   void publish(Assigned& partition);
 

@@ -4,8 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include "runtime/connectors/kafka/brokers.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/connectors/kafka/partitions/partition_list.hpp"
+#include "runtime/connectors/kafka/shards/common_start.hpp"
 #include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/connectors/kafka/temporary_errors.hpp"
 
@@ -38,23 +40,21 @@ TopicSize ask_for_size(rd_kafka_t* client, const std::string& name) {
 
 }  // namespace
 
-PartitionFinder::PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup,
-                                 bool has_event_time, const std::optional<std::vector<Commit>>& saved, Shard shard,
+PartitionFinder::PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup, Task task,
                                  std::shared_ptr<EventFd> wake)
     : client_(client),
       lookups_(std::move(lookups)),
       wake_(std::move(wake)),
-      shard_(shard),
-      is_persisted_(saved.has_value()),
-      is_member_(!saved && shard.count == 1),
+      task_(std::move(task)),
+      is_member_(!task_.saved && task_.shard.count == 1),
       group_(setup.options.group),
       reset_(setup.reset_offset()),
       first_pause_(setup.options.reconnect.first_pause),
-      interval_(setup.look_interval(has_event_time)) {
+      interval_(setup.look_interval(task_.has_event_time)) {
   for (const std::string& name : setup.topics) {
     if (!name.starts_with('^')) topics_[name].is_named = true;
   }
-  for (const Commit& next : saved.value_or(std::vector<Commit>())) {
+  for (const Commit& next : task_.saved.value_or(std::vector<Commit>())) {
     if (const auto topic = topics_.find(next.topic); topic != topics_.end())
       topic->second.offsets[next.partition] = next.offset;
   }
@@ -131,12 +131,13 @@ bool PartitionFinder::report_sizes() {
 
 // Returns false if it must be repeated soon.
 bool PartitionFinder::find_starts() {
+  if (task_.table_time > 0) check_age_of_table();
   bool is_complete = true;
   bool must_retry = false;
   std::map<std::string, std::int32_t> sizes;
   for (auto& [name, topic] : topics_) {
     if (thread_.is_stopping()) return true;
-    const std::size_t own = partitions_of(shard_, topic.size.partitions).size();
+    const std::size_t own = partitions_of(task_.shard, topic.size.partitions).size();
     if (topic.size.partitions > 0) {
       sizes[name] = topic.size.partitions;
       topic.was_empty = topic.was_empty || own == 0;
@@ -144,7 +145,8 @@ bool PartitionFinder::find_starts() {
     const bool has_grown = topic.started.size() < own;
     const auto error = has_grown ? look_at(name, topic) : topic.size.error;
     must_retry = must_retry || error != RD_KAFKA_RESP_ERR_NO_ERROR;
-    if (is_temporary(error)) {
+    if (task_.table.exists() && error != RD_KAFKA_RESP_ERR_NO_ERROR && topic.started.empty()) is_complete = false;
+    if (may_come_back(topic, error) || is_temporary(error)) {
       is_complete = is_complete && !has_grown && !topic.started.empty();
     } else if (std::exchange(topic.reported, error) != error && error != RD_KAFKA_RESP_ERR_NO_ERROR) {
       publish({.problems = {{error, problem_text(name, error)}}});
@@ -152,6 +154,40 @@ bool PartitionFinder::find_starts() {
   }
   publish({.is_complete = is_complete, .sizes = std::move(sizes)});
   return !must_retry;
+}
+
+bool PartitionFinder::may_come_back(Topic& topic, rd_kafka_resp_err_t error) {
+  if (!is_of_a_missing_topic(error) || (topic.started.empty() && topic.offsets.empty())) {
+    topic.missing_since.reset();
+    return false;
+  }
+  const TimePoint now = std::chrono::steady_clock::now();
+  if (!topic.missing_since) topic.missing_since = now;
+  return now - *topic.missing_since < Brokers::kLongestStart;
+}
+
+// It runs once, before any partition starts.
+void PartitionFinder::check_age_of_table() {
+  if (std::ranges::all_of(topics_, [](const auto& entry) { return entry.second.size.partitions == 0; })) return;
+  const detail::EventNanos time = std::exchange(task_.table_time, 0);
+  std::vector<Commit> offsets;
+  for (const auto& [name, topic] : topics_) {
+    for (const auto& [number, offset] : topic.offsets) offsets.push_back({name, number, offset});
+  }
+  if (offsets.empty()) return;
+  const ExpiredTombstones expired = find_expired_tombstones(lookups_.get(), offsets, time);
+  if (expired.topic.empty()) return;
+  const bool has_other_topics = task_.saved && task_.saved->size() > offsets.size();
+  const bool reloads = task_.table.can_reload && expired.topics_have_all_rows && !has_other_topics;
+  if (reloads) {
+    for (auto& [name, topic] : topics_) topic.offsets.clear();
+  }
+  publish(
+      {.notices = {"the table of '" + task_.table.look_up + "' is older than delete.retention.ms of the topic " +
+                   expired.topic + ", so tombstones may have expired. " +
+                   (reloads ? "The source reads the whole table again"
+                            : "Their rows stay in the table. To drop them, start afresh with PENSTOCK_START_AFRESH=1")},
+       .reloads_table = reloads});
 }
 
 // The partitions of a new topic start together or not at all. Otherwise the next run would take the rest for partitions
@@ -164,8 +200,13 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   Findings added;
   // "latest" would skip the first messages of a partition that was added during this run.
   const bool reads_all = reset_ == RD_KAFKA_OFFSET_END && (!topic.started.empty() || topic.was_empty);
-  for (const std::int32_t number : partitions_of(shard_, size.partitions)) {
-    if (!is_persisted_) topic.offsets[number] = reads_all ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_STORED;
+  const bool is_new_topic = topic.offsets.empty() && !topic.was_empty && !task_.table.reads_all;
+  if (is_new_topic && reset_ == RD_KAFKA_OFFSET_END && task_.shard.count > 1) {
+    const CommonStart start{name, size.partitions, task_.start_of_shards};
+    if (const auto failed = commit_common_start(client_, start, kLookupTimeout, known.notices)) return failed;
+  }
+  for (const std::int32_t number : partitions_of(task_.shard, size.partitions)) {
+    if (!task_.saved) topic.offsets[number] = reads_all ? RD_KAFKA_OFFSET_BEGINNING : RD_KAFKA_OFFSET_STORED;
     if (const auto saved = topic.offsets.find(number); saved == topic.offsets.end()) {
       added.starts.push_back({name, number, RD_KAFKA_OFFSET_BEGINNING});
     } else if (topic.started.insert(number).second) {
@@ -175,7 +216,7 @@ rd_kafka_resp_err_t PartitionFinder::look_at(const std::string& name, Topic& top
   if (!added.starts.empty()) known.is_complete = false;
   publish(known);
   if (added.starts.empty()) return RD_KAFKA_RESP_ERR_NO_ERROR;
-  if (const auto failed = find_offsets(added, topic.offsets.empty() && !topic.was_empty)) return failed;
+  if (const auto failed = find_offsets(added, is_new_topic)) return failed;
   for (const Commit& start : added.starts) {
     topic.offsets[start.partition] = start.offset;
     topic.started.insert(start.partition);
@@ -221,10 +262,10 @@ rd_kafka_resp_err_t PartitionFinder::take_commits(Findings& added) {
     if (commit->err != RD_KAFKA_RESP_ERR_NO_ERROR) return commit->err;
     const bool is_ignored = reset_ == RD_KAFKA_OFFSET_BEGINNING && !mark_in(*commit).empty();
     if (commit->offset >= 0 && !is_ignored) start.offset = commit->offset;
-    if (commit->offset > 0) (is_ignored ? starts_again : continues) = true;
+    if (commit->offset > 0 && metadata_of(*commit) != kStartOfShards) (is_ignored ? starts_again : continues) = true;
   }
   const std::string begin = "the state file has no offsets for the topic " + added.starts.front().topic;
-  if (starts_again) {
+  if (starts_again && !task_.is_read_by_all) {
     added.notices.push_back(begin + ", so the source reads it from its beginning. The commits of the group " + group_ +
                             " belong to a state that was removed, or to another copy. " + kAdviceOnShards);
   }
@@ -243,6 +284,7 @@ void PartitionFinder::publish(const Findings& news) {
   append(findings_.problems, news.problems);
   append(findings_.notices, news.notices);
   if (news.is_complete) findings_.is_complete = news.is_complete;
+  if (news.reloads_table) findings_.reloads_table = true;
   if (news.sizes) findings_.sizes = news.sizes;
   if (news.next_look_ends) findings_.next_look_ends = news.next_look_ends;
   wake_->notify();

@@ -18,6 +18,7 @@
 #include "runtime/connectors/kafka/inspection/lookup_thread.hpp"
 #include "runtime/connectors/kafka/inspection/lookups.hpp"
 #include "runtime/connectors/kafka/offset_tracker.hpp"
+#include "runtime/connectors/kafka/tables/table_use.hpp"
 
 namespace penstock::kafka {
 
@@ -36,12 +37,22 @@ class PartitionFinder {
     std::optional<bool> is_complete;  // each partition has its start, or its topic has a problem
     std::optional<std::map<std::string, std::int32_t>> sizes;  // of the topics
     std::optional<TimePoint> next_look_ends;                   // if all goes well
+    bool reloads_table = false;                                // the saved offsets no longer count
   };
 
-  // `saved`: the partitions whose offsets are known, or nothing without persist(). `wake`: notified when take()
-  // has something to return.
-  PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup, bool has_event_time,
-                  const std::optional<std::vector<Commit>>& saved, Shard shard, std::shared_ptr<EventFd> wake);
+  struct Task {
+    bool has_event_time = false;
+    std::optional<std::vector<Commit>> saved;  // the known offsets, or nothing if the group keeps them
+    Shard shard;
+    std::int64_t start_of_shards = 0;
+    bool is_read_by_all = false;  // see Share
+    TableUse table;
+    detail::EventNanos table_time = 0;  // when a loaded table was up to date, or 0
+  };
+
+  // `wake`: notified when take() has something to return.
+  PartitionFinder(rd_kafka_t* client, SharedClient lookups, const ConsumerSetup& setup, Task task,
+                  std::shared_ptr<EventFd> wake);
 
   // The group has assigned these partitions. Their topics are watched too, because they may match a pattern.
   void assigned(const std::set<PartitionKey>& partitions);
@@ -58,6 +69,7 @@ class PartitionFinder {
     std::optional<std::int32_t> told;              // the size that the consumer's client knows
     std::map<std::int32_t, std::int64_t> offsets;  // saved or found
     std::set<std::int32_t> started;
+    std::optional<TimePoint> missing_since;
     rd_kafka_resp_err_t reported = RD_KAFKA_RESP_ERR_NO_ERROR;
   };
 
@@ -65,6 +77,8 @@ class PartitionFinder {
   rd_kafka_resp_err_t list_topics();
   bool report_sizes();
   bool find_starts();
+  void check_age_of_table();
+  static bool may_come_back(Topic& topic, rd_kafka_resp_err_t error);
   rd_kafka_resp_err_t look_at(const std::string& name, Topic& topic);
   rd_kafka_resp_err_t find_offsets(Findings& added, bool is_new_topic);
   rd_kafka_resp_err_t take_commits(Findings& added);
@@ -73,8 +87,7 @@ class PartitionFinder {
   rd_kafka_t* const client_;
   SharedClient lookups_;  // the thread releases it, because that may block
   const std::shared_ptr<EventFd> wake_;
-  const Shard shard_;
-  const bool is_persisted_;
+  Task task_;  // belongs to the thread
   const bool is_member_;
   const std::string group_;
   const std::int64_t reset_;  // auto_offset_reset as a logical offset

@@ -1,5 +1,6 @@
 #include "runtime/connectors/kafka/shards/share.hpp"
 
+#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -29,10 +30,24 @@ std::vector<std::int32_t> partitions_of(Shard shard, std::int32_t partitions) {
   return numbers;
 }
 
-void Share::saves(SavedState& saved) {
+void Share::learn(SavedState& saved) {
   shard_ = saved.shard(shard_);
+  has_other_shards_ = saved.shard().count > 1;
+  if (const auto start = saved.work().form.start_of_shards)
+    start_ = start->time_since_epoch() / std::chrono::milliseconds{1};
   if (detail::SharedByNodes* const shared = saved.work().shared)
     sizes_ = std::static_pointer_cast<Sizes>(shared->try_emplace("sizes of Kafka topics", sizes_).first->second);
+}
+
+void Share::saves(SavedState& saved) {
+  std::vector<std::pair<std::string, std::int32_t>> sizes(last_sizes_.begin(), last_sizes_.end());
+  sizes.resize(saved.count(sizes.size()));
+  for (auto& [topic, partitions] : sizes) {
+    saved.text(topic);
+    saved.numbers(partitions);
+  }
+  if (saved.is_loading()) last_sizes_ = {sizes.begin(), sizes.end()};
+  saved.numbers(start_);
 }
 
 std::string Share::check_key(const KafkaMessage& message) {
@@ -58,8 +73,8 @@ std::string Share::check_key(const KafkaMessage& message) {
 std::string Share::check_size(const std::string& topic, std::int32_t partitions) {
   if (is_whole()) return "";
   const detail::MutexLock lock(sizes_->mutex);
-  const std::int32_t before = std::exchange(sizes_->of_topic[topic], partitions);
-  if (before == partitions) return "";
+  const std::int32_t before = std::exchange(last_sizes_[topic], partitions);
+  if (std::exchange(sizes_->of_topic[topic], partitions) == partitions) return "";
   const std::size_t shards = shard_.count;
   const std::string begin =
       "the topic " + topic + " has " + std::to_string(partitions) + (partitions == 1 ? " partition" : " partitions");

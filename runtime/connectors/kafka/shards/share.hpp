@@ -24,9 +24,16 @@ class Share {
   explicit Share(Shard own) : shard_(own) {}
 
   // Learns the shard that persist() has taken. It saves nothing.
+  void learn(SavedState& saved);
+  // Saves a count, the name and the number of partitions of each topic, and start().
   void saves(SavedState& saved);
   Shard shard() const { return shard_; }
   bool is_whole() const { return shard_.count == 1; }
+
+  // Whether the other shards of the graph read the same partitions.
+  bool is_read_by_all() const { return is_whole() && has_other_shards_; }
+  // When the first shard began, in milliseconds since 1970. 0 if that is unknown.
+  std::int64_t start() const { return start_; }
 
   std::string check_key(const KafkaMessage& message);
   std::string check_size(const std::string& topic, std::int32_t partitions);
@@ -46,6 +53,9 @@ class Share {
 
   Shard shard_;
   std::shared_ptr<Sizes> sizes_ = std::make_shared<Sizes>();
+  std::map<std::string, std::int32_t> last_sizes_;  // also of earlier runs
+  std::int64_t start_ = 0;
+  bool has_other_shards_ = false;
   std::vector<SeenKey> seen_;
   bool has_seen_no_key_ = false;
   bool has_seen_moved_key_ = false;

@@ -1,18 +1,75 @@
 #include "runtime/connectors/kafka/sink/exactly_once.hpp"
 
+#include <algorithm>
+#include <vector>
+
+#include "penstock/detail/mutex.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
+#include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
 namespace {
 
+// A sink with a transactional_id. It lives as long as its node.
+struct IdClaim {
+  std::shared_ptr<const KafkaSinkSetup> setup;
+  Shared<NodeLife> sink;
+};
+
+// Returns the other claims of this process.
+std::vector<std::shared_ptr<const IdClaim>> register_claim(const std::shared_ptr<const IdClaim>& claim) {
+  static Mutex mutex;
+  static std::vector<std::weak_ptr<const IdClaim>> all;
+  std::vector<std::shared_ptr<const IdClaim>> others;
+  const MutexLock lock(mutex);
+  std::erase_if(all, [](const auto& each) { return each.expired(); });
+  for (const auto& each : all) {
+    if (auto other = each.lock()) others.push_back(std::move(other));
+  }
+  all.push_back(claim);
+  return others;
+}
+
+bool is_in_graph_of(const NodeLife& life, NodeBase& member) {
+  const MutexLock lock(shape_mutex());
+  return std::ranges::any_of(member.graph()->borrowed_nodes(),
+                             [&](NodeBase* node) { return node->life()->id() == life.id(); });
+}
+
+NodeBase& newest_node_after(NodeBase& feeder) {
+  const MutexLock lock(shape_mutex());
+  return *std::ranges::max(neighbours_of(feeder, Direction::kDown), {},
+                           [](NodeBase* node) { return node->life()->id(); });
+}
+
+// Two sinks with one id would fence each other. Another graph may be the successor of this one.
+void refuse_shared_id(const std::shared_ptr<const IdClaim>& claim, NodeBase& sink) {
+  const KafkaSinkOptions& own = claim->setup->options;
+  for (const auto& other : register_claim(claim)) {
+    const KafkaSinkOptions& theirs = other->setup->options;
+    if (theirs.transactional_id != own.transactional_id || theirs.brokers != own.brokers) continue;
+    if (other->sink->destroyed() || !is_in_graph_of(*other->sink, sink)) continue;
+    destroy(sink);
+    throw Error("to_kafka(): the sinks for the topics " + other->setup->topic + " and " + claim->setup->topic +
+                " have the same transactional_id, \"" + own.transactional_id + "\". Give each sink its own");
+  }
+}
+
 template <class T>
 Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSinkSetup>& setup) {
   const KafkaSinkOptions& options = setup->options;
-  auto sink = std::make_shared<kafka::ExactlyOnceSink<T>>(kafka::make_transactions(setup), options.transactional_id);
-  return stream.pipe(transactional(std::move(sink), {.max_rows = options.max_in_flight,
-                                                     .needs_persist = true,
-                                                     .reconnect = options.reconnect,
-                                                     .markers_expire = true}));
+  const auto claim = std::make_shared<IdClaim>(IdClaim{setup, {}});
+  auto transactions = kafka::make_transactions({claim, setup.get()});  // they keep the claim alive
+  auto to = std::make_shared<kafka::ExactlyOnceSink<T>>(std::move(transactions), options.transactional_id);
+  Sink sink = stream.pipe(transactional(std::move(to), {.max_rows = options.max_in_flight,
+                                                        .needs_persist = true,
+                                                        .reconnect = options.reconnect,
+                                                        .markers_expire = true}));
+  if (options.transactional_id.empty()) return sink;
+  NodeBase& node = newest_node_after(stream.outlet().node());
+  claim->sink = node.life();
+  refuse_shared_id(claim, node);
+  return sink;
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
                                "\", or a transaction took longer than transaction.timeout.ms (" + fenced.what() + ")";
       if (++fences_ < kMostFencesInARow) throw Unavailable(text);
       throw Error(text + ". That has happened " + std::to_string(std::exchange(fences_, 0)) +
-                  " times in a row. Stop the other program, or raise the timeout");
+                  " times in a row. Stop the other program, give each sink its own id, or raise the timeout");
     } catch (...) {
       kafka_->abandon();
       throw;

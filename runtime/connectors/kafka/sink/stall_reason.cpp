@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <memory>
 #include <span>
-#include <string_view>
 
 #include "runtime/connectors/kafka/inspection/lookups.hpp"
 
@@ -16,23 +15,7 @@ constexpr Duration kReasonTimeout = std::chrono::milliseconds{500};
 
 // Returns min.insync.replicas, or 0 if the brokers do not tell it.
 long required_replicas(rd_kafka_t* client, const std::string& topic) {
-  const Queue replies(rd_kafka_queue_new(client));
-  rd_kafka_ConfigResource_t* resource = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str());
-  rd_kafka_DescribeConfigs(client, &resource, 1, nullptr, replies.get());
-  rd_kafka_ConfigResource_destroy(resource);
-  const Event reply(rd_kafka_queue_poll(replies.get(), timeout_in_ms(kReasonTimeout)));
-  if (!reply || rd_kafka_event_error(reply.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return 0;
-  std::size_t count = 0;
-  const auto* const resources =
-      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(reply.get()), &count);
-  if (count == 0) return 0;
-  const auto* const entries = rd_kafka_ConfigResource_configs(resources[0], &count);
-  for (const rd_kafka_ConfigEntry_t* entry : std::span(entries, count)) {
-    const char* const value = rd_kafka_ConfigEntry_value(entry);
-    if (value != nullptr && rd_kafka_ConfigEntry_name(entry) == std::string_view("min.insync.replicas"))
-      return std::strtol(value, nullptr, 10);
-  }
-  return 0;
+  return std::strtol(ask_for_settings(client, topic, kReasonTimeout)["min.insync.replicas"].c_str(), nullptr, 10);
 }
 
 }  // namespace

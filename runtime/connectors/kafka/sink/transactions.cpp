@@ -8,6 +8,7 @@
 
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
 #include "runtime/connectors/kafka/sink/records.hpp"
+#include "runtime/connectors/kafka/sink/refusals.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
 #include "runtime/connectors/kafka/teardown.hpp"
 
@@ -213,8 +214,8 @@ class ClientTransactions final : public Transactions {
     borders_.insert(batch.back() + 1);
   }
 
-  void refuse(Sending& sending, std::size_t index, rd_kafka_resp_err_t error) const {
-    sending.rejection.records[index] = std::make_exception_ptr(Error(message(text_of(error))));
+  void refuse(Sending& sending, std::size_t index, rd_kafka_resp_err_t error) {
+    sending.rejection.records[index] = refusals_.error_for(client_, sending.records[index], error);
   }
 
   void note_reason(rd_kafka_event_t* event) {
@@ -256,6 +257,7 @@ class ClientTransactions final : public Transactions {
   }
 
   const std::shared_ptr<const detail::KafkaSinkSetup> setup_;
+  Refusals refusals_{*setup_};
   std::string name_;
   IsCancelled is_cancelled_;
   rd_kafka_t* client_ = nullptr;

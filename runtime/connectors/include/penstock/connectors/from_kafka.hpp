@@ -34,6 +34,15 @@
 // partitions twice a second. Their messages can be late if max_delay is less than a second, and so can those of a new
 // topic that matches a pattern. Windows cannot move to another member of the group, so the source warns if there is one.
 //
+// While a partition has a backlog, the partitions that are ahead of it in event time pause, also those of another source before the
+// same window or join. So the state does not grow with a backlog. Their messages wait in up to four times queued.max.messages.kbytes.
+// If no backlog moves for 2 s, they go on in growing steps. The source names a partition that holds a watermark back for 10 s.
+//
+// Tables: look_up() (look_up.hpp) waits until the source has emitted the messages that its topics had at the start, including those of
+// open transactions. A source that feeds only tables starts at the beginning of all partitions, or at its snapshot. It does not join its
+// group, ignores the commits and max_outstanding, and commits nothing without persist(). If a snapshot is older than
+// delete.retention.ms of a compacted topic, the source reads the table again, or warns that deleted rows may stay.
+//
 // Before your program exits, call source.stop() and then source.drain() or source.close(). After stop(), the source
 // waits for the elements in flight, commits them, and leaves the group. drain() and close() wait for that. Messages in
 // an incomplete window are committed only by close(), which emits the window. Without either call, the source leaves
@@ -50,6 +59,7 @@
 // With options.shard (shard.hpp) or the `shards` of persist(), the source reads a fixed share of the partitions, and does not
 // join the group. All shards can commit to one group. The source warns once of each sign that a key can reach several shards:
 // a message without a key, a key in two of its partitions, and numbers of partitions that differ or change.
+// With "latest", the first shard commits the ends of all partitions, so that the other shards start there too.
 //
 // A topic that is new to the state file starts at the group's commit, with a warning, or else as auto_offset_reset
 // says. With "earliest", the commits of snapshots do not count. So after you have removed the state file, the source

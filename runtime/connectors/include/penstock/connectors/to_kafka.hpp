@@ -30,6 +30,7 @@
 // - options.exactly_once: writes each element exactly once. Then max_in_flight is the size of the outbox. Default: false.
 // - options.transactional_id: the name of the transactions and of the marker's group. Default: "penstock-" and a random
 //   id from the state file. With a name of your own, the sink also refuses to continue the output of another state file.
+//   Each shard appends "-" and its index. pipe() throws Error if another sink of the graph has the same name and brokers.
 //
 // Errors: to_kafka() throws Error for invalid options, and names an unknown key of config. config must not contain
 // transactional.id.
@@ -39,9 +40,10 @@
 // get as Unavailable. If the brokers answer but do not store an element within 5 s, on_notice is told why, for example
 // that the topic has fewer replicas in sync than min.insync.replicas. An element fails in these cases:
 // - With Error, if it is too large or the broker refuses its contents. The sink's ErrorPolicy decides what happens.
+//   on_notice is told of the tenth such element, because a setting of the topic may be the cause.
 // - With Unavailable (error.hpp), if the topic is missing for 30 s or may not be written, if the login is still refused
 //   at close(), or if you set message.timeout.ms and that time has passed. No policy skips such an element, and
-//   from_kafka() does not commit it.
+//   from_kafka() does not commit it. A compacted topic refuses each std::string in this way, because it needs keys.
 //
 // A broker refuses a whole batch of elements, for example if the topic's max.message.bytes is less than batch.size. The
 // sink then sends them again in smaller batches, so only elements that are refused alone fail. Later elements that were
@@ -99,6 +101,8 @@ struct KafkaSinkOptions {
 
 namespace detail {
 
+void declare_brokers(const KafkaSinkSetup& setup, SavedState& saved);
+
 template <class T>
 class KafkaSinkNode : public SendingSink<KafkaSinkNode<T>, T> {
   using Base = SendingSink<KafkaSinkNode<T>, T>;
@@ -112,6 +116,11 @@ class KafkaSinkNode : public SendingSink<KafkaSinkNode<T>, T> {
   void start() override {
     Base::start();
     producer_ = KafkaProducer::create(setup_, this->context().domain->shared_loop(), this->graph());
+  }
+
+  void saves(SavedState& saved) override {
+    Base::saves(saved);
+    declare_brokers(*setup_, saved);
   }
 
   void end_now(Delivery& delivery) override {

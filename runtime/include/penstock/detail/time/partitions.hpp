@@ -4,12 +4,22 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "penstock/detail/mutex.hpp"
 
 namespace penstock::detail {
+
+// Lets a source pause the partitions that are ahead of this one.
+struct PartitionPace {
+  std::atomic<bool> has_backlog{false};  // from the source: further elements are sure to come
+  // From event_time(): how many elements it has got, and the median of their latest times, which a wrong time does not move.
+  std::atomic<std::uint64_t> elements{0};
+  std::atomic<std::int64_t> time{INT64_MIN};
+};
 
 // Thread-safe.
 class Partitions {
@@ -18,6 +28,7 @@ class Partitions {
     std::string name;
     bool is_caught_up = false;      // the source has read all that it has
     bool has_read_backlog = false;  // it has read all that it had at the start
+    std::shared_ptr<PartitionPace> pace = {};
   };
   using ById = std::map<std::uint64_t, Partition>;
 
@@ -33,6 +44,13 @@ class Partitions {
   void end_backlog(std::uint64_t id);
   bool have_read_backlog() const;
 
+  // Null for an unknown id.
+  std::shared_ptr<PartitionPace> pace_of(std::uint64_t id) const;
+  bool has_backlog() const;
+  // Another source calls wake() when it has moved on. The function runs on any thread, and must not block.
+  void when_woken(std::function<void()> function);
+  void wake() const;
+
   // It grows when a partition is added or removed.
   std::uint64_t version() const { return version_; }
   ById all() const;
@@ -42,6 +60,7 @@ class Partitions {
   std::atomic<std::uint64_t> version_{0};
   mutable Mutex mutex_;
   ById all_ PENSTOCK_GUARDED_BY(mutex_);
+  std::function<void()> when_woken_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::detail

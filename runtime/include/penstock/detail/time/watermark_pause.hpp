@@ -1,14 +1,15 @@
-// Pauses the file that is ahead in a join in event time.
+// Pauses the input that is ahead in a join in event time.
 #pragma once
 
 #include <cstddef>
+#include <vector>
 
 #include "penstock/detail/nodes/join_pause.hpp"
 
 namespace penstock::detail {
 
-// It waits only for an input whose sources are finite and running, because no other input is sure to catch up. It pauses only
-// finite sources: a live one may lose input, and the elements of ranges on one loop have a fixed order.
+// It waits only for sources that are sure to catch up: finite ones that run, and partitions with a backlog. It also pauses only
+// these: another live source may lose input, and the elements of ranges on one loop have a fixed order.
 class WatermarkPause final : public JoinPause {
  public:
   using JoinPause::JoinPause;
@@ -16,6 +17,8 @@ class WatermarkPause final : public JoinPause {
  private:
   bool must_wait(std::size_t side) override;
   bool may_pause(const SourcePace& source) const override;
+
+  std::vector<const SourcePace*> pausable_;  // from the last must_wait()
 };
 
 }  // namespace penstock::detail

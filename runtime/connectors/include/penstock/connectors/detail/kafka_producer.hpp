@@ -32,9 +32,10 @@ struct KafkaPayload {
   std::optional<std::int32_t> partition = {};
   const std::vector<KafkaHeader>* headers = nullptr;
   std::optional<std::chrono::system_clock::time_point> timestamp = {};
+  bool can_have_key = true;
 };
 
-inline KafkaPayload payload_of(const std::string& value) { return {.value = value}; }
+inline KafkaPayload payload_of(const std::string& value) { return {.value = value, .can_have_key = false}; }
 inline KafkaPayload payload_of(const KafkaRecord& record) {
   KafkaPayload payload{.partition = record.partition, .timestamp = record.timestamp};
   if (record.key) payload.key = *record.key;

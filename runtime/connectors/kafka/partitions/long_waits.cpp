@@ -1,0 +1,42 @@
+#include "runtime/connectors/kafka/partitions/long_waits.hpp"
+
+#include <chrono>
+
+#include "penstock/detail/graph/waiter.hpp"
+
+namespace penstock::kafka {
+namespace {
+
+const char* words_for(AssignedPartitions::Holdup::Cause cause) {
+  using enum AssignedPartitions::Holdup::Cause;
+  if (cause == kSilence)
+    return "which has no further messages, so no window closes. If a partition can be silent, set idle_after of "
+           "event_time()";
+  if (cause == kTransaction)
+    return "whose next messages follow an open transaction. They come when its producer ends it, or after its "
+           "transaction.timeout.ms";
+  if (cause == kLeader) return "whose end the brokers do not confirm. Check that each partition has a leader";
+  return "which has not got all of its partitions. Check that its topics exist, and that it may read them";
+}
+
+}  // namespace
+
+std::vector<std::string> LongWaits::look(const Waits& waits, TimePoint now) {
+  std::erase_if(known_, [&](const auto& entry) {
+    return !waits.contains(entry.first) || waits.at(entry.first) != entry.second.holdup;
+  });
+  std::erase_if(quiet_until_, [now](const auto& entry) { return entry.second <= now; });
+  std::vector<std::string> notices;
+  for (const auto& [subject, holdup] : waits) {
+    Known& known = known_.try_emplace(subject, Known{holdup, now}).first->second;
+    const Duration waited = now - known.since;
+    if (known.is_told || waited < detail::patience.until_log.load() || quiet_until_.contains(subject)) continue;
+    known.is_told = true;
+    quiet_until_[subject] = now + std::chrono::minutes{5};
+    notices.push_back(subject + " has been waiting for " + std::to_string(waited / std::chrono::seconds{1}) +
+                      " s for " + holdup.partition + ", " + words_for(holdup.cause));
+  }
+  return notices;
+}
+
+}  // namespace penstock::kafka

@@ -1,0 +1,32 @@
+// Names the partition that a watermark or a table has been waiting for.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "penstock/loop.hpp"
+#include "runtime/connectors/kafka/partitions/assigned_partitions.hpp"
+
+namespace penstock::kafka {
+
+// Each wait gets one notice, and each waiting node at most one in five minutes. It reads no clock.
+class LongWaits {
+ public:
+  using Waits = std::map<std::string, AssignedPartitions::Holdup>;  // by the subject of the notice
+
+  // Takes all current waits, and returns the notices that are due.
+  std::vector<std::string> look(const Waits& waits, TimePoint now);
+
+ private:
+  struct Known {
+    AssignedPartitions::Holdup holdup;
+    TimePoint since;
+    bool is_told = false;
+  };
+
+  std::map<std::string, Known> known_;
+  std::map<std::string, TimePoint> quiet_until_;
+};
+
+}  // namespace penstock::kafka

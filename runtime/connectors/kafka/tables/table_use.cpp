@@ -1,0 +1,60 @@
+#include "runtime/connectors/kafka/tables/table_use.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <map>
+#include <set>
+
+#include "penstock/detail/time/nanos.hpp"
+#include "runtime/connectors/kafka/inspection/lookups.hpp"
+#include "runtime/graph/table_paths.hpp"
+#include "runtime/graph/walk.hpp"
+
+namespace penstock::kafka {
+
+TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
+  if (!detail::feeds_a_table(source)) return {};
+  TableUse use;
+  const bool has_pattern = std::ranges::any_of(setup.topics, [](const auto& topic) { return topic.starts_with('^'); });
+  use.can_reload = use.reads_all = !has_pattern && detail::only_feeds_tables(source);
+  for (const detail::NodePtr& node :
+       detail::walk_and_pin({&source}, detail::Direction::kDown, detail::carries_elements)) {
+    if (!node->facts().replaces_rows) continue;
+    const auto sources = detail::sources_of_table(*node->inlets().front());
+    use.can_reload = use.can_reload && sources.size() == 1 && sources.front().obstacle.empty();
+    const detail::MutexLock lock(detail::shape_mutex());
+    for (const detail::NodeBase* const next : detail::neighbours_of(*node, detail::Direction::kDown))
+      use.look_up = next->name();
+  }
+  return use;
+}
+
+ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<Commit>& offsets,
+                                          detail::EventNanos time) {
+  constexpr Duration kTimeout = std::chrono::seconds{3};
+  const std::int64_t age_ms = (detail::nanos_of(std::chrono::system_clock::now()) - time) / 1'000'000;
+  std::set<PartitionKey> partitions;
+  for (const Commit& next : offsets) partitions.emplace(next.topic, next.partition);
+  const auto ends = ask_for_bounds(client, partitions, RD_KAFKA_OFFSET_END, kTimeout);
+  std::map<std::string, bool> has_news;
+  for (const Commit& next : offsets) {
+    const auto end = ends.find({next.topic, next.partition});
+    has_news[next.topic] |= time == kIsReloading || end == ends.end() || end->second > next.offset;
+  }
+  ExpiredTombstones expired;
+  if (std::ranges::none_of(has_news, [](const auto& entry) { return entry.second; })) return expired;
+  for (const auto& [topic, is_changed] : has_news) {
+    Settings settings = ask_for_settings(client, topic, kTimeout);
+    // If the brokers do not tell, assume the worst policy and Kafka's default time.
+    settings.insert({{"cleanup.policy", "compact,delete"}, {"delete.retention.ms", "86400000"}});
+    const std::string& policy = settings["cleanup.policy"];
+    if (policy != "compact") expired.topics_have_all_rows = false;
+    if (is_changed && policy != "delete" &&
+        age_ms >= std::strtoll(settings["delete.retention.ms"].c_str(), nullptr, 10))
+      expired.topic = topic;
+  }
+  return expired;
+}
+
+}  // namespace penstock::kafka

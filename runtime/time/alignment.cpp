@@ -1,0 +1,50 @@
+#include "runtime/time/alignment.hpp"
+
+#include <algorithm>
+
+namespace penstock::detail {
+
+void Alignment::follow_sources() {
+  std::uint64_t version = 0;
+  for (const auto& source : sources_) version += source->version();
+  if (std::exchange(version_, version) == version) return;
+  all_.clear();
+  for (const auto& source : sources_) {
+    for (const auto& [id, partition] : source->all()) all_.push_back(partition.pace);
+  }
+}
+
+void Alignment::look(TimePoint now, EventNanos wall, bool is_waiting) {
+  follow_sources();
+  wall_ = wall;
+  EventNanos slowest = kEndOfTime;
+  std::uint64_t progress = 0;
+  for (const auto& partition : all_) {
+    if (!partition->has_backlog) continue;
+    slowest = std::min(slowest, partition->time.load());
+    progress += partition->elements;
+  }
+  if (std::exchange(slowest_, slowest) != slowest) forced_turn_ = kTurn;
+  if (std::exchange(progress_, progress) != progress || slowest == kEndOfTime) stuck_since_.reset();
+  if (!stuck_since_ && is_waiting) stuck_since_ = now;
+  is_forced_ = stuck_since_ && now - *stuck_since_ >= kPatience;
+  if (!is_forced_) return;
+  stuck_since_.reset();
+  forced_turn_ += std::min(forced_turn_, UINT64_MAX - forced_turn_);
+}
+
+std::uint64_t Alignment::turn_of(const PartitionPace& partition) const {
+  // The others would never reach the time of a producer whose clock is wrong.
+  constexpr Duration kUsualSkew = std::chrono::minutes{1};
+  const EventNanos time = partition.time;
+  const bool is_unreachable = slowest_ != kUntimed && slowest_ <= wall_ && time > wall_ + kUsualSkew.count();
+  if (time <= slowest_ || is_unreachable) return kTurn;
+  return is_forced_ ? forced_turn_ : 0;
+}
+
+void Alignment::wake_sources() const {
+  if (sources_.size() == 1) return;
+  for (const auto& source : sources_) source->wake();
+}
+
+}  // namespace penstock::detail
