@@ -13,14 +13,23 @@ using Pieces = std::vector<CallArguments::Piece>;
 // Submits a task when its last argument is available.
 class Waiting : public std::enable_shared_from_this<Waiting> {
  public:
-  Waiting(PortPtr port, PlanPtr plan, Pieces pieces, Few<std::shared_ptr<const void>> uses)
+  Waiting(PortPtr port, PlanPtr plan, Pieces pieces, Few<std::shared_ptr<const void>> uses, TimePoint deadline)
       : port_(port),
         plan_(std::move(plan)),
         pieces_(std::move(pieces)),
         uses_(std::move(uses)),
+        deadline_(deadline),
         expected_(port->expect_task(bytes())) {}
 
-  CellPtr start() {
+  CellPtr start(TaskPort& port) {
+    result_->watch([weak = weak_from_this()] {  // a cancelled task takes no room
+      if (const auto self = weak.lock(); self && !self->is_over_.exchange(true)) self->expected_.reset();
+    });
+    if (deadline_ != TimePoint::max()) {
+      port.remind(deadline_, [weak = weak_from_this()](TimePoint) {
+        if (const auto self = weak.lock()) self->miss_deadline();
+      });
+    }
     for (const auto& piece : pieces_) missing_ += piece.cell != nullptr;
     for (const auto& piece : pieces_) {
       if (piece.cell) {
@@ -33,11 +42,21 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   }
 
  private:
+  void miss_deadline() {
+    result_->settle(
+        {"",
+         make_task_error({TaskErrorKind::kTimedOut, "", "it missed its deadline before its arguments were ready",
+                          plan_->stages()[0].function, "", 0}),
+         {}});
+  }
+
   void submit() {
+    if (is_over_.exchange(true)) return;
     const auto expected = std::move(expected_);  // until it is submitted
     if (result_->settled()) return;              // cancelled
     Encoded input;
     input.uses = uses_;
+    input.deadline = deadline_;
     for (const auto& piece : pieces_) {
       // Without outcome.failed: retry() is for the argument's task, because this one never ran.
       if (piece.cell && piece.cell->outcome().error) {
@@ -76,6 +95,8 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   const PlanPtr plan_;
   const Pieces pieces_;
   const Few<std::shared_ptr<const void>> uses_;
+  const TimePoint deadline_;
+  std::atomic<bool> is_over_{false};  // the wait for the arguments
   std::shared_ptr<void> expected_;
   const CellPtr result_ = std::make_shared<Cell>();
   std::atomic<std::size_t> missing_{0};
@@ -104,16 +125,17 @@ PlanPtr CallArguments::plan_of(TaskPort& port, const CallSpec& call, const TaskO
   return plan;
 }
 
-CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments) {
+CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments, TimePoint deadline) {
   Pieces pieces = arguments.take();
   if (pieces.size() == 1 && !pieces.front().cell) {
     Encoded input(std::move(pieces.front().bytes));
     input.uses = arguments.take_uses();
+    input.deadline = deadline;
     auto cell = port->submit(plan, std::move(input), Want::kAnywhere);
     note_submitted(port, cell);
     return cell;
   }
-  auto cell = std::make_shared<Waiting>(port, plan, std::move(pieces), arguments.take_uses())->start();
+  auto cell = std::make_shared<Waiting>(port, plan, std::move(pieces), arguments.take_uses(), deadline)->start(*port);
   note_submitted(port, cell);
   return cell;
 }

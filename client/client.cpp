@@ -251,15 +251,23 @@ detail::PortPtr Client::port() const { return {state_, &driver()}; }
 Client::Burst::Burst(const Client& client) : driver_(client.driver()) { driver_.handle(client::BurstBegan{}); }
 Client::Burst::~Burst() { driver_.handle(client::BurstEnded{}); }
 
+bool Client::has_room() const { return driver().has_room(); }
+
+TimePoint Client::begin_task() const {
+  const TimePoint deadline = detail::deadline_of(options());
+  if (waits_for_room_) driver().wait_for_room(deadline);
+  return deadline;
+}
+
 detail::CellPtr Client::run(Call& call, detail::CallArguments arguments) const {
-  driver().wait_for_room();
+  const TimePoint deadline = begin_task();
   if (!call.plan) call.plan = arguments.plan_of(driver(), call.spec, options());
-  return detail::submit_with(port(), call.plan, std::move(arguments));
+  return detail::submit_with(port(), call.plan, std::move(arguments), deadline);
 }
 
 detail::CellPtr Client::run(const detail::Stage& named, detail::CallArguments arguments) const {
-  driver().wait_for_room();
-  return detail::submit_with(port(), driver().call_plan(named, options()), std::move(arguments));
+  const TimePoint deadline = begin_task();
+  return detail::submit_with(port(), driver().call_plan(named, options()), std::move(arguments), deadline);
 }
 
 detail::CellPtr Client::cell_of(detail::Payload bytes) const {

@@ -13,6 +13,7 @@
 #include "proto/descriptors.hpp"
 #include "proto/features.hpp"
 #include "proto/limits.hpp"
+#include "proto/peer_clock.hpp"
 
 namespace penstock::client {
 namespace {
@@ -117,6 +118,7 @@ void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Conne
     }
     for (v1::PlanDefinition& plan : *connection->outgoing.batch.mutable_plans()) build_.add_to(plan);
     streams_.add_to(connection->outgoing.batch);
+    connection->outgoing.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
     connection->send(connection->outgoing);
   }
   bool has_ended = false;
@@ -161,6 +163,7 @@ void Driver::add(ClientLink::Outgoing& message, Action& action) {
 void Driver::settle(Settle&& end) {
   detail::Outcome outcome;
   outcome.run = end.run;
+  outcome.is_divided = end.is_divided;
   if (auto* const value = std::get_if<std::string>(&end.outcome)) {
     outcome.value = std::move(*value);
   } else if (auto* const shared = std::get_if<SharedText>(&end.outcome)) {
@@ -232,6 +235,7 @@ void Driver::hello(ClientLink::Outgoing& message) {
   hello.set_weight(options_.weight);
   hello.set_worker(options_.worker);
   hello.set_task_key(options_.task_key);
+  message.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
   if (program_ != nullptr) *hello.mutable_program() = program_->offer();
 }
 

@@ -67,14 +67,15 @@ class Driver final : public detail::TaskPort,
   void remind(TimePoint at, Reminders::Reminder reminder) override;
   detail::CellPtr bring(detail::Encoded value) override;
   std::shared_ptr<void> expect_task(std::size_t bytes) override;
-  detail::CellPtr submit_again(const detail::FailedTask& task) override;
+  detail::CellPtr submit_again(const detail::FailedTask& task, TimePoint deadline) override;
   void cancel(const detail::CellPtr& cell) override;
   unsigned threads() const override { return cluster_.threads; }
   std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override;
   const std::shared_ptr<Loop>& loop() const override { return options_.loop; }
 
-  // Blocks while DriverOptions::max_tasks or max_bytes are in flight, or tasks of too many plans.
-  void wait_for_room();
+  // There is no room while DriverOptions::max_tasks or max_bytes are in flight, or tasks of too many plans.
+  bool has_room() const;
+  void wait_for_room(TimePoint deadline = TimePoint::max());
   void wait_until_settled();
 
   void watch(const detail::Shared<detail::Graph>& graph) override { streams_.watch(graph); }
@@ -149,7 +150,7 @@ class Driver final : public detail::TaskPort,
   void linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle);
   Input input_of(detail::Encoded& input) const;
   void share(Input& input, std::shared_ptr<const proto_values::SharedBytes> bytes) const;
-  detail::CellPtr submit(PlanId plan, Input input, detail::Want want, WorkerPtr near, InRun before = {});
+  detail::CellPtr submit(TaskSubmitted&& task);  // adds the receiver
   detail::CellPtr submit_when_here(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want);
 
   struct State {

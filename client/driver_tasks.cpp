@@ -96,38 +96,50 @@ detail::CellPtr Driver::submit(const detail::PlanPtr& plan, detail::Encoded inpu
     return !static_cast<const StoredValue&>(*part.value).belongs_to(dropped_);
   });
   if (is_foreign) return submit_when_here(plan, std::move(input), want);
-  return submit(id_of(plan), input_of(input), want, std::move(near));
+  return submit(
+      {id_of(plan), input_of(input), nullptr, want == detail::Want::kHere, std::move(near), {}, input.deadline});
 }
 
-detail::CellPtr Driver::submit(PlanId plan, Input input, detail::Want want, WorkerPtr near, InRun before) {
+detail::CellPtr Driver::submit(TaskSubmitted&& task) {
   detail::check_cluster();
   auto cell = std::make_shared<detail::Cell>();
-  TaskSubmitted event{plan, std::move(input), cell, want == detail::Want::kHere, std::move(near), std::move(before)};
+  task.receiver = cell;
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) {
     cell->id = static_cast<std::uint64_t>(core.next_task());
-    core.submit(std::move(event), now, out);
+    if (task.straggler) task.straggler->id = cell->id;
+    core.submit(std::move(task), now, out);
   });
   return cell;
 }
 
-detail::CellPtr Driver::submit_again(const detail::FailedTask& task) {
+detail::CellPtr Driver::submit_again(const detail::FailedTask& task, TimePoint deadline) {
   const auto& failed = static_cast<const Failed&>(task);
-  return submit(id_of(failed.plan), failed.input, detail::Want::kAnywhere, nullptr);
+  return submit({.plan = id_of(failed.plan),
+                 .input = failed.input,
+                 .receiver = nullptr,
+                 .wanted_here = false,
+                 .deadline = deadline});
 }
 
 // Values of another client come here first.
 detail::CellPtr Driver::submit_when_here(const detail::PlanPtr& plan, detail::Encoded input, detail::Want want) {
   auto result = std::make_shared<detail::Cell>();
   const auto uses = input.uses;
+  const TimePoint deadline = input.deadline;
   const auto here = bring(std::move(input));
-  here->watch([weak = weak_from_this(), plan, want, here, result, uses] {
+  here->watch([weak = weak_from_this(), plan, want, here, result, uses, deadline] {
+    if (result->settled()) return;  // cancelled
     const auto driver = weak.lock();
     if (here->outcome().error) return result->settle({"", here->outcome().error, {}});
     if (!driver) return result->settle(closed());
     detail::Encoded all(here->outcome());
     all.uses = uses;
+    all.deadline = deadline;
     const auto cell = driver->submit(plan, std::move(all), want);
     cell->watch([cell, result] { result->settle(cell->outcome()); });
+    result->watch([cell, weak] {
+      if (const auto alive = weak.lock(); alive && !cell->settled()) alive->cancel(cell);
+    });
   });
   return result;
 }
@@ -162,12 +174,18 @@ RunPort::Submitted Driver::submit_whole(const PlanPtr& plan, detail::Payload bat
   Input input = input_of(encoded);
   input.is_run = true;
   absl::Cord bytes = input.bytes;
-  return {submit(id_of(plan), std::move(input), detail::Want::kHere, nullptr, {position}), std::move(bytes)};
+  const auto straggler = std::make_shared<detail::Cell>();
+  return {submit({.plan = id_of(plan),
+                  .input = std::move(input),
+                  .receiver = nullptr,
+                  .before = {position},
+                  .straggler = straggler}),
+          std::move(bytes), straggler};
 }
 
 detail::CellPtr Driver::submit_one(const PlanPtr& plan, std::string input, detail::Want want, InRun before) {
   detail::Encoded encoded(std::move(input));
-  return submit(id_of(plan), input_of(encoded), want, nullptr, std::move(before));
+  return submit({id_of(plan), input_of(encoded), nullptr, want == detail::Want::kHere, nullptr, std::move(before)});
 }
 
 void Driver::measured(const PlanPtr& plan, Duration run, std::size_t elements, std::size_t bytes) {
@@ -220,16 +238,19 @@ std::size_t Driver::tasks_of(const std::vector<std::uint64_t>& nodes) const {
   return state_.core.tasks_of(nodes);
 }
 
-void Driver::wait_for_room() {
-  const auto has_room = [this] {
-    const detail::MutexLock lock(mutex_);
-    const Load load = state_.core.load();
-    return state_.core.is_closed() || (load.tasks + expected_.tasks < options_.max_tasks &&
-                                       load.bytes + expected_.bytes < options_.max_bytes && load.plans < kMaxPlans);
-  };
+bool Driver::has_room() const {
+  const detail::MutexLock lock(mutex_);
+  const Load load = state_.core.load();
+  return state_.core.is_closed() || (load.tasks + expected_.tasks < options_.max_tasks &&
+                                     load.bytes + expected_.bytes < options_.max_bytes && load.plans < kMaxPlans);
+}
+
+void Driver::wait_for_room(TimePoint deadline) {
   if (has_room()) return;
   handle(Tick{});  // tasks that wait for more tasks would wait in vain
-  if (!changes_.wait(std::nullopt, has_room)) detail::throw_stopped();
+  const auto end = deadline != TimePoint::max() ? std::optional(deadline) : std::nullopt;
+  if (!changes_.wait(end, [this] { return has_room(); }) && std::chrono::steady_clock::now() < deadline)
+    detail::throw_stopped();
 }
 
 void Driver::wait_until_settled() {

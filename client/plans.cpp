@@ -15,6 +15,11 @@ constexpr std::size_t kRecent = 256;
 }  // namespace
 
 detail::PlanPtr CallPlans::find(const Call& call, Make make) {
+  if (call.options.deadline) {  // each request may have another one
+    TaskOptions shared = call.options;
+    shared.deadline.reset();
+    return find({call.entry, call.constants, shared, call.is_brief}, make);
+  }
   const detail::TaskContext& context = detail::task_context();
   constexpr int kHighest = std::numeric_limits<int>::max();
   if (context.host == nullptr || context.priority == kHighest || call.options.priority > context.priority) {

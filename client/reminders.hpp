@@ -11,7 +11,7 @@
 
 namespace penstock::client {
 
-// Thread-safe. Each stream and each plan has at most one reminder.
+// Thread-safe. Each stream, each plan and each task has at most one reminder.
 class Reminders {
  public:
   using Reminder = absl::AnyInvocable<void(TimePoint)>;

@@ -1,9 +1,11 @@
 #include "client/run_task.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "client/core/batching.hpp"
 #include "client/core/run_length.hpp"
 #include "penstock/task_error.hpp"
 #include "proto/batch.hpp"
@@ -23,13 +25,13 @@ detail::Payload batch_of(RunValues inputs) {
   return memory ? detail::Payload(std::move(memory)) : detail::Payload(std::move(bytes));
 }
 
-// Returns no items if the bytes are not the result of a run of this length.
-std::vector<proto_batch::Item> items_of(std::string_view bytes, std::size_t elements) {
+// Returns nothing if the bytes are not the result of a run of this length.
+std::optional<std::vector<proto_batch::Item>> items_of(const detail::Outcome& outcome, std::size_t elements) {
   std::vector<proto_batch::Item> items;
   items.reserve(elements);
-  proto_batch::Reader reader(bytes);
+  proto_batch::Reader reader(outcome.bytes());
   for (proto_batch::Item item; items.size() < elements && reader.next(item);) items.push_back(item);
-  if (!reader.done()) items.clear();
+  if (!reader.done() || items.size() == (outcome.is_divided ? elements : 0)) return std::nullopt;
   return items;
 }
 
@@ -75,17 +77,30 @@ class RunTask {
   CellPtr submit_whole(RunPort& port, RunValues inputs) const {
     RunPort::Submitted task = port.submit_whole(plan_, batch_of(inputs), position_);
     const RunTask placed(plan_, want_, position_ != TaskId{} ? position_ : TaskId{task.cell->id});
+    return placed.await(port, std::move(task), inputs.size());
+  }
+
+  CellPtr await_straggler(RunPort& port, CellPtr cell, std::string_view input, std::size_t elements) const {
+    RunTask slow = *this;
+    slow.divided_from_ = elements;
+    return slow.await(port, {std::move(cell), absl::Cord(std::string(batch_of({&input, 1}).view()))}, 1);
+  }
+
+  CellPtr await(RunPort& port, RunPort::Submitted task, std::size_t elements) const {
     auto result = std::make_shared<detail::Cell>();
     const CellPtr cell = task.cell;
     result->follow(cell);
-    cell->watch([placed, weak = port.weak_port(), task = std::move(task), elements = inputs.size(), result]() mutable {
+    cell->watch([placed = *this, weak = port.weak_port(), task = std::move(task), elements, result]() mutable {
       const auto alive = weak.lock();
       const detail::Outcome& outcome = task.cell->outcome();
+      // A cancellation may have crossed the division.
+      const bool is_cancelled = result->settled() || (outcome.error && !outcome.failed);
+      if (is_cancelled && alive && task.straggler) alive->cancel_part(task.straggler);
       if (outcome.error && (!alive || !outcome.failed)) return result->settle({"", outcome.error, {}});
       if (!alive)
         return result->settle(
             {"", make_task_error({TaskErrorKind::kCancelled, "", "the client is closed", "", "", 0}), {}});
-      if (result->settled()) return;  // cancelled
+      if (is_cancelled) return;
       const CellPtr all = placed.finished(*alive, task, elements);
       detail::forward(all, result);
       if (result->settled() && result->outcome().error) {
@@ -98,13 +113,18 @@ class RunTask {
   CellPtr finished(RunPort& port, RunPort::Submitted& task, std::size_t elements) const {
     const detail::Outcome& outcome = task.cell->outcome();
     if (outcome.error) return split(port, task, static_cast<const FailedRun&>(*outcome.failed).failure);
-    const std::vector<proto_batch::Item> items = items_of(outcome.bytes(), elements);
-    if (items.empty())
+    const auto read = items_of(outcome, elements);
+    if (!read) {
+      if (outcome.is_divided) port.cancel_part(task.straggler);
       return split(port, task, {FailureKind::kBadArguments, "", "the results of the run cannot be read"});
-    port.measured(plan_, outcome.run, items.size(), outcome.bytes().size());
+    }
+    const std::vector<proto_batch::Item>& items = *read;
+    const std::size_t weight = sharers_of_divided(outcome.run, divided_from_);
+    const std::size_t timed = std::max<std::size_t>(weight * items.size(), 1);
+    if (!outcome.is_divided) port.measured(plan_, outcome.run, timed, weight * outcome.bytes().size());
     const bool is_complete = items.size() == elements && std::ranges::none_of(items, &proto_batch::Item::failed);
     const std::vector<std::string_view> inputs = is_complete ? std::vector<std::string_view>() : inputs_of(task);
-    RunBuilder all(task.cell, outcome.run / static_cast<Duration::rep>(items.size()), is_complete ? elements : 0);
+    RunBuilder all(task.cell, outcome.run / static_cast<Duration::rep>(timed), is_complete ? elements : 0);
     for (std::size_t i = 0; i < items.size(); ++i) {
       if (items[i].failed) {
         add_alone(port, inputs[i], {position_, port.failure_of(items[i].bytes)}, all);
@@ -112,8 +132,9 @@ class RunTask {
         all.add(items[i].bytes);
       }
     }
-    if (items.size() < elements)
-      all.add(elements - items.size(), submit(port, RunValues(inputs).subspan(items.size())));
+    if (outcome.is_divided) all.add(1, await_straggler(port, task.straggler, inputs[items.size()], elements));
+    const std::size_t begun = items.size() + (outcome.is_divided ? 1 : 0);
+    if (begun < elements) all.add(elements - begun, submit(port, RunValues(inputs).subspan(begun)));
     return all.take();
   }
 
@@ -135,7 +156,8 @@ class RunTask {
 
   PlanPtr plan_;
   detail::Want want_;
-  TaskId position_;  // in the queue; 0: after all earlier tasks
+  TaskId position_;               // in the queue; 0: after all earlier tasks
+  std::size_t divided_from_ = 1;  // for a straggler, the length of its run
 };
 
 }  // namespace

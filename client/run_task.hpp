@@ -3,6 +3,8 @@
 // The core treats the run like any other task, so it survives lost workers and connections. An element that fails in
 // it becomes a task of its own, and the core decides whether it runs again. If the whole run fails, for example because
 // it kills its workers, that happens to all of its elements.
+//
+// If a worker divides the run, the task continues with the slow element, and the later ones become a new run.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +29,8 @@ class RunPort {
  public:
   struct Submitted {
     detail::CellPtr cell;
-    absl::Cord batch;  // shares its bytes with the task
+    absl::Cord batch;                     // shares its bytes with the task
+    detail::CellPtr straggler = nullptr;  // as in TaskSubmitted
   };
 
   virtual ~RunPort() = default;

@@ -19,4 +19,11 @@ void check_options(const TaskOptions& options) {
   }
 }
 
+// During an outage all elements would miss a deadline, and an error policy would drop them.
+void check_stream_options(const TaskOptions& options) {
+  check_options(options);
+  if (options.deadline)
+    throw Error("TaskOptions::deadline is only for futures: give the tasks of a stream a timeout instead");
+}
+
 }  // namespace penstock::detail

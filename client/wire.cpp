@@ -8,6 +8,7 @@
 #include "penstock/task_error.hpp"
 #include "proto/batch.hpp"
 #include "proto/failure_message.hpp"
+#include "proto/peer_clock.hpp"
 #include "proto/resources.hpp"
 #include "proto/text.hpp"
 #include "proto/values/value_reader.hpp"
@@ -38,6 +39,8 @@ v1::Submit& add_submit(ClientBatch& to, Dispatch&& from, PlanForm form, absl::Co
   submit.set_lost_workers(from.lost_workers);
   if (from.near != nullptr) submit.set_near(*from.near);
   submit.set_pinned(from.pinned);
+  submit.set_deadline_ns(proto_clock::number_of(from.deadline));
+  submit.set_divisible(from.divisible);
   to.payloads.push_back(std::move(input));
   return submit;
 }
@@ -57,8 +60,9 @@ Result result_of(v1::Outcome& from, absl::Cord&& value) {
 Event outcome_of(v1::Outcome& from, absl::Cord&& value) {
   const Duration run{static_cast<std::int64_t>(from.run_ns())};
   const SendId send = send_of(from.id());
-  if (from.id() % 2 == 0 || from.has_failure()) return OutcomeArrived{send, result_of(from, std::move(value)), run};
-  BatchArrived arrived{send, {}, run};
+  if (from.has_failure()) return OutcomeArrived{send, result_of(from, std::move(value)), run};
+  if (from.id() % 2 == 0) return OutcomeArrived{send, result_of(from, std::move(value)), run, from.running()};
+  BatchArrived arrived{send, {}, run, !from.running().empty()};
   const absl::string_view bytes = value.Flatten();
   proto_batch::Reader items({bytes.data(), bytes.size()});
   for (proto_batch::Item item; items.next(item);) {
@@ -161,10 +165,8 @@ void add(ClientBatch& to, SendPlan&& action) {
   plan.set_keeps_nothing(action.form == PlanForm::kKeepsNothing || action.form == PlanForm::kRun);
   if (plan.batched() && options.batch == 0) plan.set_longest_run_ns(Duration(proto_limits::kLongestRun).count());
   plan.set_priority(options.priority);
-  if (options.timeout > Duration::zero()) {
-    plan.set_timeout_ns(static_cast<std::uint64_t>(options.timeout.count()));
-    plan.set_grace_ns(static_cast<std::uint64_t>(options.grace.count()));
-  }
+  plan.set_timeout_ns(static_cast<std::uint64_t>(options.timeout.count()));
+  plan.set_grace_ns(std::max<std::uint64_t>(static_cast<std::uint64_t>(options.grace.count()), 1));
   for (const detail::Stage& stage : stages) {
     v1::Stage& message = *plan.add_stages();
     message.set_module(stage.module);
@@ -197,7 +199,12 @@ void add(ClientBatch& to, SendPlan&& action) {
 
 void add(ClientBatch& to, SendForgetPlan&& action) { to.batch.add_forget_plans(number_of(action.plan, action.form)); }
 
-void add(ClientBatch& to, SendCancel&& action) { to.batch.add_cancels(id_of(action.send, action.is_batch)); }
+void add(ClientBatch& to, SendCancel&& action) {
+  if (!action.input) return to.batch.add_cancels(id_of(action.send, action.is_batch));
+  v1::SkippedInput& skip = *to.batch.add_skips();
+  skip.set_task(id_of(action.send, true));
+  skip.set_index(*action.input);
+}
 
 void add(ClientBatch& to, SendFree&& action) {
   const Location& value = *action.value;

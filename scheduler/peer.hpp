@@ -13,6 +13,7 @@
 #include "proto/frame.hpp"
 #include "proto/limits.hpp"
 #include "proto/link/server_call.hpp"
+#include "proto/peer_clock.hpp"
 
 namespace penstock::scheduler {
 
@@ -57,6 +58,9 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
       return;
     }
     if (!take_next_batch()) return;
+    if constexpr (std::is_same_v<Out, v1::WorkerInbox>) {
+      out_.frame.batch.set_clock_ns(proto_clock::number_of(std::chrono::steady_clock::now()));
+    }
     written_ = proto_frame::encode(out_.frame);
     write(written_);
   }

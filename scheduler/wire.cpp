@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proto/failure_message.hpp"
+#include "proto/peer_clock.hpp"
 
 namespace penstock::scheduler::wire {
 namespace {
@@ -36,6 +37,7 @@ Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   } else {
     event.result = std::move(value);
     event.kept = done.kept();
+    event.running = done.running();
     for (v1::Failure& failure : *done.mutable_batch_failures()) {
       event.batch_failures.push_back(proto_failure::failure_of(std::move(failure)));
     }
@@ -155,9 +157,10 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     if (hello.has_program()) event.program = offer_of(std::move(*hello.mutable_program()));
     event.rights.worker = std::move(*hello.mutable_worker());
     event.rights.task_key = std::move(*hello.mutable_task_key());
+    event.clock = batch.clock_ns();
     events.emplace_back(std::move(event));
   } else {
-    events.emplace_back(ClientHeard{client});
+    events.emplace_back(ClientHeard{client, batch.clock_ns()});
   }
   for (auto& plan : *batch.mutable_plans()) {
     PlanDefined event{client,
@@ -186,9 +189,12 @@ std::vector<Event> events_of(ClientId client, ClientFrame&& frame) {
     event.lost_workers = submit.lost_workers();
     event.queue_position = submit.queue_position();
     event.attempts = submit.attempts();
+    event.deadline = submit.deadline_ns();
+    event.divisible = submit.divisible();
     events.emplace_back(std::move(event));
   }
   for (const auto id : batch.cancels()) events.emplace_back(TaskCancelled{client, id});
+  for (const auto& skip : batch.skips()) events.emplace_back(TaskCancelled{client, skip.task(), skip.index()});
   for (const auto plan : batch.forget_plans()) events.emplace_back(PlanForgotten{client, plan});
   // Before the requests, so that published() after withdraw() does not list the name.
   for (auto& name : *batch.mutable_withdraw()) events.emplace_back(NameWithdrawn{client, std::move(name)});
@@ -240,6 +246,7 @@ std::vector<Event> events_of(WorkerId worker, WorkerFrame&& frame) {
   }
   if (batch.has_build()) events.emplace_back(BuildChanged{worker, build_of(batch.build())});
   if (batch.leaving()) events.emplace_back(WorkerLeaving{worker});
+  if (batch.has_abandoned()) events.emplace_back(TasksAbandoned{worker, batch.abandoned().count()});
   auto value = frame.payloads.begin();
   for (auto& done : *batch.mutable_done()) {
     events.push_back(event_of(worker, done, std::move(*value++)));
@@ -337,6 +344,7 @@ void add(ClientInbox& inbox, SendOutcome&& action) {
   if (auto* result = std::get_if<absl::Cord>(&action.result)) {
     value = std::move(*result);
     outcome.set_kept(action.kept);
+    if (!action.running.empty()) outcome.set_running(std::move(action.running));
     return;
   }
   proto_failure::encode(std::move(std::get<Failure>(action.result)), *outcome.mutable_failure());
@@ -416,11 +424,18 @@ void add(WorkerInbox& inbox, SendTask&& action) {
   run.set_client(static_cast<std::uint64_t>(action.client));
   if (!action.kept.empty()) run.set_kept(std::move(action.kept));
   run.set_pinned(action.pinned);
+  run.set_deadline_ns(proto_clock::number_of(action.deadline));
+  run.set_divisible(action.divisible);
+  run.set_movable(action.movable);
+  for (const std::uint32_t input : action.skipped) run.add_skipped(input);
   inbox.payloads.push_back(std::move(action.input));
 }
 
 void add(WorkerInbox& inbox, const SendCancel& action) {
-  inbox.batch.add_cancels(static_cast<std::uint64_t>(action.task));
+  if (!action.input) return inbox.batch.add_cancels(static_cast<std::uint64_t>(action.task));
+  v1::SkippedInput& skip = *inbox.batch.add_skips();
+  skip.set_task(static_cast<std::uint64_t>(action.task));
+  skip.set_index(*action.input);
 }
 
 void add(WorkerInbox& inbox, const SendFree& action) {

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <ctime>
+#include <thread>
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "penstock/detail/tasks/task_context.hpp"
 #include "proto/batch.hpp"
 #include "proto/failure_message.hpp"
@@ -23,16 +25,32 @@ Duration coarse_time() {
   return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
 }
 
+std::optional<std::size_t> count_inputs(std::string_view batch) {
+  std::size_t count = 0;
+  proto_batch::Reader inputs(batch);
+  for (std::string_view input; inputs.next(input);) ++count;
+  return inputs.done() ? std::optional(count) : std::nullopt;
+}
+
+}  // namespace
+
 class BatchResults {
  public:
   explicit BatchResults(std::size_t expected_bytes) { bytes_.reserve(expected_bytes); }
 
   std::size_t size() const { return size_; }
 
-  void run(const PlanFunction& one, std::string_view input, const std::string& last) {
-    TaskInput single(input);
-    single.spare = &spare_;
-    Result result = one(single);
+  std::string& spare() { return spare_; }
+
+  // Leaves spare() alone, because a running function uses it.
+  void clear() {
+    bytes_.clear();
+    large_.clear();
+    shown_.clear();
+    size_ = 0;
+  }
+
+  void add(Result result, const std::string& last) {
     if (const auto* shared = std::get_if<Kept>(&result)) result = std::string(shared->value->bytes().view);
     auto* const value = std::get_if<std::string>(&result);
     if (value == nullptr) return add(std::get<Failure>(std::move(result)));
@@ -62,7 +80,9 @@ class BatchResults {
 
  private:
   void add(Failure failure) {
-    if (shown_.size() < kShownFailures && failure.kind != FailureKind::kInputLost) shown_.push_back(failure);
+    if (shown_.size() < kShownFailures && failure.kind != FailureKind::kInputLost &&
+        failure.kind != FailureKind::kCancelled)
+      shown_.push_back(failure);
     failure.worker = detail::task_context().worker;
     failure.attempt = detail::task_context().attempt;
     v1::Failure message;
@@ -97,28 +117,69 @@ class BatchResults {
   std::vector<Failure> shown_;
 };
 
-bool is_batch(std::string_view bytes) {
-  proto_batch::Reader inputs(bytes);
-  for (std::string_view input; inputs.next(input);) {
-  }
-  return inputs.done();
+void RunningBatch::reset(std::span<const std::uint32_t> skipped) {
+  begun_.store(0, std::memory_order_relaxed);
+  size_.store(0, std::memory_order_relaxed);
+  for (auto& bits : skipped_) bits.store(0, std::memory_order_relaxed);
+  for (const std::uint32_t input : skipped) skip(input);
 }
 
-Result run_batch(const PlanFunction& one, const BatchTerms& terms, std::string_view batch) {
-  if (!is_batch(batch)) return Failure{FailureKind::kBadArguments, "", "the batch cannot be read", ""};
-  const std::stop_source* const stop = detail::task_context().stop;
+void RunningBatch::skip(std::uint32_t input) {
+  if (input < proto_limits::kMostInBatch) skipped_[input / kBits] |= std::uint64_t{1} << input % kBits;
+}
+
+bool RunningBatch::is_skipped(std::size_t input) const {
+  return input < proto_limits::kMostInBatch && (skipped_[input / kBits] >> input % kBits & 1) != 0;
+}
+
+std::optional<RunningBatch::Division> RunningBatch::divide() {
+  Owner nobody = Owner::kNobody;
+  if (!owner_.compare_exchange_strong(nobody, Owner::kDivider)) return std::nullopt;
+  const absl::Cleanup give_back = [this] { owner_ = Owner::kNobody; };
+  if (size_.exchange(1) == 1) return std::nullopt;
+  Division division{results_->take(false), std::string(proto_batch::batch_size({&input_, 1}), '\0')};
+  proto_batch::write_batch(division.running.data(), {&input_, 1});
+  results_->clear();
+  return division;
+}
+
+Result RunningBatch::call(const PlanFunction& one, std::string_view input, BatchResults& results) {
+  TaskInput single(input);
+  single.spare = &results.spare();
+  results_ = &results;
+  input_ = input;
+  owner_.store(Owner::kNobody, std::memory_order_release);
+  const absl::Cleanup take_back = [this] {
+    for (Owner seen = Owner::kNobody; !owner_.compare_exchange_strong(seen, Owner::kRunner); seen = Owner::kNobody) {
+      std::this_thread::yield();
+    }
+  };
+  return one(single);
+}
+
+Result RunningBatch::run(const PlanFunction& one, const BatchTerms& terms, std::string_view batch) {
+  const std::optional<std::size_t> count = count_inputs(batch);
+  if (!count) return Failure{FailureKind::kBadArguments, "", "the batch cannot be read", ""};
+  size_ = *count;
+  detail::TaskContext& context = detail::task_context();
+  const std::stop_source* const stop = context.stop;
   const bool may_end_early = terms.longest_run > Duration{0};
   const Duration begin = coarse_time();
   BatchResults results(std::min(batch.size() + batch.size() / 4, proto_limits::kMaxInlineBytes));
   proto_batch::Reader inputs(batch);
-  for (std::string_view input; inputs.next(input);) {
+  for (std::string_view input; begun() < size() && inputs.next(input);) {
+    const std::size_t index = begun();
+    begun_.store(index + 1, std::memory_order_relaxed);
     if (stop != nullptr && stop->stop_requested()) {
       return Failure{FailureKind::kRefused, "", "the whole batch was cancelled", ""};
     }
     if (terms.runs && input.empty()) {
       results.add(input);  // a filter has dropped it before
+    } else if (is_skipped(index)) {
+      results.add(Failure{FailureKind::kCancelled, "", "the task was cancelled", ""}, terms.last);
     } else {
-      results.run(one, input, terms.last);
+      context.submitted.clear();  // stopping this input must not cancel the tasks of earlier ones
+      results.add(call(one, input, results), terms.last);
     }
     if (results.size() > proto_limits::kMaxValueBytes / 2) {
       return Failure{FailureKind::kRefused, "", "the results of the batch are too large to be sent together", ""};
@@ -129,11 +190,10 @@ Result run_batch(const PlanFunction& one, const BatchTerms& terms, std::string_v
   return results.take(terms.keeps);
 }
 
-}  // namespace
-
 PlanFunction batched(PlanFunction one, BatchTerms terms) {
-  return
-      [one = std::move(one), terms = std::move(terms)](const TaskInput& batch) { return run_batch(one, terms, batch); };
+  return [one = std::move(one), terms = std::move(terms)](const TaskInput& input) {
+    return input.batch != nullptr ? input.batch->run(one, terms, input) : RunningBatch().run(one, terms, input);
+  };
 }
 
 }  // namespace penstock::worker

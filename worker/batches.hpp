@@ -1,7 +1,13 @@
 // Runs several inputs of one plan as one task: a batch of futures' tasks, or a run of a stream's elements.
 #pragma once
 
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "worker/plan.hpp"
 
@@ -13,6 +19,44 @@ struct BatchTerms {
   bool runs = false;
   Duration longest_run{};
   bool keeps = false;  // as in RunnablePlan
+};
+
+class BatchResults;
+
+// The batch that one thread runs. Another thread can skip its inputs and divide it. A mutex would cost more than a short
+// function, so the running thread lends its results out only while it is in the user's function.
+class RunningBatch {
+ public:
+  struct Division {
+    Result results;       // of the inputs that have finished
+    std::string running;  // a TaskBatch
+  };
+
+  // Call it before each task of the thread.
+  void reset(std::span<const std::uint32_t> skipped);
+  Result run(const PlanFunction& one, const BatchTerms& terms, std::string_view batch);
+
+  // ---- for one other thread at a time
+  void skip(std::uint32_t input);
+  // run() then returns only the result of the input that runs now. Returns nothing if none runs, or if there is no other.
+  std::optional<Division> divide();
+  // As in BatchObserved. Both are 0 before run().
+  std::size_t begun() const { return begun_.load(std::memory_order_relaxed); }
+  std::size_t size() const { return size_.load(std::memory_order_relaxed); }
+
+ private:
+  enum class Owner : std::uint8_t { kRunner, kNobody, kDivider };
+  static constexpr std::size_t kBits = 64;
+
+  bool is_skipped(std::size_t input) const;
+  Result call(const PlanFunction& one, std::string_view input, BatchResults& results);
+
+  std::atomic<Owner> owner_{Owner::kRunner};  // of the next two members
+  BatchResults* results_ = nullptr;
+  std::string_view input_;
+  std::atomic<std::size_t> begun_{0};
+  std::atomic<std::size_t> size_{0};
+  std::array<std::atomic<std::uint64_t>, proto_limits::kMostInBatch / kBits> skipped_{};
 };
 
 // Returns a function that takes a TaskBatch, calls `one` for each input, and returns a TaskBatchResult.

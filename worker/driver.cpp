@@ -46,6 +46,7 @@ void Inbound::clear() {
   forgotten.clear();
   freed.clear();
   gone_clients.clear();
+  skips.clear();
 }
 
 void Outbound::clear() {
@@ -54,6 +55,7 @@ void Outbound::clear() {
   waits.clear();
   returned.clear();
   status.reset();
+  abandoned.reset();
   leaving = false;
 }
 
@@ -70,11 +72,12 @@ class PENSTOCK_SCOPED_LOCK Driver::Round {
 
   void handle(Event&& event) {
     driver_.mutex_.assume_held();
-    driver_.core_.handle(std::move(event), driver_.actions_);
+    driver_.core_.handle(std::move(event), std::chrono::steady_clock::now(), driver_.actions_);
     for (Action& action : driver_.actions_) {
       std::visit([this](auto& specific) PENSTOCK_REQUIRES(driver_.mutex_) { driver_.apply(*this, specific); }, action);
     }
     driver_.actions_.clear();
+    driver_.follow_core();
   }
 
   void wake(Slot& slot) { to_wake_.push_back(&slot); }
@@ -120,8 +123,12 @@ class PENSTOCK_SCOPED_LOCK Driver::Round {
   bool holding_ = false;
 };
 
-Driver::Driver(const CoreOptions& options, std::shared_ptr<ValueStore> values)
-    : values_(std::move(values)), core_(options), run_slots_(options.threads), slots_(options.threads) {}
+Driver::Driver(const CoreOptions& options, std::shared_ptr<ValueStore> values, bool is_replaceable)
+    : values_(std::move(values)),
+      is_replaceable_(is_replaceable),
+      core_(options),
+      run_slots_(options.threads),
+      slots_(options.threads) {}
 
 void Driver::connected(std::shared_ptr<Outbox> outbox) {
   std::vector<ValueStore::Value> values;  // destroyed after the mutex is released
@@ -136,6 +143,8 @@ void Driver::connected(std::shared_ptr<Outbox> outbox) {
   held_ = false;  // of an earlier session
   outbox_ = std::move(outbox);
   writing_ = true;
+  told_abandoned_ = 0;
+  follow_core();
 }
 
 void Driver::disconnected() {
@@ -166,15 +175,20 @@ void Driver::arrived(Inbound& inbound) {
       inbound.clear();
       return;
     }
+    round.handle(SchedulerHeard{inbound.clock});
     for (Inbound::Plan& plan : inbound.plans) {
+      round.handle(PlanArrived{plan.plan, plan.runnable->fixed_batches});
       plans_[plan.plan] = std::move(plan.runnable);
-      round.handle(PlanArrived{plan.plan});
     }
   }
   for (std::size_t begin = 0; begin < inbound.tasks.size(); begin += kTasksPerRound) {
     const std::size_t end = std::min(begin + kTasksPerRound, inbound.tasks.size());
     Round round(*this);
     for (std::size_t i = begin; i < end; ++i) round.handle(std::move(inbound.tasks[i]));
+  }
+  for (const InputSkipped& skip : inbound.skips) {
+    Round round(*this);
+    round.handle(skip);
   }
   if (!inbound.cancels.empty() || !inbound.forgotten.empty() || !inbound.gone_clients.empty()) {
     std::sort(inbound.cancels.begin(), inbound.cancels.end());
@@ -220,6 +234,7 @@ Take Driver::take(Outbound& out, std::size_t max_bytes) {
   std::swap(out.returned, outbound_.returned);
   std::swap(out.status, outbound_.status);
   std::swap(out.leaving, outbound_.leaving);
+  std::swap(out.abandoned, outbound_.abandoned);
   add_figures(out);
   return Take::kBatch;
 }
@@ -340,6 +355,7 @@ void Driver::apply(Round& round, Execute& action) {
   slot.job.kept = std::move(action.kept);
   slot.job.client = action.client;
   slot.job.begun.store(0, std::memory_order_relaxed);
+  slot.job.batch.reset(action.skipped);
   // Consecutive tasks mostly have the same plan. Then its reference count, which all threads share, does not change.
   if (slot.job.plan != plan->second) {
     slot.job.plan = plan->second;
@@ -351,20 +367,9 @@ void Driver::apply(Round& round, Execute& action) {
   slot.timed_out = false;
   // The previous task was asked to stop, or will be. This must not reach the next task.
   if (std::exchange(slot.stopping, false)) slot.job.stop = std::stop_source();
-  slot.due = TimePoint::max();
+  slot.due = slot.grace_end = TimePoint::max();
   if (slot.job.kept.empty()) watch_time(slot, slot.job.plan->timeout);
   if (slot.asleep) round.wake(slot);
-}
-
-bool Driver::has_lost_a_thread() const {
-  const detail::MutexLock lock(mutex_);
-  return lost_threads_ > 0;
-}
-
-bool Driver::has_lost_all_threads() const {
-  const detail::MutexLock lock(mutex_);
-  const auto has_lost_run_slot = [](const Slot& slot) { return slot.lost && !slot.waits; };
-  return static_cast<std::size_t>(std::count_if(slots_.begin(), slots_.end(), has_lost_run_slot)) >= run_slots_;
 }
 
 Driver::TimePoint Driver::check_time(TimePoint now) {
@@ -372,24 +377,17 @@ Driver::TimePoint Driver::check_time(TimePoint now) {
   TimePoint next = TimePoint::max();
   {
     Round round(*this);
+    next_check_ = TimePoint::min();  // the caller need not be woken
     for (std::uint32_t thread = 0; thread < slots_.size(); ++thread) {
       Slot& slot = slots_[thread];
       if (!slot.assigned) continue;
-      if (slot.due <= now) {
-        if (!std::exchange(slot.timed_out, true)) {
-          slot.stopping = true;
-          slot.wake.notify_one();
-          to_stop.push_back(slot.job.stop);
-          slot.due = now + slot.job.plan->grace;
-        } else {
-          slot.due = TimePoint::max();
-          slot.lost = true;
-          ++lost_threads_;
-          round.handle(TaskOverdue{thread, timed_out(*slot.job.plan, slot.setup)});
-        }
-      }
-      next = std::min(next, slot.due);
+      if (is_overdue(slot, now, to_stop)) round.handle(TaskOverdue{thread, timed_out(*slot.job.plan, slot.setup)});
+      if (const RunningBatch& batch = slot.job.batch; batch.begun() > 0)
+        round.handle(BatchObserved{thread, batch.begun(), batch.size()});
+      next = std::min({next, slot.due, slot.grace_end});
     }
+    round.handle(Tick{});
+    next = std::min(next, core_.next_tick());
     next_check_ = next;
   }
   stop_requests_.add(std::move(to_stop));
@@ -425,24 +423,22 @@ void Driver::apply(Round&, SendLeaving&) { outbound_.leaving = true; }
 
 void Driver::apply(Round&, Left&) { left_ = true; }
 
-// Marks running tasks that nothing needs any more, because their stored results would never be freed. `inbound.cancels`
-// must be sorted.
-void Driver::disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) {
-  const std::vector<ClientId>& gone = inbound.gone_clients;
-  for (Slot& slot : slots_) {
-    if (std::binary_search(inbound.cancels.begin(), inbound.cancels.end(), slot.job.task) ||
-        std::find(gone.begin(), gone.end(), slot.job.client) != gone.end()) {
-      disown(slot, to_stop);
-    }
-  }
+void Driver::apply(Round&, SkipInput& action) { slots_[action.thread].job.batch.skip(action.input); }
+
+void Driver::apply(Round& round, Divide& action) {
+  const Job& job = slots_[action.thread].job;
+  auto division = job.batch.divide();
+  if (!division) return;
+  SendDone done{.task = job.task,
+                .attempt = job.attempt,
+                .result = std::move(division->results),
+                .running = std::move(division->running)};
+  apply(round, done);
 }
 
-void Driver::disown(Slot& slot, std::vector<std::stop_source>& to_stop) {
-  slot.unwanted = true;
-  if (!slot.assigned || slot.stopping) return;
-  slot.stopping = true;
-  slot.wake.notify_one();
-  to_stop.push_back(slot.job.stop);
+void Driver::follow_core() {
+  check_time_at(core_.next_tick());
+  if (core_.abandoned() != told_abandoned_) outbound_.abandoned = told_abandoned_ = core_.abandoned();
 }
 
 // Queued tasks wait for much longer than this anyway.

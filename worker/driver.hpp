@@ -28,6 +28,7 @@
 #include "absl/functional/function_ref.h"
 
 #include "penstock/detail/mutex.hpp"
+#include "worker/batches.hpp"
 #include "worker/core/core.hpp"
 #include "worker/plan.hpp"
 #include "worker/stop_requests.hpp"
@@ -47,6 +48,7 @@ struct Job {
   // When the thread started the task, as the count of its time point. 0: not yet.
   mutable std::atomic<std::chrono::steady_clock::rep> begun{0};
   mutable detail::StageMeter meter;  // belongs to the thread while it runs the job
+  mutable RunningBatch batch;
 };
 
 // The contents of one message from the scheduler.
@@ -61,6 +63,8 @@ struct Inbound {
   std::vector<PlanId> forgotten;
   std::vector<ValueName> freed;        // stored values that are no longer needed
   std::vector<ClientId> gone_clients;  // clients that have disconnected, so their values are no longer needed
+  std::vector<InputSkipped> skips;
+  std::uint64_t clock = 0;  // as in SchedulerHeard
 
   void clear();
 };
@@ -100,8 +104,9 @@ struct Outbound {
   std::optional<Status> status;
   std::vector<PlanFigures> figures;  // sent only together with something else
   bool leaving = false;
+  std::optional<std::uint32_t> abandoned;  // as in Core, if it has changed
 
-  bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving; }
+  bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving && !abandoned; }
   void clear();
 };
 
@@ -131,9 +136,11 @@ enum class Take {
 
 class Driver {
  public:
-  // Stores results in `values`, and clears them when a session ends.
+  // Stores results in `values`, and clears them when a session ends. If the worker `is_replaceable`, a cancelled task
+  // must stop within its grace period too. Another worker would be gone for good.
   explicit Driver(const CoreOptions& options,
-                  std::shared_ptr<ValueStore> values = std::make_shared<ValueStore>(ValueStoreLimits{}));
+                  std::shared_ptr<ValueStore> values = std::make_shared<ValueStore>(ValueStoreLimits{}),
+                  bool is_replaceable = false);
 
   const std::shared_ptr<ValueStore>& values() const { return values_; }
 
@@ -153,8 +160,8 @@ class Driver {
   void report(const Usage& usage, std::string output = {});
 
   // Asks tasks to stop that have exceeded their timeout. If a task has not returned after its grace period either,
-  // reports it as failed. Returns when to call this function again, or TimePoint::max().
-  using TimePoint = std::chrono::steady_clock::time_point;
+  // reports it as failed. Moves the tasks that slow ones hold up. Returns when to call this function again, or TimePoint::max().
+  using TimePoint = worker::TimePoint;
   TimePoint check_time(TimePoint now);
   // Returns whether one thread, or every thread, still runs a task that was reported as failed.
   bool has_lost_a_thread() const;
@@ -194,17 +201,18 @@ class Driver {
   // Aligned so that no two threads share a cache line.
   struct alignas(64) Slot {
     Job job;
-    bool assigned = false;             // the thread should run `job`
-    bool asleep = false;               // the thread waits in `wake`
-    bool unwanted = false;             // the result of the job is not needed
-    bool outlives_session = false;     // the job belongs to an earlier session, which had other ids for plans
-    bool timed_out = false;            // the task was asked to stop because of its timeout
-    bool stopping = false;             // the task was asked to stop, or will be
-    bool lost = false;                 // the task was reported as failed but still runs
-    bool waits = false;                // the task has no run slot
-    TimePoint due = TimePoint::max();  // the next deadline for check_time()
-    std::string setup;                 // the name of the TaskSetup that is running, or that has timed out
-    Duration time_left{};              // of the task's timeout, during a TaskSetup
+    bool assigned = false;                   // the thread should run `job`
+    bool asleep = false;                     // the thread waits in `wake`
+    bool unwanted = false;                   // the result of the job is not needed
+    bool outlives_session = false;           // the job belongs to an earlier session, which had other ids for plans
+    bool timed_out = false;                  // the task was asked to stop because of its timeout
+    bool stopping = false;                   // the task was asked to stop, or will be
+    bool lost = false;                       // the task was reported as failed but still runs
+    bool waits = false;                      // the task has no run slot
+    TimePoint due = TimePoint::max();        // the next deadline for check_time()
+    TimePoint grace_end = TimePoint::max();  // of a cancelled task
+    std::string setup;                       // the name of the TaskSetup that is running, or that has timed out
+    Duration time_left{};                    // of the task's timeout, during a TaskSetup
     std::condition_variable wake;
   };
 
@@ -220,6 +228,12 @@ class Driver {
   void apply(Round& round, SendLeaving& action) PENSTOCK_REQUIRES(mutex_);
   void apply(Round& round, SendStatus& action) PENSTOCK_REQUIRES(mutex_);
   void apply(Round& round, Left& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, SkipInput& action) PENSTOCK_REQUIRES(mutex_);
+  void apply(Round& round, Divide& action) PENSTOCK_REQUIRES(mutex_);
+  void follow_core() PENSTOCK_REQUIRES(mutex_);
+  void check_time_at(TimePoint at) PENSTOCK_REQUIRES(mutex_);
+  void begin_grace(Slot& slot) PENSTOCK_REQUIRES(mutex_);
+  bool is_overdue(Slot& slot, TimePoint now, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
   void disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) PENSTOCK_REQUIRES(mutex_);
   static void disown(Slot& slot, std::vector<std::stop_source>& to_stop);
   void watch_time(Slot& slot, Duration timeout) PENSTOCK_REQUIRES(mutex_);
@@ -232,6 +246,7 @@ class Driver {
   void read_own_task(const Slot& slot, detail::UniqueLock& lock) PENSTOCK_REQUIRES(mutex_);
 
   const std::shared_ptr<ValueStore> values_;
+  const bool is_replaceable_;
   mutable detail::Mutex mutex_;
   Core core_ PENSTOCK_GUARDED_BY(mutex_);
   std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);  // empty between rounds
@@ -252,6 +267,7 @@ class Driver {
   bool stopped_ PENSTOCK_GUARDED_BY(mutex_) = false;
   TimePoint next_check_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
   std::size_t lost_threads_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::uint32_t told_abandoned_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // in this session
   StopRequests stop_requests_;
   std::atomic<bool> leaving_{false};
 };

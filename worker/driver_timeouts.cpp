@@ -1,6 +1,8 @@
-// The part of the driver that starts and pauses the timeouts of tasks.
+// The part of the driver that stops tasks, and watches the timeouts and grace periods of tasks.
+#include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 
 #include "worker/driver.hpp"
 
@@ -9,9 +11,71 @@ namespace penstock::worker {
 void Driver::watch_time(Slot& slot, Duration timeout) {
   if (slot.job.plan->timeout == Duration{0}) return;
   slot.due = std::chrono::steady_clock::now() + timeout;
-  if (slot.due >= next_check_) return;
-  next_check_ = slot.due;
+  check_time_at(slot.due);
+}
+
+void Driver::check_time_at(TimePoint at) {
+  if (at >= next_check_) return;
+  next_check_ = at;
   if (outbox_) outbox_->look_at_the_time();
+}
+
+// Marks running tasks that nothing needs any more, because their stored results would never be freed. `inbound.cancels`
+// must be sorted.
+void Driver::disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) {
+  const std::vector<ClientId>& gone = inbound.gone_clients;
+  for (Slot& slot : slots_) {
+    if (std::binary_search(inbound.cancels.begin(), inbound.cancels.end(), slot.job.task) ||
+        std::find(gone.begin(), gone.end(), slot.job.client) != gone.end()) {
+      if (slot.assigned && !slot.stopping) begin_grace(slot);
+      disown(slot, to_stop);
+    }
+  }
+}
+
+void Driver::disown(Slot& slot, std::vector<std::stop_source>& to_stop) {
+  slot.unwanted = true;
+  if (!slot.assigned || slot.stopping) return;
+  slot.stopping = true;
+  slot.wake.notify_one();
+  to_stop.push_back(slot.job.stop);
+}
+
+void Driver::begin_grace(Slot& slot) {
+  if (!is_replaceable_ || slot.job.plan->grace == Duration{0}) return;
+  slot.grace_end = std::chrono::steady_clock::now() + slot.job.plan->grace;
+  check_time_at(slot.grace_end);
+}
+
+// Returns true once, when the task has not stopped within its grace period.
+bool Driver::is_overdue(Slot& slot, TimePoint now, std::vector<std::stop_source>& to_stop) {
+  // The task may wait for a setup. A new process would begin that again, and perhaps never finish it.
+  if (slot.grace_end <= now && std::ranges::any_of(slots_, [](const Slot& any) { return !any.setup.empty(); })) {
+    slot.grace_end = now + std::max(slot.job.plan->grace, kLongTask);
+  }
+  if (slot.due > now && slot.grace_end > now) return false;
+  if (!std::exchange(slot.timed_out, true) && slot.grace_end > now) {
+    slot.stopping = true;
+    slot.wake.notify_one();
+    to_stop.push_back(slot.job.stop);
+    slot.due = now + slot.job.plan->grace;
+    return false;
+  }
+  slot.due = slot.grace_end = TimePoint::max();
+  slot.lost = true;
+  ++lost_threads_;
+  return true;
+}
+
+bool Driver::has_lost_a_thread() const {
+  const detail::MutexLock lock(mutex_);
+  return lost_threads_ > 0;
+}
+
+bool Driver::has_lost_all_threads() const {
+  const detail::MutexLock lock(mutex_);
+  const auto has_lost_run_slot = [](const Slot& slot) { return slot.lost && !slot.waits; };
+  return static_cast<std::size_t>(std::count_if(slots_.begin(), slots_.end(), has_lost_run_slot)) >= run_slots_;
 }
 
 void Driver::begins(std::uint32_t thread) {
@@ -34,6 +98,9 @@ void Driver::ends_setup(std::uint32_t thread) {
   if (slot.timed_out) return;
   slot.setup.clear();
   watch_time(slot, slot.time_left);
+  for (Slot& any : slots_) {
+    if (any.assigned && any.grace_end != TimePoint::max()) begin_grace(any);
+  }
 }
 
 }  // namespace penstock::worker

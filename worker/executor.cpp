@@ -34,17 +34,20 @@ Result run_with_own_input(const Job& job) {
   // Copies the input only if it is in several pieces.
   absl::Cord input = job.input;
   const absl::string_view bytes = input.Flatten();
-  return job.plan->run(TaskInput(std::string_view(bytes.data(), bytes.size())));
+  TaskInput whole(std::string_view(bytes.data(), bytes.size()));
+  whole.batch = &job.batch;
+  return job.plan->run(whole);
 }
 
 // Sets `begin` to the time when the function starts.
 Result run_with_kept_input(const Job& job, InputAssembler& inputs, Driver& driver, std::uint32_t thread,
                            Clock::time_point& begin) {
   std::vector<std::uint32_t> lost;
-  const absl::StatusOr<TaskInput> input = inputs.assemble(job.input, job.kept, lost);
+  absl::StatusOr<TaskInput> input = inputs.assemble(job.input, job.kept, lost);
   begin = Clock::now();
   if (!input.ok()) return unreadable(input.status(), std::move(lost));
   if (job.plan->timeout > Duration{0}) driver.begins(thread);
+  input->batch = &job.batch;
   return job.plan->run(*input);
 }
 

@@ -276,7 +276,7 @@ void Link::stuck() {
   }
   if (std::exchange(stuck_, true)) return;
   if (leave_because(LinkEnd::Reason::kStuck)) {
-    log().warn("a task did not stop after its timeout. {} exits when its other tasks are done{}",
+    log().warn("a task did not stop after its timeout or cancellation. {} exits when its other tasks are done{}",
                options_.identity.name, options_.identity.supervised ? " and is then restarted" : "");
   }
   driver_->leave(true);

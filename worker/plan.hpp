@@ -22,6 +22,8 @@
 
 namespace penstock::worker {
 
+class RunningBatch;
+
 // The encoded input of a task.
 struct TaskInput {
   TaskInput(std::string_view view) : bytes{view, nullptr} {}    // NOLINT: implicit by design
@@ -33,6 +35,7 @@ struct TaskInput {
   proto_values::Bytes bytes;                       // without an owner if they exist only during the call
   std::optional<proto_values::Location> location;  // if the client shares them
   std::string* spare = nullptr;                    // in a batch: memory that the function may take for its result
+  RunningBatch* batch = nullptr;                   // lets other threads reach a batch
 };
 
 // Runs a plan. A result of type Kept is not in the worker's store yet. Thread-safe. Can throw.
@@ -43,9 +46,10 @@ struct RunnablePlan {
   bool keeps = true;                         // this worker stores large results while it has room
   std::string last;                          // the last function, for errors about its result
   Duration timeout{};                        // 0: unlimited
-  Duration grace = std::chrono::seconds(2);  // to return after the timeout
+  Duration grace = std::chrono::seconds(2);  // to return after it was asked to stop; as in the message Plan
   std::int32_t priority = 0;
   PlanId id{};
+  bool fixed_batches = false;  // as in PlanArrived
   // The work of its stages since the last report to the scheduler. Protected by the driver's lock.
   mutable std::vector<detail::StageFigures> figures{};
 };

@@ -104,6 +104,7 @@ void encode_done(SendDone& from, const Identity& identity, v1::TaskDone& to, abs
   to.set_attempt(from.attempt);
   to.set_thread(from.run_slot);
   to.set_run_ns(static_cast<std::uint64_t>(from.run.count()));
+  if (!from.running.empty()) to.set_running(std::move(from.running));
   if (auto* value = std::get_if<std::string>(&from.result)) {
     payload = absl::Cord(std::move(*value));
     return;
@@ -148,6 +149,7 @@ RunnablePlan decode_plan(const v1::WorkerPlan& from, const Binder& bind) {
   to.grace = duration_of(plan.grace_ns());
   to.priority = plan.priority();
   to.id = PlanId{from.plan()};
+  to.fixed_batches = plan.longest_run_ns() == 0;
   if (plan.batched())
     to.run = batched(std::move(to.run), {to.last, plan.runs(), duration_of(plan.longest_run_ns()), to.keeps});
   return to;
@@ -227,6 +229,7 @@ void wire::encode(Outbound& from, const Identity& identity, WorkerBatch& to) {
     }
   }
   to.batch.set_leaving(from.leaving);
+  if (from.abandoned) to.batch.mutable_abandoned()->set_count(*from.abandoned);
   if (!from.status) return;
   v1::WorkerStatus& status = *to.batch.mutable_status();
   status.set_memory(from.status->usage.memory);
@@ -252,11 +255,21 @@ void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {
   to.tasks.reserve(from.payloads.size());
   auto input = from.payloads.begin();
   for (const v1::Run& run : inbox.runs()) {
-    to.tasks.push_back(TaskArrived{TaskId{run.task()}, run.attempt(), PlanId{run.plan()}, std::move(*input++),
-                                   run.kept().empty() ? absl::Cord() : absl::Cord(run.kept()), ClientId{run.client()},
-                                   run.pinned()});
+    to.tasks.push_back(TaskArrived{TaskId{run.task()},
+                                   run.attempt(),
+                                   PlanId{run.plan()},
+                                   std::move(*input++),
+                                   run.kept().empty() ? absl::Cord() : absl::Cord(run.kept()),
+                                   ClientId{run.client()},
+                                   run.pinned(),
+                                   run.deadline_ns(),
+                                   run.divisible(),
+                                   run.movable(),
+                                   {run.skipped().begin(), run.skipped().end()}});
   }
   for (const std::uint64_t task : inbox.cancels()) to.cancels.push_back(TaskId{task});
+  for (const v1::SkippedInput& skip : inbox.skips()) to.skips.push_back({TaskId{skip.task()}, skip.index()});
+  to.clock = inbox.clock_ns();
   for (const std::uint64_t plan : inbox.forget_plans()) to.forgotten.push_back(PlanId{plan});
   for (const v1::ValueName& name : inbox.free()) {
     to.freed.push_back({TaskId{name.task()}, name.attempt()});

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -34,6 +35,8 @@ struct Dispatch {
   bool pinned = false;             // only `near` may run it
   std::uint32_t attempts = 0;      // earlier attempts
   std::uint32_t lost_workers = 0;  // workers that died while running it
+  TimePoint deadline = TimePoint::max();
+  bool divisible = false;  // a batch or a run that its worker may divide
 };
 struct SendTask {
   struct Stored {
@@ -53,6 +56,7 @@ struct SendBatch {
 struct SendCancel {
   SendId send;
   bool is_batch;
+  std::optional<std::uint32_t> input = {};  // only this task of the batch
 };
 struct SendFree {
   LocationPtr value;
@@ -87,6 +91,7 @@ struct Settle {
   PlanPtr plan;
   Input input;
   bool is_run = false;
+  bool is_divided = false;  // these are the first results of a run, and its straggler gets the next one
 };
 // Destroys objects whose destructors may call the driver.
 struct Release {

@@ -10,6 +10,12 @@
 
 namespace penstock::client {
 
+// The number of tasks that share the run time of a divided batch. Unless that is long, the system has probably suspended
+// the thread, and the estimate should not jump.
+inline std::size_t sharers_of_divided(std::chrono::nanoseconds run, std::size_t size) {
+  return run < 5 * proto_limits::kLongestRun ? size : 1;
+}
+
 // Measures how long the tasks of a plan run. A batch should run long enough to make the cost of sending it negligible,
 // but not so long that its first results wait for the last ones.
 class Batching {
@@ -27,7 +33,7 @@ class Batching {
   static constexpr Duration kCostInRun = kCost / 10;
   static constexpr int kOutliers = 10;  // the mean of short tasks may be this many times kCost
   static constexpr std::size_t kSample = 100'000;
-  static constexpr std::size_t kMost = 256;
+  static constexpr std::size_t kMost = proto_limits::kMostInBatch;
   static constexpr std::size_t kMostBytes = std::size_t{64} << 10;  // of inputs
 
   // `most` is the size of batches; 0 adapts it.

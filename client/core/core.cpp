@@ -13,6 +13,7 @@ void Core::handle(Event&& event, TimePoint now, Actions& out) {
 std::optional<TimePoint> Core::next_deadline() const {
   std::optional<TimePoint> next = connection_.is_up && !connection_.writing ? outgoing_.flush_at : std::nullopt;
   if (!pauses_.empty() && (!next || pauses_.begin()->first < *next)) next = pauses_.begin()->first;
+  if (!deadlines_.empty() && (!next || deadlines_.begin()->first < *next)) next = deadlines_.begin()->first;
   return next;
 }
 
@@ -57,6 +58,10 @@ void Core::on(BeatDue&&, Actions& out) {
 }
 
 void Core::on(Tick&&, Actions& out) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now_) {
+    const TaskId id = deadlines_.begin()->second;
+    miss_deadline(id, *ledger_.find(id), out);
+  }
   while (!pauses_.empty() && pauses_.begin()->first <= now_) {
     const auto [until, id] = *pauses_.begin();
     pauses_.erase(pauses_.begin());

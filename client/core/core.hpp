@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -102,6 +103,8 @@ class Core {
     WorkerPtr near = nullptr;
     TaskId position{};  // in the queue; 0: its own id
     ValueId makes{};    // the stored value that it makes again
+    TimePoint deadline = TimePoint::max();
+    Receiver straggler = nullptr;  // as in TaskSubmitted, until the run is divided
     std::uint32_t attempts = 0;
     std::uint32_t lost_workers = 0;
     std::uint32_t failed = 0;      // times
@@ -175,7 +178,8 @@ class Core {
   void on(TaskSubmitted&& event, Actions& out);
   void on(TaskCancelled&& event, Actions& out);
   void on(TasksWait&& event, Actions& out);
-  void withdraw(const Task& task);
+  void withdraw(TaskId id, const Task& task);
+  void miss_deadline(TaskId id, Task& task, Actions& out);
   void fail_broken_plan(Actions& out);
   void use(Plan& plan);
   PlanPtr release(Plan& plan);
@@ -211,6 +215,8 @@ class Core {
   void on(OutcomeArrived&& event, Actions& out);
   void on(BatchArrived&& event, Actions& out);
   void on(RunMeasured&& event, Actions& out);
+  void divide_batch(BatchArrived& event, Actions& out);
+  void divide_run(OutcomeArrived& event, Actions& out);
   void failed_with_others(TaskId id, Task& task, const Failure& failure, Actions& out);
   void batch_failed(const Submission& submission, const Failure& failure, Actions& out);
   void finish(TaskId id, Task& task, Result&& result, Duration run, Actions& out);
@@ -299,6 +305,7 @@ class Core {
   std::size_t bytes_ = 0;
   std::size_t bursts_ = 0;
   std::multimap<TimePoint, TaskId> pauses_;  // some are over already
+  std::set<std::pair<TimePoint, TaskId>> deadlines_;
   Values values_;
   std::map<std::string, Broadcast> broadcasts_;
   std::unordered_map<TaskId, Gift> gifts_;

@@ -57,6 +57,9 @@ struct TaskSubmitted {
   bool wanted_here = true;   // a large result is read from its worker before the receiver gets it
   WorkerPtr near = nullptr;  // the worker where it should run
   InRun before = {};
+  TimePoint deadline = TimePoint::max();
+  // Lets a worker divide a run. `receiver` then gets the first results, and this one that of the slow element.
+  Receiver straggler = nullptr;
 };
 // So many elements of a run have taken this time, and their results have this size.
 struct RunMeasured {
@@ -79,12 +82,14 @@ struct OutcomeArrived {
   SendId send;
   Result result;
   Duration run{};
+  std::string running = {};  // if a run was divided: the input with which it continues
 };
 // The outcomes of a batch, in the order of its tasks.
 struct BatchArrived {
   SendId send;
   std::vector<Result> results;  // of the first tasks, if the worker has ended the batch early
   Duration run{};               // of all of them
+  bool is_divided = false;      // the next task still runs, and gets a BatchArrived of its own
 };
 // No worker can run some tasks, such as this one. An empty reason means that workers can run all tasks again.
 struct TasksWait {

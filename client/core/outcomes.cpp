@@ -42,6 +42,7 @@ void Core::on(OutcomeArrived&& event, Actions& out) {
     if (auto* const where = std::get_if<LocationPtr>(&event.result)) free(std::move(*where), connection_.session);
     return;
   }
+  if (!event.running.empty()) return divide_run(event, out);
   const Submission submission = outgoing_.submissions.take(event.send);
   if (!submission.batch.empty()) {
     const FailurePtr* const failure = std::get_if<FailurePtr>(&event.result);
@@ -63,6 +64,7 @@ void Core::on(BatchArrived&& event, Actions& out) {
   event.run = plausible(event.run);
   const Submission* const found = outgoing_.submissions.find(event.send);
   if (found == nullptr) return;
+  if (event.is_divided && event.results.size() < found->batch.size()) return divide_batch(event, out);
   if (event.results.empty() || event.results.size() > found->batch.size()) {
     auto failure = std::make_unique<Failure>(
         Failure{FailureKind::kBadArguments, "", "the message with its outcome cannot be read"});
@@ -82,13 +84,51 @@ void Core::on(BatchArrived&& event, Actions& out) {
     Task* const task = ledger_.find(submission.batch[i]);
     if (task == nullptr) continue;  // cancelled
     if (!std::exchange(observed, true)) {
-      observe(*task->plan, event.run, event.results.size(), out);
+      observe(*task->plan, event.run,
+              std::max(event.results.size(), sharers_of_divided(event.run, submission.divided_from)), out);
       task->plan->batching.observe_results(size_of(event.results[i]), 1);
     }
     finish(submission.batch[i], *task, std::move(event.results[i]), each, out);
   }
   fail_broken_plan(out);
   write_if_due(out);
+}
+
+void Core::divide_batch(BatchArrived& event, Actions& out) {
+  Submission& submission = *outgoing_.submissions.find(event.send);
+  const std::vector<TaskId> batch = std::move(submission.batch);
+  const std::size_t slow = event.results.size();
+  submission = {batch[slow], {batch[slow]}, 1, batch.size()};
+  if (ledger_.find(batch[slow]) == nullptr) {  // it was cancelled, and can now be stopped alone
+    outgoing_.submissions.take(event.send);
+    outgoing_.others.emplace_back(SendCancel{event.send, true});
+  }
+  for (std::size_t i = batch.size() - 1; i > slow; --i) {
+    if (Task* const task = ledger_.find(batch[i])) send_again(batch[i], *task);
+  }
+  for (std::size_t i = 0; i < slow; ++i) {
+    if (Task* const task = ledger_.find(batch[i])) finish(batch[i], *task, std::move(event.results[i]), {}, out);
+  }
+  fail_broken_plan(out);
+  write(out);
+}
+
+// The task continues as a run of one element. The first receiver submits the later elements again.
+void Core::divide_run(OutcomeArrived& event, Actions& out) {
+  const Submission& submission = *outgoing_.submissions.find(event.send);
+  if (!submission.batch.empty()) return;
+  Task& task = *ledger_.find(submission.task);
+  auto* const results = std::get_if<std::string>(&event.result);
+  if (task.straggler == nullptr || results == nullptr) return;
+  Input whole = std::exchange(task.input, {.bytes = absl::Cord(std::move(event.running)), .is_run = true});
+  bytes_ = bytes_ - whole.bytes.size() + task.input.bytes.size();
+  out.emplace_back(Settle{.receiver = std::exchange(task.receiver, std::move(task.straggler)),
+                          .outcome = std::move(*results),
+                          .run = {},
+                          .plan = nullptr,
+                          .input = std::move(whole),
+                          .is_run = true,
+                          .is_divided = true});
 }
 
 void Core::on(RunMeasured&& event, Actions& out) {
@@ -138,6 +178,11 @@ void Core::finish(TaskId id, Task& task, Result&& result, Duration run, Actions&
 
 // Returns false if the failure counts. May change it.
 bool Core::runs_again(TaskId id, Task& task, Failure& failure, Actions& out) {
+  if (task.deadline != TimePoint::max() && failure.kind == FailureKind::kTimedOut &&
+      failure.type == proto_limits::kDeadline) {
+    task.state = Waiting{};  // it fails when the deadline has passed on this clock too
+    return true;
+  }
   switch (failure.kind) {
     case FailureKind::kInputLost:
       return failure.type == proto_limits::kSharedValue ? missed_broadcast(id, task, failure)

@@ -62,8 +62,8 @@ void Core::write(Actions& out) {
 }
 
 bool Core::travels_alone(const Task& task) {
-  return task.alone || task.input.is_run || task.receiver == nullptr || !task.input.parts.empty() ||
-         task.input.shared != nullptr;
+  return task.alone || task.deadline != TimePoint::max() || task.input.is_run || task.receiver == nullptr ||
+         !task.input.parts.empty() || task.input.shared != nullptr;
 }
 
 TaskId Core::position_of(TaskId id, const Task& task) { return task.position != TaskId{} ? task.position : id; }
@@ -75,6 +75,10 @@ std::size_t Core::send_next(Actions& out) {
   outgoing_.tasks.pop_front();
   Task* const first = ledger_.find(id);
   if (first == nullptr || !first->is<Unsent>()) return 0;
+  if (first->deadline <= now_) {
+    miss_deadline(id, *first, out);
+    return 0;
+  }
   if (!inputs_are_there(id, *first)) {
     first->state = Waiting{};
     --outgoing_.unsent;
@@ -88,12 +92,14 @@ std::size_t Core::send_next(Actions& out) {
                     first->near,
                     first->pinned,
                     first->attempts,
-                    first->lost_workers};
+                    first->lost_workers,
+                    first->deadline};
   const std::size_t most = travels_alone(*first) ? 1 : plan.batching.size(outgoing_.shared, connection_.threads);
   std::vector<TaskId> batch;
   std::vector<absl::Cord> inputs;
   std::size_t bytes = first->input.bytes.size();
   if (most > 1) bytes = add_similar(id, *first, most, dispatch, batch, inputs);
+  dispatch.divisible = !batch.empty() || first->straggler != nullptr;
   first->state = Sent{dispatch.send};
   outgoing_.unsent -= std::max<std::size_t>(batch.size(), 1);
   outgoing_.submissions.add({id, std::move(batch), std::max<std::size_t>(inputs.size(), 1)});

@@ -13,9 +13,10 @@ namespace penstock::client {
 
 // A task, or a batch of tasks.
 struct Submission {
-  TaskId task{};              // 0: it is over
-  std::vector<TaskId> batch;  // if not empty, all tasks
-  std::size_t wanted = 1;     // of them; those that were not cancelled
+  TaskId task{};                 // 0: it is over
+  std::vector<TaskId> batch;     // if not empty, all tasks
+  std::size_t wanted = 1;        // of them; those that were not cancelled
+  std::size_t divided_from = 0;  // the size of the batch before its division
 };
 
 class Submissions {

@@ -53,6 +53,8 @@ void Core::on(TaskSubmitted&& event, Actions& out) {
   task.wanted_here = event.wanted_here;
   task.is_run = task.input.is_run;
   task.position = event.before.position;
+  task.deadline = event.deadline;
+  task.straggler = std::move(event.straggler);
   FailurePtr& failure = event.before.failure;
   if (failure != nullptr) task.state = Waiting{};
   if (!values_.shares) task.input.shared = nullptr;
@@ -82,6 +84,7 @@ TaskId Core::add(Task task) {
     ++outgoing_.unsent;
     if (connection_.is_up) outgoing_.tasks.push_back(id);
   }
+  if (task.deadline != TimePoint::max()) deadlines_.emplace(task.deadline, id);
   ledger_.add(std::move(task));
   return id;
 }
@@ -89,19 +92,31 @@ TaskId Core::add(Task task) {
 void Core::on(TaskCancelled&& event, Actions& out) {
   Task* const task = ledger_.find(event.task);
   if (task == nullptr || task->receiver.get() != event.receiver) return;
-  withdraw(*task);
+  withdraw(event.task, *task);
   fail(event.task, *task, FailureKind::kCancelled, "the task was cancelled", out);
   write(out);
 }
 
+void Core::miss_deadline(TaskId id, Task& task, Actions& out) {
+  std::string text = "it missed its deadline";
+  if (connection_.threads == 0)
+    text += connection_.is_up ? ", and no worker is connected" : ", and the scheduler cannot be reached";
+  withdraw(id, task);
+  fail(id, task, FailureKind::kTimedOut, std::move(text), out);
+}
+
 // Tells the scheduler that nothing needs the outcome.
-void Core::withdraw(const Task& task) {
+void Core::withdraw(TaskId id, const Task& task) {
   if (const Sent* const sent = std::get_if<Sent>(&task.state)) {
     // The other tasks of a batch go on.
     const SendId send = sent->send;
     if (--outgoing_.submissions.find(send)->wanted == 0) {
       const bool is_batch = !outgoing_.submissions.take(send).batch.empty();
       outgoing_.others.emplace_back(SendCancel{send, is_batch});
+    } else {
+      const std::vector<TaskId>& batch = outgoing_.submissions.find(send)->batch;
+      outgoing_.others.emplace_back(
+          SendCancel{send, true, static_cast<std::uint32_t>(std::ranges::find(batch, id) - batch.begin())});
     }
   }
 }
@@ -117,7 +132,7 @@ void Core::fail_broken_plan(Actions& out) {
   for (const TaskId id : tasks) {
     Task* const task = ledger_.find(id);
     if (task == nullptr) continue;  // it has failed with its input
-    withdraw(*task);
+    withdraw(id, *task);
     settle(id, *task, plan->setup_failures.last(), {}, out);
   }
 }
@@ -135,6 +150,7 @@ void Core::on(TasksWait&& event, Actions& out) {
 // again, and gets the task's hold on the parts of its input.
 std::pair<PlanPtr, Input> Core::remove(TaskId id, Task& task, bool can_rerun, Actions& out) {
   if (task.is<Unsent>()) --outgoing_.unsent;
+  if (task.deadline != TimePoint::max()) deadlines_.erase({task.deadline, id});
   bytes_ -= task.input.bytes.size();
   PlanPtr plan;
   if (task.plan != nullptr) {

@@ -50,7 +50,7 @@ void RemoteBatchNode::report(NodeReport& report) const {
 }
 
 void RemoteBatchNode::set_options(TaskOptions options) {
-  check_options(options);
+  check_stream_options(options);
   const MutexLock lock(mutex_);
   task_options_ = std::move(options);
   is_plan_outdated_ = true;

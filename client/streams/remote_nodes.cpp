@@ -112,7 +112,7 @@ PlanPtr RemoteMapNode::extended(const PlanPtr& plan) {
 }
 
 void RemoteMapNode::set_options(TaskOptions options) {
-  check_options(options);
+  check_stream_options(options);
   const MutexLock lock(mutex_);
   options_ = options;
   last_in_ = last_out_ = nullptr;

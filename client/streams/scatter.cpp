@@ -45,6 +45,7 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
           },
           [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
           [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); })) {
+  check_stream_options(client.options());
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
   client.port()->watch(graph());

@@ -1,6 +1,10 @@
 #include "runtime/graph/async_call.hpp"
 
+#include <asio/error.hpp>
 #include <asio/system_executor.hpp>
+#include <atomic>
+#include <memory>
+#include <system_error>
 
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/completion.hpp"
@@ -90,6 +94,25 @@ asio::any_io_executor completion_executor(Loop* loop) {
 
 Delivery::Done posted_to(const asio::any_io_executor& executor, Delivery::Done handler) {
   return posted_to<asio::any_io_executor, Delivery::Done>(executor, std::move(handler));
+}
+
+std::exception_ptr aborted_wait() { return std::make_exception_ptr(std::system_error(asio::error::operation_aborted)); }
+
+absl::AnyInvocable<void(asio::cancellation_type)> Completion::make_cancellable(Shared<Graph> graph) {
+  struct Once {
+    Delivery::Done tell;
+    std::atomic<bool> is_told{false};
+  };
+  const auto once = std::make_shared<Once>();
+  once->tell = std::exchange(tell_, [once, graph = std::move(graph)](std::exception_ptr error) {
+    if (!once->is_told.exchange(true)) return std::exchange(once->tell, nullptr)(std::move(error));
+    if (error) graph->report(std::move(error));
+  });
+  // Weak, because the handler may own the slot.
+  return [weak = std::weak_ptr(once)](asio::cancellation_type) {
+    const auto waiting = weak.lock();
+    if (waiting && !waiting->is_told.exchange(true)) std::exchange(waiting->tell, nullptr)(aborted_wait());
+  };
 }
 
 void Completion::tell_later(std::exception_ptr error) && {

@@ -1,6 +1,7 @@
 // The actions that the scheduler core returns. The driver carries them out in order.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -31,11 +32,16 @@ struct SendTask {
   ClientId client;
   std::string kept;     // as in TaskSubmitted
   bool pinned = false;  // as in TaskSubmitted
+  TimePoint deadline = TimePoint::max();
+  bool divisible = false;                   // as in TaskSubmitted
+  bool movable = false;                     // other workers can run it too
+  std::vector<std::uint32_t> skipped = {};  // cancelled inputs of a batch
 };
 
 struct SendCancel {
   WorkerId worker;
   TaskId task;
+  std::optional<std::uint32_t> input = {};  // as in TaskCancelled
 };
 
 struct SendOutcome {
@@ -44,7 +50,8 @@ struct SendOutcome {
   Result result;
   Duration run{};
   bool kept = false;
-  bool may_wait = false;  // for other outcomes: see hold.hpp
+  bool may_wait = false;     // for other outcomes: see hold.hpp
+  std::string running = {};  // as in TaskFinished
 };
 
 // The information about a worker that clients can request.

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/peer_clock.hpp"
 #include "scheduler/core/event.hpp"
 #include "scheduler/core/lane.hpp"
 #include "scheduler/core/plan_table.hpp"
@@ -32,6 +33,7 @@ struct Client {
   std::optional<TimePoint> warned_of_libraries;
   TimePoint joined;
   TimePoint heard;
+  proto_clock::PeerClock clock;
   std::optional<std::uint64_t> last_id;
   TaskIndex tasks;
   std::map<std::uint32_t, ClientPlan> plans;

@@ -27,6 +27,7 @@ void Core::State::on(ClientJoined& event) {
   client->weight = event.weight;
   client->rights = std::move(event.rights);
   client->joined = client->heard = now;
+  client->clock.observe(event.clock, now);
   Client& joined = clients.add(std::move(client));
   log(Log::Level::kInfo, "client " + in_quotes(joined.name) + " joined" + with_certificate(joined.rights.certificate));
   if (event.program && !joined.rights.is_worker) take_offer(joined, *std::move(event.program));
@@ -37,7 +38,9 @@ void Core::State::on(ClientLeft& event) {
   if (Client* client = hear(event.client)) lose_client(*client, /*was_silent=*/false);
 }
 
-void Core::State::on(ClientHeard& event) { hear(event.client); }
+void Core::State::on(ClientHeard& event) {
+  if (Client* client = hear(event.client)) client->clock.observe(event.clock, now);
+}
 
 Client* Core::State::hear(ClientId id) {
   Client* const client = clients.find(id);

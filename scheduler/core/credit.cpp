@@ -32,6 +32,14 @@ Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& w
   return run >= options.prefetch ? budget : std::min(run, (budget + Duration{1}) / 2);
 }
 
+Duration charge_within(const CoreOptions& options, const Worker& worker, Duration charge, Duration time_left) {
+  const Duration budget = budget_of(options, worker);
+  const Duration longest_queue = time_left / 4;
+  if (longest_queue >= budget) return charge;
+  if (longest_queue <= charge) return budget;
+  return std::chrono::duration_cast<Duration>(charge * (std::chrono::duration<double>(budget) / longest_queue));
+}
+
 void measure(Worker& worker, const Plan& plan, Duration run, Duration since_dispatch) {
   // The shortest one, because all others include time in the worker's queue.
   worker.round_trip = std::min(worker.round_trip, since_dispatch - run);
@@ -44,7 +52,7 @@ void measure(Worker& worker, const Plan& plan, Duration run, Duration since_disp
 }
 
 Credit credit_of(const CoreOptions& options, const Worker& worker) {
-  const std::size_t assigned = worker.assigned.size() - worker.waiting;
+  const std::size_t assigned = worker.assigned.size() - worker.waiting + worker.abandoned;
   if (assigned < worker.threads) return Credit::kIdle;
   if (worker.stalled) return Credit::kNone;
   const bool room = worker.outstanding < worker.threads * budget_of(options, worker) &&

@@ -17,6 +17,9 @@ namespace penstock::scheduler {
 
 // Returns how much work a task of this plan adds to Worker::outstanding.
 Duration charge_of(const CoreOptions& options, const Plan& plan, const Worker& worker);
+// Raises the charge of a task with a near deadline, so that such tasks spend at most a quarter of their time in the queue
+// of a worker.
+Duration charge_within(const CoreOptions& options, const Worker& worker, Duration charge, Duration time_left);
 
 // Call it for a task that has run, before the plan measures it. `since_dispatch` ends with the arrival of its outcome.
 void measure(Worker& worker, const Plan& plan, Duration run, Duration since_dispatch);

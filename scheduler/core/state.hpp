@@ -72,6 +72,9 @@ struct Core::State {
   void on(TaskWaits& event);
   void on(TaskReturned& event);
   void on(TaskFinished& event);
+  void skip_input(Task& batch, std::uint32_t input);
+  void divide(Task& batch, TaskFinished& event);
+  void note_batch_failures(const Task& batch, const TaskFinished& event);
   void refuse(Client& client, const TaskSubmitted& event, std::string label, std::string text);
   // Waits of new tasks begin here, of ones that came back as well. Dispatches nothing.
   void enqueue(Task& task);
@@ -102,6 +105,7 @@ struct Core::State {
   void on(WorkerLeaving& event);
   void on(WorkerHeard& event);
   void on(WorkerReported& event);
+  void on(TasksAbandoned& event);
   void on(WorkersAsked& event);
   void on(WorkersRetired& event);
   void leave(Worker& worker);                         // it takes no more tasks, and finishes what runs

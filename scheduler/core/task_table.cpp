@@ -13,6 +13,7 @@ Task& TaskTable::acquire() {
 void TaskTable::release(Task& task) {
   task.input.Clear();
   task.affinity.reset();
+  task.skipped.reset();
   task.lane = nullptr;
   task.plan = nullptr;
   task.state = Waiting{};

@@ -58,6 +58,7 @@ struct Worker {
 
   TaskList assigned;                      // in the order of dispatch
   std::size_t waiting = 0;                // assigned tasks that wait for other tasks
+  std::size_t abandoned = 0;              // as in TasksAbandoned
   Duration outstanding{};                 // the sum of the charges of all other assigned tasks
   Duration round_trip = Duration::max();  // the shortest so far
   double slowness = 1;                    // its run times, divided by those of all workers

@@ -131,6 +131,14 @@ void Core::State::on(WorkerReported& event) {
   retire_if_idle(*worker);
 }
 
+void Core::State::on(TasksAbandoned& event) {
+  Worker* const worker = hear(event.worker);
+  if (worker == nullptr) return;
+  worker->abandoned = std::min(event.count, worker->threads);
+  refresh_credit(*worker);
+  dispatch_after(*worker, false);
+}
+
 Worker* Core::State::hear(WorkerId id) {
   Worker* const worker = workers.find(id);
   if (worker != nullptr) {

@@ -30,7 +30,9 @@ struct Text {
   std::string operator()(const SendBatch& action) const {
     return "batch " + number(action.dispatch.send) + " of " + std::to_string(action.inputs.size());
   }
-  std::string operator()(const SendCancel& action) const { return "cancel " + number(action.send); }
+  std::string operator()(const SendCancel& action) const {
+    return "cancel " + number(action.send) + (action.input ? " input " + std::to_string(*action.input) : "");
+  }
   std::string operator()(const SendFree& action) const { return "free on " + action.value->worker; }
   std::string operator()(const SendQuestion& action) const { return "ask " + number(action.id); }
   std::string operator()(const SendWithdraw& action) const { return "withdraw " + action.name; }

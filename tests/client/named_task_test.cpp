@@ -61,7 +61,7 @@ TEST_F(NamedTasks, AreMapsOfAStreamAndFuseWithOthers) {
 
 TEST_F(NamedTasks, OfOtherTypesAreRefusedAndTheErrorNamesBothTypes) {
   EXPECT_THAT([&] { client.submit(remote<int(Quote)>("spread"), Quote{}).get(); },
-              testing::ThrowsMessage<BadArguments>(HasSubstr("task 'spread' has a different signature on this worker: "
+              testing::ThrowsMessage<BadArguments>(HasSubstr("task 'spread' has a different signature on the workers: "
                                                              "caller ({s;f8;f8;},)->i4, worker ({s;f8;f8;},)->f8")));
 }
 

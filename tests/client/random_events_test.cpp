@@ -256,7 +256,7 @@ class Cluster {
     for (const absl::Cord& input : action.inputs) jobs_.back().inputs.emplace_back(input);
   }
   void apply(SendCancel& action, std::vector<ValueId>&) {
-    std::erase_if(jobs_, [&](const Job& job) { return job.send == action.send; });
+    std::erase_if(jobs_, [&](const Job& job) { return job.send == action.send && !action.input; });
   }
   void apply(SendFree& action, std::vector<ValueId>&) { stored_.erase(action.value->task); }
   void apply(ReadValue& action, std::vector<ValueId>&) { reads_.push_back(action); }

@@ -68,11 +68,14 @@ class Process {
     if (!proto_frame::decode(buffer_of(bytes), inbox)) return switch_connection();
     Inbound inbound;
     wire::decode(inbox, bind_stages, inbound);
+    handle(SchedulerHeard{inbound.clock});
     for (Inbound::Plan& plan : inbound.plans) {
       plans_[plan.plan] = std::move(plan.runnable);
       handle(PlanArrived{plan.plan});
     }
     for (TaskArrived& task : inbound.tasks) handle(std::move(task));
+    for (const InputSkipped& skip : inbound.skips) handle(skip);
+    handle(Tick{});
     handle(TasksCancelled{std::move(inbound.cancels)});
     for (const PlanId plan : inbound.forgotten) handle(PlanForgotten{plan});
     if (inbox.batch.retire()) handle(LeaveRequested{});
@@ -98,7 +101,7 @@ class Process {
 
   void handle(Event&& event) {
     std::vector<Action> actions;
-    core_.handle(std::move(event), actions);
+    core_.handle(std::move(event), now_ += std::chrono::milliseconds(1), actions);
     core_.check_invariants();
     Outbound outbound;
     for (Action& action : actions) {
@@ -114,6 +117,7 @@ class Process {
 
   Core core_{{.threads = 2, .max_queued = 6}};
   bool is_up_ = false;
+  TimePoint now_;
   std::map<PlanId, std::shared_ptr<const RunnablePlan>> plans_;
   std::map<std::uint32_t, Thread> threads_;  // that have a task
 };

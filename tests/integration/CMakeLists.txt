@@ -134,6 +134,19 @@ foreach(case
     answers_in_a_terminal_below_the_path_of_a_proxy)
   penstock_cluster_test(${case} integration input_test.py)
 endforeach()
+if(TARGET example_quotes)
+  # Other versions of its library. They have no build-id.
+  foreach(cents 520 550)
+    add_library(pricing_${cents} MODULE ${PROJECT_SOURCE_DIR}/examples/quotes/pricing.cpp)
+    target_compile_features(pricing_${cents} PRIVATE cxx_std_20)
+    target_compile_definitions(pricing_${cents} PRIVATE CENTS_PER_PARCEL=${cents})
+    target_link_options(pricing_${cents} PRIVATE LINKER:--build-id=none)
+    add_dependencies(example_quotes pricing_${cents})
+  endforeach()
+  foreach(case replaces_the_library_of_a_server_under_load frees_the_worker_of_a_request_that_has_ended)
+    penstock_cluster_test(${case} integration quotes_test.py)
+  endforeach()
+endif()
 penstock_cluster_test(shows_the_dashboard_below_the_path_of_a_proxy browser input_test.py)
 foreach(case
     runs_destructors_when_a_local_cluster_ends

@@ -21,6 +21,7 @@ penstock_test(cluster_simulation_test LABEL sim BUSY COST 50 OPTIMISED
     ${simulation}/scheduler_process.cpp
     ${simulation}/stream.cpp
     ${simulation}/values.cpp
+    ${simulation}/worker_batches.cpp
     ${simulation}/worker_process.cpp
     ${simulation}/world.cpp
   LIBRARIES penstock_scheduler_core penstock_worker penstock_worker_core penstock_client penstock_client_core penstock_transport)

@@ -64,6 +64,7 @@ class ClusterSimulation : public ::testing::Test {
     formed_runs_ += world.formed_runs();
     missed_ += world.missed();
     stuck_ += world.stuck();
+    interventions_ += world.interventions();
     if (world.report().failed()) {
       const Scenario small = minimised(world.scenario(), [seed](const Scenario& scenario) {
         World smaller(seed, {.scenario = scenario});
@@ -84,6 +85,7 @@ class ClusterSimulation : public ::testing::Test {
   std::uint64_t formed_runs_ = 0;
   std::uint64_t missed_ = 0;
   std::uint64_t stuck_ = 0;
+  Interventions interventions_;
 
  private:
   void (*before_)(int) = nullptr;
@@ -107,6 +109,10 @@ TEST_F(ClusterSimulation, DeliversEveryElementOnceAndInOrderDespiteAllFaults) {
   EXPECT_GT(formed_runs_, seeds / 2);
   EXPECT_GT(missed_, seeds);
   EXPECT_GT(stuck_, seeds / 10);
+  EXPECT_GT(interventions_.divided_batches, seeds / 10);
+  EXPECT_GT(interventions_.divided_runs, seeds / 10);
+  EXPECT_GT(interventions_.skipped, seeds / 20);
+  EXPECT_GT(interventions_.missed_deadlines, seeds);
   EXPECT_GT(values_.kept, seeds * 10);
   EXPECT_GT(values_.read, seeds * 10);
   EXPECT_GT(values_.freed, seeds * 10);

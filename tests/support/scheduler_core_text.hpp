@@ -80,7 +80,10 @@ struct ActionText {
     return "run w" + number(a.worker) + " " + to_text(a.task) + " a" + std::to_string(a.attempt) + " p" +
            number(a.plan) + " " + quote(std::string(a.input)) + kept(a);
   }
-  std::string operator()(const SendCancel& a) const { return "cancel w" + number(a.worker) + " " + to_text(a.task); }
+  std::string operator()(const SendCancel& a) const {
+    return "cancel w" + number(a.worker) + " " + to_text(a.task) +
+           (a.input ? " input " + std::to_string(*a.input) : "");
+  }
   std::string operator()(const SendOutcome& a) const {
     const std::string run = a.run == Duration{0} ? "" : " (" + to_text(a.run) + ")";
     return "outcome c" + number(a.client) + " " + std::to_string(a.id) + " = " + to_text(a.result) + run +

@@ -88,7 +88,7 @@ def check_scheduler_sees_only_checks_locks_and_utf8():
 
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
-        "absl/strings/cord.h")
+        "proto/peer_clock.hpp", "absl/strings/cord.h")
 
 
 def check_cores_are_pure():

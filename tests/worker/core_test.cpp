@@ -44,6 +44,8 @@ std::string text(const SendStatus& action) {
   return std::to_string(action.running) + " running, " + std::to_string(action.queued) + " queued";
 }
 std::string text(const Left&) { return "left"; }
+std::string text(const SkipInput&) { return "skip"; }
+std::string text(const Divide&) { return "divide"; }
 
 // A core whose invariants are checked after every event.
 class WorkerCore : public ::testing::Test {
@@ -52,7 +54,7 @@ class WorkerCore : public ::testing::Test {
 
   std::vector<std::string> handle(Event event) {
     std::vector<Action> actions;
-    core_.handle(std::move(event), actions);
+    core_.handle(std::move(event), {}, actions);
     core_.check_invariants();
     std::vector<std::string> texts;
     for (const Action& action : actions) {
@@ -147,9 +149,9 @@ TEST_F(WorkerCore, PassesOnAllDataOfATaskEvenIfItWasQueued) {
     return TaskArrived{TaskId{id}, 1, PlanId{7}, absl::Cord("x"), absl::Cord("locations"), ClientId{5}};
   };
   std::vector<Action> actions;
-  core_.handle(arrived(1), actions);
-  core_.handle(arrived(2), actions);
-  core_.handle(ThreadFinished{0, "y", Duration(5)}, actions);
+  core_.handle(arrived(1), {}, actions);
+  core_.handle(arrived(2), {}, actions);
+  core_.handle(ThreadFinished{0, "y", Duration(5)}, {}, actions);
   ASSERT_EQ(actions.size(), 3u);
   for (const std::size_t execute : {0u, 2u}) {
     EXPECT_EQ(std::get<Execute>(actions[execute]).kept, "locations");
@@ -161,7 +163,7 @@ TEST_F(WorkerCore, SendsTheLocationOfAStoredValue) {
   connect_with_plan();
   task(1);
   std::vector<Action> actions;
-  core_.handle(ThreadFinished{0, Kept{}, Duration(5)}, actions);
+  core_.handle(ThreadFinished{0, Kept{}, Duration(5)}, {}, actions);
   ASSERT_EQ(actions.size(), 1u);
   EXPECT_TRUE(std::holds_alternative<Kept>(std::get<SendDone>(actions[0]).result));
 }
@@ -185,7 +187,7 @@ TEST_F(WorkerCore, ReturnsQueuedTasksWhileAllThreadsRunLongOnes) {
   connect_with_plan();
   task(1);
   std::vector<Action> actions;
-  core_.handle(TaskArrived{TaskId{2}, 1, PlanId{7}, absl::Cord("x"), {}, {}, true}, actions);  // pinned
+  core_.handle(TaskArrived{TaskId{2}, 1, PlanId{7}, absl::Cord("x"), {}, {}, true}, {}, actions);  // pinned
   task(3);
   EXPECT_THAT(handle(StatusDue{}), ElementsAre("1 running, 2 queued")) << "a task has started";
   EXPECT_THAT(handle(StatusDue{}), ElementsAre("return 3", "1 running, 1 queued"));

@@ -18,6 +18,18 @@ struct Execute {
   absl::Cord input;
   absl::Cord kept{};
   ClientId client{};
+  std::vector<std::uint32_t> skipped = {};  // as in TaskArrived
+};
+
+// The batch on this thread must not start this input.
+struct SkipInput {
+  std::uint32_t thread;
+  std::uint32_t input;
+};
+
+// Ends the batch on this thread after the input that runs, and sends the earlier results now. Does nothing if no input runs.
+struct Divide {
+  std::uint32_t thread;
 };
 
 // The task on this thread has finished waiting and has a run slot again.
@@ -37,6 +49,7 @@ struct SendDone {
   std::uint32_t thread = 0;
   Duration run{};
   std::uint32_t run_slot = 0;  // the last one of the task; a worker has one for each task that it runs at the same time
+  std::string running = {};    // after a Divide: a batch of the input that still runs
 };
 
 // The task waits for other tasks, or has stopped waiting.
@@ -70,6 +83,7 @@ struct SendStatus {
 // No running task is needed any more, so the worker can exit. Sent once, after all other messages.
 struct Left {};
 
-using Action = std::variant<Execute, GoOn, DropPlan, SendDone, SendWaits, SendReturned, SendLeaving, SendStatus, Left>;
+using Action = std::variant<Execute, GoOn, DropPlan, SendDone, SendWaits, SendReturned, SendLeaving, SendStatus, Left,
+                            SkipInput, Divide>;
 
 }  // namespace penstock::worker

@@ -6,6 +6,8 @@
 
 #include <penstock/detail/check.hpp>
 
+#include "proto/limits.hpp"
+
 namespace penstock::worker {
 
 Core::Core(const CoreOptions& options) : options_(options), threads_(options.threads) {
@@ -14,8 +16,10 @@ Core::Core(const CoreOptions& options) : options_(options), threads_(options.thr
   free_run_slots_ = idle_;
 }
 
-void Core::handle(Event&& event, std::vector<Action>& out) {
+void Core::handle(Event&& event, TimePoint now, std::vector<Action>& out) {
+  now_ = now;
   std::visit([&](auto&& specific) { on(std::move(specific), out); }, std::move(event));
+  if (may_have_abandoned_) count_abandoned();
 }
 
 void Core::on(Connected&&, Actions& out) {
@@ -26,6 +30,8 @@ void Core::on(Connected&&, Actions& out) {
   if (connected_) on(Disconnected{}, out);
   connected_ = true;
   ++epoch_;
+  scheduler_clock_ = {};
+  may_have_abandoned_ = true;
 }
 
 void Core::on(Disconnected&&, Actions& out) {
@@ -47,6 +53,7 @@ void Core::on(PlanArrived&& event, Actions&) {
     return;
   }
   plans_[event.plan].forgotten = false;
+  plans_[event.plan].fixed_batches = event.fixed_batches;
 }
 
 void Core::on(PlanForgotten&& event, Actions& out) {
@@ -75,18 +82,26 @@ void Core::on(TaskArrived&& event, Actions& out) {
         Failure{FailureKind::kRefused, "", "the scheduler did not send the plan of this task to this worker", ""}});
     return;
   }
-  Queued task{event.task,   event.attempt, event.plan, std::move(event.input), std::move(event.kept),
-              event.client, event.pinned};
+  if (refuse_if_late(event, out)) return;
   if (!free_run_slots_.empty()) {
     const std::uint32_t thread = idle_.back();
     idle_.pop_back();
-    execute(thread, std::move(task), out);
+    execute(thread, std::move(event), out);
   } else if (queue_.size() < options_.max_queued) {
     ++plan->second.queued;
-    queue_.push_back(std::move(task));
+    watch_queue(queue_.emplace_back(std::move(event)));
   } else {
     give_back(event.task, out);
   }
+}
+
+bool Core::refuse_if_late(const Queued& task, Actions& out) {
+  if (now_ < scheduler_clock_.local(task.deadline)) return false;
+  ++counters_.done;
+  out.emplace_back(
+      SendDone{task.task, task.attempt,
+               Failure{FailureKind::kTimedOut, proto_limits::kDeadline, "it missed its deadline before it started"}});
+  return true;
 }
 
 void Core::on(TasksCancelled&& event, Actions& out) {
@@ -100,6 +115,9 @@ void Core::on(TasksCancelled&& event, Actions& out) {
   });
   for (const PlanId plan : plans) unqueue(plan, out);
   counters_.cancelled += before - queue_.size();
+  for (std::optional<Running>& running : threads_) {
+    if (running && unwanted.contains(running->task)) running->cancelled = may_have_abandoned_ = true;
+  }
 }
 
 void Core::on(ThreadFinished&& event, Actions& out) {
@@ -114,6 +132,7 @@ void Core::on(ThreadFinished&& event, Actions& out) {
   }
   threads_[event.thread].reset();
   if (is_awaited(done)) {
+    learn_patience(done.plan, event.run);
     --awaited_;
     ++counters_.done;
     out.emplace_back(
@@ -123,7 +142,8 @@ void Core::on(ThreadFinished&& event, Actions& out) {
   }
   idle_.push_back(event.thread);
   if (!done.waits) use_run_slot(out);
-  if (has_too_much_queued(std::min(event.run, std::exchange(last_run_, event.run)))) return_queued(out, false);
+  if (has_too_much_queued(std::min(event.run, std::exchange(last_run_, event.run))))
+    return_queued(out, Which::kUnpinned);
   leave_if_done(out);
 }
 
@@ -181,7 +201,7 @@ void Core::on(TaskOverdue&& event, Actions& out) {
   PENSTOCK_CHECK(event.thread < threads_.size() && threads_[event.thread].has_value());
   Running& running = *threads_[event.thread];
   if (!is_awaited(running)) return;
-  running.overdue = true;
+  running.overdue = may_have_abandoned_ = true;
   --awaited_;
   ++counters_.done;
   out.emplace_back(
@@ -194,13 +214,13 @@ void Core::on(LeaveRequested&& event, Actions& out) {
   if (leaving_) return leave_if_done(out);
   leaving_ = true;
   if (connected_) out.emplace_back(SendLeaving{});
-  return_queued(out, true);
+  return_queued(out, Which::kAll);
   leave_if_done(out);
 }
 
 void Core::on(StatusDue&&, Actions& out) {
   if (!connected_) return;
-  if (!std::exchange(threads_changed_, false)) return_queued(out, false);
+  if (!std::exchange(threads_changed_, false)) return_queued(out, Which::kUnpinned);
   SendStatus status{running(), static_cast<std::uint32_t>(queue_.size()), {}};
   for (std::uint32_t thread = 0; thread < threads_.size(); ++thread) {
     const std::optional<Running>& running = threads_[thread];
@@ -214,10 +234,10 @@ bool Core::is_awaited(const Running& running) const {
   return connected_ && running.epoch == epoch_ && !running.overdue;
 }
 
-void Core::return_queued(Actions& out, bool pinned_too) {
+void Core::return_queued(Actions& out, Which which) {
   std::deque<Queued> stay;
   for (Queued& queued : queue_) {
-    if (queued.pinned && !pinned_too) {
+    if (which == Which::kMovable ? !queued.movable : which == Which::kUnpinned && queued.pinned) {
       stay.push_back(std::move(queued));
       continue;
     }
@@ -235,9 +255,10 @@ void Core::give_back(TaskId task, Actions& out) {
 void Core::execute(std::uint32_t thread, Queued&& task, Actions& out) {
   threads_changed_ = true;
   take_run_slot(threads_[thread].emplace(Running{task.task, task.attempt, epoch_}));
+  watch(*threads_[thread], task);
   ++awaited_;
-  out.emplace_back(
-      Execute{thread, task.task, task.attempt, task.plan, std::move(task.input), std::move(task.kept), task.client});
+  out.emplace_back(Execute{thread, task.task, task.attempt, task.plan, std::move(task.input), std::move(task.kept),
+                           task.client, std::move(task.skipped)});
 }
 
 void Core::take_run_slot(Running& running) {
@@ -262,11 +283,13 @@ void Core::go_on(std::uint32_t thread, Actions& out) {
   running.waits = false;
   --waiting_;
   take_run_slot(running);
+  running.slow_at = now_ + running.patience;
   if (is_awaited(running)) out.emplace_back(SendWaits{running.task, running.attempt, false});
   out.emplace_back(GoOn{thread});
 }
 
 void Core::start_next(std::uint32_t thread, Actions& out) {
+  for (; !queue_.empty() && refuse_if_late(queue_.front(), out); queue_.pop_front()) unqueue(queue_.front().plan, out);
   if (queue_.empty()) {
     idle_.push_back(thread);
     return;

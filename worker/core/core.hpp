@@ -2,7 +2,7 @@
 //
 //   Core core({.threads = 2});
 //   std::vector<Action> out;
-//   core.handle(TaskArrived{...}, out);   // appends to `out`
+//   core.handle(TaskArrived{...}, now, out);   // appends to `out`
 //
 // Messages from outside never abort it: tasks of unknown plans fail, and unknown ids and outcomes for an earlier
 // connection are counted and dropped.
@@ -20,6 +20,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "proto/peer_clock.hpp"
 #include "worker/core/action.hpp"
 #include "worker/core/event.hpp"
 #include "worker/core/types.hpp"
@@ -51,7 +52,11 @@ class Core {
   explicit Core(const CoreOptions& options);
 
   // Handles one event and moves the payloads out of it.
-  void handle(Event&& event, std::vector<Action>& out);
+  void handle(Event&& event, TimePoint now, std::vector<Action>& out);
+
+  TimePoint next_tick() const { return next_tick_; }  // TimePoint::max(): it needs none
+  // The run slots whose tasks the scheduler has forgotten. It must be told, or it would take them for idle.
+  std::uint32_t abandoned() const { return abandoned_; }
 
   std::size_t queued() const { return queue_.size(); }
   // Returns whether one more thread is needed before another task can wait. Call add_thread() before the ThreadWaits.
@@ -69,15 +74,7 @@ class Core {
   void check_invariants() const;
 
  private:
-  struct Queued {
-    TaskId task;
-    std::uint32_t attempt;
-    PlanId plan;
-    absl::Cord input;
-    absl::Cord kept;
-    ClientId client;
-    bool pinned;
-  };
+  using Queued = TaskArrived;
   struct Running {
     TaskId task;
     std::uint32_t attempt;
@@ -85,10 +82,20 @@ class Core {
     bool overdue = false;  // its failure was already sent
     bool waits = false;    // it has no run slot
     std::uint32_t run_slot = 0;
+    PlanId plan{};
+    bool cancelled = false;
+    Duration patience{};  // it is slow after this time without progress
+    TimePoint slow_at{};
+    bool divisible = false;
+    std::size_t begun = 0;  // inputs of its batch
+    TimePoint divide_at = TimePoint::max();
   };
   struct Plan {
     std::size_t queued = 0;  // queued tasks that use the plan
     bool forgotten = false;  // removed when the last of these tasks has started
+    bool fixed_batches = false;
+    Duration last_run = Duration::max();
+    Duration patience = kLongTask;  // for its tasks
   };
   using Actions = std::vector<Action>;
 
@@ -106,11 +113,25 @@ class Core {
   void on(LeaveRequested&& event, Actions& out);
   void on(StatusDue&&, Actions& out);
 
+  // ---- slow_tasks.cpp
+  void on(InputSkipped&& event, Actions& out);
+  void on(BatchObserved&& event, Actions& out);
+  void on(Tick&& event, Actions& out);
+  void watch(Running& running, const Queued& task);
+  void watch_queue(const Queued& added);
+  void learn_patience(PlanId plan, Duration run);
+  TimePoint return_time() const;
+  void count_abandoned();
+
+  void on(SchedulerHeard&& event, Actions&) { scheduler_clock_.observe(event.clock, now_); }
+  bool refuse_if_late(const Queued& task, Actions& out);
+
   std::size_t alive() const { return threads_.size() - ended_.size(); }
   bool has_too_much_queued(Duration run) const;
   bool is_awaited(const Running& running) const;
   void give_back(TaskId task, Actions& out);
-  void return_queued(Actions& out, bool pinned_too);
+  enum class Which : std::uint8_t { kMovable, kUnpinned, kAll };
+  void return_queued(Actions& out, Which which);
   void execute(std::uint32_t thread, Queued&& task, Actions& out);
   std::uint32_t running() const { return options_.threads - static_cast<std::uint32_t>(free_run_slots_.size()); }
   void take_run_slot(Running& running);
@@ -122,6 +143,12 @@ class Core {
   void leave_if_done(Actions& out);
 
   CoreOptions options_;
+  TimePoint now_{};
+  TimePoint next_tick_ = TimePoint::max();
+  proto_clock::PeerClock scheduler_clock_;
+  bool watches_queue_ = false;  // it may contain movable tasks
+  bool may_have_abandoned_ = false;
+  std::uint32_t abandoned_ = 0;
   bool connected_ = false;
   bool leaving_ = false;
   bool stuck_ = false;

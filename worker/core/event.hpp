@@ -18,6 +18,7 @@ struct Disconnected {};
 // Tasks can use this plan from now on. The driver stores the plan itself.
 struct PlanArrived {
   PlanId plan;
+  bool fixed_batches = false;  // the user has chosen their size, so only a cancellation divides them
 };
 
 // No later task uses the plan. Queued tasks can still run it.
@@ -32,13 +33,38 @@ struct TaskArrived {
   absl::Cord input;
   absl::Cord kept{};  // a serialised KeptInputs: the parts of the input that workers store
   ClientId client{};
-  bool pinned = false;  // no other worker may run it
+  bool pinned = false;                      // no other worker may run it
+  std::uint64_t deadline = 0;               // on the scheduler's clock; 0: none
+  bool divisible = false;                   // it is a batch that may be divided
+  bool movable = false;                     // other workers can run it too
+  std::vector<std::uint32_t> skipped = {};  // cancelled inputs of a batch
 };
 
 // These tasks need not run. One event covers all cancels of a message, because each event searches the whole queue.
 struct TasksCancelled {
   std::vector<TaskId> tasks;
 };
+
+// One input of a batch need not run.
+struct InputSkipped {
+  TaskId task;
+  std::uint32_t input;
+};
+
+// A message has arrived that the scheduler sent at this time of its own clock.
+struct SchedulerHeard {
+  std::uint64_t clock;
+};
+
+// The state of a running batch. The driver reports it before each Tick.
+struct BatchObserved {
+  std::uint32_t thread;
+  std::size_t begun;  // inputs
+  std::size_t size;   // 1 after its division
+};
+
+// The time that next_tick() returned has come. An earlier Tick does no harm.
+struct Tick {};
 
 // The thread has finished the task of its Execute.
 struct ThreadFinished {
@@ -79,8 +105,8 @@ struct LeaveRequested {
 // returned, because other workers may have time for them.
 struct StatusDue {};
 
-using Event =
-    std::variant<Connected, Disconnected, PlanArrived, PlanForgotten, TaskArrived, TasksCancelled, ThreadFinished,
-                 ThreadWaits, ThreadWantsOn, ThreadGoesOn, TaskOverdue, LeaveRequested, StatusDue>;
+using Event = std::variant<Connected, Disconnected, PlanArrived, PlanForgotten, TaskArrived, TasksCancelled,
+                           ThreadFinished, ThreadWaits, ThreadWantsOn, ThreadGoesOn, TaskOverdue, LeaveRequested,
+                           StatusDue, InputSkipped, SchedulerHeard, BatchObserved, Tick>;
 
 }  // namespace penstock::worker

@@ -20,6 +20,7 @@ enum class PlanId : std::uint64_t {};
 enum class ClientId : std::uint64_t {};
 
 using Duration = std::chrono::nanoseconds;
+using TimePoint = std::chrono::steady_clock::time_point;  // the driver passes it in
 
 using proto_failure::Failure;
 using proto_failure::FailureKind;

@@ -83,17 +83,15 @@ class AsCompleted {
     };
     const bool ready = detail::wait_in_task(state_->mutex, state_->changed, state_->deadline, over);
     if (!ready && std::chrono::steady_clock::now() < state_->deadline) detail::throw_stopped();
-    const detail::MutexLock lock(state_->mutex);
-    if (state_->left == 0) return std::nullopt;
-    if (state_->ready.empty()) throw detail::not_completed(state_->timeout, state_->left);
     return state_->take();
   }
 
   // Returns the next future without blocking. Completes with void(std::exception_ptr, std::optional<Future<T>>).
+  // If Asio cancels the wait, the tasks continue, and no future is lost.
   template <class Token = asio::use_awaitable_t<>>
   auto async_next(Token&& token = {}) {
-    return detail::when_done<std::optional<Future<T>>>(
-        [state = state_](Told told) { State::tell_next(state, std::move(told)); }, std::forward<Token>(token));
+    return detail::start_wait<std::optional<Future<T>>>([state = state_](const Wait& wait) { state->tell_next(wait); },
+                                                        std::forward<Token>(token));
   }
 
   // The end of the range.
@@ -119,9 +117,9 @@ class AsCompleted {
   End end() const { return {}; }
 
  private:
-  using Told = detail::Done<std::optional<Future<T>>>;
+  using Wait = detail::PendingPtr<std::optional<Future<T>>>;
 
-  struct State {
+  struct State : std::enable_shared_from_this<State> {
     explicit State(Interval time) : timeout(time), deadline(detail::deadline_after(time)) {}
 
     const Duration timeout;
@@ -130,48 +128,46 @@ class AsCompleted {
     std::condition_variable changed;
     std::deque<Future<T>> ready PENSTOCK_GUARDED_BY(mutex);
     std::size_t left PENSTOCK_GUARDED_BY(mutex) = 0;         // futures that next() has not returned
-    Told waiter PENSTOCK_GUARDED_BY(mutex);                  // the handler of async_next()
+    Wait waiter PENSTOCK_GUARDED_BY(mutex);                  // the handler of async_next()
     std::shared_ptr<void> alarm PENSTOCK_GUARDED_BY(mutex);  // calls it at the deadline
 
     void settled(const Future<T>& future) {
       detail::UniqueLock lock(mutex);
       ready.push_back(future);
-      if (!waiter) return changed.notify_one();
-      const Told told = std::exchange(waiter, nullptr);
-      auto next = take();
+      changed.notify_one();
       lock.unlock();
-      told(nullptr, std::move(next));
+      wake();
     }
-    Future<T> take() PENSTOCK_REQUIRES(mutex) {
+    std::optional<Future<T>> take() {
+      const detail::MutexLock lock(mutex);
+      if (left == 0) return std::nullopt;
+      if (ready.empty()) throw detail::not_completed(timeout, left);
       Future<T> next = std::move(ready.front());
       ready.pop_front();
       --left;
       return next;
     }
 
-    // Calls told() when a task has finished, at the deadline, or at once if no future is left.
-    static void tell_next(const std::shared_ptr<State>& state, Told told) {
-      detail::UniqueLock lock(state->mutex);
-      std::optional<Future<T>> next;
-      if (!state->ready.empty()) {
-        next = state->take();
-      } else if (state->left > 0) {
-        state->waiter = std::move(told);
-        if (state->timeout == Interval::kLongest) return;
-        state->alarm = detail::call_at(state->deadline, [weak = std::weak_ptr(state)] {
-          if (const auto late = weak.lock()) late->give_up();
-        });
-        return;
-      }
-      lock.unlock();
-      told(nullptr, std::move(next));
-    }
-    void give_up() {
+    // Completes the wait when a task has finished, at the deadline, or at once if no future is left.
+    void tell_next(const Wait& wait) {
       detail::UniqueLock lock(mutex);
-      const Told told = std::exchange(waiter, nullptr);
-      const auto error = std::make_exception_ptr(detail::not_completed(timeout, left));
+      waiter = wait;
+      if (left == 0 || !ready.empty()) {
+        lock.unlock();
+        return wake();
+      }
+      if (timeout == Interval::kLongest) return;
+      alarm = detail::call_at(deadline, [weak = this->weak_from_this()] {
+        if (const auto late = weak.lock()) late->wake();
+      });
+    }
+    // The future is taken only when the handler runs, so a cancelled wait takes none.
+    void wake() {
+      detail::UniqueLock lock(mutex);
+      if (!waiter || (left > 0 && ready.empty() && std::chrono::steady_clock::now() < deadline)) return;
+      const Wait wait = std::move(waiter);
       lock.unlock();
-      if (told) told(error, std::nullopt);
+      wait->complete([self = this->shared_from_this()] { return std::make_tuple(self->take()); });
     }
   };
   std::shared_ptr<State> state_;

@@ -22,7 +22,8 @@
 //
 // Thread safety: all members are thread-safe. submit(), map(), scatter() and broadcast() block only while
 // ClientOptions::max_tasks or max_bytes are in flight. Members that ask the scheduler block until it answers; each has
-// a variant with the prefix async_ that does not.
+// a variant with the prefix async_ that does not. Asio's cancellation ends only the wait of such a variant, with
+// operation_aborted: its request still takes effect, and tasks continue.
 //
 // Example:
 //
@@ -185,6 +186,14 @@ class Client {
     detail::CallArguments arguments{std::string()};
     if constexpr (kFits) (arguments.add_as<Args>(args), ...);
     return {run(task.stage(detail::NamedForm::kCall), std::move(arguments)), port(), options_};
+  }
+
+  // Like submit(), but never blocks. Returns std::nullopt if ClientOptions::max_tasks or max_bytes are in flight.
+  template <class F = detail::OverloadedFunctionNeedsALambda, class... Args>
+  auto try_submit(const F& function, const Args&... args) const {
+    Client hasty = *this;
+    hasty.waits_for_room_ = false;  // another thread may take the room
+    return has_room() ? std::optional(hasty.submit(function, args...)) : std::nullopt;
   }
 
   // Returns a handle to the same client whose tasks run with these options. See task_options.hpp.
@@ -435,11 +444,14 @@ class Client {
     (arguments.add(args), ...);
     return {run(call, std::move(arguments)), port(), options_};
   }
+  bool has_room() const;
+  TimePoint begin_task() const;  // waits for room, and returns the deadline
   detail::CellPtr run(Call& call, detail::CallArguments arguments) const;
   detail::CellPtr run(const detail::Stage& named, detail::CallArguments arguments) const;
 
   std::shared_ptr<detail::ClientState> state_;
   detail::TaskOptionsPtr options_;
+  bool waits_for_room_ = true;
 };
 
 // A small value stays in the client; a large one goes to a worker.
@@ -459,24 +471,17 @@ T Client::decoded(const std::string& name, const std::string& bytes) {
 
 template <class T, class Token>
 auto Client::async_get(const std::string& name, Interval timeout, Token&& token) const {
-  return asio::async_initiate<Token, void(std::exception_ptr, T)>(
-      [](auto handler, Client client, std::string as, Interval time) {
-        const auto executor = detail::with_work(asio::get_associated_executor(handler));
-        const auto shared = std::make_shared<decltype(handler)>(std::move(handler));
-        client.start_getting(as, signature_of<T>(), time,
-                             [executor, shared, as](std::exception_ptr error, std::string bytes) {
-                               asio::post(executor, [shared, as, error, bytes = std::move(bytes)]() mutable {
-                                 T value{};
-                                 try {
-                                   if (!error) value = decoded<T>(as, bytes);
-                                 } catch (...) {
-                                   error = std::current_exception();
-                                 }
-                                 std::move (*shared)(std::move(error), std::move(value));
+  return detail::start_wait<T>(
+      [client = *this, name, timeout](const detail::PendingPtr<T>& wait) {
+        client.start_getting(name, signature_of<T>(), timeout,
+                             [wait, name](std::exception_ptr error, std::string bytes) {
+                               wait->complete([name, error = std::move(error), bytes = std::move(bytes)] {
+                                 if (error) std::rethrow_exception(error);
+                                 return std::tuple<T>(decoded<T>(name, bytes));
                                });
                              });
       },
-      token, *this, name, timeout);
+      std::forward<Token>(token));
 }
 
 template <class Token>

@@ -10,6 +10,12 @@
 // A result of more than 64 KiB stays on the worker that made it until the last future of the task is gone. get() and
 // the workers of other tasks read it from there. If that worker dies, the task runs again when the result is needed.
 //
+// All functions with the prefix async_ support Asio's cancellation, and then fail with a std::system_error whose code is
+// operation_aborted. Their tasks continue, so you can wait again. Only async_get() of a temporary future also cancels its task:
+//
+//   co_await (future.async_get() || timer.async_wait(asio::use_awaitable));                 // the task continues
+//   co_await (client.submit(increment, 1).async_get() || timer.async_wait(asio::use_awaitable));   // the task is cancelled
+//
 // Errors: get() throws a type derived from TaskError: see task_error.hpp. If the client closes, unfinished tasks fail
 // with TaskCancelled, and so does get() for a large result that was not read before. An empty future throws Error.
 //
@@ -117,36 +123,26 @@ class Future {
     if (!cell().settled() || !cell().outcome().failed) {
       throw Error("retry(): this task has not failed, or was never sent to a worker: check status() first");
     }
-    return {port->submit_again(*cell().outcome().failed), port_, options_};
+    return {port->submit_again(*cell().outcome().failed, detail::deadline_of(detail::options_of(options_))), port_,
+            options_};
   }
 
   // Cancels the task: get() throws TaskCancelled, unless the task has finished. A running task is asked to stop
-  // (this_task.hpp). A queued task does not start, unless it was sent in a batch with tasks that are still needed.
+  // (this_task.hpp), and has TaskOptions::grace for that. A queued task does not start.
   void cancel() const {
     if (auto port = port_.lock()) port->cancel(cell_pointer());
   }
 
   // Gets the result without blocking. Completes with void(std::exception_ptr, T). T must be default-constructible.
+  // If Asio cancels the wait, the task continues.
   template <class Token = asio::use_awaitable_t<>>
-  auto async_get(Token&& token = {}) const {
-    return asio::async_initiate<Token, void(std::exception_ptr, T)>(
-        [](auto handler, std::weak_ptr<detail::TaskPort> port, detail::CellPtr of) {
-          auto executor = detail::with_work(asio::get_associated_executor(handler));
-          detail::when_here(std::move(port), of,
-                            [executor, handler = std::move(handler)](detail::CellPtr cell) mutable {
-                              asio::post(executor, [cell = std::move(cell), handler = std::move(handler)]() mutable {
-                                T value{};
-                                std::exception_ptr error;
-                                try {
-                                  value = detail::value_of<T>(cell->outcome());
-                                } catch (...) {
-                                  error = std::current_exception();
-                                }
-                                std::move(handler)(std::move(error), std::move(value));
-                              });
-                            });
-        },
-        token, port_, cell_pointer());
+  auto async_get(Token&& token = {}) const& {
+    return detail::start_wait<T>(Getting{port_, cell_pointer(), false}, std::forward<Token>(token));
+  }
+  // The same for a temporary future, or after std::move(). If Asio cancels the wait, that also cancels the task.
+  template <class Token = asio::use_awaitable_t<>>
+  auto async_get(Token&& token = {}) const&& {
+    return detail::start_wait<T>(Getting{port_, cell_pointer(), true}, std::forward<Token>(token));
   }
 
   // ---- for the library ----
@@ -157,6 +153,19 @@ class Future {
   const std::weak_ptr<detail::TaskPort>& port() const { return port_; }
 
  private:
+  struct Getting {
+    std::weak_ptr<detail::TaskPort> port;
+    detail::CellPtr cell;
+    bool cancels_task;
+
+    void operator()(const detail::PendingPtr<T>& wait) const {
+      if (cancels_task) wait->on_cancel = [future = Future(cell, port)] { future.cancel(); };
+      detail::when_here(port, cell, [wait](detail::CellPtr here) {
+        wait->complete([here = std::move(here)] { return std::tuple<T>(detail::value_of<T>(here->outcome())); });
+      });
+    }
+  };
+
   detail::Cell& cell() const { return *cell_pointer(); }
 
   detail::CellPtr cell_;
@@ -267,33 +276,21 @@ auto async_wait_first(std::vector<Future<T>> futures, Token&& token = {}) {
 // the first error in that order.
 template <class T, class Token = asio::use_awaitable_t<>>
 auto async_gather(std::vector<Future<T>> futures, Token&& token = {}) {
-  return asio::async_initiate<Token, void(std::exception_ptr, std::vector<T>)>(
-      [](auto handler, std::vector<Future<T>> all) {
-        auto executor = detail::with_work(asio::get_associated_executor(handler));
+  return detail::start_wait<std::vector<T>>(
+      [all = std::move(futures)](const detail::PendingPtr<std::vector<T>>& wait) {
         struct Gathering {
           std::vector<detail::CellPtr> cells;
           std::atomic<std::size_t> missing;
-          decltype(executor) on;
-          decltype(handler) then;
         };
-        auto state = std::shared_ptr<Gathering>(
-            new Gathering{std::vector<detail::CellPtr>(all.size()), {1}, std::move(executor), std::move(handler)});
-        state->missing += all.size();
-        const auto one_is_there = [state] {
+        const std::shared_ptr<Gathering> state(
+            new Gathering{std::vector<detail::CellPtr>(all.size()), {all.size() + 1}});
+        const auto one_is_there = [state, wait] {
           if (--state->missing > 0) return;
-          asio::post(state->on, [state]() mutable {
+          wait->complete([cells = std::move(state->cells)] {
             std::vector<T> values;
-            std::exception_ptr error;
-            try {
-              values.reserve(state->cells.size());
-              for (const auto& cell : state->cells) values.push_back(detail::value_of<T>(cell->outcome()));
-            } catch (...) {
-              error = std::current_exception();
-              values.clear();
-            }
-            auto then = std::move(state->then);
-            state.reset();
-            std::move(then)(std::move(error), std::move(values));
+            values.reserve(cells.size());
+            for (const auto& cell : cells) values.push_back(detail::value_of<T>(cell->outcome()));
+            return std::tuple<std::vector<T>>(std::move(values));
           });
         };
         for (std::size_t i = 0; i < all.size(); ++i) {
@@ -304,7 +301,7 @@ auto async_gather(std::vector<Future<T>> futures, Token&& token = {}) {
         }
         one_is_there();
       },
-      token, std::move(futures));
+      std::forward<Token>(token));
 }
 
 }  // namespace penstock

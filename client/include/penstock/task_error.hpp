@@ -9,7 +9,7 @@
 // - BadArguments: the arguments or the result could not be encoded or decoded.
 // - TaskRefused: the task exceeds a limit, or the client is closed.
 // - TaskCancelled: the task was cancelled, or its client closed.
-// - TaskTimedOut: the task ran for longer than TaskOptions::timeout.
+// - TaskTimedOut: the task ran for longer than TaskOptions::timeout, or missed TaskOptions::deadline.
 //
 // In a stream, no error policy drops an element whose error is an outage: see TaskError::is_outage().
 //

@@ -1,10 +1,10 @@
-// TaskOptions: retries, timeout, priority, resources and other options of tasks.
+// TaskOptions: retries, timeout, deadline, priority, resources and other options of tasks.
 //
 // Client::with() sets them for submit() and map(). DistributedStream::with() sets them for the node directly before it.
 // Maps that run as one task share their options: the timeouts are added, and of most others the larger value counts.
 //
-// Errors: both functions throw Error if a number or a duration is negative, if `resources` is malformed, or if
-// `resources` and `worker` are given together.
+// Errors: both functions throw Error if a number or a duration other than `deadline` is negative, if `resources` is
+// malformed, or if `resources` and `worker` are given together. Streams throw Error for a deadline.
 //
 // Example:
 //
@@ -14,6 +14,7 @@
 
 #include <compare>
 #include <concepts>
+#include <optional>
 #include <string>
 
 #include "penstock/interval.hpp"
@@ -43,7 +44,8 @@ struct TaskOptions {
   Interval pause = {};
 
   // The number of tasks that are sent and run together on one thread, at most 256. Each has its own result or error.
-  // Default: 0, which combines short tasks into batches and sends long tasks alone.
+  // Default: 0, which combines short tasks into batches and sends long tasks alone. If a task of such a batch is slow,
+  // the others do not wait for it.
   Size batch = 0;
 
   // Deprecated and ignored. To run a short function in your program, call it before scatter() or after gather().
@@ -56,9 +58,9 @@ struct TaskOptions {
   // fails with TaskTimedOut. Tasks with a timeout are not combined into batches.
   Interval timeout = {};
 
-  // How long a task may take to return after it was asked to stop because of its timeout. After that the task fails at
-  // once, and its worker process is replaced when its other running tasks have finished. Queued tasks, and those that
-  // wait for other tasks, run elsewhere.
+  // How long a task may take to return after it was asked to stop because of its timeout, its deadline or cancel(). After
+  // that the task fails at once, and its worker process is replaced when its other running tasks have finished. Queued
+  // tasks, and those that wait for other tasks, run elsewhere.
   Interval grace = std::chrono::seconds(2);
 
   // The resources that the task takes from its worker while it is there, for example "gpu=1, memory=4GiB". Workers get
@@ -71,12 +73,20 @@ struct TaskOptions {
   // threads wait there. It cannot be combined with `resources`.
   std::string worker = {};
 
+  // The time from submit() until the task fails with TaskTimedOut. Default: unlimited. It includes waits for arguments,
+  // queues, retries and an absent scheduler, and needs no equal clocks. After it, the task does not start, or is asked to
+  // stop. With 0 or less, it has passed already. then() and retry() begin a new one. While tasks miss their deadlines because
+  // of overload, the newest ones start first. Tasks with a deadline are not combined into batches.
+  std::optional<Interval> deadline = {};
+
   friend auto operator<=>(const TaskOptions&, const TaskOptions&) = default;
 };
 
 namespace detail {
 // Throws Error for invalid options.
 void check_options(const TaskOptions& options);
+// The same for the tasks of a stream.
+void check_stream_options(const TaskOptions& options);
 }  // namespace detail
 
 }  // namespace penstock

@@ -21,8 +21,10 @@ void ClientJudge::before(const client::Event& event, const client::Core& core, T
   } else if (const auto* const task = std::get_if<client::TaskSubmitted>(&event)) {
     must_send_soon_ = is_up_ && task->input.parts.empty() && task->before.failure == nullptr;
     note_task(*task, core.next_task());
+    if (task->deadline != TimePoint::max()) deadlines_[task->receiver.get()] = task->deadline;
   } else if (const auto* const batch = std::get_if<client::BatchArrived>(&event)) {
-    batches_.erase(batch->send);
+    auto sent = batches_.extract(batch->send);
+    if (sent && batch->is_divided) batches_[batch->send] = {sent.mapped().at(batch->results.size())};
   } else if (const auto* const outcome = std::get_if<client::OutcomeArrived>(&event)) {
     note_outcome(*outcome);
   }
@@ -54,6 +56,9 @@ void ClientJudge::after(const std::vector<client::Action>& actions, const client
     report.fail("two messages are written at once");
   }
   for (const client::Action& action : actions) check(action, now);
+  for (const auto& [receiver, deadline] : deadlines_) {
+    if (core.next_deadline().value_or(TimePoint::max()) > deadline) report.fail("nothing ends a task at its deadline");
+  }
   if (writing_) return;
   if (must_send_soon_ && core.next_deadline().value_or(TimePoint::max()) > now + proto_limits::kLongestHold) {
     report.fail("a new task is held back for too long");
@@ -73,10 +78,15 @@ void ClientJudge::check(const client::Action& action, TimePoint now) {
       if (suspects_.contains(input)) report.fail("a task of a lost batch is in a batch again");
     }
   } else if (const auto* const cancel = std::get_if<client::SendCancel>(&action)) {
-    batches_.erase(cancel->send);
+    if (!cancel->input) batches_.erase(cancel->send);
   } else if (const auto* const end = std::get_if<client::Settle>(&action)) {
     // A task with stored inputs may get an older failure of one of them.
     const auto* const failure = std::get_if<client::FailurePtr>(&end->outcome);
+    const auto deadline = deadlines_.extract(end->receiver.get());
+    if (failure != nullptr && (*failure)->text.starts_with("it missed its deadline")) {
+      ++environment_.interventions.missed_deadlines;
+      if (!deadline || deadline.mapped() > now) report.fail("a task has failed before its deadline");
+    }
     if (failure == nullptr || (*failure)->kind != client::FailureKind::kNoWorker || !end->input.parts.empty()) return;
     if (reconnected_ && now - *reconnected_ < proto_link::Policy().longest_pause) {
       report.fail("a pinned task has failed before its worker could reconnect");

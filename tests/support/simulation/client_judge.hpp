@@ -32,7 +32,8 @@ class ClientJudge {
   bool writing_ = false;
   bool must_send_soon_ = false;  // because of the current event
   std::optional<TimePoint> reconnected_;
-  std::unordered_map<std::string, client::TaskId> ids_;        // of tasks, by their input
+  std::unordered_map<std::string, client::TaskId> ids_;  // of tasks, by their input
+  std::map<const detail::Cell*, TimePoint> deadlines_;
   std::map<client::SendId, std::vector<absl::Cord>> batches_;  // without an outcome, with their inputs
   std::set<absl::Cord> suspects_;                              // inputs of batches that have killed workers
 };

@@ -4,6 +4,8 @@
 #include <exception>
 #include <utility>
 
+#include "proto/peer_clock.hpp"
+
 namespace penstock::simulation {
 namespace {
 
@@ -24,6 +26,8 @@ scheduler::TaskSubmitted submit_of(const client::Dispatch& dispatch, client::Pla
   submit.lost_workers = dispatch.lost_workers;
   submit.queue_position = static_cast<std::uint64_t>(dispatch.position);
   submit.attempts = dispatch.attempts;
+  submit.deadline = proto_clock::number_of(dispatch.deadline);
+  submit.divisible = dispatch.divisible;
   return submit;
 }
 
@@ -113,7 +117,10 @@ client::RunPort::Submitted ClientProcess::submit_whole(const client::PlanPtr& pl
   input.is_run = true;
   if (environment_.random.chance(50))
     input.shared = std::make_shared<int>();  // so that the worker may store the results
-  return {submit_for_run(plan, input, {position}), input.bytes};
+  const auto straggler = std::make_shared<detail::Cell>();
+  straggler->id = static_cast<std::uint64_t>(core_.next_task());
+  cells_of_runs_.push_back(straggler);
+  return {submit_for_run(plan, input, {position}, straggler), input.bytes, straggler};
 }
 
 detail::CellPtr ClientProcess::submit_one(const client::PlanPtr& plan, std::string input, detail::Want,
@@ -121,13 +128,14 @@ detail::CellPtr ClientProcess::submit_one(const client::PlanPtr& plan, std::stri
   return submit_for_run(plan, {absl::Cord(input)}, std::move(before));
 }
 
-detail::CellPtr ClientProcess::submit_for_run(const client::PlanPtr& plan, client::Input input, client::InRun before) {
+detail::CellPtr ClientProcess::submit_for_run(const client::PlanPtr& plan, client::Input input, client::InRun before,
+                                              detail::CellPtr straggler) {
   auto cell = std::make_shared<detail::Cell>();
   cell->id = static_cast<std::uint64_t>(core_.next_task());
   cells_of_runs_.push_back(cell);
   environment_.report.note("submit for a run (client, id)", number_, cell->id);
   handle(client::TaskSubmitted{static_cast<const Plan&>(*plan).id, std::move(input), cell, true, nullptr,
-                               std::move(before)});
+                               std::move(before), TimePoint::max(), std::move(straggler)});
   return cell;
 }
 
@@ -178,6 +186,7 @@ detail::CellPtr ClientProcess::submit(const PlanPtr& plan, detail::Encoded input
     event.input.parts.push_back({part.at, static_cast<const Stored&>(*part.value).id});
   }
   if (!run_at.worker.empty()) event.near = std::make_shared<const std::string>(run_at.worker);
+  if (run_at.within > Duration{0}) event.deadline = now() + run_at.within;
   environment_.report.note("submit (client, id)", number_, cell->id);
   handle(std::move(event));
   return cell;
@@ -221,14 +230,16 @@ void ClientProcess::received(ToClient&& batch) {
     const client::SendId send{outcome.id / 2};
     if (!outcome.kept && environment_.random.chance(environment_.garbled_percent)) {
       outcome.result = scheduler::Failure{scheduler::FailureKind::kBadArguments, "", "garbled"};
+      outcome.running.clear();
     }
     const bool is_batch = outcome.id % 2 != 0 && std::holds_alternative<absl::Cord>(outcome.result);
     if (!is_batch) {
       const Duration run = outcome.run;
-      handle(client::OutcomeArrived{send, result_of(std::move(outcome)), run});
+      std::string running = std::move(outcome.running);
+      handle(client::OutcomeArrived{send, result_of(std::move(outcome)), run, std::move(running)});
       continue;
     }
-    client::BatchArrived arrived{send, {}, outcome.run};
+    client::BatchArrived arrived{send, {}, outcome.run, !outcome.running.empty()};
     for (const std::string& item : unpack(std::string(std::get<absl::Cord>(outcome.result)))) {
       arrived.results.push_back(result_of({{}, 0, unpack_result(item)}));
     }
@@ -299,13 +310,15 @@ void ClientProcess::send(std::vector<client::Action>& actions) {
     } else if (const auto* const forgotten = std::get_if<client::SendForgetPlan>(&action)) {
       batch.forgotten.push_back(number_of(forgotten->plan, forgotten->form));
     } else if (const auto* const cancel = std::get_if<client::SendCancel>(&action)) {
-      batch.cancels.push_back(id_of(cancel->send, cancel->is_batch));
+      const std::uint64_t id = id_of(cancel->send, cancel->is_batch);
+      cancel->input ? batch.skips.push_back({{}, id, cancel->input}) : batch.cancels.push_back(id);
     } else if (const auto* const free = std::get_if<client::SendFree>(&action)) {
       const ValuePlace place = place_of(*free->value);
       environment_.report.note("freed (client, task)", number_, static_cast<std::uint64_t>(place.name.task));
       batch.freed.push_back({{}, place.worker, {place.name}});
     }
   }
+  batch.clock = proto_clock::number_of(now());
   connection_->up->send(std::move(batch));
   after(environment_.writing_time(), [this] { handle(client::Written{}); });
 }
@@ -318,6 +331,7 @@ void ClientProcess::add(FromClient& batch, const client::SendPlan& action) {
   function.keeps_nothing = action.form == client::PlanForm::kKeepsNothing || action.form == client::PlanForm::kRun;
   scheduler::PlanDefined plan{{}, number_of(action.plan, action.form), function.definition()};
   plan.modules = made.modules;
+  if (function.salt % 4 == 1) plan.libraries = {{"libown.so", "0"}};
   plan.label = made.label;
   plan.module_name = "program";
   plan.priority = function.priority;
@@ -339,6 +353,7 @@ void ClientProcess::carry_out(client::Action& action) {
 void ClientProcess::settle(client::Settle& end) {
   detail::Outcome outcome;
   outcome.run = end.run;
+  outcome.is_divided = end.is_divided;
   for (const client::Input::Part& part : end.input.parts) dropped_.emplace_back(client::ValueDropped{part.value});
   if (auto* const value = std::get_if<std::string>(&end.outcome)) {
     outcome.value = std::move(*value);

@@ -26,6 +26,7 @@ struct TaskFailed {
 struct WhereToRun {
   std::string worker = {};  // empty: anywhere
   bool only = false;        // or nowhere
+  Duration within{};        // its deadline; 0: none
 };
 
 class ClientProcess final : public Dialler<FromClient, ToClient>, private client::RunPort {
@@ -76,7 +77,8 @@ class ClientProcess final : public Dialler<FromClient, ToClient>, private client
   void cancel_part(const detail::CellPtr& cell) override;
   client::FailurePtr failure_of(std::string_view serialised) override;
   std::weak_ptr<RunPort> weak_port() override { return port_; }
-  detail::CellPtr submit_for_run(const client::PlanPtr& plan, client::Input input, client::InRun before);
+  detail::CellPtr submit_for_run(const client::PlanPtr& plan, client::Input input, client::InRun before,
+                                 detail::CellPtr straggler = nullptr);
 
   FromClient hello() override;
   void welcomed() override { handle(client::Connected{}); }

@@ -16,6 +16,21 @@
 
 namespace penstock::simulation {
 
+// How often the cores kept tasks independent of each other.
+struct Interventions {
+  std::uint64_t divided_batches = 0;
+  std::uint64_t divided_runs = 0;
+  std::uint64_t skipped = 0;  // inputs of batches
+  std::uint64_t missed_deadlines = 0;
+
+  void operator+=(const Interventions& other) {
+    divided_batches += other.divided_batches;
+    divided_runs += other.divided_runs;
+    skipped += other.skipped;
+    missed_deadlines += other.missed_deadlines;
+  }
+};
+
 struct Environment {
   Environment(std::uint64_t seed, bool verbose) : random(seed), report(queue, verbose) {}
 
@@ -40,6 +55,7 @@ struct Environment {
   std::size_t batch_limit = 1000;  // items of each kind in one batch
   unsigned garbled_percent = 0;    // of the results that clients get
   ValueCounts values;
+  Interventions interventions;
   std::uint64_t asked = 0;        // how many tasks were submitted by other tasks
   std::uint64_t batches = 0;      // that clients have sent
   std::uint64_t runs = 0;         // the same

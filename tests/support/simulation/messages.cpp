@@ -33,7 +33,7 @@ std::vector<scheduler::Event> events_of(scheduler::ClientId client, FromClient&&
   if (batch.hello) {
     events.emplace_back(scheduler::ClientJoined{client, std::move(*batch.hello), batch.weight});
   } else {
-    events.emplace_back(scheduler::ClientHeard{client});
+    events.emplace_back(scheduler::ClientHeard{client, batch.clock});
   }
   for (auto& plan : batch.plans) {
     plan.client = client;
@@ -44,6 +44,7 @@ std::vector<scheduler::Event> events_of(scheduler::ClientId client, FromClient&&
     events.emplace_back(std::move(submit));
   }
   for (const auto id : batch.cancels) events.emplace_back(scheduler::TaskCancelled{client, id});
+  for (const auto& skip : batch.skips) events.emplace_back(scheduler::TaskCancelled{client, skip.id, skip.input});
   for (const auto id : batch.forgotten) events.emplace_back(scheduler::PlanForgotten{client, id});
   for (auto& freed : batch.freed) {
     freed.client = client;
@@ -60,11 +61,19 @@ std::vector<scheduler::Event> events_of(scheduler::WorkerId worker, FromWorker&&
   } else {
     events.emplace_back(scheduler::WorkerHeard{worker});
   }
+  if (batch.build) events.emplace_back(scheduler::BuildChanged{worker, *batch.build});
   if (batch.leaving) events.emplace_back(scheduler::WorkerLeaving{worker});
+  if (batch.abandoned) events.emplace_back(scheduler::TasksAbandoned{worker, *batch.abandoned});
   for (auto& [done, kept] : batch.done) {
-    events.emplace_back(scheduler::TaskFinished{worker, scheduler::TaskId(static_cast<std::uint64_t>(done.task)),
-                                                done.attempt, result_of(std::move(done.result)), done.thread, done.run,
-                                                kept});
+    events.emplace_back(scheduler::TaskFinished{worker,
+                                                scheduler::TaskId(static_cast<std::uint64_t>(done.task)),
+                                                done.attempt,
+                                                result_of(std::move(done.result)),
+                                                done.thread,
+                                                done.run,
+                                                kept,
+                                                {},
+                                                done.running});
   }
   for (const auto& waits : batch.waits) {
     events.emplace_back(scheduler::TaskWaits{worker, scheduler::TaskId(static_cast<std::uint64_t>(waits.task)),

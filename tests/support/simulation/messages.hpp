@@ -23,6 +23,8 @@ struct FromClient {
   std::vector<std::uint64_t> cancels;
   std::vector<std::uint32_t> forgotten;
   std::vector<scheduler::ValuesFreed> freed;
+  std::vector<scheduler::TaskCancelled> skips;
+  std::uint64_t clock = 0;
 };
 
 struct ToClient {
@@ -43,8 +45,10 @@ struct FromWorker {
   std::optional<worker::SendStatus> status;
   std::uint64_t values = 0;  // part of the status
   bool leaving = false;
+  std::optional<std::uint32_t> abandoned;
+  std::optional<scheduler::Build> build;
 
-  bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving; }
+  bool empty() const { return done.empty() && waits.empty() && returned.empty() && !status && !leaving && !abandoned; }
 };
 
 struct ToWorker {
@@ -60,6 +64,8 @@ struct ToWorker {
   std::vector<worker::ValueName> freed;
   std::vector<worker::ClientId> gone_clients;
   bool retire = false;
+  std::vector<worker::InputSkipped> skips;
+  std::uint64_t clock = 0;
 };
 
 // The outcome of one task of a batch, as text.

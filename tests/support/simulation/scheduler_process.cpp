@@ -4,6 +4,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "proto/peer_clock.hpp"
+
 namespace penstock::simulation {
 namespace {
 
@@ -77,6 +79,7 @@ template <class PeerType>
 void SchedulerProcess::flush(const std::shared_ptr<PeerType>& peer, bool empty_too) {
   if (peer->writing || peer->closed || (peer->outbox.empty() && !empty_too)) return;
   if (peer->outbox.empty()) append(*peer);
+  if constexpr (std::is_same_v<PeerType, WorkerPeer>) peer->outbox.front().clock = proto_clock::number_of(now());
   peer->wire->down->send(std::move(peer->outbox.front()));
   peer->outbox.pop_front();
   peer->writing = true;
@@ -235,9 +238,10 @@ void SchedulerProcess::perform(scheduler::SendForgetPlan& action) {
 void SchedulerProcess::perform(scheduler::SendTask& action) {
   if (auto* peer = peer_of(action.worker)) {
     environment_.report.note("dispatch (worker, task, attempt)", peer->id, number(action.task), action.attempt);
-    append(*peer).runs.push_back({worker::TaskId{number(action.task)}, action.attempt,
-                                  worker::PlanId{number(action.plan)}, std::move(action.input), absl::Cord(action.kept),
-                                  worker::ClientId{number(action.client)}, action.pinned});
+    append(*peer).runs.push_back(
+        {worker::TaskId{number(action.task)}, action.attempt, worker::PlanId{number(action.plan)},
+         std::move(action.input), absl::Cord(action.kept), worker::ClientId{number(action.client)}, action.pinned,
+         proto_clock::number_of(action.deadline), action.divisible, action.movable, action.skipped});
   }
 }
 
@@ -258,6 +262,7 @@ void SchedulerProcess::perform(scheduler::SendGoneClient& action) {
 
 void SchedulerProcess::perform(scheduler::SendCancel& action) {
   if (auto* peer = peer_of(action.worker)) {
+    if (action.input) return append(*peer).skips.push_back({worker::TaskId{number(action.task)}, *action.input});
     append(*peer).cancels.push_back(worker::TaskId{number(action.task)});
   }
 }

@@ -147,6 +147,7 @@ Stream::LinkPtr Stream::first_link(std::string input) {
   WhereToRun where;
   if (environment_.random.chance(spec_.near_percent)) where.worker = environment_.some_worker();
   where.only = !where.worker.empty() && spec_.pinned;
+  where.within = spec_.deadline;
   const auto want =
       spec_.shape == Shape::kTask || spec_.shape == Shape::kFilter ? detail::Want::kHere : detail::Want::kAnywhere;
   auto link = std::make_shared<Link>(Link{{}, std::move(input), function_, where.only});
@@ -303,6 +304,7 @@ void Stream::check(const Emitted& emitted, const Expected& expected, const sched
   if ((failure.kind == Kind::kCancelled) != emitted.cancelled)
     return fail("failed as cancelled, but was not cancelled");
   if (emitted.cancelled) return;
+  if (failure.text.starts_with("it missed its deadline")) return;  // the judge of the client has checked the time
   const auto are_to_blame = [&](const std::vector<std::string>& inputs) {
     unsigned deaths = 0;
     for (const auto& input : inputs) deaths = std::max(deaths, environment_.deaths[input]);

@@ -47,6 +47,7 @@ struct StreamSpec {
   unsigned slow_sink_percent = 0;
   std::size_t longest_run = 1;   // of elements that enter together; only for Shape::kTask
   unsigned block_percent = 100;  // of those, which enter as the results of a block. The gate forms runs of the others.
+  Duration deadline{};           // of each first task; 0: none
 };
 
 class Stream {

@@ -42,17 +42,20 @@ void WorkerProcess::welcomed() {
   models_.clear();
   plans_.clear();
   outbound_ = {};
+  told_abandoned_ = 0;
   open_ = true;
   handle(worker::Connected{});
 }
 
 void WorkerProcess::received(ToWorker&& batch) {
   if (!open_) return;
+  handle(worker::SchedulerHeard{batch.clock});
   for (auto& plan : batch.plans) {
     plans_[plan.id] = Function::parse(plan.definition);
     handle(worker::PlanArrived{plan.id});
   }
   for (auto& run : batch.runs) handle(std::move(run));
+  for (const auto& skip : batch.skips) handle(skip);
   // Marks running tasks that nothing needs any more, because their stored results would never be freed.
   for (std::uint32_t thread = 0; thread < jobs_.size(); ++thread) {
     auto& job = jobs_[thread];
@@ -108,6 +111,9 @@ bool WorkerProcess::fill(FromWorker& batch) {
   batch.status = outbound_.status;
   batch.values = store_.count();
   batch.leaving = outbound_.leaving;
+  batch.abandoned = outbound_.abandoned;
+  if (environment_.random.chance(2))
+    batch.build = {"", {{"libown.so", std::to_string(number_ % 2)}}};  // a task has loaded it
   outbound_ = {};
   outbound_.done = std::move(rest);
   return true;
@@ -179,13 +185,26 @@ std::vector<scheduler::TaskId> WorkerProcess::running() const {
 // ---- the core -----------------------------------------------------------------------------------
 
 void WorkerProcess::handle(worker::Event&& event) {
-  core_.handle(std::move(event), actions_);
+  core_.handle(std::move(event), now(), actions_);
   for (auto& action : actions_) {
     std::visit([this](auto& specific) { apply(specific); }, action);
   }
   actions_.clear();
   if (environment_.is_checked_now()) core_.check_invariants();
+  if (core_.abandoned() != told_abandoned_) outbound_.abandoned = told_abandoned_ = core_.abandoned();
+  arm();
   if (open_ && (!outbound_.empty() || left_)) write();
+}
+
+void WorkerProcess::arm() {
+  if (core_.next_tick() >= tick_at_) return;
+  tick_at_ = core_.next_tick();
+  after_in_process(std::max(tick_at_ - now(), Duration{0}), [this, at = tick_at_] {
+    if (at != tick_at_) return;
+    observe_batches();
+    tick_at_ = TimePoint::max();
+    handle(worker::Tick{});
+  });
 }
 
 void WorkerProcess::apply(worker::Execute& action) {
@@ -202,6 +221,7 @@ void WorkerProcess::apply(worker::Execute& action) {
                              parse_values(std::string(action.kept)),
                              action.client,
                              action.plan};
+  jobs_[action.thread]->skipped = std::move(action.skipped);
   if (jobs_[action.thread]->missing.empty()) return begin(action.thread);
   environment_.queue.after(environment_.latency(), life_, [this, thread = action.thread] { read_input(thread); });
 }
@@ -229,6 +249,7 @@ void WorkerProcess::read_input(std::uint32_t thread) {
 }
 
 void WorkerProcess::begin(std::uint32_t thread) {
+  jobs_[thread]->running_since = environment_.queue.now();
   const Job& job = *jobs_[thread];
   const Duration run = run_time(job);
   if (job.function.batched || !job.function.asks(job.input)) return end_after(thread, run);
@@ -237,19 +258,14 @@ void WorkerProcess::begin(std::uint32_t thread) {
 
 Duration WorkerProcess::run_time(const Job& job) const {
   Duration time{};
-  for (const std::string& input : inputs_of(job)) time += job.function.run_time(input) * spec_.slowness;
+  for (const std::string& input : inputs_of(job)) time += run_time(job, input);
   return time;
 }
 
 std::vector<std::string> WorkerProcess::inputs_of(const Job& job) {
   if (!job.function.batched) return {job.input};
-  std::vector<std::string> inputs;
-  if (job.function.runs) {
-    proto_batch::Reader reader(job.input);
-    for (std::string_view input; reader.next(input);) inputs.emplace_back(input);
-  } else {
-    inputs = unpack(job.input);
-  }
+  std::vector<std::string> inputs = all_inputs_of(job);
+  inputs.resize(std::min(inputs.size(), job.most_inputs));
   const auto takes_too_long = [&](const std::string& input) { return hash_of(input, job.attempt) % 16 == 0; };
   if (const auto last = std::ranges::find_if(inputs, takes_too_long); last != inputs.end())
     inputs.erase(last + 1, inputs.end());
@@ -265,7 +281,9 @@ bool WorkerProcess::kills(const Job& job) {
 
 // Belongs to the process and not to the connection, because running tasks continue when that ends.
 void WorkerProcess::end_after(std::uint32_t thread, Duration run) {
-  environment_.queue.after(run, life_, [this, thread] { finish(thread); });
+  environment_.queue.after(run, life_, [this, thread, timer = jobs_[thread]->timer = ++timers_] {
+    if (jobs_[thread] && jobs_[thread]->timer == timer) finish(thread);
+  });
 }
 
 // ---- tasks of tasks -----------------------------------------------------------------------------
@@ -352,6 +370,10 @@ worker::Result WorkerProcess::result_of(const Job& job) {
   std::vector<std::string> results;
   for (const std::string& input : inputs_of(job)) {
     worker::Result result = result_of_one(job, input);
+    if (std::ranges::count(job.skipped, results.size()) > 0) {
+      ++environment_.interventions.skipped;
+      result = worker::Failure{worker::FailureKind::kCancelled, "", "skipped"};
+    }
     if (auto* const failure = std::get_if<worker::Failure>(&result)) {
       failure->worker = spec_.name;
       failure->attempt = job.attempt;

@@ -77,6 +77,10 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
     std::string answer = {};
     bool answer_lost = false;
     bool wants_on = false;  // it has its answer, but no run slot
+    std::vector<std::uint32_t> skipped = {};
+    std::size_t most_inputs = SIZE_MAX;
+    std::optional<TimePoint> running_since = {};  // after its input was read
+    std::uint64_t timer = 0;                      // that ends it
   };
 
   FromWorker hello() override;
@@ -97,6 +101,16 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   void apply(worker::SendLeaving&) { outbound_.leaving = true; }
   void apply(worker::SendStatus& action) { outbound_.status = action; }
   void apply(worker::Left&) { left_ = true; }
+  void arm();
+
+  // ---- worker_batches.cpp
+  void apply(worker::SkipInput& action);
+  void apply(worker::Divide& action);
+  void observe_batches();
+  Duration run_time(const Job& job, const std::string& input) const;
+  std::size_t running_input(const Job& job) const;
+  static std::vector<std::string> all_inputs_of(const Job& job);
+
   void read_input(std::uint32_t thread);
   void begin(std::uint32_t thread);
   void ask(std::uint32_t thread);
@@ -126,6 +140,9 @@ class WorkerProcess final : public Dialler<FromWorker, ToWorker> {
   std::unique_ptr<ClientProcess> client_;
   std::optional<Job> finished_;  // the last one
   FromWorker outbound_;
+  std::uint32_t told_abandoned_ = 0;
+  std::uint64_t timers_ = 0;
+  TimePoint tick_at_ = TimePoint::max();
   bool open_ = false;  // there is a session in which to send
   bool leaving_ = false;
   bool stuck_ = false;

@@ -91,7 +91,7 @@ class CallArguments {
 };
 
 // Submits the plan when all arguments are available. If some of them failed, the cell settles with the first error.
-CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments);
+CellPtr submit_with(const PortPtr& port, const PlanPtr& plan, CallArguments arguments, TimePoint deadline);
 
 }  // namespace penstock::detail
 
@@ -110,7 +110,9 @@ auto Future<T>::then(const F& function, const Extra&... extra) const {
   arguments.add(*this);
   (arguments.add(extra), ...);
   const auto plan = arguments.plan_of(*port, call, detail::options_of(options_));
-  return Future<Result>(detail::submit_with(port, plan, std::move(arguments)), port_, options_);
+  return Future<Result>(
+      detail::submit_with(port, plan, std::move(arguments), detail::deadline_of(detail::options_of(options_))), port_,
+      options_);
 }
 
 }  // namespace penstock

@@ -64,6 +64,7 @@ struct Outcome {
   Few<KeptPart> kept = {};  // the parts of the value that are on workers, in the order of `at`
   std::shared_ptr<const std::string_view> large = {};  // if not null, the value, instead of `value`
   std::shared_ptr<const Run> many = {};  // for a run, instead of `value`; `run` is then the mean of its elements
+  bool is_divided = false;               // `value` has the first results of a run, whose next element still runs
 
   // The encoded value, without the parts that are on workers.
   std::string_view bytes() const { return large ? *large : std::string_view(value); }

@@ -31,6 +31,11 @@ inline const TaskOptions& options_of(const TaskOptionsPtr& options) {
   return options ? *options : usual;
 }
 
+// The deadline of a task that is submitted now.
+inline TimePoint deadline_of(const TaskOptions& options) {
+  return options.deadline ? end_after(*options.deadline) : TimePoint::max();
+}
+
 // Stages that are registered with a session. Immutable. The last reference removes them from the session.
 class Plan {
  public:
@@ -56,6 +61,7 @@ struct Encoded {
   SharedMemoryPtr large;  // if not null, the whole value, instead of `bytes`
   Few<KeptPart> kept;
   Few<std::shared_ptr<const void>> uses;  // keeps alive what the bytes refer to, such as broadcast values
+  TimePoint deadline = TimePoint::max();  // of the task whose input it is
 };
 
 // Whether a large result must be in this process when its cell settles.
@@ -97,7 +103,7 @@ class TaskPort {
   // returned handle is destroyed.
   virtual std::shared_ptr<void> expect_task(std::size_t bytes) = 0;
   // Runs a failed task again, as a new task.
-  virtual CellPtr submit_again(const FailedTask& task) = 0;
+  virtual CellPtr submit_again(const FailedTask& task, TimePoint deadline) = 0;
   // Cancels the task of the cell, which settles with TaskCancelled.
   virtual void cancel(const CellPtr& cell) = 0;
 

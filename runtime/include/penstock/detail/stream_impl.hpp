@@ -75,7 +75,7 @@ auto NodeHandle::run_async(CompletionToken&& completion, Token token, bool close
   return asio::async_initiate<CompletionToken, void(std::exception_ptr)>(
       [closes](auto handler, detail::GraphHold hold, detail::Shared<detail::NodeLife> life, Token held,
                detail::StreamAction&& run) {
-        detail::Completion done(std::move(handler), detail::running_loop(*life));
+        detail::Completion done(std::move(handler), detail::running_loop(*life), hold.get());
         detail::start_async(std::move(hold), life, std::move(held), closes, std::move(run), std::move(done));
       },
       completion, hold_, life_, std::move(token), std::move(action));
@@ -142,7 +142,7 @@ auto NodeHandle::async_drain(CompletionToken&& completion) const {
   return asio::async_initiate<CompletionToken, void(std::exception_ptr)>(
       [](auto handler, NodeHandle self) {
         Loop* const loop = self.life()->loop();
-        self.hold_->when_drained(detail::Completion(std::move(handler), loop).until_later(), loop);
+        self.hold_->when_drained(detail::Completion(std::move(handler), loop, self.hold_.get()).until_later(), loop);
       },
       completion, *this);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <asio/any_io_executor.hpp>
+#include <asio/associated_cancellation_slot.hpp>
 #include <asio/associated_executor.hpp>
 #include <asio/post.hpp>
 #include <asio/prefer.hpp>
@@ -10,6 +11,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/graph/graph.hpp"
 #include "penstock/loop.hpp"
 
 namespace penstock::detail {
@@ -30,17 +32,21 @@ Delivery::Done posted_to(const Executor& executor, Handler handler) {
   };
 }
 
+// A std::system_error with asio::error::operation_aborted.
+std::exception_ptr aborted_wait();
+
 // A completion handler that is called once, through one of the functions below. It runs on its associated executor, or
-// on completion_executor(loop) if it has none.
+// on completion_executor(loop) if it has none. Asio's cancellation calls it early, and `graph` then gets a later error.
 class Completion {
  public:
   template <class Handler>
-  Completion(Handler handler, Loop* loop) {
+  Completion(Handler handler, Loop* loop, const Shared<Graph>& graph) {
+    auto slot = asio::get_associated_cancellation_slot(handler);
     const auto usual = completion_executor(loop);
     const auto executor = asio::get_associated_executor(handler, usual);
     if constexpr (std::is_same_v<decltype(executor), const asio::any_io_executor>) {
       tell_ = std::move(handler);
-      if (loop != nullptr && executor == usual) {
+      if (loop != nullptr && executor == usual && !slot.is_connected()) {
         loop_ = loop;
       } else {
         tell_ = posted_to(executor, std::move(tell_));
@@ -48,6 +54,7 @@ class Completion {
     } else {
       tell_ = posted_to(executor, std::move(handler));
     }
+    if (slot.is_connected()) slot.assign(make_cancellable(graph));
   }
 
   // Call it in a callback of the loop that does nothing afterwards. A handler that belongs to the loop runs
@@ -60,6 +67,8 @@ class Completion {
   Delivery::Done until_later() &&;
 
  private:
+  absl::AnyInvocable<void(asio::cancellation_type)> make_cancellable(Shared<Graph> graph);
+
   Loop* loop_ = nullptr;  // the loop on which tell_ must run; null if tell_ posts to its executor itself
   Delivery::Done tell_;
 };

@@ -1,0 +1,53 @@
+// Converts deadlines from the monotonic clock of a peer to that of this process. The clocks need not be equal.
+//
+// A remaining time would not do, because a message can wait for long in a buffer or in a stopped process. So each message
+// says when it was sent, and the quickest recent one gives the difference of the clocks. A converted deadline is late by
+// the travel time of that message.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <utility>
+
+namespace penstock::proto_clock {
+
+using TimePoint = std::chrono::steady_clock::time_point;
+
+// A time as it is sent. 0 stands for TimePoint::max(), which means none.
+inline std::uint64_t number_of(TimePoint time) {
+  return time == TimePoint::max() ? 0 : static_cast<std::uint64_t>(time.time_since_epoch().count());
+}
+
+class PeerClock {
+ public:
+  void observe(std::uint64_t sent_ns, TimePoint now) {
+    if (sent_ns == 0) return;
+    const Duration sent = plausible(sent_ns);
+    if (sent - period_began_ >= kPeriod) {
+      previous_ = std::exchange(current_, Duration::max());
+      period_began_ = sent;
+    }
+    current_ = std::min(current_, now.time_since_epoch() - sent);
+  }
+
+  // Returns TimePoint::max() for 0, and before the first message.
+  TimePoint local(std::uint64_t time_ns) const {
+    if (time_ns == 0 || current_ == Duration::max()) return TimePoint::max();
+    return TimePoint(plausible(time_ns) + std::min(previous_, current_));
+  }
+
+ private:
+  using Duration = std::chrono::nanoseconds;
+
+  // Older messages are forgotten, because clocks drift.
+  static constexpr std::chrono::seconds kPeriod{5};
+
+  static Duration plausible(std::uint64_t ns) { return Duration(std::min(ns, std::uint64_t{1} << 62U)); }
+
+  Duration period_began_{};
+  Duration previous_ = Duration::max();
+  Duration current_ = Duration::max();
+};
+
+}  // namespace penstock::proto_clock
