@@ -23,7 +23,11 @@ void SlabPool::allocate(std::size_t size, std::uint32_t alignment) {
   }
   alignment_ = alignment;
   const std::size_t bytes = size * capacity(open_);
-  slabs_[open_].values = is_over_aligned() ? ::operator new(bytes, std::align_val_t(alignment)) : ::operator new(bytes);
+  if (is_over_aligned()) {
+    slabs_[open_].values = ::operator new(bytes, std::align_val_t(alignment));
+  } else {
+    slabs_[open_].values = ::operator new(bytes);
+  }
 }
 
 // One empty slab stays, so that a value that comes and goes allocates nothing.
@@ -34,8 +38,10 @@ void SlabPool::retire(SlabId number) {
 }
 
 void SlabPool::free_memory(SlabId number) {
-  if (void* const values = std::exchange(slabs_[number].values, nullptr))
-    is_over_aligned() ? ::operator delete(values, std::align_val_t(alignment_)) : ::operator delete(values);
+  void* const values = std::exchange(slabs_[number].values, nullptr);
+  // With ?: instead, clang 16 makes both calls.
+  if (is_over_aligned()) return ::operator delete(values, std::align_val_t(alignment_));
+  ::operator delete(values);
 }
 
 }  // namespace penstock::detail
