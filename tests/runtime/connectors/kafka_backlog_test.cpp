@@ -220,10 +220,9 @@ TEST_F(KafkaBacklog, ATableWaitsForAnOpenTransaction) {
   OpenTransaction transaction(kafka.addresses(), "0");
   kafka.fill("t", 0, 1, 1);
   const auto keys = ask(read());
-  detail::patience.until_log = 3s;
   start();
   keys.emit("1");
-  EXPECT_TRUE(logs("the table of 'rows' has been waiting"));
+  EXPECT_TRUE(logs("t [0], whose next messages follow an open transaction"));
   transaction.commit();
   EXPECT_EQ(seen.next(), "1");
 }

@@ -30,9 +30,10 @@ std::vector<std::string> LongWaits::look(const Waits& waits, TimePoint now) {
   for (const auto& [subject, holdup] : waits) {
     Known& known = known_.try_emplace(subject, Known{holdup, now}).first->second;
     const Duration waited = now - known.since;
-    if (known.is_told || waited < detail::patience.until_log.load() || quiet_until_.contains(subject)) continue;
+    if (known.is_told || waited < detail::patience.until_log.load() || quiet_until_.contains({subject, holdup.cause}))
+      continue;
     known.is_told = true;
-    quiet_until_[subject] = now + std::chrono::minutes{5};
+    quiet_until_[{subject, holdup.cause}] = now + std::chrono::minutes{5};
     notices.push_back(subject + " has been waiting for " + std::to_string(waited / std::chrono::seconds{1}) +
                       " s for " + holdup.partition + ", " + words_for(holdup.cause));
   }

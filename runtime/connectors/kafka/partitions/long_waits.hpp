@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "penstock/loop.hpp"
@@ -10,7 +11,7 @@
 
 namespace penstock::kafka {
 
-// Each wait gets one notice, and each waiting node at most one in five minutes. It reads no clock.
+// Each wait gets one notice, and each node at most one in five minutes for the same cause. It reads no clock.
 class LongWaits {
  public:
   using Waits = std::map<std::string, AssignedPartitions::Holdup>;  // by the subject of the notice
@@ -26,7 +27,7 @@ class LongWaits {
   };
 
   std::map<std::string, Known> known_;
-  std::map<std::string, TimePoint> quiet_until_;
+  std::map<std::pair<std::string, AssignedPartitions::Holdup::Cause>, TimePoint> quiet_until_;
 };
 
 }  // namespace penstock::kafka
