@@ -19,4 +19,4 @@ COPY --from=build /out/setup /opt/program/setup
 RUN xargs -a /opt/program/setup/packages.txt /opt/program/setup/add-packages.sh $PACKAGES
 COPY --from=build /out/files /
 USER 10001
-ENV PENSTOCK_APP=/opt/program/run
+ENV PENSTOCK_APP=/opt/program/run LD_LIBRARY_PATH=/opt/program/lib

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Usage: build.sh PROGRAM [CMAKE OPTION...]
 # Builds the project in /opt/program/source. PROGRAM is the file name of an executable, or empty if there is only one.
-# /out/files gets the program and its own libraries. They keep their paths, because the program looks for them there.
+# /out/files gets the program and its own libraries. Those of the project keep their paths, because the program looks for them there.
 # /out/setup gets the names of the Debian packages that have its other libraries.
 set -euo pipefail
 wanted=$1
@@ -34,7 +34,9 @@ chmod +x /out/files/opt/program/run
   real=$(realpath "$file")
   if owner=$(dpkg --search "$real" 2>/dev/null || dpkg --search "${real#/usr}" 2>/dev/null); then
     echo "${owner%%:*}"
-  else
+  elif [[ $file == /opt/program/* ]]; then
     install -D "$file" "/out/files$file"
+  else
+    install -D -t /out/files/opt/program/lib "$file"
   fi
 done | sort -u >/out/setup/packages.txt
