@@ -92,8 +92,7 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
   claim.is_interrupted = [life = survey.plans.front().node->life()] { return life->is_interrupted(); };
   for (const NodePlan& plan : survey.plans) {
     if (plan.form.reach) claim.servers.push_back(plan.form.reach);
-    if (plan.is_root && !plan.form.has_state && !plan.form.may_read_again)
-      claim.servers_without_replay.push_back(plan.form.reach);
+    if (plan.is_root && !plan.form.has_state) claim.servers_without_replay.push_back(plan.form.reach);
   }
   const Interrupts interrupts(end_standby);
   StandbyCheck check(claim, survey, options, mark);

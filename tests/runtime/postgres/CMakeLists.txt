@@ -23,6 +23,15 @@ target_link_libraries(table_writer PRIVATE penstock::postgres penstock::persist)
 add_test(NAME postgres_sink COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/sink_test.py)
 set_tests_properties(postgres_sink PROPERTIES LABELS integration TIMEOUT 600 COST 40
                      ENVIRONMENT TABLE_WRITER=$<TARGET_FILE:table_writer>)
+if(TARGET penstock::mqtt AND TARGET penstock::dashboard)
+  penstock_test_program(shaped_copy shaped_copy.cpp)
+  target_link_libraries(shaped_copy PRIVATE penstock::postgres penstock::persist penstock::mqtt penstock::net penstock::dashboard)
+  foreach(name IN ITEMS fitting_copies server_answers)
+    add_test(NAME ${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+    set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 600 COST 60
+                         ENVIRONMENT "${programs};SHAPED_COPY=$<TARGET_FILE:shaped_copy>")
+  endforeach()
+endif()
 
 # The tests of persist() on the other store, without compiling them again. The symbol is PersistDoor::open().
 string(CONCAT symbol _ZN8penstock6detail11PersistDoor4openERKNS_10NodeHandleE

@@ -52,7 +52,7 @@ class Process(subprocess.Popen):
         return self.wait(60)
 
 
-class Standby(unittest.TestCase):
+class WithServer(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = pathlib.Path(tempfile.mkdtemp())
@@ -115,6 +115,8 @@ class Standby(unittest.TestCase):
         self.assertEqual(copy.end(signal.SIGCONT), 1, copy.log())
         self.assertRegex(copy.log(), "has lost the lock of 'counts'.* has taken over")
 
+
+class Standby(WithServer):
     def test_a_standby_takes_over_after_a_kill_and_after_a_stop(self):
         active = self.copy().says("runs 'counts'")
         for how in (signal.SIGKILL, signal.SIGTERM):

@@ -21,6 +21,7 @@
 // of the program runs each shard. In the others, persist() blocks until they can take over, and SIGINT or SIGTERM exits the
 // process with 0, without destructors. While the server is unreachable, snapshots wait, and an element that reaches a sink
 // without an outbox blocks its thread. If another copy has taken over, the sources stop, and run() returns 1.
+// A standby checks the state while it waits, and throws if its nodes do not fit. It tries upgrades in a forked process.
 //
 // Parameters:
 // - path: the state file, which only one program can use at a time. Or "postgresql://user@host/database", or "host=... dbname=...".
