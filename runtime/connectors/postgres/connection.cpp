@@ -304,9 +304,11 @@ void Connection::throw_error_of(Result result) {
   if (code.empty()) fail(PQresultErrorMessage(result.get()));
   const std::string detail = field(PG_DIAG_MESSAGE_DETAIL);
   const std::string text = field(PG_DIAG_MESSAGE_PRIMARY) + " (" + code + ")" + (detail.empty() ? "" : ". " + detail);
-  if ((!address_.lock_timeout && has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"})) ||
-      PQstatus(link_.get()) == CONNECTION_BAD)
-    fail(text);
+  // The stop before a wraparound and a full table have the same code as a row that is too large.
+  const bool is_full = code == "54000" && has_class(field(PG_DIAG_SOURCE_FUNCTION),
+                                                    {"GetNewTransactionId", "GetNewMultiXactId", "mdextend"});
+  const bool is_outage = is_full || has_class(code, {"08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03"});
+  if ((!address_.lock_timeout && is_outage) || PQstatus(link_.get()) == CONNECTION_BAD) fail(text);
   throw ServerError(message(text), std::move(result));
 }
 

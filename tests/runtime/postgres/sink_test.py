@@ -310,7 +310,7 @@ class Sink(unittest.TestCase):
             hosts = [f"host=127.0.0.1,{self.server.folder}", f"port={silent.getsockname()[1]},5432", "user=postgres"]
             pathlib.Path("services").write_text("\n".join(["[shop]", *hosts, "connect_timeout=2", ""]))
             for db, setting in (" ".join(hosts), "PGCONNECT_TIMEOUT=2"), ("service=shop", "PGSERVICEFILE=services"):
-                self.assertIn("no answer within 2 s", self.write("plain", append="t", db=db, env=[setting, "PENSTOCK_LOG=info"]))
+                self.assertIn("no answer within 2 s", self.write("plain", append="t", db=db, env=[setting, "PENSTOCK_LOG_LEVEL=info"]))
         self.expect(2)
 
     def pooler(self):
