@@ -8,7 +8,7 @@
 namespace penstock::postgres {
 
 // Schemas that were chosen, such as one for tests and one for production, may well have equal names.
-std::string meet_namesakes(StateSession& session, const std::string& name, std::size_t shard) {
+std::string meet_namesakes(StateSession& session, const std::string& name, std::size_t shard) try {
   enum Fact : std::uint8_t { kTable, kSchema, kOwnSchema, kIsRunning, kIsReadable };
   const std::string key = std::to_string(static_cast<std::int32_t>(detail::Checksum().add(name).add(shard).value()));
   session.ask("SELECT pg_try_advisory_lock('penstock_format'::regclass::int, $1)", {key});
@@ -34,6 +34,8 @@ std::string meet_namesakes(StateSession& session, const std::string& name, std::
            "copies as "
            "one user. Otherwise choose another .name, or set a search_path without \"$user\"";
   }
+  return "";
+} catch (const ServerError&) {  // another user may change those tables at any time
   return "";
 }
 
