@@ -57,7 +57,8 @@ void Core::write(Actions& out) {
   if (outgoing_.program) out.emplace_back(SendProgramPiece{});
   outgoing_.shared = outgoing_.unsent;
   for (std::size_t bytes = 0; !outgoing_.tasks.empty() && bytes < proto_limits::kBatchBytes;) bytes += send_next(out);
-  connection_.writing = out.size() > before;
+  // A task may have failed instead, and then no Written follows.
+  connection_.writing = std::any_of(out.begin() + static_cast<std::ptrdiff_t>(before), out.end(), is_sent);
   outgoing_.is_due = outgoing_.unsent > 0 || outgoing_.program;
 }
 

@@ -102,17 +102,27 @@ absl::AnyInvocable<void(asio::cancellation_type)> Completion::make_cancellable(S
   struct Once {
     Delivery::Done tell;
     std::atomic<bool> is_told{false};
+    Shared<Graph> graph;
   };
   const auto once = std::make_shared<Once>();
-  once->tell = std::exchange(tell_, [once, graph = std::move(graph)](std::exception_ptr error) {
+  once->graph = std::move(graph);
+  key_ = once.get();
+  once->tell = std::exchange(tell_, [once](std::exception_ptr error) {
     if (!once->is_told.exchange(true)) return std::exchange(once->tell, nullptr)(std::move(error));
-    if (error) graph->report(std::move(error));
+    if (error) once->graph->report(std::move(error));
   });
   // Weak, because the handler may own the slot.
   return [weak = std::weak_ptr(once)](asio::cancellation_type) {
     const auto waiting = weak.lock();
-    if (waiting && !waiting->is_told.exchange(true)) std::exchange(waiting->tell, nullptr)(aborted_wait());
+    if (!waiting || waiting->is_told.exchange(true)) return;
+    waiting->graph->end_drain(waiting.get());
+    std::exchange(waiting->tell, nullptr)(aborted_wait());
   };
+}
+
+void Completion::tell_when_drained(Graph& graph, Loop* loop) && {
+  const void* const key = key_;
+  graph.when_drained(std::move(*this).until_later(), loop, key);
 }
 
 void Completion::tell_later(std::exception_ptr error) && {

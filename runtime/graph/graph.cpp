@@ -67,7 +67,7 @@ struct Graph::Errors {
   std::exception_ptr first;
   bool first_is_logged = false;
   ErrorHandler handler;
-  std::vector<Waiter> waiters;
+  std::vector<std::pair<const void*, Waiter>> waiters;
   std::optional<ErrorLog> log;  // from the first unhandled error on
   unsigned winding_down = 0;    // sources; see begin_wind_down()
   std::vector<std::pair<Change, std::weak_ptr<GraphWatcher>>> watchers;
@@ -210,7 +210,7 @@ void Graph::begin_flight() {
 
 void Graph::end_flight() {
   if (in_flight_.take_from_several()) return;
-  std::vector<Waiter> waiters;
+  std::vector<std::pair<const void*, Waiter>> waiters;
   Watchers watchers;
   std::exception_ptr error;
   {
@@ -226,7 +226,7 @@ void Graph::end_flight() {
     }
   }
   wake_all(watchers);
-  for (auto& waiter : waiters) waiter(error);
+  for (auto& [key, waiter] : waiters) waiter(error);
 }
 
 void Graph::report(std::exception_ptr error) {
@@ -303,7 +303,19 @@ std::exception_ptr Graph::take_error() {
   return errors ? std::exchange(errors->first, nullptr) : nullptr;
 }
 
-void Graph::when_drained(Waiter waiter, Loop* loop) {
+void Graph::end_drain(const void* key) {
+  UniqueLock lock(shape_mutex());
+  auto& waiters = errors().waiters;
+  const auto found =
+      std::find_if(waiters.begin(), waiters.end(), [key](const auto& each) { return each.first == key; });
+  if (found == waiters.end()) return;
+  Waiter waiter = std::move(found->second);
+  waiters.erase(found);
+  lock.unlock();
+  waiter(nullptr);
+}
+
+void Graph::when_drained(Waiter waiter, Loop* loop, const void* key) {
   try {
     check_after_fork();
   } catch (const LoopError&) {
@@ -319,7 +331,7 @@ void Graph::when_drained(Waiter waiter, Loop* loop) {
     UniqueLock lock(shape_mutex());
     Graph& whole = root();
     if (keeps_drain_waiting()) {
-      errors().waiters.push_back(std::move(waiter));
+      errors().waiters.emplace_back(key, std::move(waiter));
       const Watchers watchers = watchers_of(Change::kActivity);
       lock.unlock();
       return wake_all(watchers);

@@ -195,6 +195,7 @@ TEST_P(IndependentFutures, AreLikeAStreamWhichKeepsItsElementsAndErrorsAfterACan
   door_.open();
   EXPECT_THROW(source.drain(), Error);
   EXPECT_EQ(results, 2);
+  EXPECT_NO_THROW(source.drain());
 }
 
 }  // namespace

@@ -78,6 +78,7 @@ FAULTS = [
     ("the rest of an interrupted run begins at its first element", "../run_task.cpp",
      "RunValues(inputs).subspan(begun)", "RunValues(inputs).first(elements - begun)"),
     ("the rest of a divided batch is not sent again", "outcomes.cpp", " send_again(batch[i], *task);", " {}"),
+    ("a failed task counts as a message", "sending.cpp", "out.end(), is_sent);", "out.end(), [](auto&) { return true; });"),
     ("a deadline does not wake the client", "core.cpp", "  if (!deadlines_.empty() && (!next", "  if (false && (!next"),
     ("a dropped element of a lost run gets a task", "../run_task.cpp",
      "    if (input.empty()) return all.add(std::string_view());  // dropped before\n", ""),

@@ -11,10 +11,8 @@
 // the workers of other tasks read it from there. If that worker dies, the task runs again when the result is needed.
 //
 // All functions with the prefix async_ support Asio's cancellation, and then fail with a std::system_error whose code is
-// operation_aborted. Their tasks continue, so you can wait again. Only async_get() of a temporary future also cancels its task:
-//
-//   co_await (future.async_get() || timer.async_wait(asio::use_awaitable));                 // the task continues
-//   co_await (client.submit(increment, 1).async_get() || timer.async_wait(asio::use_awaitable));   // the task is cancelled
+// operation_aborted. Their tasks continue, so you can wait again. Only async_get() of a temporary future also cancels its task, as in
+// `client.submit(f).async_get() || timer.async_wait(asio::use_awaitable)`.
 //
 // Errors: get() throws a type derived from TaskError: see task_error.hpp. If the client closes, unfinished tasks fail
 // with TaskCancelled, and so does get() for a large result that was not read before. An empty future throws Error.

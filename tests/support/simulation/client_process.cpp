@@ -186,7 +186,7 @@ detail::CellPtr ClientProcess::submit(const PlanPtr& plan, detail::Encoded input
     event.input.parts.push_back({part.at, static_cast<const Stored&>(*part.value).id});
   }
   if (!run_at.worker.empty()) event.near = std::make_shared<const std::string>(run_at.worker);
-  if (run_at.within > Duration{0}) event.deadline = now() + run_at.within;
+  if (run_at.within != Duration{0}) event.deadline = now() + run_at.within;
   environment_.report.note("submit (client, id)", number_, cell->id);
   handle(std::move(event));
   return cell;

@@ -148,6 +148,7 @@ Stream::LinkPtr Stream::first_link(std::string input) {
   if (environment_.random.chance(spec_.near_percent)) where.worker = environment_.some_worker();
   where.only = !where.worker.empty() && spec_.pinned;
   where.within = spec_.deadline;
+  if (where.within > Duration{0} && environment_.random.chance(10)) where.within = Duration{-1};
   const auto want =
       spec_.shape == Shape::kTask || spec_.shape == Shape::kFilter ? detail::Want::kHere : detail::Want::kAnywhere;
   auto link = std::make_shared<Link>(Link{{}, std::move(input), function_, where.only});

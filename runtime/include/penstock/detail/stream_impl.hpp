@@ -142,7 +142,7 @@ auto NodeHandle::async_drain(CompletionToken&& completion) const {
   return asio::async_initiate<CompletionToken, void(std::exception_ptr)>(
       [](auto handler, NodeHandle self) {
         Loop* const loop = self.life()->loop();
-        self.hold_->when_drained(detail::Completion(std::move(handler), loop, self.hold_.get()).until_later(), loop);
+        detail::Completion(std::move(handler), loop, self.hold_.get()).tell_when_drained(*self.hold_, loop);
       },
       completion, *this);
 }

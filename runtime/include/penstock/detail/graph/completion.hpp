@@ -65,12 +65,15 @@ class Completion {
   // Returns a function that any thread may call later. Until then it counts as outstanding work of the handler's
   // executor.
   Delivery::Done until_later() &&;
+  // Calls the handler when the graph has drained.
+  void tell_when_drained(Graph& graph, Loop* loop) &&;
 
  private:
   absl::AnyInvocable<void(asio::cancellation_type)> make_cancellable(Shared<Graph> graph);
 
   Loop* loop_ = nullptr;  // the loop on which tell_ must run; null if tell_ posts to its executor itself
   Delivery::Done tell_;
+  const void* key_ = nullptr;  // of a wait that can be cancelled
 };
 
 }  // namespace penstock::detail

@@ -157,7 +157,9 @@ class Graph : public Counted {
   // Calls waiter(error) when nothing is in flight. `error` is the first error since the last drain(), or null. Calls it
   // immediately if nothing is in flight, or if check_after_fork() throws. If `loop` is not null and ends first, the
   // waiter is destroyed without a call.
-  void when_drained(Waiter waiter, Loop* loop = nullptr);
+  void when_drained(Waiter waiter, Loop* loop = nullptr, const void* key = nullptr);
+  // Calls the waiter with this key now, without taking the error.
+  void end_drain(const void* key);
 
   // Throws LoopError if this process was made by fork() and a loop of the graph runs only in the parent.
   void check_after_fork();
