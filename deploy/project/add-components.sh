@@ -22,4 +22,4 @@ for component in "$@"; do
 done
 cmake "${options[@]}" "$build"
 cmake --build "$build" --target "${targets[@]}"
-cmake --install "$build" --component dev >/dev/null
+cmake --install "$build" --strip >/dev/null
