@@ -32,7 +32,7 @@ PERSIST = pathlib.Path("runtime/persist/include/penstock")
 PARTS = ("Learn", "Do", "Operate", "Look up")  # headings of docs/README.md, which lists their pages in order
 GROUPS = {
     **{part: [] for part in PARTS}, "Core": [],
-    "Transform": "map map_async map_blocking map_batches starmap pluck flatten concat accumulate scan keyed_accumulate frequencies",
+    "Transform": "map map_async map_blocking map_batches starmap pluck flatten concat accumulate scan keyed_accumulate keyed_process frequencies",
     "Filter": "filter remove unique slice take_until",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
     "Time and flow": "buffer rate_limit delay latest debounce throttle",
@@ -44,12 +44,12 @@ GROUPS = {
 CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "Queue", "token": "Token",
         "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
         "loop": "Loop", "virtual_loop": "VirtualLoop",
-        "aggregates": "Aggregates", "totals": "Totals", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
+        "aggregates": "Aggregates", "totals": "Totals", "key_states": "states_of", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
         "run": "run", "saved_state": "SavedState", "shard": "Shard", "stored": "Stored", "transactional_sink": "TransactionalSink",
         "blocking_threads": "BlockingThreads", "persist_options": "PersistOptions", "codec": "Encoding", "codecs/opencv": "OpenCV", "codecs/eigen": "Eigen",
         "codecs/nlohmann_json": "nlohmann::json"}
 EVENT_TIME = {"event_time": None, "event_time/windows": "tumbling, hopping, session", "event_time/as_of": None,
-              "event_time/interval_join": None, "event_time/keyed_process": None,
+              "event_time/interval_join": None, "event_time/keyed_process": "keyed_process with timers",
               "event_time/window_result": "WindowResult", "event_time/options": "Options for event time"}
 RECORDS = {"formats": "Records", "formats/from_csv": None, "formats/to_csv": None, "formats/from_jsonl": None,
            "formats/to_jsonl": None, "formats/json": "parse_json and to_json", "formats/dead_letter_file": None,
@@ -78,6 +78,8 @@ class Page:
         header = self.path.suffix == ".hpp" and group != "Files"
         self.title = title or (self.path.stem if header else str(self.path))
         self.file = (self.path.stem if header else str(self.path).replace("/", "-")) + ".html"
+        if self.path.parent.name == "event_time" and (ROOT / RUNTIME / "nodes" / self.path.name).exists():
+            self.file = "event_time-" + self.file
         self.body, self.summary = "", ""
 
 

@@ -5,6 +5,7 @@
 #include <csignal>
 #include <map>
 #include <numeric>
+#include <penstock/key_states.hpp>
 #include <penstock/penstock.hpp>
 #include <stdexcept>
 #include <string>
@@ -65,6 +66,19 @@ std::string text_key_of(int x, int keys) {
 int fails_at_multiples_of_499(int x) { return x % 499 == 7 ? throw std::runtime_error("map") : x; }
 long mixed_or_failure(long state, int x) {
   return x % 701 == 3 ? throw std::runtime_error("state") : (state * 31 + x) % 1'000'003;
+}
+
+TEST_F(KeyedRuns, TheApplicationReadsStatesThatAreAtLeastAsNewAsTheResults) {
+  const Client client = threads();
+  const auto counts = source.scatter(client).keyed_accumulate(key_of, count_real, 0);
+  const auto states = states_of<int, int>(counts);
+  counts.gather().sink([&](const Counts& result) { EXPECT_GE(states.get(result.first), result.second); });
+  emit(0, 1000);
+  source.close();
+  EXPECT_EQ(states.get(7), 20);
+  EXPECT_EQ(states.get(50), std::nullopt);
+  EXPECT_EQ(states.keys().size(), 50U);
+  EXPECT_THROW((states_of<int, float>(counts)), Error);
 }
 
 TEST_F(KeyedRuns, GiveTheLocalResultsForFewAndManyKeysAlsoIfElementsFailOrAreDropped) {

@@ -50,6 +50,10 @@ set(compile_fail_cases
   key_without_hash
   keyed_accumulate_fraction
   keyed_accumulate_function
+  keyed_process_copies_state
+  keyed_process_no_output
+  keyed_process_timers
+  states_of_types
   loose_enum
   map_async_no_awaitable
   map_of_parts

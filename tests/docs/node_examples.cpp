@@ -3,6 +3,7 @@
 #include <asio/awaitable.hpp>
 #include <chrono>
 #include <iostream>
+#include <penstock/key_states.hpp>
 #include <penstock/runtime.hpp>
 #include <string>
 #include <tuple>
@@ -68,6 +69,18 @@ void flatten(penstock::Stream<std::string> lines) { lines.map(split_words).flatt
 
 void frequencies(penstock::Stream<std::string> words) {
   words.frequencies().sink([](const auto& counts) { std::cout << counts.size() << " different words\n"; });
+}
+
+void keyed_process(const penstock::Stream<Order>& orders) {
+  // Numbers the orders of each symbol, and begins again after a quiet hour.
+  orders.keyed_process(&Order::symbol, 0, [](int& count, const Order&) { return ++count; }, {.expire_after = 1h});
+}
+
+void key_states(const penstock::Stream<Order>& orders) {
+  const auto counts = orders.keyed_accumulate(
+      &Order::symbol, [](int count, const Order&) { return count + 1; }, 0);
+  const auto by_symbol = penstock::states_of<std::string, int>(counts);
+  std::cout << by_symbol.get("ACME").value_or(0) << '\n';
 }
 
 void show_count(const std::pair<std::string, int>& count);

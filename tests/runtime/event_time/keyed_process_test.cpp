@@ -1,4 +1,5 @@
 // Tests keyed_process().
+#include "penstock/key_states.hpp"
 #include "tests/runtime/event_time/time_case.hpp"
 
 namespace penstock::testing {
@@ -35,6 +36,26 @@ TEST_F(KeyedProcess, GetsElementsAndTimersInTheOrderOfTheirTimes) {
   EXPECT_THAT(after({{100, "b"}}), ElementsAre("b 2 at 14"));
   EXPECT_THAT(after_end(), ElementsAre("b 1 at 105 end"));
 }
+
+// A ride is long if it has no end within 10 s of its start. The value 1 is a start.
+TEST_F(KeyedProcess, FindsLongRidesWhoseStartsOrEndsAreLate) {
+  const auto results = with_time(source, 1).keyed_process<std::string>(
+      &Event::key, 0,
+      [](int& late, const Event& event, Context& context) {
+        late = context.is_late() ? 1 : 0;
+        event.value == 1 ? context.wake_at(context.time() + 10s) : context.forget();
+      },
+      [](int& late, Context& context) { context.emit(context.key() + (late == 1 ? " late" : "")); },
+      {.process_late = true});
+  results.sink([this](const std::string& alert) { lines.push_back(alert); });
+  EXPECT_THAT(after({{1, "short", 1}, {8, "endless", 1}, {3, "short", 0}}), IsEmpty());
+  EXPECT_THAT(after({{30, "long", 0}}), ElementsAre("endless"));
+  EXPECT_THAT(after({{2, "long", 1}}), ElementsAre("long late"));
+  EXPECT_THAT(after_end(), IsEmpty());
+  EXPECT_THAT((states_of<std::string, int>(results).keys()), ElementsAre("endless"));
+}
+
+TEST_F(KeyedProcess, RefusesExpiryByTheClock) { EXPECT_THROW(alerts({.expire_after = 1s}), Error); }
 
 TEST_F(KeyedProcess, SendsFailedElementsToThePolicy) {
   const Stream<Failure> errors;

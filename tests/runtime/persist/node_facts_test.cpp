@@ -225,7 +225,6 @@ TEST_F(FileTable, AnEditedFileIsReadAgain) {
   folder.write("table/rows", "a22\n");
   folder.write("in", "a\nb\na\n");
   EXPECT_EQ(look_up_in("table/rows"), "a22");
-  EXPECT_THAT(std::exchange(problems.text, ""), HasSubstr("Rows that were deleted from it stay"));
   EXPECT_EQ(look_up_in("table/rows"), "");
   EXPECT_EQ(problems.text, "");
 }

@@ -129,6 +129,13 @@ Events summed(const Windows& windows, Workbench& bench) {
   bench.write(results.late(), Agreement::kExact);
   return results.map(of_result);
 }
+inline Events mixed_by_key(const Events& in, const KeyedProcessOptions& options) {
+  const auto mix = [](Event& state, const Event& event, auto& context) {
+    if (event.value % 7 == 0) context.forget();
+    return state = mixed(state, event);
+  };
+  return in.keyed_process(key_of, Event(), mix, options);
+}
 
 struct Step {
   static constexpr unsigned kQueues = 1;    // a cut waits in it
@@ -275,6 +282,17 @@ inline const std::vector<Step> kSteps = {
     const auto call = [calls](const Event& e) { return ++*calls % 16 == 0 ? throw Unavailable("down") : e; };
     return in.map_blocking(call, 2).on_error(ErrorPolicy::wait_out(ErrorPolicy::raise(), b.pause(20))); }},
   STEP("take_until", 0) { return in.take_until([](const Event& e) { return e.value % 29 == 0; }).named(b.name()); }},
+  STEP("keyed_process in the order of arrival", 0) { return mixed_by_key(in, {}).named(b.name()); }},
+  STEP("keyed_process with idle keys", Step::kClock) { return mixed_by_key(in, {.expire_after = b.pause(55)}).named(b.name()); }},
+  STEP("keyed_process with late elements", 0) {
+    const auto on_element = [](Event& state, const Event& event, auto& context) {
+      state = mixed(state, context.is_late() ? next_value(event) : event);
+      context.wake_at(context.time() + 20ms); };
+    const auto on_timer = [](Event& state, auto& context) { context.emit(state); };
+    return with_times(in).keyed_process<Event>(key_of, Event(), on_element, on_timer, {.process_late = true}).named(b.name()); }},
+  STEP("look_up with tombstones", Step::kClock | Step::kJoins) {
+    return in.look_up(other).by(key_of, key_of, [](const Event& row) { return row.value % 3 == 0; }).named(b.name())
+        .map([](const std::pair<Event, std::optional<Event>>& pair) { return mixed(pair.second.value_or(Event()), pair.first); }); }},
 };
 #undef STEP
 // clang-format on

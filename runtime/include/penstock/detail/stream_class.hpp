@@ -130,6 +130,8 @@ class NodeHandle {
   // timeout do not count: close() emits them. Throws LoopError on the loop's own thread: use async_drain() there.
   void drain() const;
   // Like drain(), but does not block: calls an Asio completion token with a std::exception_ptr.
+  //
+  // Asio's cancellation ends only the wait, with operation_aborted. An error stays for the next drain().
   template <class CompletionToken = asio::use_awaitable_t<>>
   auto async_drain(CompletionToken&& completion = {}) const;
 
@@ -235,6 +237,7 @@ class Stream : public NodeHandle {
   // Like emit(), but does not block: calls an Asio completion token with a std::exception_ptr.
   //
   // Elements enter the graph in the order of the calls. The graph lives at least until the completion.
+  // Asio's cancellation ends only the wait, with operation_aborted. The call still takes effect, and drain() gets its error.
   template <class CompletionToken = asio::use_awaitable_t<>>
     requires(!std::is_same_v<std::remove_cvref_t<CompletionToken>, Token>)
   auto async_emit(T value, CompletionToken&& completion = {}) const;
@@ -248,6 +251,8 @@ class Stream : public NodeHandle {
   // else the first one that no emit() has thrown. Calling it twice has no effect.
   void close() const { close_outlet(*outlet_); }
   // Like close(), but does not block: calls an Asio completion token with a std::exception_ptr.
+  //
+  // Asio's cancellation ends only the wait, with operation_aborted. The call still takes effect, and drain() gets its error.
   template <class CompletionToken = asio::use_awaitable_t<>>
   auto async_close(CompletionToken&& completion = {}) const;
 

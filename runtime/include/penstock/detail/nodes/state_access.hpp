@@ -38,7 +38,7 @@ class StateAccess {
   };
 
   // `type` is that of the pointer to the table.
-  StateAccess(const void* table, const std::type_info& type) : table_(table), type_(type) {}
+  StateAccess(void* table, const std::type_info& type) : table_(table), type_(type) {}
   StateAccess(const StateAccess&) = delete;
   StateAccess& operator=(const StateAccess&) = delete;
 

@@ -1,0 +1,167 @@
+// The node of look_up(). See nodes/look_up.hpp.
+#pragma once
+
+#include <any>
+#include <cstddef>
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/nodes/join.hpp"
+#include "penstock/detail/nodes/latest_rows.hpp"
+#include "penstock/detail/nodes/state_access.hpp"
+#include "penstock/detail/nodes/table_load.hpp"
+#include "penstock/detail/time/by_time.hpp"
+
+namespace penstock::detail {
+
+template <class T, class Row, class Key, class RowKey, class Tombstone>
+class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::pair<T, std::optional<Row>>, T, Row>,
+                   public StateAccess {
+  using Out = std::pair<T, std::optional<Row>>;
+  using K = KeyOf<RowKey, Row>;
+  static_assert(std::is_convertible_v<KeyOf<Key, T>, K>, "by() of look_up() needs two keys of the same type");
+  static_assert(kCopyable<Row>, "look_up() emits a row several times: map() others to a std::shared_ptr");
+
+ public:
+  LookUpNode(const NodeContext& context, Key key, RowKey row_key, Tombstone is_tombstone, const LookUpOptions& options)
+      : Join<LookUpNode, Out, T, Row>(context, "look_up", {.has_table = true}),
+        StateAccess(&rows_, typeid(&rows_)),
+        key_(std::move(key)),
+        row_key_(std::move(row_key)),
+        is_tombstone_(std::move(is_tombstone)),
+        load_(*this, this->template port<0>(), this->template port<1>(), options, {&on_change, &on_sweep}) {}
+
+  template <std::size_t kSide, class U>
+  void receive(U&& value, Delivery& delivery) {
+    if constexpr (kSide == 0) {
+      const K& key = detail::invoke(key_, std::as_const(value));
+      checked_key(key);
+      if (!load_.is_loaded() || waiting_.size() > 0) [[unlikely]] {
+        if (must_wait(delivery)) return wait(K(key), std::forward<U>(value), delivery);
+      }
+      emit(key, std::forward<U>(value), delivery);
+    } else {
+      K key = detail::invoke(row_key_, std::as_const(value));
+      bool deletes = false;
+      if constexpr (!std::is_null_pointer_v<Tombstone>)
+        deletes = static_cast<bool>(detail::invoke(is_tombstone_, std::as_const(value)));
+      if (rows_.find(checked_key(key)) == nullptr && !deletes) load_.admit_row(rows_.size());
+      const RowOrigin origin = load_.origin_of(delivery);
+      Token replaced;
+      const Change change(*this);
+      replaced = deletes ? rows_.erase(key)
+                         : rows_.set(std::move(key), keep<Row>(std::forward<U>(value)),
+                                     has_ended_ ? Token() : delivery.token(), origin);
+    }
+  }
+
+  template <std::size_t kSide>
+  void input_ended(Delivery& delivery) {
+    release(delivery);
+  }
+  template <std::size_t kSide>
+  void input_left(Delivery& delivery) {
+    release(delivery);
+  }
+
+  EventNanos on_watermark(EventNanos watermark, Delivery& /*delivery*/) override {
+    return waiting_.size() > 0 ? kUntimed : watermark;
+  }
+  std::size_t unflushed_elements() const override { return waiting_.size(); }
+
+  void saves(SavedState& saved) override {
+    const Change change(*this);
+    const auto keys = saved.type<K>();
+    const auto elements = saved.type<T>();
+    rows_.saves(saved, keys);
+    const auto write = [&](const Waiting& element) {
+      keys.write(element.key);
+      elements.write(element.value);
+      saved.number(static_cast<std::uint64_t>(element.stamp.time));
+    };
+    waiting_.saves(saved, write, [&] {
+      return Waiting{keys.read(), elements.read(), {{}, static_cast<EventNanos>(saved.number(0))}};
+    });
+  }
+  void on_restored(Delivery& delivery) override {
+    load_.watch_sources();
+    if (waiting_.size() > 0) release(delivery);
+  }
+
+ private:
+  struct Waiting {
+    K key;
+    T value;
+    Stamp stamp;
+  };
+
+  static void on_change(NodeBase& node, Delivery& delivery) { static_cast<LookUpNode&>(node).release(delivery); }
+  static void on_sweep(NodeBase& node, const TableSweep& sweep) {
+    auto& self = static_cast<LookUpNode&>(node);
+    std::vector<Token> gone;
+    const Change change(self);
+    gone = self.rows_.apply(sweep);
+  }
+
+  bool must_wait(Delivery& delivery) {
+    const TableLoad::State state = release(delivery);
+    if (state == TableLoad::State::kBroken) std::rethrow_exception(load_.error());
+    return state == TableLoad::State::kLoading;
+  }
+
+  template <class U>
+  void wait(K key, U&& value, Delivery& delivery) {
+    load_.admit_element(waiting_.size());
+    waiting_.add(this->template port<0>().input_watermark(),
+                 {std::move(key), keep<T>(std::forward<U>(value)), delivery.stamp()});
+  }
+
+  template <class U>
+  void emit(const K& key, U&& value, Delivery& delivery) {
+    const auto* const found = rows_.find(key);
+    if (found == nullptr) return this->push_down(Out(std::forward<U>(value), std::nullopt), delivery);
+    std::optional<WithToken> both;
+    if (found->token) both.emplace(delivery, Token::join(delivery.token(), found->token));
+    this->push_down(Out(std::forward<U>(value), found->row), delivery);
+  }
+
+  TableLoad::State release(Delivery& delivery) {
+    const TableLoad::State state = load_.look();
+    if (state != TableLoad::State::kLoading && waiting_.size() > 0) {
+      while (waiting_.size() > 0) release_first(delivery);
+      this->renew_watermark(delivery);
+    }
+    load_.set_elements_wait(waiting_.size() > 0);
+    if (waiting_.size() == 0 && this->template port<0>().is_over() && !std::exchange(has_ended_, true)) {
+      this->end_down(delivery);
+      rows_.release_tokens();
+    }
+    return state;
+  }
+
+  // Each watermark keeps its position among the elements, so the wait does not change which of them are late.
+  void release_first(Delivery& delivery) {
+    const EventNanos watermark = waiting_.first_time();
+    if (watermark > passed_) return this->pass_down(Mark::watermark(passed_ = watermark), delivery);
+    Waiting element = waiting_.take_first().item;
+    const WithStamp own(delivery, std::move(element.stamp));
+    if (load_.is_loaded())
+      return guarded(*this, delivery, [&] { emit(element.key, std::move(element.value), delivery); });
+    std::any failed;
+    if constexpr (kRetriable<T>) failed = Carefully<T>::to_any(std::addressof(element.value), true);
+    this->give_up(load_.error(), std::move(failed), delivery);
+  }
+
+  const Key key_;
+  const RowKey row_key_;
+  const Tombstone is_tombstone_;
+  LatestRows<K, Row> rows_;
+  ByEventTime<Waiting> waiting_;  // by the watermark before them
+  EventNanos passed_ = kUntimed;
+  TableLoad load_;
+  bool has_ended_ = false;
+};
+
+}  // namespace penstock::detail
