@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <sstream>
@@ -80,17 +81,26 @@ class LibraryHashes {
   std::string of(const std::string& path, const LibraryMapping& mapping) {
     const MutexLock lock(mutex_);
     if (hashes_.size() >= kMost) hashes_.clear();
-    std::string& hash = hashes_[{mapping.begin, mapping.inode}];
+    auto& [hash, written] = hashes_[{mapping.begin, mapping.inode}];
     // A library that was loaded again can have the address and the inode of its predecessor.
-    if (hash.empty() || !path.empty()) hash = hash_of_library(path, mapping.inode);
+    std::error_code gone;
+    const auto now_written = std::filesystem::last_write_time(path, gone);
+    if (hash.empty() || (!gone && now_written != written)) {
+      hash = hash_of_library(path, mapping.inode);
+      written = now_written;
+    }
     return hash;
   }
 
  private:
+  struct Known {
+    std::string hash;
+    std::filesystem::file_time_type written;
+  };
   static constexpr std::size_t kMost = 4096;
 
   Mutex mutex_;
-  std::map<std::pair<std::uintptr_t, std::string>, std::string> hashes_ PENSTOCK_GUARDED_BY(mutex_);
+  std::map<std::pair<std::uintptr_t, std::string>, Known> hashes_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace
