@@ -200,7 +200,8 @@ TEST_F(ClientCoreRules, ATaskOfALostBatchIsSentAlone) {
   for (const char* input : {"a", "b", "c"}) submit(input, true, 2);
   EXPECT_THAT(handle(Written{}), ElementsAre("plan 2", "batch 2 of 3"));
   handle(Written{});
-  EXPECT_THAT(cancel(TaskId{258}), ElementsAre("failed: the task was cancelled"));
+  EXPECT_THAT(cancel(TaskId{258}), ElementsAre("failed: the task was cancelled", "cancel 2 input 1"));
+  handle(Written{});
   EXPECT_THAT(handle(OutcomeArrived{SendId{2}, failed({FailureKind::kWorkerLost})}),
               ElementsAre("plan 2", "task 3 at 259: c", "task 4 at 257: a"));
 }
@@ -279,7 +280,8 @@ TEST_F(ClientCoreRules, CancellingTheLastTaskOfABatchCancelsTheBatch) {
   for (const char* input : {"a", "b"}) submit(input, true, 2);
   handle(Written{});
   handle(Written{});
-  EXPECT_THAT(cancel(TaskId{257}), ElementsAre("failed: the task was cancelled"));
+  EXPECT_THAT(cancel(TaskId{257}), ElementsAre("failed: the task was cancelled", "cancel 2 input 0"));
+  handle(Written{});
   EXPECT_THAT(cancel(TaskId{258}), ElementsAre("failed: the task was cancelled", "cancel 2"));
   EXPECT_THAT(handle(BatchArrived{SendId{2}, {}}), IsEmpty());
 }

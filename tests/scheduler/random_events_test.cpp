@@ -209,6 +209,7 @@ class Chaos {
     if (runs.empty()) return;
     const TaskId task = runs.rbegin()->first;
     runs.erase(task);
+    --attempts_[task];  // it has not begun
     handle(TaskReturned{WorkerId{worker}, task});
   }
 

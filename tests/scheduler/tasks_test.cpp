@@ -63,7 +63,7 @@ TEST_F(Tasks, GoElsewhereFromAWorkerWhoseThreadsRunLongTasks) {
   handle(TaskReturned{WorkerId{1}, task_id(1)});
   EXPECT_THAT(taken(), IsEmpty()) << "the same worker must not get it again";
   have_worker(2);
-  EXPECT_THAT(taken(), ElementsAre("plan w2 p1 'square'", "run w2 t1 a2 p1 'queued'"));
+  EXPECT_THAT(taken(), ElementsAre("plan w2 p1 'square'", "run w2 t1 a1 p1 'queued'"));
 }
 
 TEST_F(Tasks, AreDispatchedWithoutCopyingTheirInput) {

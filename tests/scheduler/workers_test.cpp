@@ -137,7 +137,7 @@ TEST_F(Workers, ThatStayMayReturnTasksToo) {
   submit(1, 1, "a");
   taken();
   handle(TaskReturned{WorkerId{1}, task_id(0)});
-  EXPECT_THAT(taken(), ElementsAre("run w1 t0 a2 p1 'a'"));
+  EXPECT_THAT(taken(), ElementsAre("run w1 t0 a1 p1 'a'"));
 }
 
 TEST_F(Workers, ReportMemoryAndProcessorTime) {

@@ -131,7 +131,9 @@ TEST_F(WorkerDriver, AsksATaskToStopAfterItsTimeoutAndFailsItLater) {
   EXPECT_EQ(next->task, TaskId{2});
   EXPECT_FALSE(next->stop.stop_requested());
   out.clear();
-  EXPECT_EQ(driver_->take(out, kNoLimit), Take::kNothing);
+  EXPECT_EQ(driver_->take(out, kNoLimit), Take::kBatch);
+  EXPECT_TRUE(out.done.empty());
+  EXPECT_EQ(out.abandoned, 0U);
 }
 
 TEST_F(WorkerDriver, ATaskThatStopsWhenAskedHasTimedOutRegardlessOfItsResult) {
@@ -251,7 +253,9 @@ TEST_F(WorkerDriver, DropsOutcomesOfAnEndedConnection) {
   const auto second = std::make_shared<CountingOutbox>();
   driver_->connected(second);
   Outbound out;
-  EXPECT_EQ(driver_->take(out, kNoLimit), Take::kNothing);
+  EXPECT_EQ(driver_->take(out, kNoLimit), Take::kBatch);
+  EXPECT_TRUE(out.done.empty());
+  EXPECT_EQ(out.abandoned, 1U);
 }
 
 TEST_F(WorkerDriver, IgnoresMessagesOfASessionThatWasNotAccepted) {
