@@ -37,7 +37,7 @@ class ConversionPlanner {
     if (type.family == Family::kText && type.bytes > 0)
       to.most_bytes = static_cast<std::size_t>(std::max(type.bytes - 1, 1));
     if (shape.kind == Is::kString || shape.kind == Is::kText) {
-      require(writes_ || !is_part || !is_any(type, {Family::kArray, Family::kComposite}));
+      require(writes_ || !is_part || !is_any(type, {Family::kArray, Family::kComposite, Family::kObject}));
       to.form = Form::kString;
     } else if (type.family == Family::kJson) {
       to.form = Form::kJson;

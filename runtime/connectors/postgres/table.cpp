@@ -23,7 +23,7 @@ constexpr const char* kColumnQuery =
 
 void add_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ", ") + item; }
 
-// The member that marks a deletion needs no column. For a function, that can be any one member outside of the key.
+// The member that marks a deletion needs no column. For a function, that can be any one member.
 const detail::MemberShape* mark_of_deletion(const detail::RowPredicate& deleted, const detail::Shape& row,
                                             const std::vector<std::string>& columns) {
   if (!deleted.test) return nullptr;

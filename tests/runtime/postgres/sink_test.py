@@ -265,7 +265,7 @@ class Sink(unittest.TestCase):
         self.sql(f"""create table t {COLUMNS} partition by list (id); create unlogged table a partition of t default;
             create extension postgres_fdw; create table far {COLUMNS};
             create server s foreign data wrapper postgres_fdw options (host '{self.server.folder}', port '5432');
-            create user mapping for postgres server s;
+            create user mapping for postgres server s options (user 'postgres');
             create foreign table b partition of t for values in (2) server s options (table_name 'far')""")
         self.add([1, 2])
         self.assertRegex(self.write(append="t"), "(?s)is unlogged.*is foreign")

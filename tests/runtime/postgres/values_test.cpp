@@ -136,7 +136,9 @@ struct PostgresValues : PostgresCase {
     const std::string after = read(member);
     if (after == "unfit") return 'w';
     if (!log.text.empty()) return '~';
-    return after == before ? '=' : '!';
+    if (after == "fails") return 'x';
+    if (after == before) return '=';
+    return write(member, after) == stored ? 's' : '!';
   }
 
   const Session session{db};
