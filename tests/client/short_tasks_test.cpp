@@ -12,6 +12,8 @@
 #include <thread>
 #include <vector>
 
+#include "tests/client/becomes_true.hpp"
+
 namespace penstock {
 namespace {
 
@@ -109,7 +111,7 @@ TEST_F(ShortTasks, DoNotStartIfTheWholeBatchIsCancelled) {
   may_end = true;
   EXPECT_EQ(holds_up.get(), 0);
   EXPECT_EQ(futures.back().get(), 399);
-  EXPECT_LE(begun, 100);  // only the batch with the last task may still run
+  EXPECT_EQ(begun, 1);
 }
 
 TEST_F(ShortTasks, AreCancelledOneByOne) {
