@@ -25,11 +25,9 @@ struct OutboxBatch {
 
   std::shared_ptr<OutboxRows> rows;
   std::vector<Stamp> stamps = {};
-  std::string marker = {};  // empty if it is sent at once
-  std::uint64_t save = 0;   // that has its last change
-  // On the clock of Precedence. A loaded batch has 0.
-  std::uint64_t first_row_at = 0;
-  std::uint64_t last_row_at = 0;
+  std::string marker = {};      // empty if it is sent at once
+  std::uint64_t save = 0;       // that has its last change
+  std::uint64_t opened_at = 0;  // on the clock of Precedence
   bool is_in_doubt = false;
   bool has_lost_rows = false;
   bool is_continued = false;  // the next batch has its postponed rows, and marks wait for that one

@@ -11,7 +11,18 @@
 
 namespace penstock::detail {
 
-std::string Markers::next() { return id_ + ":" + std::to_string(++last_number_) + ":" + random_id(16); }
+std::string Markers::next(std::uint64_t time) {
+  std::string tag = random_id(16);
+  *std::to_chars(tag.data(), &tag.back(), time, kTimeBase).ptr = '-';
+  return id_ + ":" + std::to_string(++last_number_) + ":" + tag;
+}
+
+std::uint64_t Markers::time_in(std::string_view marker) {
+  const std::string_view tag = marker.substr(marker.rfind(':') + 1);
+  std::uint64_t time = 0;
+  if (tag.find('-') != std::string_view::npos) std::from_chars(tag.data(), tag.data() + tag.size(), time, kTimeBase);
+  return time;
+}
 
 std::uint64_t Markers::number_in(std::string_view marker) {
   marker.remove_prefix(marker.find(':') + 1);

@@ -20,7 +20,10 @@ class Markers {
 
   // Empty until the first saves().
   const std::string& id() const { return id_; }
-  std::string next();
+  // The tag begins with `time`, which orders the batches of several outboxes after a restart.
+  std::string next(std::uint64_t time);
+  // Returns 0 if the tag has none.
+  static std::uint64_t time_in(std::string_view marker);
   static std::uint64_t number_in(std::string_view marker);
 
   void has_arrived(std::string marker);
@@ -33,6 +36,8 @@ class Markers {
   void saves(SavedState& saved);
 
  private:
+  static constexpr int kTimeBase = 36;  // leaves most of the tag random
+
   // The last marker that has arrived in this run. It outlives the node.
   struct Receipt {
     std::string get();

@@ -62,7 +62,6 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   void added(Delivery& delivery) override {
     open_->stamps.push_back(halt_ ? Stamp() : delivery.stamp());
-    open_->last_row_at = Precedence::now();
     if (halt_) return room_.add_loaded(1);
     room_.add(delivery);
     const std::size_t rows = open_->stamps.size();
@@ -112,6 +111,8 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       batch.saved.emplace(table_, &batch);
       transfer(&batch);
       saved.require(!batch.marker.empty());
+      batch.opened_at = Markers::time_in(batch.marker);
+      Precedence::advance_clock_to(batch.opened_at);
       batch.stamps.resize(batch.rows->size());
       batch.is_in_doubt = true;
       room_.add_loaded(batch.rows->size());
@@ -182,7 +183,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   void give_marker(OutboxBatch& batch) {
-    batch.marker = markers_.next();
+    batch.marker = markers_.next(batch.opened_at);
     batch.save = phase().next_save();
     batch.saved.emplace(table_, &batch);
   }
@@ -190,7 +191,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   void open_batch() {
     OutboxBatch& batch = batches_.emplace_back(make_rows_());
     open_ = &batch;
-    batch.first_row_at = Precedence::advance_clock();
+    batch.opened_at = Precedence::advance_clock();
     has_flushed_rows_ = phase().has_seen_last();
     if (!halt_) backlog_.entered(node_.graph());
     if (uses_markers()) give_marker(batch);
@@ -224,6 +225,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // ---- for the driver ----
 
+  bool needs_snapshot() const { return !may_send() || precedence_.waits_for_snapshot(); }
   bool is_blocked() const { return !may_send() && !phase().is_busy(); }
   bool needs_no_further_snapshot() const {
     return options_.idempotent && phase().is_after_last() && (!options_.avoids_repeats || has_flushed_rows_);
@@ -252,7 +254,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   void settle() override {
     if (!is_active()) return;
-    if (!may_send() && room_.is_full() && phase().awaits_cut()) room_.let_in(SIZE_MAX);
+    if (room_.is_full() && phase().awaits_cut() && needs_snapshot()) room_.let_in(SIZE_MAX);
     if (!phase().is_busy()) ends_.clear();
   }
 
@@ -276,8 +278,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   // The cut has passed this node, but another copy of it may be behind an element that waits here.
   void on_tick() override {
-    const bool needs_snapshot = !may_send() || last_step_ == Precedence::Step::kWaitForSnapshot;
-    if (!halt_ && room_.is_full() && needs_snapshot && !phase().awaits_cut() &&
+    if (!halt_ && room_.is_full() && needs_snapshot() && !phase().awaits_cut() &&
         node_.saving()->graph().waits_for_cuts())
       room_.let_in(kLetInEachTick);
   }
@@ -290,10 +291,10 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     while (!batches_.empty() && may_send() && batches_.front().rows->size() == 0) finish_first();
     if (!sender_.has_recovered() && (wants_check_ || !batches_.empty())) return recover();
     if (batches_.empty() || !may_send()) return;
-    last_step_ = precedence_.next_step();
-    if (last_step_ == Precedence::Step::kHalt) return halt(nullptr);
-    if (last_step_ == Precedence::Step::kDivide) return divide_first();
-    if (last_step_ != Precedence::Step::kSend) return;
+    const Precedence::Step step = precedence_.next_step();
+    if (step == Precedence::Step::kHalt) return halt(nullptr);
+    if (step == Precedence::Step::kDivide) return divide_first();
+    if (step != Precedence::Step::kSend) return;
     OutboxBatch& batch = batches_.front();
     if (open_ == &batch) open_ = nullptr;
     batch.is_in_doubt = true;
@@ -358,8 +359,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     OutboxBatch& second = *batches_.emplace(std::next(batches_.begin()), make_rows_());
     first.move_rows(precedence_.postponed(), second);
     second.marker = first.marker;
-    second.first_row_at = first.first_row_at;
-    second.last_row_at = first.last_row_at;
+    second.opened_at = first.opened_at;
     second.is_continued = std::exchange(first.is_continued, true);
     first.has_lost_rows = true;
     for (OutboxBatch& batch : batches_) {
@@ -442,7 +442,6 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   OutboxRoom room_;
   Markers markers_;
   Precedence precedence_{node_, *this};
-  Precedence::Step last_step_ = Precedence::Step::kSend;
   std::shared_ptr<SourceWatcher> watcher_;
   std::vector<Delivery> ends_;  // wait for the first recover()
   std::exception_ptr halt_;     // for the elements that come afterwards

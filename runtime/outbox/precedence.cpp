@@ -6,6 +6,24 @@
 #include "penstock/log.hpp"
 
 namespace penstock::detail {
+namespace {
+
+bool is_outbox_writing(const PeerOutbox* outbox) {
+  return !outbox->batches().empty() && outbox->may_send() && outbox->precedence().postponed().empty();
+}
+
+std::uint64_t start_of_next_batch(const PeerOutbox& outbox) {
+  const std::list<OutboxBatch>& batches = outbox.batches();
+  return batches.size() > 1 ? std::next(batches.begin())->opened_at : UINT64_MAX;
+}
+
+}  // namespace
+
+void Precedence::advance_clock_to(std::uint64_t time) {
+  std::uint64_t known = clock_;
+  while (known < time && !clock_.compare_exchange_weak(known, time)) {
+  }
+}
 
 std::vector<PeerOutbox*> Precedence::others() const {
   std::vector<PeerOutbox*> found;
@@ -23,7 +41,7 @@ bool Precedence::can_wait_for(const PeerOutbox& other) const { return own_.uses_
 std::vector<PeerOutbox*> Precedence::awaited() const {
   std::vector<PeerOutbox*> found = others();
   std::erase_if(found, [this](const PeerOutbox* other) {
-    return other->batches().empty() || other->batches().front().first_row_at > turn_.horizon || !can_wait_for(*other);
+    return other->batches().empty() || other->batches().front().opened_at > turn_.horizon || !can_wait_for(*other);
   });
   return found;
 }
@@ -32,7 +50,7 @@ std::size_t Precedence::awaited_rows() const {
   std::size_t rows = 0;
   for (const PeerOutbox* other : awaited()) {
     for (const OutboxBatch& batch : other->batches())
-      rows += batch.first_row_at <= turn_.horizon ? batch.stamps.size() : 0;
+      rows += batch.opened_at <= turn_.horizon ? batch.stamps.size() : 0;
   }
   return rows;
 }
@@ -42,7 +60,7 @@ void Precedence::postpone(std::vector<std::size_t> rows) {
   rows.erase(std::unique(rows.begin(), rows.end()), rows.end());
   turn_.postponed = std::move(rows);
   if (turn_.patience != Shipment::Patience::kFirstAttempt) return;
-  turn_.horizon = now();
+  turn_.horizon = clock_;
   for (PeerOutbox* other : others()) {
     other->close_batch();
     if (can_wait_for(*other) || std::exchange(has_warned_, true)) continue;
@@ -50,6 +68,12 @@ void Precedence::postpone(std::vector<std::size_t> rows) {
         "'" + node_.name() + "' has at_once, so its rows cannot wait for a sink without it. If they fail because " +
             "they need the rows of that sink, give both sinks the same at_once");
   }
+}
+
+bool Precedence::waits_for_snapshot() const {
+  if (turn_.postponed.empty() || !own_.uses_markers()) return false;
+  const std::vector<PeerOutbox*> all = others();
+  return std::ranges::none_of(all, is_outbox_writing) && !std::ranges::all_of(all, &PeerOutbox::may_send);
 }
 
 bool Precedence::is_stuck() const {
@@ -68,22 +92,15 @@ Precedence::Step Precedence::next_step() {
   if (std::ranges::any_of(others(), &PeerOutbox::is_halted)) return Step::kHalt;
   const std::vector<PeerOutbox*> ahead = awaited();
   if (ahead.empty()) return send_with(Shipment::Patience::kNone);
-  const auto is_writing = [](const PeerOutbox* other) {
-    return other->may_send() && other->precedence().postponed().empty();
-  };
-  if (std::ranges::any_of(ahead, is_writing)) return Step::kWait;
+  if (std::ranges::any_of(ahead, is_outbox_writing)) return Step::kWait;
   if (turn_.rows_left != awaited_rows()) return send_with(Shipment::Patience::kFurtherAttempt);
   if (const auto unsaved = std::ranges::find_if_not(ahead, &PeerOutbox::may_send); unsaved != ahead.end()) {
     (*unsaved)->ask_for_snapshot();
-    return Step::kWaitForSnapshot;
+    return Step::kWait;
   }
   if (!is_stuck()) return Step::kDivide;
-  // Among loaded batches, the one with the most batches after it is the oldest.
-  const auto youth = [](const PeerOutbox& outbox) {
-    return std::pair(outbox.batches().front().last_row_at, -std::ssize(outbox.batches()));
-  };
   const auto goes_first = [&](const PeerOutbox* other) {
-    return !other->precedence().is_stuck() || youth(*other) < youth(own_);
+    return !other->precedence().is_stuck() || start_of_next_batch(*other) < start_of_next_batch(own_);
   };
   return std::ranges::any_of(ahead, goes_first) ? Step::kWait : send_with(Shipment::Patience::kNone);
 }

@@ -1,7 +1,7 @@
 // Decides how long the postponed rows of an outbox wait for the other outboxes of its graph.
 //
 // They wait for all rows that the others had at that moment. If outboxes wait for each other, each commits the rows that it can.
-// If none can commit a row, the one with the oldest batch refuses its rows, because nothing that came before them is left.
+// If none can commit a row, the one whose next batch is the oldest refuses its rows: all rows before them have had their attempt.
 #pragma once
 
 #include <atomic>
@@ -34,16 +34,18 @@ class PeerOutbox : public Outbox {
 // Use it on the node's loop.
 class Precedence {
  public:
-  enum class Step : std::uint8_t { kSend, kWait, kWaitForSnapshot, kDivide, kHalt };
+  enum class Step : std::uint8_t { kSend, kWait, kDivide, kHalt };
 
   Precedence(NodeBase& node, PeerOutbox& own) : node_(node), own_(own) {}
 
   // A clock that advances when any outbox opens a batch. Thread-safe.
-  static std::uint64_t now() { return clock_.load(std::memory_order_relaxed); }
   static std::uint64_t advance_clock() { return ++clock_; }
+  static void advance_clock_to(std::uint64_t time);
 
   // These are about the first batch.
   Step next_step();
+  // Whether its rows wait, and no outbox can go on without a snapshot.
+  bool waits_for_snapshot() const;
   // For the attempt after kSend.
   Shipment::Patience patience() const { return turn_.patience; }
   void postpone(std::vector<std::size_t> rows);

@@ -284,6 +284,16 @@ TEST_F(Outbox, SendsTheRowsInTheSampleOfFormat1) {
   EXPECT_THAT(database.rows, ElementsAre(1, 2, 3, 4));
 }
 
+// The test above has written this sample too.
+TEST_F(Outbox, SendsTheRowsInTheSampleWhoseMarkersHaveTimes) {
+  std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_outbox_times.db", "state.db");
+  const Stream<long> in(loop);
+  write(in);
+  in.persist("state.db");
+  in.close();
+  EXPECT_THAT(database.rows, ElementsAre(1, 2, 3));
+}
+
 TEST_F(Outbox, CanRequirePersist) {
   const Stream<long> in(loop);
   write(in, {.needs_persist = true});
