@@ -137,7 +137,7 @@ def in_containers(_):
     os.environ.update(PENSTOCK_PACKAGES="libuv1-dev", PENSTOCK_CMAKE_OPTIONS="-DCMAKE_CXX_FLAGS_RELEASE=-O0")
     pathlib.Path("my clone/deploy/.env").write_text('PENSTOCK_PROJECT="My Shop"\n')
     output = compose("up", fails=True)
-    assert "Set PENSTOCK_PROGRAM to one of the project's executables: sales products" in output, output
+    assert re.search("Set PENSTOCK_PROGRAM to one of .*: (sales products|products sales)", output), output
     assert "Building CXX object client/" not in output, output
 
     shop.sell("first", 2, 1)

@@ -104,7 +104,7 @@ def keeps_a_new_state_in_the_folder_of_the_environment(cluster):
     for path in pathlib.Path("states").iterdir():
         path.rename(path.name)
     assert add_sale("second") == ["state.db"]
-    assert ",2.5\n" in pathlib.Path("income.csv").read_text()
+    assert ",north,2.5," in pathlib.Path("income.csv").read_text()
 
 
 if __name__ == "__main__":
