@@ -115,7 +115,8 @@ struct StateClaim {
   bool may_stand_by = true;
   // A standby calls it regularly with the states that it could get, and says whether it has reached all its servers. A state
   // that is being taken over has the number 0. It must not block, and its Error ends the wait.
-  std::function<void(std::vector<StateEntry>, bool has_reached)> while_waiting = {};
+  // It returns the shards whose states it could load.
+  std::function<std::vector<std::size_t>(std::vector<StateEntry>, bool has_reached)> while_waiting = {};
   std::vector<std::shared_ptr<Reach>> servers = {};
   // Those of the sources that cannot read their elements again. Null for such a source without a server.
   std::vector<std::shared_ptr<Reach>> servers_without_replay = {};

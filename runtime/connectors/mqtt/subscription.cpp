@@ -13,8 +13,9 @@ void Subscription::connected(Connection& connection, bool session_present) {
   expects_session_ = expects_session_ && session_present;
   if (!is_lost || client_id_.empty() || qos_ == 0) return;
   connection.complain("has no session for '" + client_id_ +
-                      "', so any messages that were published while the source was disconnected are lost. Check that "
-                      "the broker stores its sessions, and that they do not expire");
+                      (granted_.empty() ? "'. If this source has run before," : "', so") +
+                      " any messages that were published while it was disconnected are lost. Check that the broker "
+                      "stores its sessions, and that they do not expire");
 }
 
 void Subscription::subscribed(Connection& connection, const std::vector<int>& granted) {

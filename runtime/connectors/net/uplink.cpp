@@ -11,6 +11,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/system/system_error.hpp>
 #include <chrono>
+#include <thread>
 #include <utility>
 
 #include "penstock/error.hpp"
@@ -31,6 +32,14 @@ awaitable<void> wait(boost::asio::steady_timer& timer) {
   co_await timer.async_wait(into(ignored));
 }
 
+// A standby connects too. A further connection could disturb a server that expects few, so that one comes first.
+std::shared_ptr<detail::Reach> reach_of(const Destination& to, const std::shared_ptr<std::atomic<bool>>& is_connected) {
+  return std::make_shared<detail::Reach>([is_connected, tcp = connectors::tcp_reach(to.subject, to.host, to.port)] {
+    if (!*is_connected) std::this_thread::sleep_for(std::chrono::milliseconds{500});
+    if (!*is_connected) tcp->probe();
+  });
+}
+
 }  // namespace
 
 Uplink::Uplink(const boost::asio::any_io_executor& executor, Destination destination, ReconnectOptions reconnect)
@@ -41,7 +50,7 @@ Uplink::Uplink(const boost::asio::any_io_executor& executor, Destination destina
       resolver_(executor),
       wake_(executor, kNever),
       timer_(executor),
-      reach_(connectors::tcp_reach(destination_.subject, destination_.host, destination_.port)) {}
+      reach_(reach_of(destination_, is_connected_)) {}
 
 void Uplink::start() {
   boost::asio::post(executor_, [self = shared_from_this()] { self->run_if_needed(); });
@@ -167,6 +176,7 @@ awaitable<void> Uplink::connect_in_time() {
   if (timer_.cancel() == 0) throw Error("no answer within 5 s");  // the timer has expired
   if (error) std::rethrow_exception(error);
   lost_ = nullptr;
+  *is_connected_ = true;
   reach_->set_in_outage(false);
   if (std::exchange(outage_, false)) detail::notice(reconnect_, destination_.subject, "connected again");
 }
@@ -184,6 +194,7 @@ awaitable<void> Uplink::open_channel() {
 
 void Uplink::cut() {
   cut_ = true;
+  *is_connected_ = false;
   resolver_.cancel();
   if (channel_) channel_->close();
 }

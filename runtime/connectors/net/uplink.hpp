@@ -3,6 +3,7 @@
 
 #include "runtime/connectors/net/channel.hpp"
 
+#include <atomic>
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -128,6 +129,7 @@ class Uplink : public std::enable_shared_from_this<Uplink> {
   bool outage_ = false;  // whether a notice was sent about the lost connection
   bool finished_ = false;
   bool abandoned_ = false;
+  const std::shared_ptr<std::atomic<bool>> is_connected_ = std::make_shared<std::atomic<bool>>(false);
   const std::shared_ptr<detail::Reach> reach_;
   connectors::StallWatch stalls_;
   boost::asio::steady_timer ticker_{executor_};  // while it is running

@@ -32,28 +32,30 @@ bool may_try_to_load(const NodePlan& plan) {
 
 }  // namespace
 
-void StandbyCheck::look(std::vector<StateEntry> states, bool has_reached) {
+std::vector<std::size_t> StandbyCheck::look(std::vector<StateEntry> states, bool has_reached) {
   if (running_.valid()) {
-    if (running_.wait_for(Duration::zero()) != std::future_status::ready) return;
-    running_.get();
+    if (running_.wait_for(Duration::zero()) != std::future_status::ready) return loaded_;
+    loaded_ = running_.get();
   }
   if (!states.empty())
     running_ = std::async(std::launch::async, &StandbyCheck::check_all, this, std::move(states), has_reached);
+  return loaded_;
 }
 
-void StandbyCheck::check_all(const std::vector<StateEntry>& states, bool has_reached) {
-  std::size_t loaded = 0;
+std::vector<std::size_t> StandbyCheck::check_all(const std::vector<StateEntry>& states, bool has_reached) {
+  std::vector<std::size_t> loaded;
   std::size_t misfits = 0;
   for (const StateEntry& state : states) {
     if (state.number == 0 || is_cancelled_) continue;
     Finding& finding = findings_[state.shard.index];
     check_if_due(state, finding);
-    if (finding.problem.empty()) ++loaded;
+    if (finding.problem.empty()) loaded.push_back(state.shard.index);
     if (finding.is_misfit && ++misfits == states.size()) throw Error(finding.problem);
   }
-  if (loaded < states.size() || !has_reached || std::exchange(is_ready_, true)) return;
+  if (loaded.size() < states.size() || !has_reached || std::exchange(is_ready_, true)) return loaded;
   mark_.set_ready();
   log(LogLevel::kInfo, "persist", "this standby has checked the state, and is ready");
+  return loaded;
 }
 
 // One failure proves little, because the active copy goes on, and its input files may be rotated.

@@ -30,7 +30,7 @@ class StandbyCheck {
 
   // See StateClaim::while_waiting. Throws Error if the names, types or settings of the nodes fit none of the states. Any other
   // problem may pass, so the standby then only warns, and does not become ready.
-  void look(std::vector<StateEntry> states, bool has_reached);
+  std::vector<std::size_t> look(std::vector<StateEntry> states, bool has_reached);
 
  private:
   struct Finding {
@@ -41,7 +41,7 @@ class StandbyCheck {
     std::chrono::steady_clock::time_point due = {};
   };
 
-  void check_all(const std::vector<StateEntry>& states, bool has_reached);
+  std::vector<std::size_t> check_all(const std::vector<StateEntry>& states, bool has_reached);
   void check_if_due(const StateEntry& state, Finding& finding);
   std::string problem_of(const StateEntry& state, bool& is_misfit);
 
@@ -53,7 +53,8 @@ class StandbyCheck {
   std::map<std::size_t, Finding> findings_;  // by shard
   bool is_ready_ = false;
   std::atomic<bool> is_cancelled_{false};
-  std::future<void> running_;  // the last member, because its destructor waits for the thread
+  std::vector<std::size_t> loaded_;                // the result of the last round
+  std::future<std::vector<std::size_t>> running_;  // the last member, because its destructor waits for the thread
 };
 
 }  // namespace penstock::detail

@@ -190,10 +190,12 @@ class Copies(WithPrograms, WithServer):
     # ---- A copy that is cut off hands over. ----
 
     def test_a_copy_whose_sink_is_cut_off_hands_over_to_the_standby_that_is_not(self):
+        self.job_with_state().end()
         self.append("in", "1 a")
         closed, later = Peer(self), Peer(self)
         active = self.job(to_tcp=closed.port, takeover=TAKEOVER_MS).says("result")
         bad, good = (self.job(to_tcp=peer.port).says("not ready until it reaches") for peer in (closed, later))
+        self.job(to_tcp=Peer(self).listen().port, left=self.append("other/in", "x")).says("a takeover would fail")
         wait_until(lambda: self.sql(SIGNALS) == "1")
         with self.assertRaises(subprocess.TimeoutExpired):
             active.wait(2 * TAKEOVER_MS / 1000)

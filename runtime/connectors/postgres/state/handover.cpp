@@ -54,12 +54,16 @@ std::optional<std::string> Handover::probe(Servers servers) {
   return std::nullopt;
 }
 
-void Handover::offer_help(StateSession& session) {
+// An offer stays when the caller has left, until this standby has taken its place.
+void Handover::offer_help(StateSession& session, const std::vector<std::size_t>& shards) {
   if (claim_.servers.empty()) return;
+  std::string list;
+  for (const std::size_t shard : shards) list += (list.empty() ? "" : ",") + std::to_string(shard);
   const Result calls =
-      session.ask("SELECT id FROM penstock_states WHERE name = $1 AND $2::int IN (shard, -1) AND id IN " +
-                      signals_of_others() + "AND -id NOT IN " + signals_of_others() + "ORDER BY id LIMIT 1",
-                  {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
+      session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = ANY($2) AND (id IN " +
+                      signals_of_others() + "OR (-id = $3 AND " + present_holder() + "= '')) AND -id NOT IN " +
+                      signals_of_others() + "ORDER BY -id <> $3, id LIMIT 1",
+                  {claim_.name, "{" + list + "}", std::to_string(signal_)});
   const auto caller = static_cast<std::int64_t>(PQntuples(calls.get()) > 0 ? number_in_cell(calls, 0, 0) : 0);
   if (caller == 0 && has_reached_) return reset(session);
   const std::optional<std::string> failure = probe(claim_.servers);

@@ -27,7 +27,8 @@ class Handover {
   void reset(StateSession& session);
 
   // ---- for a standby ----
-  void offer_help(StateSession& session);
+  // `shards` are those that it could continue.
+  void offer_help(StateSession& session, const std::vector<std::size_t>& shards);
   // Whether a probe has ever succeeded.
   bool has_reached() const { return has_reached_ || claim_.servers.empty(); }
   // Whether another standby should get this state.

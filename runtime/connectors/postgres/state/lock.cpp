@@ -171,7 +171,6 @@ void StateLock::look_around() {
       "AND -id NOT IN (SELECT key FROM " +
           state_locks() + "WHERE pid = pg_backend_pid())",
       {claim_.name});
-  handover_.offer_help(session_);
   const Result rows = session_.ask(
       "SELECT shard, CASE WHEN locked_at = taken_over_at THEN 0 ELSE snapshot END, holder FROM penstock_states "
       "WHERE name = $1 AND $2::int IN (shard, -1)",
@@ -184,7 +183,8 @@ void StateLock::look_around() {
                       0,
                       std::string(cell_of(rows, row, 2))});
   }
-  if (claim_.while_waiting) claim_.while_waiting(std::move(states), handover_.has_reached());
+  if (claim_.while_waiting)
+    handover_.offer_help(session_, claim_.while_waiting(std::move(states), handover_.has_reached()));
 }
 
 // Loses the lock and throws, unless the row is as this copy has left it. A commit whose answer was lost may have advanced it.
