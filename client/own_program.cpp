@@ -64,6 +64,8 @@ void OwnProgram::keep_files(std::size_t count) {
 
 // Beyond the limits it adds none, because a library may look for another one in its own folder.
 void OwnProgram::add_libraries() {
+  // A program that is larger by itself needs a scheduler with a higher limit anyway.
+  const std::uint64_t most = kMaxBytesWithLibraries + (size() > kMaxBytesWithLibraries ? size() : 0);
   std::set<std::string> names;
   for (const detail::Library& library : detail::own_libraries()) {
     // The dynamic linker does not search for a name with a slash.
@@ -73,10 +75,13 @@ void OwnProgram::add_libraries() {
                  library.name);
       continue;
     }
-    files_.back().label = proto_upload::label_of(library.name, files_.back().size);
-    if (names.size() > proto_upload::kMaxLibraries || size() > kMaxBytesWithLibraries) {
-      log().info("an upload of this program will lack its own libraries, because they exceed {} MiB or {} files",
-                 kMaxBytesWithLibraries >> 20, proto_upload::kMaxLibraries);
+    files_.back().label =
+        proto_upload::label_of(library.name, files_.back().size, library.path.substr(0, library.path.rfind('/') + 1));
+    if (names.size() > proto_upload::kMaxLibraries || size() > most) {
+      log().warn(
+          "an upload of this program will lack its own libraries, because with them it exceeds {} MiB or {} files. The "
+          "workers need their own copies",
+          most >> 20, proto_upload::kMaxLibraries);
       return keep_files(1);
     }
   }

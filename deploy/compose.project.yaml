@@ -33,7 +33,8 @@ x-data: &data
 services:
   program:
     <<: *program
-    restart: "${PENSTOCK_RESTART:-on-failure:5}"
+    restart: "${PENSTOCK_RESTART}"
+    stop_grace_period: 60s # for the elements in flight and the last snapshot
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

@@ -15,9 +15,12 @@ refuse() { echo "compose.sh: $*" >&2; exit 2; }
 read_dotenv() {
   local name value
   [ -f "$deploy/.env" ] || return 0
-  for name in PENSTOCK_{PROJECT,DATA,USER,COMPONENTS,DASHBOARD_PORT} COMPOSE_PROJECT_NAME; do
+  for name in PENSTOCK_{PROJECT,DATA,USER,RESTART,COMPONENTS,DASHBOARD_PORT} COMPOSE_PROJECT_NAME; do
     value=$(sed -nE "s/^(export )?$name=(\"([^\"]*)\".*|'([^']*)'.*|(.*[^ ]) +#.*|(.*[^[:space:]])\s*)$/\3\4\5\6/p" "$deploy/.env" | tail -1)
-    [ -n "${!name+set}" ] || [ -z "$value" ] || export "$name=${value/#\~/$HOME}"
+    [[ -z ${!name+set} && -n $value ]] || continue
+    value=${value/#\~/$HOME}
+    if [[ $name =~ _(PROJECT|DATA)$ && $value != /* ]]; then value=$deploy/$value; fi
+    export "$name=$value"
   done
 }
 
@@ -35,6 +38,9 @@ choose_project() {
   : "${PENSTOCK_USER:=$user:$(stat -c %g "$PENSTOCK_DATA")}" "${COMPOSE_PROJECT_NAME:=${name%-}}"
   : "${PENSTOCK_DASHBOARD_PORT:=0}"  # any free port, so that several clusters can run
   export PENSTOCK_DATA PENSTOCK_USER PENSTOCK_DASHBOARD_PORT COMPOSE_PROJECT_NAME PENSTOCK_DEPLOY=$deploy
+  # Without a state, each restart would repeat the output.
+  if project_mentions persist; then : "${PENSTOCK_RESTART:=on-failure:5}"; fi
+  export PENSTOCK_RESTART=${PENSTOCK_RESTART:-no}
   if [ -z "${PENSTOCK_COMPONENTS:-}" ]; then
     export PENSTOCK_COMPONENTS=
     if project_mentions 'kafka|mqtt|net'; then PENSTOCK_COMPONENTS+=" connectors"; fi
@@ -83,6 +89,7 @@ start_project() {
   stop_old_program
   "${compose[@]}" up -d "$@"
   print_link
+  echo "the program runs in $PENSTOCK_DATA"
   printf 'see its output with: PENSTOCK_PROJECT=%q %q logs -f program\n' "$PENSTOCK_PROJECT" "$0"
 }
 

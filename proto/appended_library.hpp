@@ -20,19 +20,21 @@ inline constexpr std::size_t kMaxLibraries = 200;
 struct LibraryLabel {
   static constexpr std::array<char, 24> kMark{"\177penstock own library 1"};
 
-  std::uint64_t size = 0;        // of the library
-  std::array<char, 256> name{};  // its file name, filled up with zeros
+  std::uint64_t size = 0;          // of the library
+  std::array<char, 256> name{};    // its file name, filled up with zeros
+  std::array<char, 256> folder{};  // on the client's machine
   std::array<char, 24> mark{};
 };
 
-inline std::string label_of(std::string_view name, std::uint64_t size) {
+inline std::string label_of(std::string_view name, std::uint64_t size, std::string_view folder = "") {
   LibraryLabel label{.size = size, .mark = LibraryLabel::kMark};
   name.copy(label.name.data(), label.name.size());
+  folder.copy(label.folder.data(), label.folder.size());
   return {reinterpret_cast<const char*>(&label), sizeof label};
 }
 
-inline std::string name_in(const LibraryLabel& label) {
-  return {label.name.begin(), std::ranges::find(label.name, '\0')};
+inline std::string text_in(const std::array<char, 256>& field) {
+  return {field.begin(), std::ranges::find(field, '\0')};
 }
 
 }  // namespace penstock::proto_upload

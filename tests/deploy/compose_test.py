@@ -135,7 +135,7 @@ def in_containers(_):
     shop = Shop("My Shop")
     assert "has no CMakeLists.txt" in compose("up", PENSTOCK_PROJECT="My Shop/in", fails=True)
     os.environ.update(PENSTOCK_PACKAGES="libuv1-dev", PENSTOCK_CMAKE_OPTIONS="-DCMAKE_CXX_FLAGS_RELEASE=-O0")
-    pathlib.Path("my clone/deploy/.env").write_text('PENSTOCK_PROJECT="My Shop"\n')
+    pathlib.Path("my clone/deploy/.env").write_text('PENSTOCK_PROJECT="../../My Shop"\n')
     output = compose("up", fails=True)
     assert re.search("Set PENSTOCK_PROGRAM to one of .*: (sales products|products sales)", output), output
     assert "Building CXX object client/" not in output, output
@@ -172,6 +172,8 @@ def in_containers(_):
     shop.path.chmod(0o500)
     run(f"docker start {program}")
     assert end_of_program() == (1, 5)
+    (shop.path / "CMakeLists.txt").write_text("# without a state")
+    assert re.search("restart: .no.", compose("config").split("  program:")[1].split("\n  scheduler:")[0])
 
 
 def main():

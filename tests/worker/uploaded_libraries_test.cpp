@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iterator>
 #include <string>
+#include <vector>
 
 #include "proto/appended_library.hpp"
 
@@ -49,6 +50,20 @@ TEST(UploadedLibraries, AreInAPrivateFolderWhileTheyExist) {
     EXPECT_EQ(std::filesystem::status(folder).permissions(), std::filesystem::perms::owner_all);
   }
   EXPECT_FALSE(std::filesystem::exists(folder));
+}
+
+TEST(UploadedLibraries, GiveWayOnlyToAnEqualInstalledFile) {
+  const auto uses_installed = [](const std::string& bytes, const std::string& installed) {
+    ProgramFile file = uploaded_file("program" + bytes + label_of("true", bytes.size(), "/bin/"));
+    UploadedLibraries libraries(std::vector<std::string>{installed});
+    EXPECT_TRUE(libraries.take_from(file).ok());
+    return libraries.variables().at(0).second.starts_with("/bin/");
+  };
+  std::string bytes = uploaded_bytes("/bin/true");
+  EXPECT_TRUE(uses_installed(bytes, "/bin/"));
+  EXPECT_FALSE(uses_installed(bytes, "/opt/"));
+  ++bytes.back();
+  EXPECT_FALSE(uses_installed(bytes, "/bin/"));
 }
 
 TEST(UploadedLibraries, RefusesDamagedLabelsAndTooManyLibraries) {

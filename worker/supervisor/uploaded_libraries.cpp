@@ -2,15 +2,19 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <span>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/appended_library.hpp"
 #include "worker/supervisor/surroundings.hpp"
 
@@ -25,20 +29,42 @@ absl::Status UploadedLibraries::take_from(ProgramFile& program) {
   proto_upload::LibraryLabel label;
   while (program.read_end(std::as_writable_bytes(std::span(&label, 1))) &&
          label.mark == proto_upload::LibraryLabel::kMark) {
-    const std::string name = proto_upload::name_in(label);
+    const std::string name = proto_upload::text_in(label.name);
+    const std::string folder = proto_upload::text_in(label.folder);
     if (name.empty() || absl::StrContains(name, '/') || label.size > program.size() - sizeof label ||
-        files_.size() >= proto_upload::kMaxLibraries) {
+        files_.size() + used_folders_.size() >= proto_upload::kMaxLibraries) {
       return absl::InvalidArgumentError("the list of the program's libraries is damaged or too long");
     }
     auto file = ProgramFile::create(name);
     if (!file.ok()) return file.status();
     absl::Status status = program.cut_off(sizeof label);
     if (status.ok()) status = program.move_end(label.size, *file);
+    if (status.ok() && is_installed(folder + name, *file)) {
+      used_folders_.push_back(folder);
+      continue;
+    }
     if (status.ok()) status = file->seal();
     if (status.ok()) status = add(name, *std::move(file));
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
+}
+
+bool UploadedLibraries::is_installed(const std::string& path, const ProgramFile& file) const {
+  if (std::ranges::none_of(installed_, [&](const std::string& folder) { return path.starts_with(folder); }))
+    return false;
+  std::error_code missing;
+  if (std::filesystem::file_size(path, missing) != file.size()) return false;
+  std::ifstream here(path);
+  std::ifstream sent(file.path());
+  std::array<char, 4096> ours{};
+  std::array<char, 4096> theirs{};
+  while (here && sent) {
+    here.read(ours.data(), ours.size());
+    sent.read(theirs.data(), theirs.size());
+    if (ours != theirs) return false;
+  }
+  return here.eof() && sent.eof();
 }
 
 absl::Status UploadedLibraries::add(const std::string& name, ProgramFile file) {
@@ -66,9 +92,12 @@ absl::Status UploadedLibraries::make_folder() {
 }
 
 Variables UploadedLibraries::variables() const {
-  if (folder_.empty()) return {};
-  const std::string others(Surroundings().value_of("LD_LIBRARY_PATH"));
-  return {{"LD_LIBRARY_PATH", others.empty() ? folder_ : absl::StrCat(folder_, ":", others)}};
+  if (folder_.empty() && used_folders_.empty()) return {};
+  std::vector<std::string> folders = used_folders_;
+  folders.insert(folders.begin(), folder_);
+  folders.emplace_back(Surroundings().value_of("LD_LIBRARY_PATH"));
+  std::erase(folders, "");
+  return {{"LD_LIBRARY_PATH", absl::StrJoin(folders, ":")}};
 }
 
 }  // namespace penstock::worker

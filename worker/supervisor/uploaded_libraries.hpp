@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -14,7 +15,10 @@ namespace penstock::worker {
 
 class UploadedLibraries {
  public:
-  UploadedLibraries() = default;
+  // If this machine has the same library at the same path below one of these folders, the program uses that file. It may need the
+  // files beside it. Other folders do not count, because a build may change them at any time.
+  explicit UploadedLibraries(std::vector<std::string> installed = {"/opt/", "/usr/local/"})
+      : installed_(std::move(installed)) {}
   ~UploadedLibraries();
   UploadedLibraries(const UploadedLibraries&) = delete;
   UploadedLibraries& operator=(const UploadedLibraries&) = delete;
@@ -25,9 +29,12 @@ class UploadedLibraries {
   Variables variables() const;
 
  private:
+  bool is_installed(const std::string& path, const ProgramFile& file) const;
   absl::Status add(const std::string& name, ProgramFile file);
   absl::Status make_folder();
 
+  const std::vector<std::string> installed_;
+  std::vector<std::string> used_folders_;  // of installed libraries
   std::vector<ProgramFile> files_;
   std::string folder_;  // empty without libraries
 };
