@@ -25,14 +25,11 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
     result_->watch([weak = weak_from_this()] {  // a cancelled task takes no room
       if (const auto self = weak.lock(); self && !self->is_over_.exchange(true)) self->expected_.reset();
     });
-    if (deadline_ != TimePoint::max()) {
-      port.remind(deadline_, [weak = weak_from_this()](TimePoint) {
-        if (const auto self = weak.lock()) self->miss_deadline();
-      });
-    }
+    expiry_ = port.expire(result_, *plan_, deadline_);
     for (const auto& piece : pieces_) missing_ += piece.cell != nullptr;
     for (const auto& piece : pieces_) {
       if (piece.cell) {
+        piece.cell->is_shared = true;
         piece.cell->watch([self = shared_from_this()] {
           if (--self->missing_ == 0) self->submit();
         });
@@ -42,14 +39,6 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   }
 
  private:
-  void miss_deadline() {
-    result_->settle(
-        {"",
-         make_task_error({TaskErrorKind::kTimedOut, "", "it missed its deadline before its arguments were ready",
-                          plan_->stages()[0].function, "", 0}),
-         {}});
-  }
-
   void submit() {
     if (is_over_.exchange(true)) return;
     const auto expected = std::move(expected_);  // until it is submitted
@@ -98,6 +87,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   const TimePoint deadline_;
   std::atomic<bool> is_over_{false};  // the wait for the arguments
   std::shared_ptr<void> expected_;
+  std::shared_ptr<void> expiry_;
   const CellPtr result_ = std::make_shared<Cell>();
   std::atomic<std::size_t> missing_{0};
 };

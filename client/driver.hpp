@@ -65,6 +65,7 @@ class Driver final : public detail::TaskPort,
                          detail::WorkerNamePtr near = nullptr) override;
   detail::CellPtr submit_run(const detail::PlanPtr& plan, const detail::Run& inputs, detail::Want want) override;
   void remind(TimePoint at, Reminders::Reminder reminder) override;
+  std::shared_ptr<void> expire(const detail::CellPtr& cell, const detail::Plan& plan, TimePoint deadline) override;
   detail::CellPtr bring(detail::Encoded value) override;
   std::shared_ptr<void> expect_task(std::size_t bytes) override;
   detail::CellPtr submit_again(const detail::FailedTask& task, TimePoint deadline) override;

@@ -127,21 +127,39 @@ detail::CellPtr Driver::submit_when_here(const detail::PlanPtr& plan, detail::En
   const auto uses = input.uses;
   const TimePoint deadline = input.deadline;
   const auto here = bring(std::move(input));
-  here->watch([weak = weak_from_this(), plan, want, here, result, uses, deadline] {
-    if (result->settled()) return;  // cancelled
-    const auto driver = weak.lock();
-    if (here->outcome().error) return result->settle({"", here->outcome().error, {}});
-    if (!driver) return result->settle(closed());
-    detail::Encoded all(here->outcome());
-    all.uses = uses;
-    all.deadline = deadline;
-    const auto cell = driver->submit(plan, std::move(all), want);
-    cell->watch([cell, result] { result->settle(cell->outcome()); });
-    result->watch([cell, weak] {
-      if (const auto alive = weak.lock(); alive && !cell->settled()) alive->cancel(cell);
-    });
-  });
+  here->watch(
+      [weak = weak_from_this(), plan, want, here, result, uses, deadline, expiry = expire(result, *plan, deadline)] {
+        if (result->settled()) return;  // cancelled
+        const auto driver = weak.lock();
+        if (here->outcome().error) return result->settle({"", here->outcome().error, {}});
+        if (!driver) return result->settle(closed());
+        detail::Encoded all(here->outcome());
+        all.uses = uses;
+        all.deadline = deadline;
+        const auto cell = driver->submit(plan, std::move(all), want);
+        cell->watch([cell, result] { result->settle(cell->outcome()); });
+        result->watch([cell, weak] {
+          if (const auto alive = weak.lock(); alive && !cell->settled()) alive->cancel(cell);
+        });
+      });
   return result;
+}
+
+std::shared_ptr<void> Driver::expire(const detail::CellPtr& cell, const detail::Plan& plan, TimePoint deadline) {
+  if (deadline == TimePoint::max()) return nullptr;
+  const auto fail = [weak = std::weak_ptr<detail::Cell>(cell), task = wire::label_of(plan.stages())](TimePoint) {
+    const detail::CellPtr late = weak.lock();
+    if (!late) return;
+    late->settle({"",
+                  make_task_error({TaskErrorKind::kTimedOut, "",
+                                   "it missed its deadline before its arguments were ready", task, "", 0}),
+                  {}});
+  };
+  reminders_.add(deadline, fail, cell.get());
+  link_.wake(deadline);
+  return {nullptr, [weak = weak_from_this(), deadline, key = cell.get()](void*) {
+            if (const auto driver = weak.lock()) driver->reminders_.remove(deadline, key);
+          }};
 }
 
 void Driver::cancel(const detail::CellPtr& cell) {

@@ -16,9 +16,14 @@ class Reminders {
  public:
   using Reminder = absl::AnyInvocable<void(TimePoint)>;
 
-  void add(TimePoint at, Reminder reminder) {
+  void add(TimePoint at, Reminder reminder, const void* key = nullptr) {
     const detail::MutexLock lock(mutex_);
-    waiting_.emplace(at, std::move(reminder));
+    waiting_.emplace(std::pair(at, key), std::move(reminder));
+  }
+
+  void remove(TimePoint at, const void* key) {
+    const detail::MutexLock lock(mutex_);
+    waiting_.erase(std::pair(at, key));
   }
 
   // Returns whether any was due.
@@ -26,7 +31,7 @@ class Reminders {
     std::vector<Reminder> due;
     {
       const detail::MutexLock lock(mutex_);
-      while (!waiting_.empty() && waiting_.begin()->first <= now)
+      while (!waiting_.empty() && waiting_.begin()->first.first <= now)
         due.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
     }
     for (Reminder& reminder : due) reminder(now);
@@ -35,12 +40,12 @@ class Reminders {
 
   TimePoint next() const {
     const detail::MutexLock lock(mutex_);
-    return waiting_.empty() ? TimePoint::max() : waiting_.begin()->first;
+    return waiting_.empty() ? TimePoint::max() : waiting_.begin()->first.first;
   }
 
  private:
   mutable detail::Mutex mutex_;
-  std::multimap<TimePoint, Reminder> waiting_ PENSTOCK_GUARDED_BY(mutex_);
+  std::multimap<std::pair<TimePoint, const void*>, Reminder> waiting_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
 }  // namespace penstock::client

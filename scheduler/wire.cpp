@@ -27,7 +27,9 @@ Versions versions_of(const google::protobuf::RepeatedPtrField<v1::Version>& mess
   return versions;
 }
 
-Build build_of(const v1::Build& build) { return {build.name(), versions_of(build.libraries())}; }
+Build build_of(const v1::Build& build) {
+  return {build.name(), versions_of(build.libraries()), versions_of(build.own())};
+}
 
 Event event_of(WorkerId worker, v1::TaskDone& done, absl::Cord&& value) {
   TaskFinished event{worker, TaskId{done.task()}, done.attempt(),
@@ -432,6 +434,9 @@ void add(WorkerInbox& inbox, SendTask&& action) {
 }
 
 void add(WorkerInbox& inbox, const SendCancel& action) {
+  const auto gone = static_cast<std::uint64_t>(action.gone_client);
+  const auto& told = inbox.batch.gone_clients();
+  if (gone != 0 && (told.empty() || *told.rbegin() != gone)) inbox.batch.add_gone_clients(gone);
   if (!action.input) return inbox.batch.add_cancels(static_cast<std::uint64_t>(action.task));
   v1::SkippedInput& skip = *inbox.batch.add_skips();
   skip.set_task(static_cast<std::uint64_t>(action.task));

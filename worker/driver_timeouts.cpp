@@ -25,8 +25,9 @@ void Driver::check_time_at(TimePoint at) {
 void Driver::disown(const Inbound& inbound, std::vector<std::stop_source>& to_stop) {
   const std::vector<ClientId>& gone = inbound.gone_clients;
   for (Slot& slot : slots_) {
-    if (std::binary_search(inbound.cancels.begin(), inbound.cancels.end(), slot.job.task) ||
-        std::find(gone.begin(), gone.end(), slot.job.client) != gone.end()) {
+    if (std::find(gone.begin(), gone.end(), slot.job.client) != gone.end()) {
+      disown(slot, to_stop);  // without a grace period, because a restart would harm the other clients
+    } else if (std::binary_search(inbound.cancels.begin(), inbound.cancels.end(), slot.job.task)) {
       if (slot.assigned && !slot.stopping) begin_grace(slot);
       disown(slot, to_stop);
     }

@@ -198,6 +198,7 @@ void wire::encode_build(v1::Build& to) {
     v1::Version& version = *to.add_libraries();
     version.set_name(library.name);
     version.set_id(library.build_id);
+    if (library.is_own) *to.add_own() = version;
   }
 }
 

@@ -70,9 +70,14 @@ std::string hash_of_library(const std::string& path, const std::string& inode) {
   return hash.bytes();
 }
 
-bool is_in_system_folder(std::string_view path) {
-  constexpr std::array kFolders{"/lib/", "/lib64/", "/usr/lib/", "/usr/lib64/"};
-  return std::ranges::any_of(kFolders, [path](const char* folder) { return path.starts_with(folder); });
+bool belongs_to_system(std::string_view soname, std::string_view path) {
+  constexpr std::array kOfCompiler{"libstdc++.", "libgcc_s.", "libgomp."};
+  if (std::ranges::any_of(kOfCompiler, [soname](const char* name) { return soname.starts_with(name); })) return true;
+  if (path.starts_with("/usr/")) path.remove_prefix(std::string_view("/usr").size());
+  if (!path.starts_with("/lib/")) return path.starts_with("/lib64/");
+  // A packaged application has a folder of its own there, beside x86_64-linux-gnu.
+  path.remove_prefix(std::string_view("/lib/").size());
+  return path.find('/') == std::string_view::npos || path.find("-linux-") < path.find('/');
 }
 
 // Remembers the hashes of loaded libraries, because their files may be replaced.
@@ -116,7 +121,7 @@ std::vector<Library> loaded_libraries() {
     if (found == mappings.end() || found->second.begin > address) continue;  // the kernel's library has no file
     const LibraryMapping& mapping = found->second;
     Library library{soname.empty() ? module.name : soname, module.build_id, mapping.path,
-                    !is_in_system_folder(mapping.path)};
+                    !belongs_to_system(soname, mapping.path)};
     if (library.path.ends_with(" (deleted)"))
       library.path = module.path.starts_with("/proc/") || mapping.path.starts_with("/memfd:") ? module.path : "";
     if (library.build_id.empty()) library.build_id = hashes.of(library.path, mapping);

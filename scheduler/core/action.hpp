@@ -42,6 +42,7 @@ struct SendCancel {
   WorkerId worker;
   TaskId task;
   std::optional<std::uint32_t> input = {};  // as in TaskCancelled
+  ClientId gone_client{};                   // if not 0, the reason is that this client has left
 };
 
 struct SendOutcome {

@@ -13,34 +13,63 @@ constexpr std::chrono::minutes kBetweenLibraryWarnings{1};
 
 void Core::State::on(BuildChanged& event) {
   Worker* const worker = hear(event.worker);
-  if (worker == nullptr || worker->pool == nullptr) return;
+  if (worker == nullptr) return;
   worker->build = shortened(event.build.name, kLongestBuild);
-  Kit kit = worker->pool->kit;
+  worker->own_libraries = std::move(event.build.own);
+  Kit kit = worker->pool != nullptr ? worker->pool->kit : Kit();
   const Versions before = std::exchange(kit.libraries, std::move(event.build.libraries));
   if (before == kit.libraries) return;
-  const std::vector<ModuleInfo> modules = worker->pool->infos;
-  pools.withdraw(*worker);
-  pools.admit(*worker, kit, modules);
-  refresh_credit(*worker);
+  if (worker->pool != nullptr) {
+    const std::vector<ModuleInfo> modules = worker->pool->infos;
+    pools.withdraw(*worker);
+    pools.admit(*worker, kit, modules);
+    refresh_credit(*worker);
+  }
   for (Task* task = worker->assigned.front(); task != nullptr; task = TaskList::next(*task)) {
+    compare_pools(*task->lane);
     const Requirement& needed = *task->lane->requirement;
-    if (conflict(before, needed.kit.libraries) != nullptr) continue;
-    const bool may_stay =
-        task->is_pinned() ? meets(kit, needed.kit) : std::ranges::count(needed.pools, worker->pool) > 0;
-    if (may_stay) {
-      warn_of_libraries(*task, *worker);
-    } else {
+    if (conflict(before, needed.kit.libraries) != nullptr || conflict(kit.libraries, needed.kit.libraries) == nullptr)
+      continue;
+    const bool has_better_worker = !task->is_pinned() && !needed.pools.empty() && !needed.has_other_libraries;
+    if (has_better_worker || needed.kit.exact_build || kit.exact_build) {
       std::get<Assigned>(task->state).is_void = true;
+    } else {
+      warn_of_libraries(*task, *worker, kit);
     }
   }
   consider_all_waits();
   dispatch_all();
 }
 
-void Core::State::warn_of_libraries(const Task& task, const Worker& worker) {
+// Workers can differ in a library that the client has not loaded, so that nothing says which version is right.
+void Core::State::compare_pools(Lane& lane) {
+  if (std::exchange(lane.compared_pools, pools.changes()) == pools.changes()) return;
+  Client& client = *lane.client;
+  const Requirement& needed = *lane.requirement;
+  if (needed.kit.modules.empty() || needed.has_other_libraries) return;
+  pools.for_each_pool([&](const Pool& pool) {
+    if (!has_all(pool.kit.modules, needed.kit.modules) || conflict(pool.kit.libraries, needed.kit.libraries) == nullptr)
+      return;
+    log(Log::Level::kInfo, "tasks of client " + in_quotes(client.name) + " avoid " + counted(pool.workers, "worker") +
+                               " with " + other_libraries_text(pool.kit, needed.kit));
+  });
+  if (client.warned_of_mixture && now - *client.warned_of_mixture < kBetweenLibraryWarnings) return;
+  Versions seen;
+  for (const Pool* pool : needed.pools) {
+    if (const Version* const library = conflict(seen, pool->own_libraries)) {
+      client.warned_of_mixture = now;
+      return emit(SendWarning{client.id, "tasks run on workers that have different versions of " +
+                                             in_quotes(library->first) +
+                                             ". Their results may differ. Stop the old workers"});
+    }
+    seen.insert(pool->own_libraries.begin(), pool->own_libraries.end());
+  }
+}
+
+void Core::State::warn_of_libraries(const Task& task, const Worker& worker, const Kit& had) {
   Client& client = *task.lane->client;
   if (client.warned_of_libraries && now - *client.warned_of_libraries < kBetweenLibraryWarnings) return;
-  const std::string differences = other_libraries_text(worker.pool->kit, task.plan->kit);
+  const std::string differences = other_libraries_text(had, task.plan->kit);
   if (differences.empty()) return;
   client.warned_of_libraries = now;
   const std::string text = "run on worker " + in_quotes(worker.name) + ", which has " + differences +

@@ -31,6 +31,7 @@ struct Client {
   Rights rights;
   std::optional<TimePoint> refusal_logged;
   std::optional<TimePoint> warned_of_libraries;
+  std::optional<TimePoint> warned_of_mixture;
   TimePoint joined;
   TimePoint heard;
   proto_clock::PeerClock clock;

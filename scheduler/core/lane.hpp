@@ -36,9 +36,12 @@ struct Lane {
   std::uint64_t client_turn = 0;  // Client::turn at that time
 
   std::optional<LaneWait> wait;
-  bool is_overloaded = false;  // a task has missed its deadline, and the queue has not been empty since
+  bool is_overloaded = false;        // a task has missed its deadline, and the queue has not been empty since
+  std::uint64_t compared_pools = 0;  // Pools::changes() when their libraries were last compared
 
-  Task& next() const;  // the waiting task that starts next
+  Task* fresh = nullptr;  // under overload, where the order continues; null: at the newest task
+
+  Task& next(TimePoint now);  // the waiting task that starts next
 
   void add(Task& task);  // at its position; fast if it is the last one, or near the task that was added there before
   void remove(Task& task);

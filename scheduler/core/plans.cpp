@@ -22,8 +22,6 @@ void Core::State::on(PlanDefined& event) {
     ++statistics.counters.dropped_other;
     return;
   }
-  // Hosts can start workers with the right libraries, so those of an earlier upload get no tasks.
-  if (client->program != nullptr && !hosts.empty() && !event.libraries.empty()) event.exact_build = true;
   ClientPlan& defined = client->plans[event.plan];
   defined.refusal = refusal_for(event);
   if (!defined.refusal.empty()) {

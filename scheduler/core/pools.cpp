@@ -107,6 +107,8 @@ bool Pools::admit(Worker& worker, const Kit& kit, const std::vector<ModuleInfo>&
     pool = std::make_unique<Pool>();
     pool->kit = kit;
     pool->infos = modules;
+    pool->own_libraries = worker.own_libraries;
+    ++changes_;
     for (const auto& [needed, requirement] : requirements_) offer_pool(*pool, *requirement);
   }
   ++pool->workers;
@@ -122,6 +124,7 @@ bool Pools::withdraw(Worker& worker) {
   worker.pool = nullptr;
   --workers_;
   if (--pool.workers > 0) return false;
+  ++changes_;
   const auto removed = pools_.extract(pool.kit);
   for (Requirement* requirement : pool.requirements) {
     std::erase(requirement->pools, &pool);

@@ -22,6 +22,7 @@ struct Requirement;
 struct Pool {
   Kit kit;
   std::vector<ModuleInfo> infos;  // as the first worker of the pool announced them
+  Versions own_libraries;         // the same
   std::size_t workers = 0;        // that take tasks
   WorkerList idle;                // workers with Credit::kIdle; the one that has waited longest is first
   // The same for temporary workers, which get a task only if no other worker is idle. The one that was used last is
@@ -73,6 +74,7 @@ class Pools {
   bool withdraw(Worker& worker);
   bool has_pool(const Kit& kit) const { return pools_.contains(kit); }
   std::size_t pool_count() const { return pools_.size(); }
+  std::uint64_t changes() const { return changes_; }  // counts added and removed pools
 
   // The number of workers in all pools.
   std::size_t workers() const { return workers_; }
@@ -93,6 +95,7 @@ class Pools {
   std::map<Kit, std::unique_ptr<Pool>> pools_;
   std::map<Kit, std::unique_ptr<Requirement>> requirements_;
   std::size_t workers_ = 0;
+  std::uint64_t changes_ = 0;
 };
 
 // Moves the worker to the list for this credit.

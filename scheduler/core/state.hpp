@@ -81,8 +81,8 @@ struct Core::State {
   void requeue(Task& task);  // from wherever it is, to its place in the lane
   // Takes the task out of the list its state names; it is in none then.
   void detach(Task& task);
-  void forget(Task& task);     // detach() and the end of its life, without an outcome
-  void call_back(Task& task);  // forget(), and its worker need not start it
+  void forget(Task& task);                                // detach() and the end of its life, without an outcome
+  void call_back(Task& task, ClientId gone_client = {});  // forget(), and its worker need not start it
   void fail(Task& task, FailureKind kind, std::string text, std::string worker = {});
   void send_outcome(Task& task, Result&& result, Duration run, bool kept = false);
   ErrorSample& note_failure(const Task& task, const Failure& failure, Duration run);
@@ -122,7 +122,8 @@ struct Core::State {
 
   // ---- builds.cpp
   void on(BuildChanged& event);
-  void warn_of_libraries(const Task& task, const Worker& worker);  // if they differ
+  void warn_of_libraries(const Task& task, const Worker& worker, const Kit& had);  // if they differ
+  void compare_pools(Lane& lane);
 
   // ---- loss.cpp
   void on(WorkerExited& event);

@@ -49,7 +49,8 @@ struct Worker {
   TimePoint launcher_heard;
   std::string task_key;
   std::string certificate;
-  std::string build;                    // for people
+  std::string build;  // for people
+  Versions own_libraries;
   std::optional<TimePoint> task_ended;  // the last time
 
   Pool* pool = nullptr;  // null while it is leaving

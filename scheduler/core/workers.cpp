@@ -50,6 +50,7 @@ void Core::State::on(WorkerJoined& event) {
   worker->task_key = std::move(event.task_key);
   worker->certificate = std::move(event.certificate);
   worker->build = shortened(event.build.name, kLongestBuild);
+  worker->own_libraries = std::move(event.build.own);
   worker->joined = worker->heard = worker->needed = worker->launcher_heard = now;
   worker->timelines.resize(event.threads);
   admit(workers.add(std::move(worker)), kit, event.modules);

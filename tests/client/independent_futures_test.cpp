@@ -137,6 +137,19 @@ TEST_P(IndependentFutures, ReplaceOnlyAWorkerProcessIfTheyIgnoreTheirCancellatio
   EXPECT_FALSE(std::filesystem::exists(door_.name() + ".stuck"));
 }
 
+TEST_P(IndependentFutures, OfAClientThatHasLeftReplaceNoWorker) {
+  const Client client = cluster(1);
+  {
+    const Client other = Client::connect(client.address()).with({.grace = Ms(1)});
+    other.submit(when_open, 1, door_.name());
+    ASSERT_TRUE(door_.is_reached());
+  }
+  const auto pinned = client.with({.worker = client.list_workers().at(0).name}).submit(serve_request, std::string());
+  EXPECT_FALSE(pinned.wait_for(Ms(200)));
+  door_.open();
+  EXPECT_EQ(pinned.get(), 0);
+}
+
 TEST_P(IndependentFutures, MissTheirDeadlineWhereverTheyWait) {
   const Client client = cluster(1);
   const Client hurried = client.with({.retries = 5, .pause = std::chrono::hours(1), .deadline = Ms(50)});
@@ -175,9 +188,13 @@ TEST_P(IndependentFutures, OutliveACancelledWaitUnlessTheyAreTemporary) {
   expect_abort([&](auto token) { async_gather(futures, token); });
   expect_abort([&](auto token) { client.async_get<int>("nothing", std::chrono::hours(1), token); });
   expect_abort(next);
-  EXPECT_EQ(futures[0].status(), FutureStatus::kPending);
   expect_abort([&](auto token) { Future<int>(futures[0]).async_get(token); });
-  EXPECT_TRUE(is_stopped());
+  EXPECT_EQ(futures[0].status(), FutureStatus::kPending);
+  const Door never;
+  expect_abort([&](auto token) { client.submit(serve_request, never.name()).async_get(token); });
+  futures[0].cancel();
+  EXPECT_EQ(client.submit(serve_request, std::string()).get(), 0);
+  EXPECT_FALSE(has_begun(never));
   expect_abort(next);  // although its future is ready
   EXPECT_TRUE(completed.next());
 }

@@ -60,6 +60,30 @@ TEST_F(Builds, ATaskThatLoadsAnOldLibraryRunsAgainElsewhere) {
   EXPECT_THAT(taken(), ElementsAre("plan w2 p1 'f'", "run w2 t0 a2 p1 ''"));
 }
 
+TEST_F(Builds, ALeavingWorkerDeliversNoResultOfAnOldLibrary) {
+  worker_with(1, {});
+  worker_with(2, {});
+  client_with_new_library();
+  submit(1, 1);
+  taken();
+  handle(WorkerLeaving{WorkerId{1}});
+  taken();
+  handle(BuildChanged{WorkerId{1}, {"", {{"libown.so", "old"}}}});
+  finish(1, task_id(0));
+  EXPECT_THAT(taken(), ElementsAre("plan w2 p1 'f'", "run w2 t0 a2 p1 ''"));
+}
+
+TEST_F(Builds, ThatDifferInALibraryWhichOnlyTasksLoadCauseAWarning) {
+  for (const std::uint64_t id : {1, 2}) {
+    worker_with(id, {});
+    const Versions own{Version("plugin.so", std::to_string(id))};
+    handle(BuildChanged{WorkerId{id}, {"", own, own}});
+  }
+  client_with_new_library();
+  submit(1, 1);
+  EXPECT_THAT(taken(), Contains(HasSubstr("different versions of 'plugin.so'")));
+}
+
 TEST_F(Builds, AWorkerWithAnotherSignatureGetsNoTask) {
   worker_with(1, {}, "()->i4");
   client_with_new_library();

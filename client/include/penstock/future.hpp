@@ -11,7 +11,7 @@
 // the workers of other tasks read it from there. If that worker dies, the task runs again when the result is needed.
 //
 // All functions with the prefix async_ support Asio's cancellation, and then fail with a std::system_error whose code is
-// operation_aborted. Their tasks continue, so you can wait again. Only async_get() of a temporary future also cancels its task, as in
+// operation_aborted. Their tasks continue, so you can wait again. Only async_get() of a temporary future without copies also cancels its task, as in
 // `client.submit(f).async_get() || timer.async_wait(asio::use_awaitable)`.
 //
 // Errors: get() throws a type derived from TaskError: see task_error.hpp. If the client closes, unfinished tasks fail
@@ -86,6 +86,15 @@ class Future {
   Future() = default;
   Future(detail::CellPtr cell, std::weak_ptr<detail::TaskPort> port, detail::TaskOptionsPtr options = {})
       : cell_(std::move(cell)), port_(std::move(port)), options_(std::move(options)) {}
+  // Makes another handle of the same task.
+  Future(const Future& other) : Future(other.cell_, other.port_, other.options_) {
+    if (cell_) cell_->is_shared.store(true, std::memory_order_relaxed);
+  }
+  Future(Future&&) noexcept = default;
+  // Lets this future refer to the task of the other one.
+  Future& operator=(const Future& other) { return *this = Future(other); }
+  Future& operator=(Future&&) noexcept = default;
+  ~Future() = default;
 
   // Waits for the task and returns its result, decoded again in each call. Throws a TaskError if the task failed.
   T get() const {
@@ -137,7 +146,8 @@ class Future {
   auto async_get(Token&& token = {}) const& {
     return detail::start_wait<T>(Getting{port_, cell_pointer(), false}, std::forward<Token>(token));
   }
-  // The same for a temporary future, or after std::move(). If Asio cancels the wait, that also cancels the task.
+  // The same for a temporary future, or after std::move(). If Asio cancels the wait, that also cancels the task,
+  // unless the future was ever copied or passed to another task.
   template <class Token = asio::use_awaitable_t<>>
   auto async_get(Token&& token = {}) const&& {
     return detail::start_wait<T>(Getting{port_, cell_pointer(), true}, std::forward<Token>(token));
@@ -157,7 +167,10 @@ class Future {
     bool cancels_task;
 
     void operator()(const detail::PendingPtr<T>& wait) const {
-      if (cancels_task) wait->on_cancel = [future = Future(cell, port)] { future.cancel(); };
+      if (cancels_task)
+        wait->on_cancel = [task = cell, of = port] {
+          if (!task->is_shared) Future(task, of).cancel();
+        };
       detail::when_here(port, cell, [wait](detail::CellPtr here) {
         wait->complete([here = std::move(here)] { return std::tuple<T>(detail::value_of<T>(here->outcome())); });
       });

@@ -76,7 +76,7 @@ struct TaskOptions {
   // The time from submit() until the task fails with TaskTimedOut. Default: unlimited. It includes waits for arguments,
   // queues, retries and an absent scheduler, and needs no equal clocks. After it, the task does not start, or is asked to
   // stop. With 0 or less, it has passed already. then() and retry() begin a new one. While tasks miss their deadlines because
-  // of overload, the newest ones start first. Tasks with a deadline are not combined into batches.
+  // of overload, newer ones start first. Tasks with a deadline are not combined into batches.
   std::optional<Interval> deadline = {};
 
   friend auto operator<=>(const TaskOptions&, const TaskOptions&) = default;

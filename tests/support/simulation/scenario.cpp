@@ -93,6 +93,14 @@ StreamSpec draw_stream(Random& random, std::uint64_t number, Duration fault_time
   if (spec.shape == Shape::kTask && spec.terms.batch != 1 && random.chance(70))
     spec.longest_run = random.between(2, 30);
   if (spec.longest_run > 1 && length < 3) spec.block_percent = random.chance(50) ? 0 : 50;
+  if (spec.longest_run == 1 && spec.terms.batch != 1 &&
+      random.chance(20)) {  // a burst with cancellations in its batches
+    spec.shape = Shape::kTask;
+    spec.terms.batch = 8;
+    spec.period = {};
+    spec.window.elements = 40;
+    spec.cancel_percent = 30;
+  }
   if (spec.longest_run == 1 && random.chance(15))
     spec.deadline = random.between(kRuns[length], 20 * kRuns[length] + milliseconds(20));
   return spec;

@@ -111,6 +111,8 @@ class Cell {
   std::uint64_t id = 0;
   // Whether a later task of a stream has waited for it. Other branches may need it too.
   std::atomic<bool> is_input{false};
+  // Whether its future was copied, or is the argument of a task.
+  std::atomic<bool> is_shared{false};
 
   // If a task waits, its thread runs other tasks meanwhile. Both throw TaskCancelled if that task is asked to stop.
   void wait() const;

@@ -97,6 +97,8 @@ class TaskPort {
   virtual CellPtr submit_run(const PlanPtr& plan, const Run& inputs, Want want) = 0;
   // Calls reminder(now) at this time, on a thread that users' functions never block.
   virtual void remind(TimePoint at, absl::AnyInvocable<void(TimePoint)> reminder) = 0;
+  // Fails the cell of a task that is not submitted yet at its deadline, unless the returned handle is destroyed before.
+  virtual std::shared_ptr<void> expire(const CellPtr&, const Plan&, TimePoint) { return nullptr; }
   // Reads the parts of a value that are on workers. The cell settles with the whole value.
   virtual CellPtr bring(Encoded value) = 0;
   // Announces a task whose arguments are not available yet. It counts as in flight, with this many bytes, until the

@@ -14,7 +14,7 @@ struct Library {
   std::string name;      // its soname, or else its file name; the same on all machines
   std::string build_id;  // raw bytes, of the loaded version; a hash of the file if it was linked without one
   std::string path;      // absolute; empty if the file was replaced or deleted after it was loaded
-  bool is_own = false;   // it is not below /lib, /lib64, /usr/lib or /usr/lib64
+  bool is_own = false;   // it is neither in the system's folders nor a runtime library of the compiler
 };
 
 // Changes whenever a library is loaded or unloaded.
