@@ -132,6 +132,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   NodeBase::Holdup holdup() const override {
     if (backlog_.empty() && !phase().is_busy()) return {};
+    if (!precedence_.postponed().empty()) return {.why = "waits for the rows of another sink", .from_outside = true};
     return {.why = may_send() ? "waits until its rows are committed" : "waits for a snapshot", .from_outside = true};
   }
 
@@ -301,11 +302,14 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     room_.stop_letting_in();
     const auto shipment = std::make_shared<Shipment>(Shipment{omits_markers_ ? "" : batch.marker});
     shipment->patience = precedence_.patience();
-    shipment->is_repeated_after_restart = shipment->marker.empty() && node_.saving() != nullptr;
+    shipment->is_repeated_after_restart = batch.marker.empty() && node_.saving() != nullptr;
+    shipment->has_omitted_marker = shipment->marker != batch.marker;
     sender_.commit(batch.rows, shipment, [this, shipment](const std::exception_ptr& error) {
       if (!error && shipment->is_accepted()) {
         if (!shipment->marker.empty()) markers_.has_arrived(shipment->marker);
         finish_first();
+      } else if (!error && shipment->needs_marker) {
+        options_.idempotent = omits_markers_ = false;
       } else if (!error && shipment->refused.empty()) {
         precedence_.postpone(std::move(shipment->postponed));
       } else if (!error) {
@@ -433,7 +437,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   NodeBase& node_;
-  const OutboxOptions options_;
+  OutboxOptions options_;
   const MakeRows make_rows_;
   SavedTable<OutboxBatch*> table_;
   std::list<OutboxBatch> batches_;

@@ -1,6 +1,7 @@
 #include "runtime/outbox/precedence.hpp"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "penstock/log.hpp"
@@ -29,7 +30,8 @@ std::vector<PeerOutbox*> Precedence::others() const {
   std::vector<PeerOutbox*> found;
   for (const NodePtr& node : node_.graph()->nodes()) {
     const auto* const owner = dynamic_cast<const OutboxOwner*>(node.get());
-    if (owner != nullptr && node.get() != &node_ && node->loop() == node_.loop())
+    if (owner != nullptr && node.get() != &node_ && node->loop() == node_.loop() &&
+        std::string_view(node->kind()) == node_.kind())
       found.push_back(&dynamic_cast<PeerOutbox&>(owner->outbox()));
   }
   return found;
@@ -89,7 +91,8 @@ Precedence::Step Precedence::send_with(Shipment::Patience patience) {
 
 Precedence::Step Precedence::next_step() {
   if (turn_.postponed.empty()) return Step::kSend;
-  if (std::ranges::any_of(others(), &PeerOutbox::is_halted)) return Step::kHalt;
+  // Only with persist() does the next run have these rows.
+  if (node_.saving() != nullptr && std::ranges::any_of(others(), &PeerOutbox::is_halted)) return Step::kHalt;
   const std::vector<PeerOutbox*> ahead = awaited();
   if (ahead.empty()) return send_with(Shipment::Patience::kNone);
   if (std::ranges::any_of(ahead, is_outbox_writing)) return Step::kWait;

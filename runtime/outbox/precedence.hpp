@@ -1,4 +1,4 @@
-// Decides how long the postponed rows of an outbox wait for the other outboxes of its graph.
+// Decides how long the postponed rows of an outbox wait for the other outboxes of its kind in its graph.
 //
 // They wait for all rows that the others had at that moment. If outboxes wait for each other, each commits the rows that it can.
 // If none can commit a row, the one whose next batch is the oldest refuses its rows: all rows before them have had their attempt.

@@ -7,6 +7,8 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include "penstock/log.hpp"
+
 namespace penstock::postgres {
 namespace {
 
@@ -14,6 +16,8 @@ namespace {
 constexpr std::size_t kLargestGroup = 8;
 // The most rows that are written to tell suspects apart.
 constexpr std::size_t kMostRetriedRows = 2'000'000;
+// More rows before the oldest partition, in one batch, are no stragglers.
+constexpr std::size_t kMostStrayRows = 9;
 
 bool violates_foreign_key(const ServerError& error) { return error.code() == "23503" || error.code() == "23001"; }
 bool collides(const ServerError& error) { return error.code() == "23505" || error.code() == "23P01"; }
@@ -30,6 +34,7 @@ class RowSearch {
   void run() {
     writer_.check_encoding();
     halve(writer_.remaining());
+    if (!stray_rows_.empty()) detail::log(LogLevel::kWarning, "postgres", stray_rows_.front() + " That row fails");
     if (!shipment_.postponed.empty()) {
       for (const std::size_t index : suspects()) shipment_.postpone(index);
       return postpone_later_rows_of_keys();
@@ -75,6 +80,7 @@ class RowSearch {
     const ServerError& error = rejection.error;
     if (!error.is_of_row() && !writer_.has_invalid_value(index)) throw Error(error.what());
     check_table(index, error);
+    if (error.field(PG_DIAG_SOURCE_FUNCTION) == "ExecFindPartition") note_stray_row(error.what());
     const bool is_foreign = violates_foreign_key(error);
     const bool follows_suspect = collides(error) && (!suspects_.empty() || !postponed_keys_.empty());
     if (may_need_other_table(error) && shipment_.postpone(index)) {
@@ -92,6 +98,12 @@ class RowSearch {
     if (writer_.deletes(index) || (rule.size() > 1 && !checked_rules_.insert(rule).second)) return;
     table_.base().check_own_fault(connection_, error,
                                   [&](std::size_t field) { return writer_.value_of(index, field); });
+  }
+
+  void note_stray_row(const std::string& message) {
+    stray_rows_.push_back(message);
+    if (stray_rows_.size() > kMostStrayRows)
+      throw Unavailable(message + " Create that partition, or a default partition");
   }
 
   // The rows of one key keep their order.
@@ -158,6 +170,7 @@ class RowSearch {
   std::map<std::size_t, Suspect> suspects_;
   std::unordered_set<std::size_t> postponed_keys_;
   std::unordered_set<std::string> checked_rules_;
+  std::vector<std::string> stray_rows_;  // their messages
 };
 
 }  // namespace

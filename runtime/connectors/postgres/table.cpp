@@ -21,6 +21,13 @@ constexpr const char* kColumnQuery =
     "SELECT attname, atttypid, atttypmod FROM pg_catalog.pg_attribute "
     "WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 
+std::string types_in(const Result& columns) {
+  std::string types;
+  for (int i = 0; i < PQntuples(columns.get()); ++i)
+    types.append(cell_of(columns, i, 1)).append(" ").append(cell_of(columns, i, 2)).append(",");
+  return types;
+}
+
 void add_to_list(std::string& list, const std::string& item) { list += (list.empty() ? "" : ", ") + item; }
 
 // The member that marks a deletion needs no column. For a function, that can be any one member.
@@ -51,6 +58,7 @@ Table::Table(Connection& connection, Conversions& conversions, const detail::Pos
     : deletes_(target.deleted.test) {
   find(connection, target);
   const Result facts = connection.ask(kColumnQuery, std::array{name_.c_str()});
+  types_ = types_in(facts);
   const std::vector<std::string> all = first_column_of(facts);
   const detail::MemberShape* const mark = mark_of_deletion(target.deleted, row, all);
   fields_ = match_columns(row, all, target.address.subject, mark);
@@ -72,6 +80,10 @@ Table::Table(Connection& connection, Conversions& conversions, const detail::Pos
   base_ = is_view_ ? BaseTable::behind_view(connection, name_, columns_, list_)
                    : BaseTable::describe(connection, name_, columns_);
   key_matches_null_ = !key_.empty() && base_.matches_null(connection, key_);
+}
+
+bool Table::has_same_types(Connection& connection) const {
+  return types_in(connection.ask(kColumnQuery, std::array{name_.c_str()})) == types_;
 }
 
 void Table::check_statements(Connection& connection) const {

@@ -47,6 +47,8 @@ class Table {
   std::string delete_statement(std::size_t rows) const;
   // Throws ServerError if the statements lack a permission or a unique index. It runs no trigger.
   void check_statements(Connection& connection) const;
+  // False after a migration. The new type of a column may accept the old text with another meaning.
+  bool has_same_types(Connection& connection) const;
 
  private:
   void find(Connection& connection, const detail::PostgresTarget& target);
@@ -62,6 +64,7 @@ class Table {
   std::string name_;
   std::string list_;  // of the columns
   std::string on_conflict_;
+  std::string types_;
   BaseTable base_;
   bool deletes_;
   bool is_view_ = false;

@@ -113,11 +113,13 @@ class TableWriter final : public detail::PostgresWriter {
   void write(RowWriter::Rows rows, detail::Shipment& shipment) {
     {
       RowWriter writer(connection_, *table_, target_->deleted, rows, shipment);
+      shipment.needs_marker = writer.appends_null_key() && shipment.has_omitted_marker;
+      if (shipment.needs_marker) return;
       if (writer.appends_null_key())
         warn_once(
             "a row has NULL in its key, so it is appended and replaces no row. To change that, give the index NULLS "
             "NOT DISTINCT");
-      if (!writer.attempt(writer.remaining()) && shipment.is_accepted()) return;
+      if (!writer.attempt(writer.remaining()) && shipment.is_accepted() && table_->has_same_types(connection_)) return;
     }
     // A migration may have changed the table, so no row is judged by the old description.
     connection_.run("ROLLBACK");

@@ -87,7 +87,7 @@ class Transaction {
   // Says that the row with this index is at fault. Refuse all rows that you can find, and roll the transaction back. The
   // others come again.
   void refuse(std::size_t index, std::exception_ptr error) { shipment_.refuse(index, rows_.size(), std::move(error)); }
-  // For a row that may only lack a row of another sink in the graph, as with a foreign key. The row comes again when the other
+  // For a row that may only lack a row of another sink of this kind in the graph, as with a foreign key. The row comes again when the other
   // sinks have written their rows, and fails like one of refuse() if that does not help. Roll the transaction back. If sinks wait
   // for each other, later rows overtake it.
   void postpone(std::size_t index, std::exception_ptr error) {

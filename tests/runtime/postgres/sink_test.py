@@ -159,6 +159,8 @@ class Sink(unittest.TestCase):
             ("; alter table t add shop int check (shop is not null)", "alter table t alter shop set default 1"),
             ("partition by range (id); create table a partition of t for values from (0) to (10)",
              "create table b partition of t default"),
+            ("partition by range (id); create table a partition of t for values from (50) to (60)",
+             "create table b partition of t default"),
         ]:
             with self.subTest(fault):
                 self.setUp()
@@ -172,7 +174,7 @@ class Sink(unittest.TestCase):
     def test_a_row_before_the_oldest_partition_fails_alone(self):
         self.sql(f"create table t {COLUMNS} partition by range (ref); create table a partition of t for values from (5) to (9)")
         self.add([(1, 4), (2, 5), (3, None)])
-        self.write(append="t")
+        self.assertIn("no partition", self.write(append="t"))
         self.expect(1, [1, 3])
 
     def test_a_slow_stream_fails_a_lone_row_and_waits_for_a_migration(self):
@@ -194,6 +196,16 @@ class Sink(unittest.TestCase):
             self.add([(1, 0, good), (2, 0, "a..b"), (3, 0, good)])
             self.write(append="t")
             self.expect(2, [2])
+
+    def test_a_new_type_of_a_column_gets_no_text_of_the_old_one(self):
+        self.sql(f"create table t {COLUMNS}")
+        self.add([1])
+        job = self.start("tail", append="t", every=50)
+        wait_until(self.count)
+        self.sql("alter table t alter ref type interval using ref * interval '1 ms'")
+        self.add([(2, 1500)])
+        self.assertEqual(job.says("does not fit the member 'ref'").wait(60), 1)
+        self.expect(1)
 
     def test_it_warns_if_all_rows_fail(self):
         self.sql(f"create table t {COLUMNS}; alter table t add check (id < 0)")
@@ -260,6 +272,13 @@ class Sink(unittest.TestCase):
         self.add([3, (3, None, "new"), gone(1)])
         self.write("at_once", keyed="t", key="id ref")
         self.expect("3,,new", [2])
+
+    def test_a_row_with_null_in_its_key_is_written_once_after_the_last_snapshot(self):
+        self.sql(f"create table t {COLUMNS}; create unique index on t (id, ref)")
+        self.add([1, (2, 2)])
+        for _ in range(2):
+            self.write("flushed", keyed="t", key="id ref")
+            self.expect(2)
 
     def test_it_warns_of_unlogged_and_foreign_tables(self):
         self.sql(f"""create table t {COLUMNS} partition by list (id); create unlogged table a partition of t default;

@@ -49,8 +49,10 @@ int main(int argc, char** argv) try {
     options[word.substr(0, word.find('='))] = word.substr(word.find('=') + 1);
   const auto aside = penstock::dead_letter_file("bad.jsonl");
   const auto in = penstock::from_jsonl<Line>("in.jsonl", {.tail = options.contains("tail")}).named("in");
-  const auto changes_of = [&in](const std::string& table) {
-    return in.filter([table](const Line& line) { return line.table == table; }).map(&Line::change);
+  penstock::Stream<Line> lines = in;
+  if (options.contains("flushed")) lines = in.partition(1000).named("batches").flatten();
+  const auto changes_of = [&lines](const std::string& table) {
+    return lines.filter([table](const Line& line) { return line.table == table; }).map(&Line::change);
   };
   penstock::ToPostgresOptions sink{.max_rows = std::stol(options["max_rows"]),
                                    .reconnect = {.longest_pause = std::chrono::milliseconds{300}}};

@@ -60,7 +60,7 @@ struct Shipment {
   // Whether rows may be postponed. In the first attempt, a sink need not look further than the first such row.
   enum class Patience : std::uint8_t { kFirstAttempt, kFurtherAttempt, kNone };
 
-  bool is_accepted() const { return refused.empty() && postponed.empty(); }
+  bool is_accepted() const { return refused.empty() && postponed.empty() && !needs_marker; }
   // Returns false if the row cannot wait.
   bool postpone(std::size_t index);
   // Throws an error that is not the fault of the row.
@@ -70,7 +70,9 @@ struct Shipment {
   Refusals refused = {};
   std::vector<std::size_t> postponed = {};
   Patience patience = Patience::kNone;
-  bool is_repeated_after_restart = false;  // with persist(), but without a marker
+  bool is_repeated_after_restart = false;  // with persist() and at_once
+  bool has_omitted_marker = false;         // because the sink is idempotent
+  bool needs_marker = false;               // the sink's answer if these rows are not
 };
 
 // The elements of one transaction.
