@@ -375,13 +375,17 @@ Token Consumer::token(std::vector<OffsetTracker::Position> positions) const {
   });
 }
 
-Token Consumer::token_of_row() const {
+Token Consumer::token_of_row(PartitionPosition& partition, std::int64_t offset) const {
   if (context_.positions->is_persisted()) return {};
-  return Token::with_result([table = context_.table_state, wake = messages_ready_](bool done) {
-    if (done) return;
-    table->lacks_a_row = true;
-    wake->notify();
-  });
+  return Token::with_result(
+      [table = context_.table_state, wake = messages_ready_, key = &partition, offset](bool done) {
+        if (done) return;
+        const detail::MutexLock lock(table->mutex);
+        std::int64_t& first = table->first_lost.try_emplace(key, offset).first->second;
+        first = std::min(first, offset);
+        table->lacks_a_row = true;
+        wake->notify();
+      });
 }
 
 // ---- events -------------------------------------------------------------------------------------

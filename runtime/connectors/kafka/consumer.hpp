@@ -10,6 +10,7 @@
 #include <asio/posix/stream_descriptor.hpp>
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -45,6 +46,8 @@ namespace penstock::kafka {
 struct TableState {
   detail::EventNanos current_at = 0;     // when the source last had no backlog; 0 if never
   std::atomic<bool> lacks_a_row{false};  // because of an outage, in a graph without persist()
+  detail::Mutex mutex;
+  std::map<PartitionPosition*, std::int64_t> first_lost PENSTOCK_GUARDED_BY(mutex);
 };
 
 // The type-independent part of an Emitter.
@@ -92,7 +95,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
   Token token(OffsetTracker::Position position) const;
   Token token(std::vector<OffsetTracker::Position> positions) const;
   // For messages with `saved`. Without persist(), it notices a row that does not reach its table.
-  Token token_of_row() const;
+  Token token_of_row(PartitionPosition& partition, std::int64_t offset) const;
   std::size_t unreleased() const { return offsets_->unreleased(); }
 
   // Commits the messages that are done and leaves the group. Blocks for up to close_timeout, and 6 s more to leave the

@@ -15,7 +15,7 @@ void Consumer::look_at_table() {
   if (context_.table_state->lacks_a_row) {
     throw Unavailable(std::string(setup_->call) +
                       ": stopping, because a message could not be delivered to the table of '" +
-                      context_.table.look_up + "'. Call start() or restart the program to read the table again");
+                      context_.table.look_up + "'. Call start() or restart the program to read it again");
   }
   if (!std::exchange(is_table_due_, false)) return;
   if (is_loading_table_) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <system_error>
 
+#include "penstock/detail/time/nanos.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
 #include "runtime/graph/walk.hpp"
@@ -45,10 +46,18 @@ TableUse begin_table(detail::CoroutineNode& source, const ConsumerSetup& setup, 
   source.partitions()->want();
   source.set_is_behind(true);
   if (memory.table->lacks_a_row.exchange(false)) {
-    memory.positions->clear();
-    memory.fingerprints->keep_only({});
+    TableState& table = *memory.table;
+    const detail::MutexLock lock(table.mutex);
+    for (const auto& [partition, offset] : std::exchange(table.first_lost, {})) *partition = PartitionPosition(offset);
   }
-  if (!use.reads_all && source.saving() == nullptr) {
+  const bool is_new = memory.positions->is_empty();
+  if (is_new) memory.table->current_at = detail::nanos_of(std::chrono::system_clock::now());
+  if (is_new && setup.reset_offset() == RD_KAFKA_OFFSET_END) {
+    detail::notice(setup.options.reconnect, setup.call,
+                   "the table of '" + use.look_up +
+                       "' lacks the earlier messages, because auto_offset_reset is \"latest\". For a complete table, "
+                       "use \"earliest\"");
+  } else if (!use.reads_all && source.saving() == nullptr) {
     detail::notice(setup.options.reconnect, setup.call,
                    "the table of '" + use.look_up + "' lacks the messages that the group " + setup.options.group +
                        " has committed or gives to other members. Give the table a source of its own, with topics "
@@ -96,7 +105,7 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
       Token token;
       if (taken->saved != nullptr) {
         count_as_emitted(out.node(), *taken->saved, taken->message);
-        token = consumer.token_of_row();
+        token = consumer.token_of_row(*taken->saved, taken->message.offset);
       } else {
         token = consumer.token(taken->position);
       }
@@ -131,8 +140,9 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
     auto batches = by_partition(std::move(taken));
     for (auto& batch : batches) {
       co_await go_on_unless_stopped();
-      Token token =
-          batch.second.saved.empty() ? consumer.token(std::move(batch.second.positions)) : consumer.token_of_row();
+      Token token = batch.second.saved.empty()
+                        ? consumer.token(std::move(batch.second.positions))
+                        : consumer.token_of_row(*batch.second.saved.front(), batch.second.messages.front().offset);
       for (std::size_t i = 0; i < batch.second.saved.size(); ++i)
         count_as_emitted(out.node(), *batch.second.saved[i], batch.second.messages[i]);
       out.node().set_partition(batch.first);

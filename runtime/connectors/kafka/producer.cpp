@@ -133,7 +133,8 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   }
 
   // Otherwise close() would never return for a wrong password.
-  bool gives_up() const { return ended_ && brokers_.refuses_login(); }
+  bool gives_up() const { return (ended_ && brokers_.refuses_login()) || is_abandoned(); }
+  bool is_abandoned() const { return setup_->reach->is_abandoned() && (brokers_.away() || brokers_.refuses_login()); }
 
   void purge() { rd_kafka_purge(client_, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING); }
 
@@ -187,6 +188,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
 
   void look_for_stall() {
     const std::uint64_t watched = std::exchange(watched_, 0);
+    if (is_abandoned()) ready_->notify();
     const bool has_reports = rd_kafka_queue_length(events_.get()) > 0;  // the loop may have been blocked
     // Brokers reports the other reasons.
     if (oldest() == watched && stalled_ == 0 && !has_reports && !brokers_.away() && !brokers_.refuses_login()) {
@@ -259,6 +261,7 @@ class Producer final : public detail::KafkaProducer, public std::enable_shared_f
   std::exception_ptr failure(const KafkaPayload& payload, rd_kafka_resp_err_t error) {
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return nullptr;
     if (is_fault_of(payload, error)) return refusals_.error_for(client_, payload, error);
+    if (is_abandoned()) return std::make_exception_ptr(Unavailable(message(detail::Reach::kAbandoned)));
     const bool has_reason = (brokers_.away() || brokers_.refuses_login()) && !brokers_.reason().empty();
     return std::make_exception_ptr(
         Unavailable(message(has_reason ? text_of(error) + " (" + brokers_.reason() + ")" : text_of(error))));

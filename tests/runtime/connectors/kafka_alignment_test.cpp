@@ -70,9 +70,10 @@ TEST_F(Aligned, RandomFetchesAndRebalancesKeepTheOrderAndTheLimits) {
   for (unsigned seed = 0; seed < 10; ++seed) {
     std::mt19937 random(seed);
     std::map<PartitionKey, Model> all;
-    ReadAhead ahead({list}, sizeof(Fetched) * 16 * 100, loop, [&](const PartitionKey& key, bool is_paused) {
-      EXPECT_NE(std::exchange(all[key].is_paused, is_paused), is_paused);
-    });
+    ReadAhead ahead({list}, sizeof(Fetched) * 16 * 100, *LoopRef(loop).get(),
+                    [&](const PartitionKey& key, bool is_paused) {
+                      EXPECT_NE(std::exchange(all[key].is_paused, is_paused), is_paused);
+                    });
     for (int number = 0; number < 3; ++number) ahead.assign({"t", number}, all[{"t", number}].pace = add(0));
     const auto emit = [&](const std::optional<Fetched>& fetched) {
       if (!fetched) return false;

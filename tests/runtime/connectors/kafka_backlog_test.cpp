@@ -141,7 +141,6 @@ TEST_F(KafkaBacklog, EachRunWaitsForTheWholeTableWhateverTheGroupHasRead) {
     EXPECT_EQ(seen.next(4), (std::vector<std::string>{"0", "none", "", "999"}));
     stop();
     is_batched = !is_batched;
-    given.auto_offset_reset = "latest";
   }
 }
 
@@ -159,13 +158,20 @@ TEST_F(KafkaBacklog, AMissingTopicIsNoEmptyTable) {
   EXPECT_THROW(stop(), Error);
 }
 
-TEST_F(KafkaBacklog, ATableStopsIfAnOutageTakesARow) {
+TEST_F(KafkaBacklog, ATableStopsAtARowThatAnOutageTakesAndContinuesThere) {
   kafka.create("t", 1);
-  kafka.fill("t", 0, 1);
-  ask(read().filter([](const KafkaMessage& /*row*/) -> bool { throw Unavailable("away"); }));
+  kafka.fill("t", 0, 3);
+  const auto source = read();
+  ask(source.filter([this](const KafkaMessage& row) {
+    if (++counted == 2) throw Unavailable("away");
+    seen.add(row.value);
+    return true;
+  }));
   start();
   EXPECT_THAT(errors.next(2).back(), HasSubstr("could not be delivered to the table of 'rows'"));
-  EXPECT_THROW(stop(), Unavailable);
+  EXPECT_THROW(source.drain(), Unavailable);
+  source.start();
+  EXPECT_EQ(seen.next(3), numbers(0, 3));
 }
 
 TEST_F(KafkaBacklog, WarnsOfATableThatDependsOnTheGroup) {
@@ -175,6 +181,11 @@ TEST_F(KafkaBacklog, WarnsOfATableThatDependsOnTheGroup) {
   count(timed(source));
   start();
   EXPECT_TRUE(logs("the table of 'rows' lacks the messages that the group g"));
+  stop();
+  given.auto_offset_reset = "latest";
+  ask(read());
+  start();
+  EXPECT_TRUE(logs("the table of 'rows' lacks the earlier messages"));
 }
 
 TEST_F(KafkaBacklog, ProgramsShareATableWithoutAWarning) {

@@ -16,7 +16,8 @@ const char* words_for(AssignedPartitions::Holdup::Cause cause) {
     return "whose next messages follow an open transaction. They come when its producer ends it, or after its "
            "transaction.timeout.ms";
   if (cause == kLeader) return "whose end the brokers do not confirm. Check that each partition has a leader";
-  return "which has not got all of its partitions. Check that its topics exist, and that it may read them";
+  return "which has not got all of its partitions. Check that its topics exist and may be read, or set wait_for_table "
+         "to false";
 }
 
 }  // namespace

@@ -182,11 +182,13 @@ void PartitionFinder::check_age_of_table() {
   if (reloads) {
     for (auto& [name, topic] : topics_) topic.offsets.clear();
   }
+  const char* const age = expired.are_settings_known ? "" : "a day, and the brokers do not tell ";
+  const char* const result =
+      reloads ? "The source reads the whole table again"
+              : "Their rows stay in the table. To drop them, start afresh with PENSTOCK_START_AFRESH=1";
   publish(
-      {.notices = {"the table of '" + task_.table.look_up + "' is older than delete.retention.ms of the topic " +
-                   expired.topic + ", so tombstones may have expired. " +
-                   (reloads ? "The source reads the whole table again"
-                            : "Their rows stay in the table. To drop them, start afresh with PENSTOCK_START_AFRESH=1")},
+      {.notices = {"the table of '" + task_.table.look_up + "' is older than " + age +
+                   "delete.retention.ms of the topic " + expired.topic + ", so tombstones may have expired. " + result},
        .reloads_table = reloads});
 }
 

@@ -17,7 +17,8 @@ TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
   if (!detail::feeds_a_table(source)) return {};
   TableUse use;
   const bool has_pattern = std::ranges::any_of(setup.topics, [](const auto& topic) { return topic.starts_with('^'); });
-  use.can_reload = use.reads_all = !has_pattern && detail::only_feeds_tables(source);
+  use.can_reload = use.reads_all =
+      !has_pattern && setup.reset_offset() != RD_KAFKA_OFFSET_END && detail::only_feeds_tables(source);
   for (const detail::NodePtr& node :
        detail::walk_and_pin({&source}, detail::Direction::kDown, detail::carries_elements)) {
     if (!node->facts().replaces_rows) continue;
@@ -32,6 +33,8 @@ TableUse table_use_of(detail::NodeBase& source, const ConsumerSetup& setup) {
 
 ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<Commit>& offsets,
                                           detail::EventNanos time) {
+  if (time == kIsReloading) return {.topic = offsets.front().topic};
+  constexpr int kAttempts = 3;
   constexpr Duration kTimeout = std::chrono::seconds{3};
   const std::int64_t age_ms = (detail::nanos_of(std::chrono::system_clock::now()) - time) / 1'000'000;
   std::set<PartitionKey> partitions;
@@ -40,19 +43,23 @@ ExpiredTombstones find_expired_tombstones(rd_kafka_t* client, const std::vector<
   std::map<std::string, bool> has_news;
   for (const Commit& next : offsets) {
     const auto end = ends.find({next.topic, next.partition});
-    has_news[next.topic] |= time == kIsReloading || end == ends.end() || end->second > next.offset;
+    has_news[next.topic] |= end == ends.end() || end->second > next.offset;
   }
   ExpiredTombstones expired;
   if (std::ranges::none_of(has_news, [](const auto& entry) { return entry.second; })) return expired;
   for (const auto& [topic, is_changed] : has_news) {
-    Settings settings = ask_for_settings(client, topic, kTimeout);
+    Settings settings;
+    for (int i = 0; i < kAttempts && settings.empty(); ++i) settings = ask_for_settings(client, topic, kTimeout);
+    const bool are_known = !settings.empty();
     // If the brokers do not tell, assume the worst policy and Kafka's default time.
     settings.insert({{"cleanup.policy", "compact,delete"}, {"delete.retention.ms", "86400000"}});
     const std::string& policy = settings["cleanup.policy"];
     if (policy != "compact") expired.topics_have_all_rows = false;
     if (is_changed && policy != "delete" &&
-        age_ms >= std::strtoll(settings["delete.retention.ms"].c_str(), nullptr, 10))
+        age_ms >= std::strtoll(settings["delete.retention.ms"].c_str(), nullptr, 10)) {
       expired.topic = topic;
+      expired.are_settings_known = are_known;
+    }
   }
   return expired;
 }
