@@ -17,6 +17,10 @@ penstock_connector(postgres connection.cpp from_postgres.cpp result_cursor.cpp t
   state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
   column_type.cpp conversion.cpp hosts.cpp time_text.cpp value_reader.cpp value_writer.cpp
   base_table.cpp column_type.cpp conversion.cpp hosts.cpp row_search.cpp row_writer.cpp time_text.cpp value_reader.cpp value_writer.cpp
+penstock_connector(postgres connection.cpp from_postgres.cpp table.cpp to_postgres.cpp values.cpp
+  column_type.cpp conversion.cpp hosts.cpp time_text.cpp value_reader.cpp value_writer.cpp
+  source/equal_positions.cpp source/outages.cpp source/position_filter.cpp source/progress.cpp source/query.cpp
+  source/result_cursor.cpp source/selection.cpp source/storage.cpp source/texts.cpp
   state/census.cpp state/lock.cpp state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
 target_link_libraries(penstock_postgres PUBLIC penstock_formats PRIVATE PostgreSQL::PostgreSQL absl::time absl::strings)
 # persist() refers to the store only weakly, which takes nothing out of a static library.

@@ -1,181 +1,283 @@
 // Decides which rows from_postgres() emits, and where it continues.
-#include <algorithm>
+#include <asio/error.hpp>
+#include <asio/this_coro.hpp>
 #include <atomic>
 #include <chrono>
-#include <iterator>
-#include <unordered_set>
+#include <system_error>
 #include <utility>
 
 #include "penstock/blocking_threads.hpp"
 #include "penstock/connectors/postgres.hpp"
-#include "runtime/connectors/postgres/result_cursor.hpp"
+#include "penstock/formats/json.hpp"
+#include "penstock/formats/record_error.hpp"
+#include "runtime/connectors/postgres/source/outages.hpp"
+#include "runtime/connectors/postgres/source/position_filter.hpp"
 #include "runtime/formats/names.hpp"
+#include "runtime/graph/table_paths.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+
+struct PostgresSource {
+  explicit PostgresSource(postgres::Query its_query)
+      : query(std::move(its_query)), reach(std::make_shared<Reach>([address = query.address] {
+          const auto end = std::chrono::steady_clock::now() + Reach::kLongestProbe;
+          postgres::Connection(address, [end] { return std::chrono::steady_clock::now() > end; }).open();
+        })) {}
+
+  const postgres::Query query;
+  const std::shared_ptr<Reach> reach;
+  postgres::Progress progress;
+  bool may_read_again = false;  // the progress is from an earlier run, and the source only fills tables of look_up()
+};
+
+}  // namespace penstock::detail
 
 namespace penstock::postgres {
 namespace {
 
-// FNV-1a. State files have its results.
-std::uint64_t digest_of(const Cells& cells, std::uint64_t before = 0) {
-  std::uint64_t digest = before ^ 0xcbf29ce484222325;
-  const auto add = [&digest](std::uint64_t part) { digest = (digest ^ part) * 0x100000001b3; };
-  for (const auto& cell : cells) {
-    add(cell ? cell->size() + 1 : 0);
-    for (const char c : cell ? std::string_view(*cell) : "") add(static_cast<unsigned char>(c));
+// The element of a dead letter: a JSON object with the whole text of each cell.
+std::string record_of(const std::vector<Field>& fields, const Cells& cells) {
+  std::string record;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const Cell& cell = cells[i];
+    record.append(i == 0 ? "{" : ",").append(to_json(std::string(fields[i].member->name))).append(":");
+    record += cell ? to_json(detail::is_utf8(*cell) ? *cell : detail::printable(*cell)) : "null";
   }
-  return digest;
+  return record + "}";
+}
+
+// Reads a result that was complete only if its tables are other ones, or were filled again.
+bool has_other_result(ResultCursor& cursor, Origin& origin) {
+  const Storage old = origin.storage;
+  const Storage now = cursor.storage();
+  if (now.tables == old.tables && (now.files == old.files || now.inserts == old.inserts)) return false;
+  std::uint64_t content = 0;
+  for (Piece piece = cursor.first({});; piece = cursor.next()) {
+    for (const ResultRow& row : piece.rows) content += digest_of(row.cells).summand();
+    if (piece.is_last) break;
+  }
+  origin.storage = now;
+  return content != origin.content;
 }
 
 class QueryReader final : public detail::PostgresReader {
+  using Kind = SourceWarnings::Kind;
+
  public:
-  QueryReader(std::shared_ptr<const detail::PostgresQuery> query, const detail::Shape& row,
-              detail::PostgresPosition position, std::shared_ptr<Loop> loop)
-      : query_(std::move(query)),
-        options_(query_->options),
-        subject_(query_->address.subject),
-        loop_(std::move(loop)),
-        position_(std::move(position)),
-        backoff_(options_.reconnect),
-        cursor_(*query_, row, [this] { return is_cancelled_.load(); }) {
-    const bool has_begun = position_.value || position_.rows > 0 || position_.is_complete;
-    if (std::exchange(position_.column, options_.position) != options_.position && has_begun)
-      throw Error(subject_ +
-                  ": its option position has changed. Undo that, or start afresh with PENSTOCK_START_AFRESH=1");
+  QueryReader(std::shared_ptr<detail::PostgresSource> source, const detail::Shape& row, detail::CoroutineNode& node)
+      : source_(std::move(source)),
+        query_(source_->query),
+        progress_(source_->progress),
+        may_read_again_(std::exchange(source_->may_read_again, false)),
+        node_(node),
+        loop_(node.context().domain->shared_loop()),
+        warn_(node.name()),
+        outages_(query_, *source_->reach),
+        cursor_(query_, row, [this] { return is_cancelled_.load(); }) {
+    if (!only_refreshes()) adopt_progress();
   }
   ~QueryReader() override { is_cancelled_ = true; }
   QueryReader(const QueryReader&) = delete;
   QueryReader& operator=(const QueryReader&) = delete;
 
   asio::awaitable<Step> next() override {
-    if (position_.is_complete) co_return Step{.is_end = true};
-    const auto fetch = [this, after = position_.value] { return cursor_.fetch(after); };
+    if (!only_refreshes() && progress_.position.is_complete) {
+      co_await check_complete_result();
+      co_return Step{.is_end = true};
+    }
+    const bool is_first = !std::exchange(is_in_result_, false);
+    const RowRange range = query_.has_position() ? range_after(progress_, !filter_) : RowRange();
+    const auto fetch = [this, is_first, range] { return is_first ? cursor_.first(range) : cursor_.next(); };
+    piece_ = {};
     try {
       piece_ = co_await thread_.call(loop_, fetch);
-    } catch (const Unavailable& outage) {
-      co_return after_outage(outage);
+    } catch (const Error& error) {
+      co_return Step{.pause = outages_.failed(error, loop_->now())};
     }
-    backoff_.connected();
-    if (std::exchange(is_in_outage_, false)) detail::notice(options_.reconnect, "from_postgres", "it reads again");
+    // A cancelled coroutine would take a row, but not get to emit it.
+    const auto state = co_await asio::this_coro::cancellation_state;
+    if (state.cancelled() != asio::cancellation_type::none) throw std::system_error(asio::error::operation_aborted);
+    if (is_first) begin_result();
     co_return after_piece();
   }
 
-  std::exception_ptr read(std::size_t index, void* row) const override {
-    for (std::size_t i = 0; i < piece_.fields.size(); ++i) {
-      try {
-        read_value(piece_.fields[i], piece_.rows[index][i], row);
-      } catch (const Error& error) {
-        return std::make_exception_ptr(Error(subject_ + ": cannot read '" + std::string(piece_.fields[i].member->name) +
-                                             "' in the row " + text_of(piece_.rows[index]) + ": " + error.what()));
-      }
+  bool take(std::size_t index, void* element) override {
+    if (node_.life()->closed()) throw std::system_error(asio::error::operation_aborted);
+    const ResultRow& row = piece_.rows[index];
+    if (only_refreshes()) return node_.is_new_row(digest_of(row.cells).value()) && read(row.cells, element);
+    if (query_.has_position()) {
+      advance(progress_, row);
+    } else {
+      pass(row);
+      progress_.position.rows = passed_.rows;
+      progress_.position.digest = passed_.digest;
     }
-    return nullptr;
+    return read(row.cells, element);
   }
 
-  const detail::PostgresPosition* position_after(std::size_t index) override {
-    const Cells& row = piece_.rows[index];
-    if (!has_position(*query_)) return nullptr;
-    if (options_.position.empty()) {
-      ++position_.rows;
-      position_.digest = digest_of(row, position_.digest);
-    } else {
-      if (index + 1 < piece_.rows.size() && piece_.rows[index + 1].back() == row.back()) return nullptr;
-      position_.value = row.back();
-    }
-    return &position_;
+  void finish_step() override {
+    if (!piece_.is_last) return;
+    // look_up() drops its old rows a moment after the first result.
+    if (!std::exchange(may_read_again_, false)) progress_.origin.is_reloading = false;
+    if (query_.has_position()) return;
+    if (only_refreshes()) return node_.end_refresh();
+    progress_.position.is_complete = true;
+    progress_.origin.storage = piece_.survey.storage;
+    progress_.origin.content = passed_.content;
   }
 
  private:
-  static std::string text_of(const Cells& cells) {
-    std::string text;
-    for (const auto& cell : cells) text += (&cell == &cells.front() ? "" : ",") + cell.value_or("NULL");
-    return detail::quoted_start(text);
+  bool only_refreshes() const { return query_.repeats() && !query_.has_position(); }
+
+  void rewind() {
+    progress_.rewind();
+    if (!may_read_again_) return;
+    progress_.origin.is_reloading = true;
+    detail::announce_whole_table(node_);
   }
 
-  // A row that was not seen again may have changed twice, so it is forgotten.
-  Step after_outage(const Unavailable& outage) {
-    if (!std::exchange(is_in_outage_, true))
-      detail::notice(options_.reconnect, "from_postgres",
-                     std::string("it waits for the end of an outage: ") + outage.what());
-    if (!seen_.empty()) known_ = std::exchange(seen_, {});
-    unfinished_.clear();
+  // An incomplete result without a position needs no check here, because drop_emitted() compares its rows.
+  void adopt_progress() {
+    Position& position = progress_.position;
+    const bool has_other_query = progress_.origin.query != 0 && progress_.origin.query != query_.digest;
+    const bool has_other_column = position.column != query_.options.position;
+    if (may_read_again_ &&
+        (!query_.has_position() || has_other_query || has_other_column || progress_.origin.is_reloading))
+      rewind();
+    if (has_other_column && progress_.has_begun()) {
+      throw Unavailable(query_.address.subject +
+                        ": its option position has changed. Undo that, or start afresh with PENSTOCK_START_AFRESH=1");
+    }
+    position.column = query_.options.position;
+    if (has_other_query && position.is_complete) {
+      return warn_(Kind::kQuery,
+                   "emits nothing, because it has read the whole result of another query in an earlier run. " +
+                       warn_.how_to_read_again());
+    }
+    if (has_other_query && position.value) {
+      warn_(Kind::kQuery, "has another query than in the last run, and skips its rows before " + position.column +
+                              " = " + detail::quoted_start(*position.value) + ". " + warn_.how_to_read_again());
+    }
+    progress_.origin.query = query_.digest;
+  }
+
+  asio::awaitable<void> check_complete_result() {
+    if (progress_.origin.query != query_.digest || progress_.origin.storage.tables == 0) co_return;
+    const auto origin = std::make_shared<Origin>(progress_.origin);
+    const auto compare = [this, origin] { return has_other_result(cursor_, *origin); };
+    bool differs = false;
+    try {
+      differs = co_await thread_.call(loop_, compare);
+    } catch (const Error&) {
+      co_return;  // a source that has ended needs neither its table nor its server
+    }
+    if (differs) {
+      warn_(Kind::kReplaced,
+            "emits nothing, because it has read its whole result in an earlier run. But its table was replaced or "
+            "rewritten, and has other rows now. " +
+                warn_.how_to_read_again());
+    } else {
+      progress_.origin.storage = origin->storage;
+    }
+  }
+
+  void begin_result() {
     passed_ = {};
-    return {.pause = backoff_.next()};
+    const Survey& survey = piece_.survey;
+    if (only_refreshes()) node_.begin_refresh();
+    if (!query_.has_position() || survey.is_unchanged) return;
+    if (!filter_ && survey.selection->plan().is_limited && (query_.repeats() || node_.saving() != nullptr)) {
+      warn_(Kind::kLimit,
+            "may never read some rows, because the LIMIT or OFFSET of its query applies before the position does. "
+            "Remove it: the source reads a large result piece by piece");
+    }
+    if (survey.has_null_position)
+      warn_(Kind::kNull, "skips rows whose position is NULL. Give them a position, or let the query leave them out");
+    filter_ = std::make_unique<PositionFilter>(query_, progress_, survey, warn_, may_read_again_);
   }
 
   Step after_piece() {
-    const Duration refresh = options_.refresh;
-    const bool repeats = refresh > Duration::zero();
-    !options_.position.empty() ? keep_whole_values() : repeats ? keep_changed() : drop_emitted();
-    Step step{piece_.rows.size()};
-    if (!piece_.is_last) return step;
-    if (repeats) return {.rows = step.rows, .is_caught_up = true, .pause = refresh};
-    complete_.is_complete = true;
-    return {.rows = step.rows, .last_position = options_.position.empty() ? &complete_ : nullptr, .is_end = true};
-  }
-
-  // The rows with the last value wait for the next piece, so that no outage divides them.
-  void keep_whole_values() {
-    std::vector<Cells> fetched = std::exchange(piece_.rows, {});
-    const auto finish_value = [this] {
-      std::ranges::move(unfinished_, std::back_inserter(piece_.rows));
-      unfinished_.clear();
-    };
-    for (Cells& row : fetched) {
-      if (!row.back())
-        throw Error(subject_ + ": the position is NULL in the row " + text_of(row) + ". Leave such rows out");
-      if (!unfinished_.empty() && unfinished_.back().back() != row.back()) finish_value();
-      unfinished_.push_back(std::move(row));
+    if (only_refreshes()) {
+      passed_.rows += piece_.rows.size();
+      query_.check_limit(passed_.rows, "are in the result");
+    } else if (!query_.has_position()) {
+      drop_emitted();
+    } else if (!piece_.survey.is_unchanged && !filter_->keep_new(piece_)) {
+      rewind();
+      piece_ = {};
+      return {};
     }
-    check_limit(unfinished_.size(), "have the same position");
-    if (piece_.is_last) finish_value();
+    // Rows that come again do not show that the source gets further than before an outage.
+    if (piece_.is_last || (!only_refreshes() && !piece_.rows.empty())) outages_.succeeded();
+    is_in_result_ = !piece_.is_last;
+    if (piece_.is_last && query_.repeats())
+      return {.rows = piece_.rows.size(), .is_caught_up = true, .pause = query_.options.refresh};
+    return {.rows = piece_.rows.size(), .is_end = piece_.is_last};
   }
 
-  void keep_changed() {
-    std::erase_if(piece_.rows, [this](const Cells& row) {
-      const std::uint64_t digest = digest_of(row);
-      seen_.insert(digest);
-      return known_.contains(digest);
-    });
-    check_limit(seen_.size(), "are in the result");
-    if (piece_.is_last) known_ = std::exchange(seen_, {});
+  void pass(const ResultRow& row) {
+    ++passed_.rows;
+    passed_.digest = digest_of(row.cells, passed_.digest).value();
+    passed_.content += digest_of(row.cells).summand();
   }
 
   void drop_emitted() {
+    const Position& position = progress_.position;
     auto first = piece_.rows.begin();
-    for (; first != piece_.rows.end() && passed_.rows < position_.rows; ++first, ++passed_.rows)
-      passed_.digest = digest_of(*first, passed_.digest);
-    if (passed_.rows < position_.rows ? piece_.is_last : passed_.digest != position_.digest) {
-      throw Error(subject_ + ": it cannot continue, because the first " + std::to_string(position_.rows) +
-                  " rows of the result have changed. Use ORDER BY or the option position, and run the program again. "
-                  "With persist(), start afresh with PENSTOCK_START_AFRESH=1");
+    while (first != piece_.rows.end() && passed_.rows < position.rows) pass(*first++);
+    if (passed_.rows < position.rows ? piece_.is_last : passed_.digest != position.digest) {
+      throw Unavailable(
+          query_.address.subject + ": it cannot continue, because the first " + std::to_string(position.rows) +
+          " rows of the result have changed. Use ORDER BY or the option position, and run the program again. "
+          "With persist(), start afresh with PENSTOCK_START_AFRESH=1");
     }
     piece_.rows.erase(piece_.rows.begin(), first);
-    for (const Cells& row : piece_.rows) passed_ = {passed_.rows + 1, digest_of(row, passed_.digest)};
   }
 
-  void check_limit(std::size_t rows, const char* which) const {
-    const std::size_t most = options_.max_rows;
-    if (rows > most)
-      throw Unavailable(subject_ + ": more than " + std::to_string(most) + " rows " + which + ". Raise max_rows");
+  bool read(const Cells& cells, void* element) {
+    const std::vector<Field>& fields = piece_.survey.selection->fields();
+    for (std::size_t i = 0; i < fields.size(); ++i) {
+      try {
+        const Cell& cell = cells[i];
+        if (!piece_.survey.is_utf8 && cell && !detail::is_utf8(*cell))
+          throw Error("it cannot be converted to UTF-8. Correct it in the table");
+        read_value(fields[i], cell, element);
+      } catch (const Error& error) {
+        refuse(cells, std::string(fields[i].member->name), error.what());
+        return false;
+      }
+    }
+    return true;
+  }
+
+  void refuse(const Cells& cells, const std::string& member, const char* why) {
+    const std::string message =
+        query_.address.subject + ": cannot read '" + member + "' in the row " + text_of(cells) + ": " + why;
+    const std::string record = record_of(piece_.survey.selection->fields(), cells);
+    detail::Delivery delivery;
+    node_.give_up(std::make_exception_ptr(RecordError(message, record, "", 0, member)), record, delivery);
+    detail::report_when_over(node_, std::move(delivery));
   }
 
   struct Passed {
     std::uint64_t rows = 0;
     std::uint64_t digest = 0;
+    std::uint64_t content = 0;
   };
 
-  const std::shared_ptr<const detail::PostgresQuery> query_;
-  const FromPostgresOptions& options_;
-  const std::string& subject_;
+  const std::shared_ptr<detail::PostgresSource> source_;
+  const Query& query_;
+  Progress& progress_;
+  bool may_read_again_;  // until the end of the first result
+  detail::CoroutineNode& node_;
   const std::shared_ptr<Loop> loop_;
-  detail::PostgresPosition position_;
-  detail::PostgresPosition complete_;
-  ResultCursor::Piece piece_;
-  std::vector<Cells> unfinished_;
-  std::unordered_set<std::uint64_t> known_;  // the rows of the last result
-  std::unordered_set<std::uint64_t> seen_;   // and of this one
-  Passed passed_;                            // of this result
-  detail::Backoff backoff_;
-  bool is_in_outage_ = false;
+  SourceWarnings warn_;
+  SourceOutages outages_;
+  Piece piece_;
+  bool is_in_result_ = false;
+  std::unique_ptr<PositionFilter> filter_;  // of this result
+  Passed passed_;                           // the same
   std::atomic<bool> is_cancelled_{false};
   ResultCursor cursor_;
   BlockingThreads thread_;  // destroyed first
@@ -186,24 +288,24 @@ class QueryReader final : public detail::PostgresReader {
 
 namespace penstock::detail {
 
-std::shared_ptr<const PostgresQuery> postgres_query(const std::string& connection, const std::string& query,
-                                                    const FromPostgresOptions& options) {
-  const std::string text = query.substr(0, query.find_last_not_of("; \t\r\n") + 1);
-  if (text.empty() || text.find('\0') != std::string::npos)
-    throw Error("from_postgres(): the query is empty or has a NUL");
-  options.refresh.not_negative("from_postgres(): refresh");
-  options.max_rows.at_least(1, "from_postgres(): max_rows");
-  check_reconnect("from_postgres()", options.reconnect);
-  return std::make_shared<PostgresQuery>(PostgresQuery{{"from_postgres()", connection}, text, options});
+std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, const std::string& query,
+                                                const FromPostgresOptions& options) {
+  return std::make_shared<PostgresSource>(postgres::Query(connection, query, options));
 }
 
-bool has_position(const PostgresQuery& query) {
-  return !query.options.position.empty() || Duration(query.options.refresh) == Duration::zero();
+CoroutineOptions postgres_node_options(const std::shared_ptr<PostgresSource>& source) {
+  const auto saves = [source](SavedState& saved) {
+    if (saved.work().is_describing()) saved.work().form.reach = source->reach;
+    if (saved.is_loading()) source->may_read_again = saved.work().form.may_read_again;
+    source->progress.saves(saved);
+  };
+  return {
+      .loop = source->query.options.loop, .finite = !source->query.repeats(), .kind = "from_postgres", .saves = saves};
 }
 
-std::unique_ptr<PostgresReader> PostgresReader::make(std::shared_ptr<const PostgresQuery> query, const Shape& row,
-                                                     PostgresPosition position, std::shared_ptr<Loop> loop) {
-  return std::make_unique<postgres::QueryReader>(std::move(query), row, std::move(position), std::move(loop));
+std::unique_ptr<PostgresReader> PostgresReader::make(std::shared_ptr<PostgresSource> source, const Shape& row,
+                                                     CoroutineNode& node) {
+  return std::make_unique<postgres::QueryReader>(std::move(source), row, node);
 }
 
 }  // namespace penstock::detail

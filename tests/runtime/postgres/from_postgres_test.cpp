@@ -111,7 +111,6 @@ TEST_F(FromPostgres, FailsABadRowAloneAndExplainsAWrongQuery) {
   EXPECT_THAT(error_of("select id, nullif(id, 3)::text as name from items", 4999),
               HasSubstr("cannot read 'name' in the row '3,NULL': it is NULL"));
   EXPECT_THAT(error_of("select 1.5 as id, 'x' as name", 0), HasSubstr("'1.5' is not a whole number"));
-  EXPECT_THAT(error_of("select 1 as id, array['a'::bytea] as name", 0), HasSubstr("array of bytea"));
   EXPECT_THAT(error_of("select id from items", 0), HasSubstr("no column for the member 'name'"));
   EXPECT_THAT(error_of("select 1 as id, 'a' as _name, 'b' as name_", 0),
               HasSubstr("ambiguous, because the row has '_name' and 'name_'"));

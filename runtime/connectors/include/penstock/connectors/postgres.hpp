@@ -14,11 +14,14 @@
 // penstock_markers in the schema of `table`. Without persist(), rows arrive at once, and at least once. An outage makes the rows
 // wait. transactional_sink.hpp has the details.
 //
-// from_postgres() reads a result piece by piece. After an outage or a restart, it continues in one of these ways:
-// - With options.position, it reads the rows with a greater value. It misses a row that is committed after a row with an equal or
-//   greater value has been read, as happens with a sequence or now() if several transactions write at once.
-// - With only options.refresh, it emits rows again. That does no harm in look_up(). It does not notice deleted rows.
-// - Otherwise it skips the rows that it has emitted, and fails if these have changed. It does not read a complete result again.
+// from_postgres() reads a result piece by piece. The query has the time zone and the other settings that it has in psql. After an
+// outage or a restart, the source continues in one of these ways:
+// - With options.position, it reads the new rows with an equal or greater value. It misses a row that is committed after a row with
+//   a greater value has been read, as happens with a sequence or now() if several transactions write at once. It warns if the query
+//   has changed or has a LIMIT, or if the table was replaced.
+// - With only options.refresh, it emits rows again. That does no harm in look_up(), which also drops the rows that are gone.
+// - Otherwise it skips the rows that it has emitted, and fails if these have changed. It does not emit a complete result again,
+//   unless it only fills the table of a look_up().
 //
 // Parameters:
 // - connection: "postgresql://user@host/database" or "host=... dbname=...". Variables such as PGPASSWORD and ~/.pgpass apply.
@@ -104,22 +107,16 @@ class PostgresSink final : public TransactionalSink<T> {
 };
 
 template <class T>
-asio::awaitable<void> emit_postgres_rows(Emitter<T> out, std::shared_ptr<const PostgresQuery> query) {
+asio::awaitable<void> emit_postgres_rows(Emitter<T> out, std::shared_ptr<PostgresSource> source) {
   out.set_caught_up(false);
-  const PostgresPosition first = has_position(*query) ? out.position_or(PostgresPosition()) : PostgresPosition();
-  const auto reader = PostgresReader::make(query, shape_of<T, ShapeUse::kRead>(), first, out.loop());
+  const auto reader = PostgresReader::make(source, shape_of<T, ShapeUse::kRead>(), out.node());
   for (;;) {
     const PostgresReader::Step step = co_await reader->next();
     for (std::size_t i = 0; i < step.rows; ++i) {
       T row{};
-      if (const std::exception_ptr error = reader->read(i, std::addressof(row))) {
-        out.report(error);
-      } else {
-        co_await out.emit(std::move(row));
-      }
-      if (const PostgresPosition* const position = reader->position_after(i)) out.position(*position);
+      if (reader->take(i, std::addressof(row))) co_await out.emit(std::move(row));
     }
-    if (step.last_position != nullptr) out.position(*step.last_position);
+    reader->finish_step();
     if (step.is_end) co_return;
     out.set_caught_up(step.is_caught_up);
     if (step.pause > Duration::zero()) co_await out.pause(step.pause);
@@ -148,11 +145,9 @@ template <class T>
 Source<T> from_postgres(const std::string& connection, const std::string& query,
                         const FromPostgresOptions& options = {}) {
   detail::check_postgres_row<T>();
-  return from_coroutine<T>(
-      [checked = detail::postgres_query(connection, query, options)](Emitter<T> out) {
-        return detail::emit_postgres_rows(out, checked);
-      },
-      {.loop = options.loop, .finite = Duration(options.refresh) == Duration::zero(), .kind = "from_postgres"});
+  const auto source = detail::postgres_source(connection, query, options);
+  return from_coroutine<T>([source](Emitter<T> out) { return detail::emit_postgres_rows(out, source); },
+                           detail::postgres_node_options(source));
 }
 
 }  // namespace penstock

@@ -15,25 +15,28 @@
 #include "penstock/loop.hpp"
 
 namespace penstock {
+struct CoroutineOptions;
 struct FromPostgresOptions;
 struct ToPostgresOptions;
 }  // namespace penstock
 
 namespace penstock::detail {
 
+class CoroutineNode;
 class Destination;
 class Reach;
 struct Shipment;
 
-struct PostgresQuery;
+struct PostgresSource;
 struct PostgresTarget;
 
 // These throw Error for invalid arguments.
 std::shared_ptr<const PostgresTarget> postgres_target(const std::string& connection, const std::string& table,
                                                       const ToPostgresOptions& options);
-std::shared_ptr<const PostgresQuery> postgres_query(const std::string& connection, const std::string& query,
-                                                    const FromPostgresOptions& options);
-bool has_position(const PostgresQuery& query);
+std::shared_ptr<PostgresSource> postgres_source(const std::string& connection, const std::string& query,
+                                                const FromPostgresOptions& options);
+
+CoroutineOptions postgres_node_options(const std::shared_ptr<PostgresSource>& source);
 
 template <class T>
 constexpr void check_postgres_row() {
@@ -54,37 +57,25 @@ class PostgresWriter {
   virtual std::shared_ptr<Reach> make_reach() const = 0;
 };
 
-// State files have it.
-struct PostgresPosition {
-  std::string column;
-  std::optional<std::string> value;
-  // Without a column:
-  std::uint64_t rows = 0;
-  std::uint64_t digest = 0;
-  bool is_complete = false;
-};
-
 // Use it on the loop.
 class PostgresReader {
  public:
   struct Step {
     std::size_t rows = 0;
     // After these rows:
-    const PostgresPosition* last_position = nullptr;
     bool is_end = false;
     bool is_caught_up = false;
     Duration pause{0};
   };
-  static std::unique_ptr<PostgresReader> make(std::shared_ptr<const PostgresQuery> query, const Shape& row,
-                                              PostgresPosition position, std::shared_ptr<Loop> loop);
+  static std::unique_ptr<PostgresReader> make(std::shared_ptr<PostgresSource> source, const Shape& row,
+                                              CoroutineNode& node);
   virtual ~PostgresReader() = default;
 
   // Throws Error unless waiting can mend the failure.
   virtual asio::awaitable<Step> next() = 0;
-  // Returns the error of a row that does not fit.
-  virtual std::exception_ptr read(std::size_t index, void* row) const = 0;
-  // Null if the source cannot continue there.
-  virtual const PostgresPosition* position_after(std::size_t index) = 0;
+  // Counts a row of the step as emitted. Returns false if there is nothing to emit, because it is unchanged or does not fit.
+  virtual bool take(std::size_t index, void* element) = 0;
+  virtual void finish_step() = 0;
 };
 
 }  // namespace penstock::detail

@@ -1,0 +1,72 @@
+#include "runtime/connectors/postgres/source/equal_positions.hpp"
+
+#include <utility>
+
+namespace penstock::postgres {
+namespace {
+
+// Replaces the key 0 of a deleted row. The row is recognised if it comes back, but no other row is its update.
+constexpr std::uint64_t kKeyOfDeleted = 1;
+
+}  // namespace
+
+EqualPositions::EqualPositions(Progress& progress, std::uint64_t key_columns)
+    : progress_(progress), has_same_keys_(progress.origin.key_columns == key_columns) {
+  for (const RowMark mark : progress.marks.all()) ++missing_[identity_of(mark)];
+}
+
+std::uint64_t EqualPositions::identity_of(RowMark mark) const {
+  return mark.content + (has_same_keys_ && mark.key != kKeyOfDeleted ? mark.key : 0);
+}
+
+bool EqualPositions::add(const ResultRow& row) {
+  const RowMark mark = mark_of(row);
+  if (const auto known = missing_.find(identity_of(mark)); known != missing_.end()) {
+    if (--known->second == 0) missing_.erase(known);
+  } else if (progress_.origin.content_columns != 0) {  // an older state has no marks, and is past all of these rows
+    unknown_.push_back(row);
+    return false;
+  }
+  found_.push_back(mark);
+  return true;
+}
+
+EqualPositions::Outcome EqualPositions::finish() {
+  struct OfKey {
+    std::vector<RowMark> missing;
+    std::size_t unknown = 0;
+  };
+  std::unordered_map<std::uint64_t, OfKey> keys;
+  const auto of_key = [&](std::uint64_t key) -> OfKey& { return keys[has_same_keys_ ? key : 0]; };
+  for (const RowMark mark : progress_.marks.all()) {
+    const auto left = missing_.find(identity_of(mark));
+    if (left == missing_.end()) continue;
+    if (--left->second == 0) missing_.erase(left);
+    of_key(mark.key).missing.push_back(mark);
+  }
+  for (const ResultRow& row : unknown_) ++of_key(row.key).unknown;
+
+  Outcome outcome;
+  for (ResultRow& row : unknown_) {
+    const OfKey& same = of_key(row.key);
+    const bool may_be_unread = progress_.origin.is_inside_group && (row.key == 0 || !has_same_keys_);
+    const bool is_updated = same.unknown <= same.missing.size() && !may_be_unread;
+    if (is_updated) found_.push_back(mark_of(row));
+    if (!is_updated && !same.missing.empty()) outcome.may_repeat = true;
+    (is_updated ? outcome.updated : outcome.added).push_back(std::move(row));
+  }
+
+  bool has_changed = !has_same_keys_;
+  for (const auto& [key, same] : keys) {
+    if (!same.missing.empty() && (key == 0 || same.unknown > 0)) has_changed = true;
+    if (same.unknown > 0) continue;
+    for (const RowMark mark : same.missing) found_.push_back({mark.content, key == 0 ? kKeyOfDeleted : key});
+  }
+  if (has_changed) {
+    progress_.marks.clear();
+    for (const RowMark mark : found_) progress_.marks.add(mark);
+  }
+  return outcome;
+}
+
+}  // namespace penstock::postgres

@@ -1,0 +1,54 @@
+#include "runtime/connectors/postgres/source/outages.hpp"
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "runtime/connectors/postgres/source/result_cursor.hpp"
+
+namespace penstock::postgres {
+namespace {
+
+constexpr std::chrono::seconds kLongestRebuild{10};
+constexpr std::chrono::minutes kBetweenOutageNotices{1};
+
+// A table, a column, a function, a permission or a schema is missing, or a materialised view has no data yet.
+bool may_be_rebuilt(const Error& error) {
+  const auto* const answer = dynamic_cast<const ServerError*>(&error);
+  return answer != nullptr &&
+         (answer->code().starts_with("42") || answer->code() == "3F000" || answer->code() == "55000");
+}
+
+}  // namespace
+
+Duration SourceOutages::failed(const Error& error, TimePoint now) {
+  std::string text = "it waits for the end of an outage: ";
+  if (!error.is_outage()) {
+    if (!missing_since_) missing_since_ = now;
+    if (!has_succeeded_ || !may_be_rebuilt(error) || now - *missing_since_ >= kLongestRebuild)
+      throw Unavailable(error.what());
+    text = "it tries its query again for " + std::to_string(kLongestRebuild.count()) + " s: ";
+  }
+  text += error.what();
+  if (is_timeout(error)) {
+    text +=
+        ". If the query needs longer than the server's statement_timeout, add an index, or raise that limit for this "
+        "program, for example with PGOPTIONS='-c statement_timeout=10min'";
+  }
+  if (!last_notice_ || now - *last_notice_ >= kBetweenOutageNotices) {
+    last_notice_ = now;
+    detail::notice(options_, "from_postgres", text);
+  }
+  reach_.set_in_outage(true);
+  return backoff_.next();
+}
+
+void SourceOutages::succeeded() {
+  has_succeeded_ = true;
+  missing_since_.reset();
+  backoff_.connected();
+  reach_.set_in_outage(false);
+  if (std::exchange(last_notice_, std::nullopt)) detail::notice(options_, "from_postgres", "it reads again");
+}
+
+}  // namespace penstock::postgres

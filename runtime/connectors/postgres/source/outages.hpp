@@ -1,0 +1,33 @@
+// Decides which failures a from_postgres() waits for, and tells the user about them.
+#pragma once
+
+#include <optional>
+
+#include "runtime/connectors/postgres/source/query.hpp"
+#include "runtime/state/reach.hpp"
+
+namespace penstock::postgres {
+
+class SourceOutages {
+ public:
+  SourceOutages(const Query& query, detail::Reach& reach)
+      : options_(query.options.reconnect), reach_(reach), backoff_(options_) {}
+  ~SourceOutages() { reach_.set_in_outage(false); }
+  SourceOutages(const SourceOutages&) = delete;
+  SourceOutages& operator=(const SourceOutages&) = delete;
+
+  // Returns the pause before the next attempt. Throws Unavailable if waiting does not help: no row is at fault, so no error
+  // policy may skip the failure.
+  Duration failed(const Error& error, TimePoint now);
+  void succeeded();
+
+ private:
+  const ReconnectOptions& options_;
+  detail::Reach& reach_;
+  detail::Backoff backoff_;
+  bool has_succeeded_ = false;
+  std::optional<TimePoint> last_notice_;
+  std::optional<TimePoint> missing_since_;
+};
+
+}  // namespace penstock::postgres

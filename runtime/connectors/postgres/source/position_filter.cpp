@@ -1,0 +1,229 @@
+#include "runtime/connectors/postgres/source/position_filter.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "runtime/formats/names.hpp"
+
+namespace penstock::postgres {
+namespace {
+
+using Warning = SourceWarnings::Kind;
+
+// A refresh counts a larger group before it reads that group again.
+constexpr std::uint64_t kMostUncountedRows = 1000;
+
+void add_to(RowGroup& group, const ResultRow& row) {
+  constexpr std::uint64_t kRowOverhead = 64;
+  ++group.rows;
+  group.content += row.content;
+  group.bytes += kRowOverhead + bytes_of(row.cells);
+}
+
+// The user of such a column expects each version of a row.
+bool names_time_of_change(const std::string& column) {
+  const std::string name = absl::AsciiStrToLower(column);
+  return std::ranges::any_of(std::array{"updat", "modif", "changed", "edited"},
+                             [&name](const char* part) { return name.find(part) != std::string::npos; });
+}
+
+}  // namespace
+
+RowRange range_after(const Progress& progress, bool is_first) {
+  const Origin& origin = progress.origin;
+  if (origin.content_columns == 0) return {progress.position.value, progress.position.value};
+  const std::uint64_t rows = origin.recent.groups.empty() ? 0 : origin.recent.groups.back().rows;
+  const bool counts = rows > kMostUncountedRows && !is_first && !origin.is_inside_group;
+  return {progress.position.value, origin.recent.floor, counts ? rows : 0, origin.storage};
+}
+
+void advance(Progress& progress, const ResultRow& row) {
+  RecentGroups& recent = progress.origin.recent;
+  if (!progress.position.value) progress.origin.first = {row.position, 1, row.content};
+  if (row.begins_group) {
+    progress.position.value = row.position;
+    progress.marks.clear();
+  }
+  if (row.begins_group || recent.groups.empty()) recent.groups.push_back({row.position});
+  add_to(recent.groups.back(), row);
+  recent.trim();
+  progress.marks.add(mark_of(row));
+  progress.origin.is_inside_group = !row.ends_group;
+  ++progress.position.rows;
+}
+
+PositionFilter::PositionFilter(const Query& query, Progress& progress, Survey survey, SourceWarnings& warn,
+                               bool may_read_again)
+    : query_(query),
+      progress_(progress),
+      survey_(std::move(survey)),
+      warn_(warn),
+      may_read_again_(may_read_again),
+      before_(progress.origin),
+      is_comparable_(before_.content_columns == survey_.selection->content_columns()),
+      equal_(progress, survey_.selection->key_columns()),
+      found_{range_after(progress, true).floor, {}},
+      has_old_rows_(survey_.has_only_older_rows) {}
+
+bool PositionFilter::keep_new(Piece& piece) {
+  std::vector<ResultRow> fetched = std::exchange(piece.rows, {});
+  for (ResultRow& row : fetched) {
+    group_rows_ = row.begins_group ? 1 : group_rows_ + 1;
+    query_.check_limit(group_rows_, "have the same position");
+    if (row.place != ResultRow::Place::kAfter) {
+      compare(row);
+      continue;
+    }
+    if (!is_past_old_rows_ && !finish_old_rows(piece.rows)) return false;
+    piece.rows.push_back(std::move(row));
+  }
+  if (!piece.is_last || is_past_old_rows_) return true;
+  if (has_old_rows_ || !is_comparable_) return finish_old_rows(piece.rows);
+  // Only the next rows can show whether an empty table continues, gets its old rows back, or starts again.
+  equal_.finish();
+  progress_.origin.was_empty = true;
+  return true;
+}
+
+// Equal positions may have different texts, such as 1.0 and 1.00, so any row of a group may be the one with the known text.
+void PositionFilter::compare(const ResultRow& row) {
+  has_old_rows_ = true;
+  if (row.begins_group) {
+    group_ = {row.position};
+    known_ = nullptr;
+  }
+  const auto known = std::ranges::find(before_.recent.groups, row.position, &RowGroup::position);
+  if (known != before_.recent.groups.end()) known_ = &*known;
+  add_to(group_, row);
+  const bool is_at_position = row.place == ResultRow::Place::kAt;
+  if (is_at_position && equal_.add(row)) add_to(emitted_, row);
+  if (row.ends_group) compare_group(is_at_position);
+}
+
+void PositionFilter::compare_group(bool is_at_position) {
+  if (is_at_position) {
+    emitted_.position = group_.position;
+  } else {
+    found_.groups.push_back(group_);
+    found_.trim();
+  }
+  if (!is_at_position && (known_ == nullptr || group_.rows > known_->rows) && late_++ == 0)
+    first_late_ = group_.position;
+  if (known_ == nullptr || known_->rows == 0) return;
+  const bool is_same = group_.content == known_->content || (is_at_position && emitted_.rows > 0);
+  if (is_same) ++same_;
+  if (!is_same && (is_at_position || group_.rows == known_->rows)) ++changed_;
+  if (known_ != &before_.recent.groups.back()) return;
+  has_newest_ = true;
+  is_newest_same_ = is_same;
+}
+
+bool PositionFilter::finish_old_rows(std::vector<ResultRow>& added) {
+  is_past_old_rows_ = true;
+  if (may_read_again_ && is_comparable_ && looks_replaced()) return false;
+  if (progress_.position.value && before_.content_columns == 0 && survey_.selection->has_local_position()) {
+    warn_(Warning::kQuery, "continues after " + position_text() +
+                               ", which an earlier version has computed in UTC. The query now runs in the time zone of "
+                               "the database, so rows near that time may be repeated or skipped");
+  }
+  if (is_comparable_ && has_started_again()) {
+    warn_(Warning::kRestarted, "was at " + position_text() +
+                                   ", but its table was emptied and the sequence has started again. It reads the new "
+                                   "rows from the beginning. The old rows stay in the results");
+    return false;
+  }
+  EqualPositions::Outcome equal = equal_.finish();
+  for (const ResultRow& row : equal.updated) add_to(emitted_, row);
+  if (known_ != nullptr && known_->content == emitted_.content) equal.updated.clear();  // only volatile columns differ
+  if (known_ == nullptr && !equal.updated.empty() && late_++ == 0) first_late_ = emitted_.position;  // a reused id
+  if (is_comparable_) warn_of_changes(equal);
+  warn_of_doubts(equal);
+  added = std::move(equal.added);
+  for (ResultRow& row : added) {
+    row.begins_group = false;
+    row.ends_group = &row == &added.back();
+  }
+  if (emitted_.rows > 0 || !added.empty()) found_.groups.push_back(emitted_);
+  if (!has_old_rows_) found_.floor.reset();
+  found_.trim();
+
+  Origin& origin = progress_.origin;
+  if (!is_comparable_) origin.first = {};
+  origin.storage = survey_.storage;
+  origin.content_columns = survey_.selection->content_columns();
+  origin.key_columns = survey_.selection->key_columns();
+  origin.recent = std::move(found_);
+  origin.is_inside_group = !added.empty();
+  origin.was_empty = false;
+  return true;
+}
+
+// A wrong answer would emit rows twice. So the table must be the same one, with a restarted sequence and without any known row.
+bool PositionFilter::has_started_again() const {
+  const Storage& old = before_.storage;
+  const Storage& now = survey_.storage;
+  if (!has_old_rows_ || same_ > 0 || now.tables != old.tables || now.sequence == old.sequence) return false;
+  // The same rows may be coming back in several transactions.
+  const std::optional<ResultRow>& first = survey_.first_row;
+  if (changed_ == 0 && (!first || first->position != before_.first.position || first->content == before_.first.content))
+    return false;
+  if (before_.was_empty) return true;
+  return !before_.recent.groups.empty() && now.files != old.files && now.server == old.server &&
+         now.updates == old.updates && now.deletes == old.deletes && now.inserts > old.inserts;
+}
+
+bool PositionFilter::looks_replaced() const {
+  if (!has_old_rows_ || before_.recent.groups.empty() || (is_newest_same_ && same_ > changed_)) return false;
+  const Storage& old = before_.storage;
+  const Storage& now = survey_.storage;
+  const std::uint64_t updates = growth(old.updates, now.updates);
+  const std::uint64_t deletes = growth(old.deletes, now.deletes);
+  const bool was_emptied = before_.was_empty || (same_ == 0 && deletes > 0 && deletes >= progress_.position.rows);
+  const bool is_same_storage = now.tables == old.tables && now.files == old.files && now.sequence == old.sequence;
+  if (is_same_storage && has_newest_ && found_.groups.empty())
+    return false;  // a queue has got another row at the position
+  if (now.tables != old.tables || now.sequence != old.sequence || was_emptied) return changed_ > 0 || !has_newest_;
+  if (now.files == old.files && now.server == old.server) return false;
+  return changed_ > updates || (!has_newest_ && updates + deletes == 0);
+}
+
+void PositionFilter::warn_of_changes(const EqualPositions::Outcome& equal) {
+  if (looks_replaced()) {
+    warn_(Warning::kReplaced, "continues after " + position_text() +
+                                  ", but the rows up to there are not those that it has read. If the table was "
+                                  "emptied, restored or replaced, it skips the new rows up to that position. " +
+                                  warn_.how_to_read_again());
+  } else if (late_ > 0) {
+    warn_(Warning::kLate,
+          "is already at " + position_text() + ", so it skips rows that have appeared before that, such as at " +
+              detail::quoted_start(first_late_) +
+              ". If transactions commit late, let the query leave out the newest rows. " + warn_.how_to_read_again());
+  } else if (survey_.selection->plan().combines_rows && (changed_ > 0 || !equal.updated.empty())) {
+    warn_(Warning::kChanged, "has emitted rows up to " + position_text() +
+                                 " that have changed since, and does not emit them again. Its query combines or "
+                                 "numbers rows. Let it leave out the rows that can still change, or use only refresh");
+  } else if (!equal.updated.empty() && names_time_of_change(query_.options.position)) {
+    warn_(Warning::kChanged,
+          "skips a change of a row, because the row still has " + position_text() +
+              ". Use a column that grows with each change, or let the query leave out the newest rows");
+  }
+}
+
+// Without a key, a different row may be a new one or an updated one. A position that is an id or a precise time is as good as a key.
+void PositionFilter::warn_of_doubts(const EqualPositions::Outcome& equal) {
+  const std::string doubt = "cannot tell new rows from updated ones at " + position_text();
+  const char* const advice = ". Select the primary key of the table, or a column named id";
+  if (equal.may_repeat) warn_(Warning::kRepeated, doubt + ", so it may emit a row again" + advice);
+  if (equal.updated.empty() || equal.updated.front().key != 0 || !is_comparable_) return;
+  const bool is_precise = survey_.selection->has_integer_position() || emitted_.position.find('.') != std::string::npos;
+  if (!is_precise || std::ranges::any_of(before_.recent.groups, [](const RowGroup& group) { return group.rows > 1; }))
+    warn_(Warning::kSkipped, doubt + ", and skips " + std::to_string(equal.updated.size()) + " as updated" + advice);
+}
+
+std::string PositionFilter::position_text() const {
+  return query_.options.position + " = " + detail::quoted_start(progress_.position.value.value_or(""));
+}
+
+}  // namespace penstock::postgres

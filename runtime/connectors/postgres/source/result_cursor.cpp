@@ -1,0 +1,190 @@
+#include "runtime/connectors/postgres/source/result_cursor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace penstock::postgres {
+namespace {
+
+constexpr int kFirstPieceRows = 32;
+constexpr int kMostPieceRows = 2048;
+constexpr std::size_t kPieceBytes = std::size_t{2} << 20;
+constexpr std::chrono::milliseconds kLookForWaiters{500};
+constexpr std::chrono::seconds kLookForNull{10};
+
+// Back-pressure can keep the transaction idle. A scan must start at the same row each time. At a higher level of isolation, a
+// table would look empty if it was rewritten while the query waited for its lock.
+constexpr const char* kBeginReading =
+    "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL idle_in_transaction_session_timeout = 0; "
+    "SET LOCAL synchronize_seqscans = off; SET LOCAL cursor_tuple_fraction = 1";
+
+}  // namespace
+
+ResultCursor::ResultCursor(const Query& query, const detail::Shape& row, std::function<bool()> is_cancelled)
+    : query_(query),
+      row_(row),
+      connection_(query.address, std::move(is_cancelled)),
+      conversions_(connection_),
+      piece_rows_(kFirstPieceRows),
+      most_piece_rows_(kMostPieceRows),
+      watcher_([this] { watch(); }) {}
+
+ResultCursor::~ResultCursor() {
+  {
+    const detail::MutexLock lock(mutex_);
+    is_closed_ = true;
+  }
+  closed_.notify_one();
+  watcher_.join();
+}
+
+void ResultCursor::begin() {
+  holds_locks_ = false;
+  failure_ = nullptr;
+  held_.reset();
+  connection_.begin(kBeginReading);
+  const Result empty = connection_.ask("SELECT *" + query_.from + " LIMIT 0");
+  std::shared_ptr<const Selection> selection = survey_.selection;
+  if (!selection || !selection->fits(empty)) {
+    selection = std::make_shared<Selection>(connection_, conversions_, query_, row_, empty);
+    sees_locks_ = may_see_locks(connection_);
+  }
+  survey_ = {.selection = selection, .is_utf8 = has_utf8_database(connection_)};
+  if (sees_locks_ && (query_.has_position() || !query_.repeats())) survey_.storage = selection->storage(connection_);
+}
+
+Storage ResultCursor::storage() {
+  const detail::MutexLock lock(mutex_);
+  begin();
+  connection_.run("COMMIT");
+  return survey_.storage;
+}
+
+std::uint64_t ResultCursor::count(const std::string& condition, const std::vector<const char*>& values,
+                                  std::uint64_t most) {
+  const std::string rows = survey_.selection->rows_where(condition) + " LIMIT " + std::to_string(most);
+  return number_of<std::uint64_t>(connection_.ask("SELECT count(*) FROM (" + rows + ") AS r", values), 0, 0);
+}
+
+bool ResultCursor::is_unchanged(const RowRange& range) {
+  return range.position && range.known_rows > 0 && range.storage == survey_.storage &&
+         count("> $1", {range.position->c_str()}, 1) == 0 &&
+         count("= $1", {range.position->c_str()}, range.known_rows + 1) == range.known_rows;
+}
+
+Piece ResultCursor::first(const RowRange& range) {
+  const detail::MutexLock lock(mutex_);
+  begin();
+  if (is_unchanged(range)) {
+    connection_.run("COMMIT");
+    survey_.is_unchanged = true;
+    return {{}, survey_, true};
+  }
+  std::vector<const char*> values;
+  if (range.position) values.push_back(range.position->c_str());
+  if (range.position && range.floor) values.push_back(range.floor->c_str());
+  if (range.position && std::chrono::steady_clock::now() >= next_look_for_null_) {
+    next_look_for_null_ = std::chrono::steady_clock::now() + kLookForNull;
+    survey_.has_null_position = count("IS NULL", {}, 1) > 0;
+  }
+  connection_.ask(
+      "DECLARE result NO SCROLL CURSOR WITH HOLD FOR " + survey_.selection->select(connection_, values.size()), values);
+  Piece piece = fetch();
+  const auto is_old = [](const ResultRow& row) { return row.place != ResultRow::Place::kAfter; };
+  // This statement has a later snapshot than the cursor, so it must repeat the cursor's finding.
+  if (values.size() == 2 && std::ranges::none_of(piece.rows, is_old) && !(held_ && is_old(*held_))) {
+    const std::string recent = survey_.selection->rows_where("BETWEEN $2 AND $1");
+    survey_.has_only_older_rows = count("< $2 AND NOT EXISTS (" + recent + ")", values, 1) > 0;
+  }
+  if (survey_.has_only_older_rows && survey_.storage.sequence != range.storage.sequence && survey_.is_utf8) {
+    for (Cells& cells : cells_of(connection_.ask(survey_.selection->select(connection_, 0) + " LIMIT 1"))) {
+      survey_.selection->drop_switches(cells);
+      survey_.first_row = survey_.selection->row_of(std::move(cells));
+    }
+  }
+  finish(piece);
+  holds_locks_ = sees_locks_ && !piece.is_last;
+  next_look_ = std::chrono::steady_clock::now() + kLookForWaiters;
+  return piece;
+}
+
+Piece ResultCursor::next() {
+  const detail::MutexLock lock(mutex_);
+  if (failure_) std::rethrow_exception(failure_);
+  give_way();
+  const bool held_locks = std::exchange(holds_locks_, false);  // an error ends the transaction
+  Piece piece = fetch();
+  finish(piece);
+  holds_locks_ = held_locks && !piece.is_last;
+  return piece;
+}
+
+Piece ResultCursor::fetch() {
+  std::vector<Cells> fetched;
+  try {
+    fetched = fetch_texts(connection_, survey_.is_utf8, piece_rows_);
+  } catch (const Unavailable& outage) {
+    // The server's statement_timeout applies to each FETCH, so smaller pieces may succeed.
+    if (is_timeout(outage)) piece_rows_ = most_piece_rows_ = std::max(piece_rows_ / 4, 1);
+    throw;
+  }
+  Piece piece{{}, {}, std::cmp_less(fetched.size(), piece_rows_)};
+  std::size_t bytes = 0;
+  for (Cells& cells : fetched) {
+    survey_.selection->drop_switches(cells);
+    bytes += bytes_of(cells);
+  }
+  piece_rows_ = std::clamp(bytes > kPieceBytes ? piece_rows_ / 2 : 2 * piece_rows_, 1, most_piece_rows_);
+  if (piece.is_last) most_piece_rows_ = std::min(2 * most_piece_rows_, kMostPieceRows);
+  if (query_.has_position()) {
+    mark_groups(fetched, piece);
+  } else {
+    for (Cells& cells : fetched) piece.rows.push_back({std::move(cells)});
+  }
+  return piece;
+}
+
+void ResultCursor::mark_groups(std::vector<Cells>& fetched, Piece& piece) {
+  const auto release = [&](bool ends_group) PENSTOCK_REQUIRES(mutex_) {
+    if (held_) piece.rows.emplace_back(std::move(*held_)).ends_group = ends_group;
+    held_.reset();
+  };
+  for (Cells& cells : fetched) {
+    std::string group = survey_.selection->group_of(cells);
+    const bool begins_group = !held_ || group != held_group_;
+    release(begins_group);
+    held_.emplace(survey_.selection->row_of(std::move(cells))).begins_group = begins_group;
+    held_group_ = std::move(group);
+  }
+  if (piece.is_last) release(true);
+}
+
+void ResultCursor::finish(Piece& piece) {
+  if (piece.is_last) connection_.run("CLOSE result; COMMIT");
+  piece.survey = survey_;
+}
+
+// The stream may wait for a sink, the sink for a migration, and the migration for this cursor. The server cannot see that cycle.
+// At COMMIT, it stores the rest of the result and frees the locks. The new transaction keeps the session of a pooler.
+void ResultCursor::give_way() {
+  if (!holds_locks_ || std::chrono::steady_clock::now() < next_look_) return;
+  holds_locks_ = false;
+  if (blocks_another_session(connection_)) return connection_.run(std::string("COMMIT; ") + kBeginReading);
+  holds_locks_ = true;
+  next_look_ = std::chrono::steady_clock::now() + kLookForWaiters;
+}
+
+void ResultCursor::watch() {
+  detail::UniqueLock lock(mutex_);
+  while (!closed_.wait_for(lock.native(), kLookForWaiters, [this]() PENSTOCK_REQUIRES(mutex_) { return is_closed_; })) {
+    try {
+      give_way();
+    } catch (...) {
+      failure_ = std::current_exception();
+    }
+  }
+}
+
+bool is_timeout(const Error& outage) { return std::string_view(outage.what()).find("(57014)") != std::string::npos; }
+
+}  // namespace penstock::postgres

@@ -1,0 +1,87 @@
+// The statement that from_postgres() builds around a query, and the meaning of its columns.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "runtime/connectors/postgres/conversion.hpp"
+#include "runtime/connectors/postgres/source/query.hpp"
+#include "runtime/connectors/postgres/source/storage.hpp"
+#include "runtime/connectors/postgres/source/texts.hpp"
+
+namespace penstock::postgres {
+
+// It selects a cell for each member. With a position, these follow: the position, its place, its rank if equal positions can have
+// different texts, and the columns of the key.
+class Selection {
+ public:
+  // `empty` is the result of the query without rows. Throws Error if its columns do not fit.
+  Selection(Connection& connection, Conversions& conversions, const Query& query, const detail::Shape& row,
+            const Result& empty);
+
+  // Whether the result still has the same columns. A composite type can change without a sign in the result.
+  bool fits(const Result& empty) const { return !has_composite_ && columns_of(empty) == columns_; }
+  Storage storage(Connection& connection) const;
+
+  // The parameters are the position at which it continues, and the least position to read.
+  std::string select(Connection& connection, std::size_t parameters) const;
+  // A statement without columns. The position is on the left of the condition.
+  std::string rows_where(const std::string& condition) const;
+
+  // Drops the two cells that a TextSwitch adds.
+  void drop_switches(Cells& cells) const;
+  // A text that is the same for equal positions. Throws Error if the position is NULL.
+  std::string group_of(const Cells& cells) const;
+  ResultRow row_of(Cells cells) const;
+
+  const std::vector<Field>& fields() const { return fields_; }
+  const QueryPlan& plan() const { return plan_; }
+  bool has_integer_position() const;
+  // Whether the position is a time that the query computes in another zone than UTC.
+  bool has_local_position() const { return has_local_position_; }
+  // Digests that change if ResultRow::content or ResultRow::key gets another meaning.
+  std::uint64_t content_columns() const;
+  std::uint64_t key_columns() const;
+
+ private:
+  struct Column {
+    std::string name;
+    Oid type;
+    Oid table;  // 0 if the query computes it
+    int number;
+    bool operator==(const Column&) const = default;
+  };
+  struct Output {
+    std::string column;
+    std::string expression;
+  };
+
+  static std::vector<Column> columns_of(const Result& empty);
+  void add_position(Connection& connection);
+  void find_key(Connection& connection);
+  void note_needs(const Conversion& how);
+  std::string inner_select(std::size_t parameters) const;
+
+  const Query& query_;
+  const std::vector<Column> columns_;
+  std::string from_;
+  std::vector<Field> fields_;
+  std::vector<Output> outputs_;
+  std::vector<std::size_t> used_;  // indices of columns, like position_ and key_
+  TextNeeds needs_;
+  std::size_t position_ = 0;
+  std::vector<std::size_t> key_;
+  std::vector<std::size_t> content_;  // indices of fields
+  std::string days_;                  // further columns of the inner select
+  bool has_composite_ = false;
+  bool has_rank_ = false;
+  bool has_local_position_ = false;
+  QueryPlan plan_;
+};
+
+// The start of the cells, for a message.
+std::string text_of(const Cells& cells);
+
+}  // namespace penstock::postgres

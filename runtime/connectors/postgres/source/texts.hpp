@@ -1,0 +1,32 @@
+// Gets the values of a result as texts of one fixed form, while the query runs with the settings that it has in psql.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "runtime/connectors/postgres/connection.hpp"
+#include "runtime/connectors/postgres/source/rows.hpp"
+
+namespace penstock::postgres {
+
+// The settings that decide how values are printed also change the meaning of a query. So if the session has others than the
+// source needs, the select list switches them before the values of each row, and back after them.
+struct TextSwitch {
+  // Expressions, which are empty if nothing must be switched.
+  std::string on;
+  std::string back;
+};
+
+struct TextNeeds {
+  bool parses_intervals = false;
+  bool has_local_days = false;  // a list or struct takes the day of a time, so times stay in the session's zone
+};
+
+TextSwitch text_switch_for(Connection& connection, TextNeeds needs);
+bool has_utf8_database(Connection& connection);
+
+std::vector<Cells> cells_of(const Result& result);
+// Fetches at most `count` rows from the cursor "result". A text that has no form in UTF-8 keeps its bytes.
+std::vector<Cells> fetch_texts(Connection& connection, bool is_utf8_database, int count);
+
+}  // namespace penstock::postgres
