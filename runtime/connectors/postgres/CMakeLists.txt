@@ -12,16 +12,38 @@ if(NOT PostgreSQL_FOUND OR NOT TARGET penstock_formats)
   return()
 endif()
 
-penstock_connector(postgres connection.cpp from_postgres.cpp result_cursor.cpp table.cpp to_postgres.cpp values.cpp
-  state/census.cpp state/handover.cpp state/lock.cpp state/namesakes.cpp
-  state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
-  column_type.cpp conversion.cpp hosts.cpp time_text.cpp value_reader.cpp value_writer.cpp
-  base_table.cpp column_type.cpp conversion.cpp hosts.cpp row_search.cpp row_writer.cpp time_text.cpp value_reader.cpp value_writer.cpp
-penstock_connector(postgres connection.cpp from_postgres.cpp table.cpp to_postgres.cpp values.cpp
-  column_type.cpp conversion.cpp hosts.cpp time_text.cpp value_reader.cpp value_writer.cpp
-  source/equal_positions.cpp source/outages.cpp source/position_filter.cpp source/progress.cpp source/query.cpp
-  source/result_cursor.cpp source/selection.cpp source/storage.cpp source/texts.cpp
-  state/census.cpp state/lock.cpp state/pages.cpp state/session.cpp state/store.cpp state/tables.cpp)
+penstock_connector(postgres
+  base_table.cpp
+  column_type.cpp
+  connection.cpp
+  conversion.cpp
+  from_postgres.cpp
+  hosts.cpp
+  row_search.cpp
+  row_writer.cpp
+  source/equal_positions.cpp
+  source/outages.cpp
+  source/position_filter.cpp
+  source/progress.cpp
+  source/query.cpp
+  source/result_cursor.cpp
+  source/selection.cpp
+  source/storage.cpp
+  source/texts.cpp
+  state/census.cpp
+  state/handover.cpp
+  state/lock.cpp
+  state/namesakes.cpp
+  state/pages.cpp
+  state/session.cpp
+  state/store.cpp
+  state/tables.cpp
+  table.cpp
+  time_text.cpp
+  to_postgres.cpp
+  value_reader.cpp
+  value_writer.cpp
+  values.cpp)
 target_link_libraries(penstock_postgres PUBLIC penstock_formats PRIVATE PostgreSQL::PostgreSQL absl::time absl::strings)
 # persist() refers to the store only weakly, which takes nothing out of a static library.
 target_link_options(penstock_postgres INTERFACE LINKER:--undefined=penstock_state_server)
