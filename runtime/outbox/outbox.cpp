@@ -220,6 +220,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
 
   const Precedence& precedence() const override { return precedence_; }
   const std::list<OutboxBatch>& batches() const override { return batches_; }
+  bool is_independent() const override { return options_.independent; }
   bool is_halted() const override { return halt_ != nullptr; }
   void close_batch() override { open_ = nullptr; }
   void ask_for_snapshot() override { is_awaited_ = true; }

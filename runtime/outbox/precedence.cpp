@@ -1,7 +1,6 @@
 #include "runtime/outbox/precedence.hpp"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "penstock/log.hpp"
@@ -30,9 +29,8 @@ std::vector<PeerOutbox*> Precedence::others() const {
   std::vector<PeerOutbox*> found;
   for (const NodePtr& node : node_.graph()->nodes()) {
     const auto* const owner = dynamic_cast<const OutboxOwner*>(node.get());
-    if (owner != nullptr && node.get() != &node_ && node->loop() == node_.loop() &&
-        std::string_view(node->kind()) == node_.kind())
-      found.push_back(&dynamic_cast<PeerOutbox&>(owner->outbox()));
+    if (owner == nullptr || node.get() == &node_ || node->loop() != node_.loop()) continue;
+    if (auto& other = dynamic_cast<PeerOutbox&>(owner->outbox()); !other.is_independent()) found.push_back(&other);
   }
   return found;
 }

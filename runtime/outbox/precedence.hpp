@@ -1,4 +1,4 @@
-// Decides how long the postponed rows of an outbox wait for the other outboxes of its kind in its graph.
+// Decides how long the postponed rows of an outbox wait for the other outboxes of its graph.
 //
 // They wait for all rows that the others had at that moment. If outboxes wait for each other, each commits the rows that it can.
 // If none can commit a row, the one whose next batch is the oldest refuses its rows: all rows before them have had their attempt.
@@ -22,6 +22,7 @@ class PeerOutbox : public Outbox {
  public:
   virtual const Precedence& precedence() const = 0;
   virtual const std::list<OutboxBatch>& batches() const = 0;
+  virtual bool is_independent() const = 0;
   virtual bool is_halted() const = 0;
   virtual bool uses_markers() const = 0;
   // False while its first batch waits for a snapshot.

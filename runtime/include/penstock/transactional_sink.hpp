@@ -71,6 +71,8 @@ struct OutboxOptions {
   // Makes an idempotent sink take a further snapshot if a row fails after the last one, so that a later run does not repeat that
   // batch. It does not if the end of the stream has flushed rows into the sink. Default: false.
   bool avoids_repeats = false;
+  // Says that no row of another sink refers to these rows, so postponed rows do not wait for them. Default: false.
+  bool independent = false;
 };
 
 // The argument of TransactionalSink::commit().
@@ -87,7 +89,7 @@ class Transaction {
   // Says that the row with this index is at fault. Refuse all rows that you can find, and roll the transaction back. The
   // others come again.
   void refuse(std::size_t index, std::exception_ptr error) { shipment_.refuse(index, rows_.size(), std::move(error)); }
-  // For a row that may only lack a row of another sink of this kind in the graph, as with a foreign key. The row comes again when the other
+  // For a row that may only lack a row of another sink in the graph, as with a foreign key. The row comes again when the other
   // sinks have written their rows, and fails like one of refuse() if that does not help. Roll the transaction back. If sinks wait
   // for each other, later rows overtake it.
   void postpone(std::size_t index, std::exception_ptr error) {
