@@ -15,10 +15,11 @@ struct RowChoice::Candidates {
   struct One {
     std::unique_ptr<void, void (*)(void*)> row;
     RowOrigin origin;
+    bool is_tombstone;
   };
 
-  void add(const void* row, RowOrigin origin, const ElementCalls& calls) {
-    One copy{{calls.keep(const_cast<void*>(row), false), calls.free}, origin};
+  void add(const void* row, RowOrigin origin, bool is_tombstone, const ElementCalls& calls) {
+    One copy{{calls.keep(const_cast<void*>(row), false), calls.free}, origin, is_tombstone};
     // A row comes again only after an incomplete result, so a key with many rows is rarely searched.
     if (!all.empty() && (origin <= newest || !have_one_source(origin, newest)))
       std::erase_if(all, [origin](const One& each) { return each.origin == origin; });
@@ -31,26 +32,29 @@ struct RowChoice::Candidates {
   bool is_ordered = false;  // the order of a result has decided between them
 };
 
-RowChoice::RowChoice(RowOrigin origin) : origin_(origin) {}
+RowChoice::RowChoice(RowOrigin origin, bool is_tombstone) : origin_(origin), is_tombstone_(is_tombstone) {}
 RowChoice::RowChoice(RowChoice&& other) noexcept = default;
 RowChoice::~RowChoice() = default;
 
-const void* RowChoice::add(const void* present, const void* row, RowOrigin origin, const ElementCalls& calls) {
+const void* RowChoice::add(const void* present, const void* row, RowOrigin origin, bool is_tombstone,
+                           const ElementCalls& calls) {
   if (!candidates_) {
     if (origin == origin_ || origin_ == kEarlierRefreshedRow || origin_ == kEarlierUnknownRow) {
       origin_ = origin;
+      is_tombstone_ = is_tombstone;
       return row;
     }
     Owned<Candidates> first(new Candidates);
-    first->add(present, origin_, calls);
+    first->add(present, origin_, is_tombstone_, calls);
     candidates_ = std::move(first);
   }
-  candidates_->add(row, origin, calls);
+  candidates_->add(row, origin, is_tombstone, calls);
   auto& all = candidates_->all;
   // Only the end of the result shows whether an edited row is the last one of its key.
   if (candidates_->is_ordered && origin != origin_ && have_one_source(origin, origin_))
     std::swap(all.back(), all[all.size() - 2]);
   origin_ = all.back().origin;
+  is_tombstone_ = all.back().is_tombstone;
   return chosen();
 }
 
@@ -69,6 +73,7 @@ RowChoice::Verdict RowChoice::apply(const TableSweep& sweep) {
   }
   std::rotate(best, best + 1, all.end());
   const RowOrigin before = std::exchange(origin_, all.back().origin);
+  is_tombstone_ = all.back().is_tombstone;
   return gone > 0 || before != origin_ ? Verdict::kChanged : Verdict::kSame;
 }
 
@@ -80,6 +85,7 @@ void RowChoice::shrink() {
 
 const void* RowChoice::save(SavedState& saved) const {
   if (origin_ == kEarlierUnknownRow || !saved.flag(!is_plain_row(origin_))) return nullptr;
+  saved.flag(is_tombstone_);
   const bool has_fallback = candidates_ && is_plain_row(candidates_->all.front().origin);
   saved.flag(has_fallback);
   return has_fallback ? candidates_->all.front().row.get() : nullptr;
@@ -88,13 +94,15 @@ const void* RowChoice::save(SavedState& saved) const {
 bool RowChoice::load(SavedState& saved) {
   if (!has_more(saved)) return false;
   origin_ = saved.flag(false) ? kEarlierRefreshedRow : kEarlierPlainRow;
-  return origin_ == kEarlierRefreshedRow && saved.flag(false);
+  if (origin_ == kEarlierPlainRow) return false;
+  is_tombstone_ = saved.flag(false);
+  return saved.flag(false);
 }
 
 void RowChoice::add_fallback(const void* present, const void* fallback, const ElementCalls& calls) {
   candidates_.reset(new Candidates);
-  candidates_->add(fallback, kEarlierPlainRow, calls);
-  candidates_->add(present, origin_, calls);
+  candidates_->add(fallback, kEarlierPlainRow, false, calls);
+  candidates_->add(present, origin_, is_tombstone_, calls);
 }
 
 }  // namespace penstock::detail

@@ -1,6 +1,6 @@
 #include "penstock/detail/nodes/state_reader.hpp"
 
-#include "runtime/graph/table_paths.hpp"
+#include "penstock/detail/nodes/table_load.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -15,12 +15,12 @@ StateAccess& state_access_of(NodeBase& node) {
 }  // namespace
 
 StateReading::StateReading(const NodeHandle& handle) : node_(handle.pin()), access_(state_access_of(*node_)) {
-  if (node_->facts().has_table) {
-    for (const TableSource& source : sources_of_table(*node_->inlets()[1])) {
-      if (source.pace && source.pace->run() == SourcePace::Run::kFailed)
-        throw Unavailable("the table of '" + node_->name() + "' is out of date, because '" + source.name +
-                          "' has failed");
-    }
+  if (TableLoad* const load = access_.table_load()) {
+    const TableLoad::State state = load->state_for_reader();
+    if (state == TableLoad::State::kBroken)
+      throw Unavailable("the table of '" + node_->name() +
+                        "' cannot be read, because its source has failed or was closed before its end");
+    is_loaded_ = state == TableLoad::State::kLoaded;
   }
   access_.share();
   access_.lock();

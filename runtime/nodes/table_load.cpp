@@ -70,6 +70,15 @@ TableLoad::State TableLoad::look() {
   return state_;
 }
 
+// A node without rows and elements has not looked yet.
+TableLoad::State TableLoad::state_for_reader() {
+  if (const State state = state_; state != State::kLoading) return state;
+  if (Loop* const loop = join_.loop(); loop != nullptr && !has_reader_.exchange(true))
+    loop->post(join_.while_alive([this] { on_sources_changed(); }));
+  const auto has_pace = [](const TableSource& source) { return source.pace != nullptr; };
+  return waits_ && std::ranges::any_of(sources_of_table(*inputs_[1]), has_pace) ? State::kLoading : State::kLoaded;
+}
+
 // If one source feeds both inputs, a wait for its end would store all of its elements.
 TableLoad::State TableLoad::find_state() {
   if (!waits_ || share_a_source()) return State::kLoaded;
@@ -77,9 +86,12 @@ TableLoad::State TableLoad::find_state() {
   for (const Source& source : sources_of(1)) {
     if (!source.pace) continue;
     has_sources = true;
+    // A source that starts again after a failure must catch up again.
+    if (!source.pace->has_caught_up() && sources().applied.has_caught_up()) sources().applied = {};
     const bool is_cut_off = !was_loaded_ && source.life->closed() && !source.pace->has_caught_up();
     if (!is_cut_off && source.pace->run() != SourcePace::Run::kFailed) continue;
     broken_source_ = source.life->name();
+    if (std::exchange(was_loaded_, false)) is_outdated_ = true;
     return State::kBroken;
   }
   const bool is_complete = was_loaded_ || !has_sources || inputs_[1]->is_over() || sources().applied.has_caught_up();
@@ -144,7 +156,7 @@ bool TableLoad::must_wait(std::size_t /*side*/) {
 }
 
 std::exception_ptr TableLoad::error() const {
-  if (was_loaded_) {
+  if (is_outdated_) {
     return std::make_exception_ptr(Unavailable("the table of '" + join_.name() + "' is out of date, because '" +
                                                broken_source_ +
                                                "' has failed. Start that source or the program again"));

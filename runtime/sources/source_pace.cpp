@@ -19,6 +19,7 @@ std::shared_ptr<const TableVersion> SourcePace::table() {
 void SourcePace::set_run(Run run) {
   Delivery released;
   const MutexLock lock(mutex_);
+  if (run_ == Run::kFailed && run == Run::kRunning) has_caught_up_ = false;
   run_ = run;
   if (run != Run::kRunning) released = std::move(held_);
 }

@@ -15,7 +15,7 @@
 // Returns: a handle that can be copied, and that keeps the graph alive.
 //
 // Errors: throws Error if the node has no states, or other types. All calls throw DestroyedError after destroy() of the node, and
-// Unavailable while a source of a table has failed.
+// Unavailable while the elements of look_up() would fail because of the source of its table.
 //
 // Thread safety: any thread may call all functions at any time, also inside a function of the graph. A read waits while the node's
 // function runs or its states are saved, and the node waits for the read. So do not read while you hold a mutex that this function
@@ -45,6 +45,9 @@ class KeyStates {
   explicit KeyStates(NodeHandle stream) : node_(std::move(stream)) {
     Query{.visit = [](const Key&, const State&) {}}.run(node_);
   }
+
+  // Returns false while the elements of look_up() would wait for its table. A key may then be missing or out of date.
+  bool is_loaded() const { return detail::StateReading(node_).is_loaded(); }
 
   // Returns a copy of the key's state, or nothing if it has none.
   std::optional<State> get(const Key& key) const {

@@ -147,10 +147,10 @@ TEST_F(TableRows, EqualsTheLastCompleteResultAfterRandomChangesOutagesAndStops) 
   std::mt19937 random(from_environment("PENSTOCK_SEED", 1));
   for (int round = 0; round < 500; ++round) {
     TextRows next(random() % 7);
-    for (std::string& row : next) row = {"123"[random() % 3], "abcd"[random() % 4]};
+    for (std::string& row : next) row = {"123"[random() % 3], "abcd-"[random() % 5]};
     std::map<char, std::string> last;
     for (const std::string& row : next) {
-      if (row[1] != 'a') last[row[0]] = row;
+      if (row[1] != 'a') last[row[0]] = TableRun::is_tombstone(row) ? "" : row;
     }
     if (random() % 9 == 0) {
       source.stop();
@@ -232,7 +232,11 @@ TEST_F(TableRows, ElementsAndReadsFailUntilAFailedSourceRunsAgain) {
   EXPECT_THAT(refusal_of([&] { after({"fail"}); }), HasSubstr("is out of date, because 'table' has failed"));
   EXPECT_THROW(states.get('1'), Unavailable);
   job.node->start();
-  EXPECT_EQ(after({"1c"}), "1c");
+  EXPECT_EQ(after({"outage"}), "");
+  EXPECT_FALSE(states.is_loaded());
+  EXPECT_EQ(after({"1c", "2-"}), "1c");
+  EXPECT_TRUE(states.is_loaded());
+  EXPECT_EQ(states.keys(), std::vector{'1'});
   job.node->stop();
   EXPECT_EQ(job.rows(), "1c");
 }

@@ -32,10 +32,11 @@ class LatestRows {
   const auto& by_key() const { return by_key_; }
 
   // These return the tokens of the rows that have left. Release them last, because their callbacks may emit.
-  Token set(K key, Row row, Token token, RowOrigin origin) {
+  Token set(K key, Row row, Token token, RowOrigin origin, bool is_tombstone) {
     const Entry* const old = is_refreshed_row(origin) ? find(key) : nullptr;
-    if (old == nullptr) return put(std::move(key), std::move(row), std::move(token), RowChoice(origin));
-    Row chosen = copy_of(old->choice.add(std::addressof(old->row), std::addressof(row), origin, kElementCalls<Row>));
+    if (old == nullptr) return put(std::move(key), std::move(row), std::move(token), RowChoice(origin, is_tombstone));
+    Row chosen = copy_of(
+        old->choice.add(std::addressof(old->row), std::addressof(row), origin, is_tombstone, kElementCalls<Row>));
     return put(std::move(key), std::move(chosen), std::move(token), std::move(old->choice));
   }
   Token erase(const K& key) {

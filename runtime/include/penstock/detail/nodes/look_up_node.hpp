@@ -27,7 +27,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
  public:
   LookUpNode(const NodeContext& context, Key key, RowKey row_key, Tombstone is_tombstone, const LookUpOptions& options)
       : Join<LookUpNode, Out, T, Row>(context, "look_up", {.has_table = true}),
-        StateAccess(&rows_, typeid(&rows_)),
+        StateAccess(&rows_, typeid(&rows_), &load_),
         key_(std::move(key)),
         row_key_(std::move(row_key)),
         is_tombstone_(std::move(is_tombstone)),
@@ -44,16 +44,17 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
       emit(key, std::forward<U>(value), delivery);
     } else {
       K key = detail::invoke(row_key_, std::as_const(value));
-      bool deletes = false;
+      bool is_tombstone = false;
       if constexpr (!std::is_null_pointer_v<Tombstone>)
-        deletes = static_cast<bool>(detail::invoke(is_tombstone_, std::as_const(value)));
-      if (rows_.find(checked_key(key)) == nullptr && !deletes) load_.admit_row(rows_.size());
+        is_tombstone = static_cast<bool>(detail::invoke(is_tombstone_, std::as_const(value)));
       const RowOrigin origin = load_.origin_of(delivery);
+      const bool deletes = is_tombstone && !is_refreshed_row(origin);
+      if (rows_.find(checked_key(key)) == nullptr && !deletes) load_.admit_row(rows_.size());
       Token replaced;
       const Change change(*this);
       replaced = deletes ? rows_.erase(key)
                          : rows_.set(std::move(key), keep<Row>(std::forward<U>(value)),
-                                     has_ended_ ? Token() : delivery.token(), origin);
+                                     has_ended_ ? Token() : delivery.token(), origin, is_tombstone);
     }
   }
 
@@ -121,7 +122,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   template <class U>
   void emit(const K& key, U&& value, Delivery& delivery) {
     const auto* const found = rows_.find(key);
-    if (found == nullptr) return this->push_down(Out(std::forward<U>(value), std::nullopt), delivery);
+    if (found == nullptr || found->choice.is_tombstone())
+      return this->push_down(Out(std::forward<U>(value), std::nullopt), delivery);
     std::optional<WithToken> both;
     if (found->token) both.emplace(delivery, Token::join(delivery.token(), found->token));
     this->push_down(Out(std::forward<U>(value), found->row), delivery);

@@ -16,12 +16,15 @@ class RowChoice {
  public:
   enum class Verdict : std::uint8_t { kSame, kChanged, kGone };
 
-  explicit RowChoice(RowOrigin origin);
+  explicit RowChoice(RowOrigin origin, bool is_tombstone = false);
   RowChoice(RowChoice&& other) noexcept;
   ~RowChoice();
 
+  // A tombstone from a refresh stays, because it hides the other rows of its key only while its source has it.
+  bool is_tombstone() const { return is_tombstone_; }
+
   // Another row has come for the key. Returns the row that counts now, which the caller must copy.
-  const void* add(const void* present, const void* row, RowOrigin origin, const ElementCalls& calls);
+  const void* add(const void* present, const void* row, RowOrigin origin, bool is_tombstone, const ElementCalls& calls);
   // After kChanged, the caller must copy chosen(), and then call shrink().
   Verdict apply(const TableSweep& sweep);
   const void* chosen() const;
@@ -37,6 +40,7 @@ class RowChoice {
   struct Candidates;
 
   RowOrigin origin_;
+  bool is_tombstone_;
   Owned<Candidates> candidates_;
 };
 

@@ -6,6 +6,8 @@
 
 namespace penstock::detail {
 
+class TableLoad;
+
 // A base of such a node. It only points to the table, so that only a program that reads it compiles the code for that.
 //
 // A node without readers takes no lock. It only notes which thread is changing the table. The first reader creates the lock, and
@@ -38,7 +40,8 @@ class StateAccess {
   };
 
   // `type` is that of the pointer to the table.
-  StateAccess(void* table, const std::type_info& type) : table_(table), type_(type) {}
+  StateAccess(void* table, const std::type_info& type, TableLoad* load = nullptr)
+      : table_(table), type_(type), load_(load) {}
   StateAccess(const StateAccess&) = delete;
   StateAccess& operator=(const StateAccess&) = delete;
 
@@ -48,6 +51,8 @@ class StateAccess {
   const Table* table_as() const {
     return type_ == typeid(Table*) ? static_cast<const Table*>(table_) : nullptr;
   }
+  // Null except for look_up().
+  TableLoad* table_load() const { return load_; }
   // Call it before the first lock().
   void share();
   // Throws Error instead of a deadlock between the functions of two nodes.
@@ -67,6 +72,7 @@ class StateAccess {
   std::atomic<Lock*> lock_{nullptr};            // owned
   const void* const table_;
   const std::type_info& type_;
+  TableLoad* const load_;
 };
 
 }  // namespace penstock::detail

@@ -26,11 +26,13 @@ class StateReading {
   StateReading& operator=(const StateReading&) = delete;
 
   const StateAccess& access() const { return access_; }
+  bool is_loaded() const { return is_loaded_; }
   [[noreturn]] void refuse_types() const;
 
  private:
   const NodePtr node_;
   StateAccess& access_;
+  bool is_loaded_ = true;
 };
 
 // Visits the state of one key, or those of all keys.
@@ -61,10 +63,16 @@ struct StateQuery {
 
   template <class Map, class Part>
   bool read(const Map& map, Part part) const {
+    const auto show = [&](const K& key, const auto& entry) {
+      if constexpr (requires { entry->choice; }) {
+        if (entry->choice.is_tombstone()) return;
+      }
+      visit(key, part(entry));
+    };
     if (only != nullptr) {
-      if (const auto found = map.find(checked_key(*only)); found != map.end()) visit(found->first, part(found->second));
+      if (const auto found = map.find(checked_key(*only)); found != map.end()) show(found->first, found->second);
     } else if (wants_all) {
-      for (const auto& [key, entry] : map) visit(key, part(entry));
+      for (const auto& [key, entry] : map) show(key, entry);
     }
     return true;
   }

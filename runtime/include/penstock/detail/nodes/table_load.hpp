@@ -1,6 +1,7 @@
 // Decides whether the elements of look_up() must wait for its table, and when the rows that are gone leave it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -36,6 +37,8 @@ class TableLoad final : public JoinPause {
 
   bool is_loaded() const { return state_ == State::kLoaded; }
   State look();
+  // The last answer of look(), for any thread.
+  State state_for_reader();
   // For the elements, if it is broken.
   std::exception_ptr error() const;
   // Call it for each row that arrives.
@@ -67,7 +70,9 @@ class TableLoad final : public JoinPause {
   const bool keeps_missing_rows_;
   const Calls calls_;
   const Owned<Sources> table_sources_;
-  State state_ = State::kLoading;
+  std::atomic<State> state_{State::kLoading};
+  std::atomic<bool> has_reader_{false};
+  bool is_outdated_ = false;  // it has broken after it was loaded
   bool was_loaded_ = false;
   bool may_be_restoring_ = true;
   std::string broken_source_;
