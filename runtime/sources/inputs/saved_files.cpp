@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "penstock/log.hpp"
+#include "runtime/graph/table_paths.hpp"
 #include "runtime/sources/tail/rotated_files.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/file_identity.hpp"
@@ -154,8 +155,9 @@ std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const Followe
   if (!file) return nullptr;
   const FileStamp& now = file->status();
   if (found != nullptr && found->status().id() != now.id()) return nullptr;
+  if (!setup.tail) return file;
   const bool is_edited = found == nullptr || (now.size == position && now.modified > saved_at.count());
-  if (!is_edited) return setup.tail ? nullptr : file;
+  if (!is_edited) return nullptr;
   log(LogLevel::kWarning, "persist",
       setup.subject() +
           " reads its changed file again. Rows that were deleted from it stay in the table of look_up(). To drop "
@@ -223,6 +225,8 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     }
     // The user may replace a file that has given no element, as an error about its header or its format advises.
     const bool is_at_start = one.bookmark.offset == 0 && one.bookmark.skips_to == 0 && one.bookmark.taken == 0;
+    if (saved.work().form.may_read_again && is_at_start && !setup.tail && !setup.from_end)
+      announce_whole_table(saved.work().node);
     if (!file && is_at_start && !setup.tail) has_samples = false;
     if (!file && left == 1 && has_samples) refuse_lost_file(setup, one.file);
     if (file)
