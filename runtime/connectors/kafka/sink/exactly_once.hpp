@@ -19,8 +19,10 @@ class ExactlyOnceSink final : public TransactionalSink<T> {
   static constexpr int kMostFencesInARow = 5;
 
   // If `name` is empty, the sink derives one from the id in its state file.
-  ExactlyOnceSink(std::unique_ptr<Transactions> kafka, std::string name)
-      : TransactionalSink<T>("to_kafka"), kafka_(std::move(kafka)), given_name_(std::move(name)) {}
+  ExactlyOnceSink(std::unique_ptr<Transactions> kafka, std::string name, std::shared_ptr<detail::Reach> reach = {})
+      : TransactionalSink<T>("to_kafka"), kafka_(std::move(kafka)), given_name_(std::move(name)) {
+    this->set_reach(std::move(reach));
+  }
 
   std::string recover(const std::string& id) override {
     name_ = given_name_.empty() ? "penstock-" + id : given_name_;
