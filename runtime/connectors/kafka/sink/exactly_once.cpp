@@ -65,7 +65,8 @@ Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSin
   Sink sink = stream.pipe(transactional(std::move(to), {.max_rows = options.max_in_flight,
                                                         .needs_persist = true,
                                                         .reconnect = options.reconnect,
-                                                        .markers_expire = true}));
+                                                        .markers_expire = true,
+                                                     .independent = true}));
   if (options.transactional_id.empty()) return sink;
   NodeBase& node = newest_node_after(stream.outlet().node());
   claim->sink = node.life();
