@@ -6,8 +6,10 @@
 #include <future>
 
 #include "runtime/connectors/kafka/configuration.hpp"
+#include "runtime/connectors/kafka/inspection/lookups.hpp"
 #include "runtime/connectors/kafka/message.hpp"
 #include "runtime/connectors/kafka/partitions/partition_list.hpp"
+#include "runtime/connectors/kafka/teardown.hpp"
 
 namespace penstock::testing {
 namespace {
@@ -26,6 +28,7 @@ rd_kafka_t* client(rd_kafka_type_t type, const Settings& settings) {
     }
   }
   rd_kafka_conf_set_log_cb(conf, nullptr);
+  if (type == RD_KAFKA_CONSUMER) kafka::watch_coordinator(conf);
   rd_kafka_t* made = rd_kafka_new(type, conf, text, sizeof text);
   if (made == nullptr) throw std::runtime_error(text);
   return made;
@@ -102,6 +105,12 @@ void MockKafka::create(const std::string& topic, int partitions, const std::map<
   rd_kafka_NewTopic_destroy(made);
   if (!error.empty()) throw std::runtime_error("cannot create the topic " + topic + ": " + error);
   created_.push_back(topic);
+  // The broker learns of the topic after the controller has answered.
+  EXPECT_TRUE(eventually([&] {
+    kafka::Metadata all;
+    kafka::ask_for_metadata(client_, nullptr, 1s, all, true);
+    return all && kafka::size_in(*all, topic).partitions == partitions;
+  }));
 }
 
 void MockKafka::remove(const std::string& topic) {
@@ -201,8 +210,7 @@ std::vector<KafkaMessage> MockKafka::read(const std::string& topic, int partitio
     if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) messages.push_back(kafka::message_of(*message));
     rd_kafka_message_destroy(message);
   }
-  rd_kafka_consumer_close(consumer);
-  rd_kafka_destroy(consumer);
+  kafka::destroy_consumer(consumer);
   return messages;
 }
 
@@ -213,14 +221,14 @@ std::int64_t MockKafka::committed(const std::string& group, const std::string& t
   const auto error = rd_kafka_committed(other, list, kTimeout);
   const auto offset = error == RD_KAFKA_RESP_ERR_NO_ERROR && entry->offset >= 0 ? entry->offset : -1;
   rd_kafka_topic_partition_list_destroy(list);
-  rd_kafka_destroy(other);
+  kafka::destroy_consumer(other);
   return offset;
 }
 
 void MockKafka::commit(const std::string& group, const std::string& topic, int partition, std::int64_t offset) {
   rd_kafka_t* other = client(RD_KAFKA_CONSUMER, {{"bootstrap.servers", addresses()}, {"group.id", group}});
   EXPECT_EQ(rd_kafka_commit(other, kafka::list_of({{topic, partition, offset}}).get(), 0), RD_KAFKA_RESP_ERR_NO_ERROR);
-  rd_kafka_destroy(other);
+  kafka::destroy_consumer(other);
 }
 
 std::int64_t MockKafka::end_of(const std::string& topic, int partition) {
