@@ -281,8 +281,12 @@ void Driver::received(ClientLink::Inbox& inbox) {
     events.emplace_back(ProgramAsked{});
   }
   if (!events.empty()) {
+    std::size_t actions = events.size();
+    for (const Event& event : events) {
+      if (const auto* const arrived = std::get_if<BatchArrived>(&event)) actions += arrived->results.size();
+    }
     with_core([&](Core& core, TimePoint now, std::vector<Action>& out) {
-      out.reserve(events.size());
+      out.reserve(actions + actions / 8);  // some room for the tasks that are sent next
       for (Event& event : events) core.handle(std::move(event), now, out);
     });
   }

@@ -1,6 +1,7 @@
 #include "client/plans.hpp"
 
 #include <algorithm>
+#include <compare>
 #include <limits>
 #include <utility>
 
@@ -34,6 +35,12 @@ detail::PlanPtr CallPlans::find_exactly(const Call& call, Make make) {
   const std::uint64_t libraries = detail::library_generation();
   detail::PlanPtr oldest;  // destroyed after the lock is released
   const detail::MutexLock lock(mutex_);
+  if (!recent_.empty()) {  // most calls are like the one before
+    const auto& [key, last] = *recent_.back();
+    if (key.entry == call.entry && last.libraries == libraries && key.constants == call.constants &&
+        std::is_eq(key.options <=> call.options))
+      return last.recent;
+  }
   auto known = plans_.find(call);
   detail::PlanPtr plan = known != plans_.end() ? known->second.plan.lock() : nullptr;
   if (plan && known->second.libraries != libraries) {  // other workers may match now

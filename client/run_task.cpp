@@ -27,10 +27,11 @@ detail::Payload batch_of(RunValues inputs) {
 
 // Returns nothing if the bytes are not the result of a run of this length.
 std::optional<std::vector<proto_batch::Item>> items_of(const detail::Outcome& outcome, std::size_t elements) {
-  std::vector<proto_batch::Item> items;
-  items.reserve(elements);
+  std::vector<proto_batch::Item> items(elements);
   proto_batch::Reader reader(outcome.bytes());
-  for (proto_batch::Item item; items.size() < elements && reader.next(item);) items.push_back(item);
+  std::size_t count = 0;
+  while (count < elements && reader.next(items[count])) ++count;
+  items.resize(count);
   if (!reader.done() || items.size() == (outcome.is_divided ? elements : 0)) return std::nullopt;
   return items;
 }

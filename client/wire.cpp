@@ -8,6 +8,7 @@
 #include "penstock/task_error.hpp"
 #include "proto/batch.hpp"
 #include "proto/failure_message.hpp"
+#include "proto/limits.hpp"
 #include "proto/peer_clock.hpp"
 #include "proto/resources.hpp"
 #include "proto/text.hpp"
@@ -65,8 +66,13 @@ Event outcome_of(v1::Outcome& from, absl::Cord&& value) {
   BatchArrived arrived{send, {}, run, !from.running().empty()};
   const absl::string_view bytes = value.Flatten();
   proto_batch::Reader items({bytes.data(), bytes.size()});
+  arrived.results.reserve(items.count(proto_limits::kMostInBatch));
   for (proto_batch::Item item; items.next(item);) {
-    arrived.results.push_back(item.failed ? Result(failure_of(item.bytes)) : Result(std::string(item.bytes)));
+    if (item.failed) {
+      arrived.results.emplace_back(failure_of(item.bytes));
+    } else {
+      arrived.results.emplace_back(std::in_place_type<std::string>, item.bytes);
+    }
   }
   if (!items.done()) return OutcomeArrived{send, result_of(from, std::move(value)), run};
   return arrived;

@@ -50,14 +50,16 @@ struct Item {
   bool failed = false;
 };
 
-// Appends the bytes that come before those of the item, and returns their number.
-inline std::size_t append_head(const Item& item, std::string& results) {
-  std::array<char, 24> head{};
-  char* const inner = write_head(head.data(), kFirstField, field_size(item.bytes.size()));
-  const auto size = static_cast<std::size_t>(
-      write_head(inner, item.failed ? kSecondField : kFirstField, item.bytes.size()) - head.data());
-  results.append(head.data(), size);
-  return size;
+inline constexpr std::size_t kLongestItemHead = 24;
+
+// Writes the bytes that come before those of the item, and returns their end.
+inline char* write_head(char* to, const Item& item) {
+  char* const inner = write_head(to, kFirstField, field_size(item.bytes.size()));
+  return write_head(inner, item.failed ? kSecondField : kFirstField, item.bytes.size());
+}
+inline void append_head(const Item& item, std::string& results) {
+  std::array<char, kLongestItemHead> head{};
+  results.append(head.data(), write_head(head.data(), item));
 }
 
 // Reads bytes that may contain anything. The functions return false at the end, and if the bytes are invalid.
@@ -82,6 +84,14 @@ class Reader {
       if (tag == kSecondField || (tag == kFirstField && !item.failed)) item = {bytes, tag == kSecondField};
     }
     return true;
+  }
+
+  // The number of inputs or items that follow, up to `most`.
+  std::size_t count(std::size_t most) const {
+    Reader ahead = *this;
+    std::size_t found = 0;
+    for (std::string_view bytes; found < most && ahead.next(bytes);) ++found;
+    return found;
   }
 
  private:

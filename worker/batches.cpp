@@ -36,9 +36,9 @@ std::optional<std::size_t> count_inputs(std::string_view batch) {
 
 class BatchResults {
  public:
-  explicit BatchResults(std::size_t expected_bytes) { bytes_.reserve(expected_bytes); }
+  explicit BatchResults(std::size_t expected_bytes) { bytes_.reserve(expected_bytes + proto_batch::kLongestItemHead); }
 
-  std::size_t size() const { return size_; }
+  std::size_t size() const { return used_ + large_bytes_; }
 
   std::string& spare() { return spare_; }
 
@@ -47,7 +47,7 @@ class BatchResults {
     bytes_.clear();
     large_.clear();
     shown_.clear();
-    size_ = 0;
+    used_ = large_bytes_ = 0;
   }
 
   void add(Result result, const std::string& last) {
@@ -57,20 +57,21 @@ class BatchResults {
     if (value->size() > proto_limits::kMaxValueBytes) return add(too_large_to_travel(value->size(), "", last));
     if (value->size() > kMostCopied) return add_large(std::move(*value));
     add(*value);
-    spare_ = std::move(*value);
+    if (value->capacity() > spare_.capacity()) spare_ = std::move(*value);
   }
 
   void add(std::string_view value) { add(proto_batch::Item{value}); }
 
   // If the worker is going to store the results, they are written straight to shared memory.
   Result take(bool may_share) {
-    detail::SharedMemoryPtr memory = may_share && shown_.empty() ? detail::allocate_shared(size_) : nullptr;
+    bytes_.resize(used_);
+    detail::SharedMemoryPtr memory = may_share && shown_.empty() ? detail::allocate_shared(size()) : nullptr;
     if (memory) {
       copy_to(memory->begin());
       return Kept{std::make_shared<StoredValue>(std::static_pointer_cast<proto_values::SharedBytes>(memory))};
     }
     if (!large_.empty()) {
-      std::string all(size_, '\0');
+      std::string all(size(), '\0');
       copy_to(all.data());
       bytes_ = std::move(all);
     }
@@ -90,14 +91,20 @@ class BatchResults {
     add(proto_batch::Item{message.SerializeAsString(), true});
   }
 
-  void add(const proto_batch::Item& item) {
-    size_ += proto_batch::append_head(item, bytes_) + item.bytes.size();
-    bytes_.append(item.bytes);
+  void add(const proto_batch::Item& item) { write(item, item.bytes); }
+
+  // Writes the head of the item, and then `body`. Two calls of append() would take as long as a short function.
+  void write(const proto_batch::Item& item, std::string_view body) {
+    const std::size_t needed = used_ + proto_batch::kLongestItemHead + body.size();
+    if (needed > bytes_.size()) bytes_.resize(std::max(needed, std::min(2 * needed, bytes_.capacity())));
+    char* const to = proto_batch::write_head(bytes_.data() + used_, item);
+    used_ = static_cast<std::size_t>(std::copy(body.begin(), body.end(), to) - bytes_.data());
   }
 
   void add_large(std::string value) {
-    size_ += proto_batch::append_head({value}, bytes_) + value.size();
-    large_.emplace_back(bytes_.size(), std::move(value));
+    write({value}, "");
+    large_bytes_ += value.size();
+    large_.emplace_back(used_, std::move(value));
   }
 
   void copy_to(char* to) const {
@@ -112,7 +119,8 @@ class BatchResults {
 
   std::string bytes_;
   std::vector<std::pair<std::size_t, std::string>> large_;  // values, and where they belong in bytes_
-  std::size_t size_ = 0;
+  std::size_t used_ = 0;                                    // of bytes_
+  std::size_t large_bytes_ = 0;
   std::string spare_;
   std::vector<Failure> shown_;
 };

@@ -18,6 +18,7 @@
 #include <penstock/detail/tasks/task_context.hpp>
 #include <penstock/interval.hpp>
 
+#include "proto/batch.hpp"
 #include "proto/failure_message.hpp"
 #include "proto/features.hpp"
 #include "proto/limits.hpp"
@@ -135,6 +136,13 @@ detail::Stage decode_stage(v1::Stage& from) {
 }
 
 Interval duration_of(std::uint64_t nanoseconds) { return std::chrono::duration<std::uint64_t, std::nano>(nanoseconds); }
+
+// Reads only the first piece, so that nothing is copied.
+std::size_t least_inputs_of(const absl::Cord& batch) {
+  if (batch.empty()) return 0;
+  const absl::string_view piece = *batch.chunk_begin();
+  return proto_batch::Reader({piece.data(), piece.size()}).count(kMostCountedInputs);
+}
 
 RunnablePlan decode_plan(const v1::WorkerPlan& from, const Binder& bind) {
   v1::Plan plan;
@@ -256,6 +264,7 @@ void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {
   to.tasks.reserve(from.payloads.size());
   auto input = from.payloads.begin();
   for (const v1::Run& run : inbox.runs()) {
+    const std::size_t inputs = run.divisible() ? least_inputs_of(*input) : 0;
     to.tasks.push_back(TaskArrived{TaskId{run.task()},
                                    run.attempt(),
                                    PlanId{run.plan()},
@@ -266,7 +275,8 @@ void wire::decode(WorkerInbox& from, const Binder& bind, Inbound& to) {
                                    run.deadline_ns(),
                                    run.divisible(),
                                    run.movable(),
-                                   {run.skipped().begin(), run.skipped().end()}});
+                                   {run.skipped().begin(), run.skipped().end()},
+                                   inputs});
   }
   for (const std::uint64_t task : inbox.cancels()) to.cancels.push_back(TaskId{task});
   for (const v1::SkippedInput& skip : inbox.skips()) to.skips.push_back({TaskId{skip.task()}, skip.index()});

@@ -186,7 +186,7 @@ class Core {
   PlanPtr leave_plan(Task& task);
   std::string refusal_of(const Input& input) const;
   bool refuse_too_large(TaskId id, Task& task, Actions& out);
-  TaskId add(Task task);
+  TaskId add(Task&& task);
   void settle(TaskId id, Task& task, Outcome outcome, Duration run, Actions& out);
   void fail(TaskId id, Task& task, FailureKind kind, std::string text, Actions& out, const char* type = "");
   std::pair<PlanPtr, Input> remove(TaskId id, Task& task, bool can_rerun, Actions& out);

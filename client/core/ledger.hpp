@@ -24,7 +24,7 @@ class Ledger {
   TaskId next_id() const { return TaskId{end_}; }
 
   // References to tasks are valid until the next call of erase().
-  Task& add(Task task) {
+  Task& add(Task&& task) {
     if ((end_ - first_) / kBlock == blocks_.size()) {
       blocks_.push_back(spare_ ? std::move(spare_) : std::make_unique<Block>());
     }

@@ -72,7 +72,7 @@ void Core::on(TaskSubmitted&& event, Actions& out) {
   write_if_due(out, bytes);
 }
 
-TaskId Core::add(Task task) {
+TaskId Core::add(Task&& task) {
   const TaskId id = ledger_.next_id();
   if (task.plan != nullptr) {
     use(*task.plan);

@@ -140,6 +140,15 @@ class Cache {
   Map found_ PENSTOCK_GUARDED_BY(mutex_);
 };
 
+dl_phdr_info first_module() {
+  dl_phdr_info first{};
+  for_each_module([&](const dl_phdr_info& info) {
+    first = info;
+    return true;
+  });
+  return first;
+}
+
 CodeReference find_reference(const void* address) {
   const std::optional<LoadedModule> module = module_of(address);
   if (!module) return {};
@@ -213,6 +222,12 @@ std::optional<LoadedModule> find_module(std::string_view build_id) {
 }
 
 CodeReference reference_to_code(const void* address) {
+  // The program itself is never unloaded, so its code needs neither the linker's lock nor that of the cache.
+  static const dl_phdr_info program = first_module();
+  static const std::string_view program_id = build_id_of(program);
+  if (const auto at = reinterpret_cast<std::uintptr_t>(address); !program_id.empty() && holds(program, at, PF_X)) {
+    return {std::string(program_id), at - program.dlpi_addr};
+  }
   static auto& cache = *new Cache<std::unordered_map<const void*, CodeReference>>;
   CodeReference reference = cache.get(address, find_reference);
   if (reference.build_id.empty()) {

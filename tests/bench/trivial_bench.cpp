@@ -2,8 +2,6 @@
 // versions have, so that they can be compared.
 //
 //   trivial_bench futures|elements|unordered COUNT
-#include <sys/resource.h>
-
 #include <chrono>
 #include <iostream>
 #include <penstock/penstock.hpp>
@@ -45,12 +43,6 @@ double rate_of(const std::string& kind, long count) {
   return static_cast<double>(count) / std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
 }
 
-long cpu_us(int who) {
-  rusage used{};
-  getrusage(who, &used);
-  return (used.ru_utime.tv_sec + used.ru_stime.tv_sec) * 1'000'000 + used.ru_utime.tv_usec + used.ru_stime.tv_usec;
-}
-
 }  // namespace
 
 int main(int argc, char** argv) try {
@@ -58,8 +50,7 @@ int main(int argc, char** argv) try {
   const long count = argc == 3 ? std::stol(argv[2]) : 0;
   if (count < 1) throw penstock::Error("usage: trivial_bench futures|elements|unordered COUNT");
   const auto rate = static_cast<long>(rate_of(argv[1], count));
-  std::cout << argv[1] << ": " << rate << " per second, "
-            << 1000 * (cpu_us(RUSAGE_SELF) + cpu_us(RUSAGE_CHILDREN)) / count << " ns of CPU time each\n";
+  std::cout << argv[1] << ": " << rate << " per second\n";
 } catch (const std::exception& error) {
   std::cerr << error.what() << '\n';
   return 1;

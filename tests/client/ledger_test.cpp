@@ -12,7 +12,7 @@ namespace {
 
 TaskId add(Ledger<int>& ledger, int task) {
   const TaskId id = ledger.next_id();
-  ledger.add(task);
+  ledger.add(int{task});
   return id;
 }
 

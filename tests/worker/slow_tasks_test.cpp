@@ -62,6 +62,21 @@ TEST_F(SlowTasks, DivideTheirBatchOnlyIfItMakesNoProgress) {
   EXPECT_EQ(core_.next_tick(), TimePoint::max());
 }
 
+TEST_F(SlowTasks, AreLookedForLessOftenInLargeBatches) {
+  tick(0, 0);
+  const TimePoint begin = now_;
+  for (const std::uint64_t id : {2, 3}) {
+    TaskArrived batch = arrival(id);
+    batch.inputs = 256;
+    handle(batch);
+  }
+  EXPECT_EQ(core_.next_tick(), begin + Ms(7));
+  EXPECT_TRUE(tick(9, 256).empty());
+  EXPECT_EQ(std::get<SendReturned>(tick(9, 256).at(0)).task, TaskId{3});
+  EXPECT_TRUE(std::holds_alternative<Divide>(tick(9, 256).at(0)));
+  EXPECT_LT(now_, begin + Ms(22));
+}
+
 TEST_F(SlowTasks, CountAsAbandonedFromTheirCancellationToTheirEnd) {
   handle(arrival(2));
   handle(TasksCancelled{{TaskId{2}}});

@@ -26,6 +26,9 @@ Duration wait_to_move(std::size_t tasks, std::size_t bytes) {
       kLongTask);
 }
 
+// Each look wakes a thread, which costs as much as dozens of short tasks. So large batches are looked at less often.
+Duration wait_for_inputs(std::size_t inputs) { return wait_to_move(std::min(inputs, kMostCountedInputs), 0); }
+
 }  // namespace
 
 // The shorter one of two runs counts, so that one slow task does not excuse the next.
@@ -42,7 +45,7 @@ void Core::watch(Running& running, const Queued& task) {
   running.patience = plan.patience;
   running.slow_at = now_ + plan.patience;
   running.divisible = task.divisible;
-  if (task.divisible && !plan.fixed_batches) running.divide_at = running.slow_at;
+  if (task.divisible && !plan.fixed_batches) running.divide_at = running.slow_at + wait_for_inputs(task.inputs);
   next_tick_ = std::min(next_tick_, running.divide_at);
 }
 
@@ -58,7 +61,8 @@ TimePoint Core::return_time() const {
   }
   const Queued& first = queue_.front();
   if (!first.kept.empty()) return all_slow + kLongTask;  // stored inputs are large
-  return all_slow + wait_to_move(queue_.size(), queue_.size() * first.input.size());
+  return all_slow + wait_to_move(queue_.size(), queue_.size() * first.input.size()) +
+         wait_for_inputs(queue_.size() * first.inputs);
 }
 
 void Core::on(InputSkipped&& event, Actions& out) {

@@ -46,6 +46,9 @@ inline constexpr std::size_t kMaxQueuedPerThread = 8192;
 
 // A scheduler queues neither tasks that are this long, nor this much work for a thread, unless its estimate is wrong.
 inline constexpr Duration kLongTask = std::chrono::milliseconds(20);
+
+// The core looks at a batch later the more inputs it has, up to this number.
+inline constexpr std::size_t kMostCountedInputs = 100;
 inline constexpr Duration kLongestQueue = std::chrono::seconds(1);
 
 // The maximum number of tasks that wait for other tasks. Each occupies a thread.
