@@ -66,7 +66,7 @@ Sink attach_outbox(const Stream<T>& stream, const std::shared_ptr<const KafkaSin
                                                         .needs_persist = true,
                                                         .reconnect = options.reconnect,
                                                         .markers_expire = true,
-                                                     .independent = true}));
+                                                        .independent = true}));
   if (options.transactional_id.empty()) return sink;
   NodeBase& node = newest_node_after(stream.outlet().node());
   claim->sink = node.life();
