@@ -69,6 +69,11 @@ constexpr const char* kPartitionQuery = R"sql(
     JOIN pg_class c ON c.oid = partrelid
   WHERE c.relname = $2 AND c.oid IN (SELECT relid FROM pg_partition_tree($1::oid)))sql";
 
+constexpr const char* kCascadeQuery = R"(
+  SELECT EXISTS (SELECT FROM pg_constraint JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE confrelid = $1 AND conrelid <> $1 AND confdeltype IN ('c', 'n', 'd')
+      AND ($2::jsonb ? (nspname || '.' || relname) OR ($2::jsonb ? relname AND pg_table_is_visible(c.oid)))))";
+
 template <class... Texts>
 bool is_true(Connection& connection, const std::string& query, const Texts&... parameters) {
   return cell_of(connection.ask(query, std::array{parameters.c_str()...}), 0, 0) == "t";
@@ -125,6 +130,10 @@ bool BaseTable::matches_null(Connection& connection, const std::vector<std::size
   std::vector<std::string> names(key.size());
   std::ranges::transform(key, names.begin(), [this](std::size_t field) { return columns[field]; });
   return is_true(connection, kNullKeyQuery, oid, to_json(names));
+}
+
+bool BaseTable::cascades_to(Connection& connection, const std::vector<std::string>& names) const {
+  return is_true(connection, kCascadeQuery, oid, to_json(names));
 }
 
 void BaseTable::check_own_fault(Connection& connection, const ServerError& error, ValueOf value_of) const {

@@ -20,6 +20,9 @@ struct BaseTable {
   // Whether a unique index on the columns of these fields has NULLS NOT DISTINCT.
   bool matches_null(Connection& connection, const std::vector<std::size_t>& key) const;
 
+  // Whether a deletion from it changes the rows of one of these tables.
+  bool cascades_to(Connection& connection, const std::vector<std::string>& names) const;
+
   // Returns the text of a field of the row, or nothing for NULL.
   using ValueOf = absl::FunctionRef<std::optional<std::string>(std::size_t field)>;
   // Throws Unavailable if the table or the server has caused this error of a single row.

@@ -4,12 +4,40 @@
 #include <utility>
 
 #include "penstock/connectors/postgres.hpp"
+#include "penstock/detail/mutex.hpp"
 #include "runtime/connectors/postgres/row_search.hpp"
 #include "runtime/formats/names.hpp"
 #include "runtime/state/reach.hpp"
 
 namespace penstock::postgres {
 namespace {
+
+// The targets of all sinks of this process.
+class LiveTargets {
+ public:
+  static LiveTargets& all() {
+    static auto* const targets = new LiveTargets;  // the threads of sinks may outlive main()
+    return *targets;
+  }
+  void add(const std::shared_ptr<const detail::PostgresTarget>& target) {
+    const detail::MutexLock lock(mutex_);
+    std::erase_if(targets_, [](const auto& old) { return old.expired(); });
+    targets_.push_back(target);
+  }
+  std::vector<std::string> tables_at(const Address& address) {
+    const detail::MutexLock lock(mutex_);
+    std::vector<std::string> tables;
+    for (const auto& weak : targets_) {
+      if (const auto target = weak.lock(); target && target->address.text == address.text)
+        tables.push_back(target->table);
+    }
+    return tables;
+  }
+
+ private:
+  detail::Mutex mutex_;
+  std::vector<std::weak_ptr<const detail::PostgresTarget>> targets_ PENSTOCK_GUARDED_BY(mutex_);
+};
 
 class TableWriter final : public detail::PostgresWriter {
  public:
@@ -81,6 +109,12 @@ class TableWriter final : public detail::PostgresWriter {
       warn_once(
           "the table or a partition is foreign, so its rows do not commit together with the marker, and a crash can "
           "write them twice. Connect to the server that stores them");
+    if (target_->deleted.test && base.cascades_to(connection_, LiveTargets::all().tables_at(target_->address)))
+      warn_once(
+          "its deletions cascade to the table of another sink, and two sinks have no common order. If a deleted key "
+          "comes "
+          "back, its new rows there may be lost. Remove ON DELETE from the foreign key, and let that sink delete its "
+          "rows");
     table_ = std::move(table);
   }
 
@@ -202,6 +236,7 @@ std::unique_ptr<PostgresWriter> PostgresWriter::make(std::shared_ptr<const Postg
                                                      const std::type_info& type, const Destination& sink) {
   if (target->deleted.test && *target->deleted.row_type != type)
     throw Error(target->address.subject + ": deleted takes another type than the elements of the stream");
+  postgres::LiveTargets::all().add(target);
   return std::make_unique<postgres::TableWriter>(std::move(target), row, sink);
 }
 

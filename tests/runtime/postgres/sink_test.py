@@ -115,6 +115,12 @@ class Sink(unittest.TestCase):
         self.write(append="t child")
         self.expect(1, [], "child")
 
+    def test_only_a_cascade_into_the_table_of_another_sink_causes_a_warning(self):
+        self.sql(f"create table t {KEYED}; create table child (like t, foreign key (id) references t on delete cascade)")
+        self.add([1])
+        self.assertNotIn("cascade", self.write("plain", keyed="t"))
+        self.assertIn("cascade to the table of another sink", self.write("plain", keyed="t child"))
+
     def test_two_sinks_that_wait_for_each_other_write_all_good_rows(self):
         self.sql(f"""create table t {KEYED}; create table child {KEYED}; alter table child add foreign key (ref) references t;
                      insert into t values (1), (3); insert into child values (10, 1), (30, 3)""")

@@ -11,14 +11,14 @@
 //
 // to_postgres() appends with COPY. With a key, it upserts and can delete. It writes batches, and columns without a member get their
 // defaults. With persist() (persist.hpp), each row arrives exactly once, after its snapshot. For that, the sink creates the table
-// penstock_markers in the schema of `table`. Without persist(), rows arrive at once, and at least once. An outage makes the rows
+// penstock_markers in the schema of `table`. With at_once or without persist(), rows arrive at once, and at least once. An outage makes the rows
 // wait. transactional_sink.hpp has the details.
 //
 // from_postgres() reads a result piece by piece. The query has the time zone and the other settings that it has in psql. After an
 // outage or a restart, the source continues in one of these ways:
 // - With options.position, it reads the new rows with an equal or greater value. It misses a row that is committed after a row with
 //   a greater value has been read, as happens with a sequence or now() if several transactions write at once. It warns if the query
-//   has changed or has a LIMIT, or if the table was replaced.
+//   has changed or has a LIMIT, or if it can tell that the table was replaced.
 // - With only options.refresh, it emits rows again. That does no harm in look_up(), which also drops the rows that are gone.
 // - Otherwise it skips the rows that it has emitted, and fails if these have changed. It does not emit a complete result again,
 //   unless it only fills the table of a look_up().
