@@ -52,6 +52,15 @@ std::string administer(rd_kafka_t* admin, Send send, Topics topics_of) {
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? "" : rd_kafka_err2str(error);
 }
 
+// The broker learns of new partitions after the controller has answered.
+void wait_for_size(rd_kafka_t* admin, const std::string& topic, int partitions) {
+  EXPECT_TRUE(eventually([&] {
+    kafka::Metadata all;
+    kafka::ask_for_metadata(admin, nullptr, 1s, all, true);
+    return all && kafka::size_in(*all, topic).partitions == partitions;
+  }));
+}
+
 // Appends numbers as Kafka's protocol has them.
 template <class... Numbers>
 void put(std::string& out, Numbers... numbers) {
@@ -105,12 +114,7 @@ void MockKafka::create(const std::string& topic, int partitions, const std::map<
   rd_kafka_NewTopic_destroy(made);
   if (!error.empty()) throw std::runtime_error("cannot create the topic " + topic + ": " + error);
   created_.push_back(topic);
-  // The broker learns of the topic after the controller has answered.
-  EXPECT_TRUE(eventually([&] {
-    kafka::Metadata all;
-    kafka::ask_for_metadata(client_, nullptr, 1s, all, true);
-    return all && kafka::size_in(*all, topic).partitions == partitions;
-  }));
+  wait_for_size(client_, topic, partitions);
 }
 
 void MockKafka::remove(const std::string& topic) {
@@ -126,6 +130,7 @@ void MockKafka::grow(const std::string& topic, int partitions) {
   const auto send = [&](rd_kafka_queue_t* queue) { rd_kafka_CreatePartitions(client_, &request, 1, nullptr, queue); };
   EXPECT_EQ(administer(client_, send, rd_kafka_CreatePartitions_result_topics), "") << topic;
   rd_kafka_NewPartitions_destroy(request);
+  wait_for_size(client_, topic, partitions);
 }
 
 // No client library sends a marker, so this writes the produce request itself.
