@@ -36,7 +36,10 @@ parquet=ON
 deploy/install-arrow.sh --tests || { parquet=OFF; say "without Arrow, Parquet is neither built nor tested"; }
 configure
 targets=(all)
-if selects deploy; then deploy/install-packages.sh deploy; fi
+if selects deploy; then
+  deploy/install-packages.sh deploy
+  targets+=(example_sales)
+fi
 if selects thorough; then
   [ $parquet = ON ] || { echo "the thorough tests need Arrow: see the error of deploy/install-arrow.sh above" >&2; exit 1; }
   deploy/install-packages.sh thorough

@@ -44,8 +44,10 @@ class Link::Session final : public Outbox {
     switch (driver_->take(outbound_, proto_limits::kBatchBytes)) {
       case Take::kBatch:
         wire::encode(outbound_, identity_, connection_->outgoing);
-        if (const std::uint64_t now = detail::library_generation(); link_.reported_libraries_.exchange(now) != now) {
-          wire::encode_build(*connection_->outgoing.batch.mutable_build());
+        // A crash can leave the dynamic linker locked, so a mere heartbeat must not ask it.
+        if (!outbound_.done.empty()) {
+          if (const std::uint64_t now = detail::library_generation(); link_.reported_libraries_.exchange(now) != now)
+            wire::encode_build(*connection_->outgoing.batch.mutable_build());
         }
         connection_->send(connection_->outgoing);
         break;

@@ -112,7 +112,7 @@ foreach(case
   penstock_cluster_test(${case} integration own_libraries_test.py)
 endforeach()
 if(TARGET example_sales)
-  penstock_cluster_test(keeps_a_new_state_in_the_folder_of_the_environment integration own_libraries_test.py)
+  penstock_cluster_test(keeps_a_new_state_in_the_folder_of_the_environment thorough own_libraries_test.py)
 endif()
 foreach(case
     is_reached_without_the_proxy_for_the_web

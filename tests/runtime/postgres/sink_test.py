@@ -119,7 +119,7 @@ class Sink(unittest.TestCase):
         self.sql(f"create table t {KEYED}; create table child (like t, foreign key (id) references t on delete cascade)")
         self.add([1])
         self.assertNotIn("cascade", self.write("plain", keyed="t"))
-        self.assertIn("cascade to the table of another sink", self.write("plain", keyed="t child"))
+        self.assertIn("cascade to the table of another sink", self.write("plain", keyed="t", append="child"))
 
     def test_two_sinks_that_wait_for_each_other_write_all_good_rows(self):
         self.sql(f"""create table t {KEYED}; create table child {KEYED}; alter table child add foreign key (ref) references t;
