@@ -25,7 +25,7 @@ struct TableRun {
       out.set_caught_up(false);
       only_feeds_tables = out.only_feeds_tables();
       for (;;) {
-        const TextRows result = table;
+        const TextRows result(table.begin(), table.end());  // the test may change the table meanwhile
         out.begin_refresh();
         auto row = result.begin();
         for (; row != result.end() && *row != "outage"; ++row) {
