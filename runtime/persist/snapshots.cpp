@@ -11,6 +11,7 @@
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/graph/walk.hpp"
 #include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/participant.hpp"
 #include "runtime/sources/interrupts.hpp"
@@ -39,6 +40,16 @@ struct SaveWait {
 };
 
 bool has_position(const NodePlan& plan) { return plan.is_named_by_user && plan.inlets.empty(); }
+
+// Whether the end of this node reaches a batch or a window without waiting for a table.
+bool flushes_with_its_end(NodeBase& node) {
+  const MutexLock lock(shape_mutex());
+  const auto goes_on = [&node](const GraphEdge& edge) {
+    return carries_elements(edge) && (&edge.from == &node || !edge.from.facts().has_table);
+  };
+  return std::ranges::any_of(walk_along({&node}, Direction::kDown, goes_on),
+                             [](const NodeBase* each) { return each->facts().role == Role::kWindow; });
+}
 
 // Calls `action` where the node's elements pass. Without a loop, that is the calling thread.
 void on_thread_of(NodeBase& node, Loop::Callback action) {
@@ -242,12 +253,20 @@ void Snapshots::set_awaits_input(std::size_t node, bool awaits) {
 }
 
 void Snapshots::input_ends(std::size_t node, Delivery* delivery) {
+  const NodePlan& plan = plans_[node];
+  const bool flushes = (plan.is_root || plan.node->facts().has_table) && flushes_with_its_end(*plan.node);
   {
     const MutexLock lock(mutex_);
-    if (open_.erase(node) == 0 && !plans_[node].is_root) return;
+    const bool was_awaited = open_.erase(node) > 0 || plan.is_root;
+    // The source of a table may end later, but a snapshot after the flush would make the incomplete windows final.
+    if (flushes && !last_ &&
+        std::ranges::all_of(open_, [this](std::size_t i) { return plans_[i].form.may_read_again; })) {
+      open_.clear();
+    } else if (!was_awaited) {
+      return;
+    }
     // The end goes on meanwhile, so it must reach no batch or window before that one node has ended.
-    if (open_.empty() && !last_ && awaiting_input_.size() == 1 && plans_[node].form.may_read_again)
-      open_ = awaiting_input_;
+    if (open_.empty() && !last_ && awaiting_input_.size() == 1 && plan.form.may_read_again) open_ = awaiting_input_;
     if (!open_.empty()) return;
   }
   const std::shared_ptr<Snapshot> last = take(Reason::kEnd);

@@ -14,6 +14,7 @@
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/graph/table_paths.hpp"
 #include "runtime/graph/unflushed.hpp"
 #include "runtime/graph/walk.hpp"
 #include "runtime/progress/job_progress.hpp"
@@ -164,10 +165,14 @@ class Runner {
     bell_->wait(loops, is_over);
   }
 
+  // After a failure, a table that is still being refreshed must not keep the program alive.
   void wait_for_sources() {
-    wait_until([this] {
-      return signal_ != 0 ||
-             std::ranges::none_of(sources_, [](const Start& each) { return each.control->is_running(); });
+    std::vector<Start> inputs = sources_;
+    std::erase_if(inputs, [](const Start& each) { return only_feeds_tables(*each.node); });
+    wait_until([&] {
+      const bool has_failed = std::ranges::any_of(inputs, [](const Start& each) { return each.control->has_failed(); });
+      return signal_ != 0 || std::ranges::none_of(has_failed ? inputs : sources_,
+                                                  [](const Start& each) { return each.control->is_running(); });
     });
   }
 

@@ -105,6 +105,47 @@ TEST_F(TableRows, ARestartKeepsDeletionsAndRowsThatCameAfterTheirTombstone) {
   }
 }
 
+TEST_F(TableRows, ABatchStaysOpenForTheNextRunAlthoughTheTableOutlivesTheInput) {
+  for (const bool is_after_join : {false, true}) {
+    for (std::vector<char> input = {'1'}; input.size() < 4; input.push_back('2')) {
+      TableRun run;
+      const auto rows = run.refreshed(table);
+      const auto keys = from_iterable(input, {.loop = run.loop}).named("in");
+      const auto pairs =
+          keys.look_up(rows).by(std::identity(), TableRun::key_of_row, TableRun::is_tombstone).named("join");
+      const Stream<char> joined = pairs.map([](const auto& pair) { return pair.first; });
+      joined.sink([](char /*key*/) {});
+      std::vector<char> flushed;
+      (is_after_join ? joined : Stream<char>(keys)).partition(9).named("batch").sink([&](const auto& batch) {
+        flushed = batch;
+      });
+      keys.persist(is_after_join ? "after.db" : "beside.db", {.every = 1s});
+      keys.start();
+      rows.start();
+      run.loop.advance(5s);
+      EXPECT_EQ(flushed, input);
+    }
+  }
+}
+
+TEST_F(TableRows, RunReturnsIfOnlyTheTableIsLeftAfterAFailure) {
+  const auto refresh = [](Emitter<std::string> out) -> asio::awaitable<void> {
+    for (;;) {
+      out.set_caught_up(true);
+      co_await out.pause(1s);
+    }
+  };
+  const auto fail = [](Emitter<char> out) -> asio::awaitable<void> {
+    co_await out.pause(1ms);
+    throw Error("the input is gone");
+  };
+  const auto keys = from_coroutine<char>(fail);
+  keys.look_up(from_coroutine<std::string>(refresh))
+      .by(std::identity(), TableRun::key_of_row, TableRun::is_tombstone)
+      .sink([](const auto& /*pair*/) {});
+  EXPECT_EQ(penstock::run(keys), 1);
+}
+
 TEST_F(TableRows, ARefreshDropsRowsAndEmitsOnlyTheChangedOnes) {
   const auto source = job.refreshed(table);
   const auto emitted = source.sink_to_vector();
