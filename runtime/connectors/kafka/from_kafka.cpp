@@ -1,7 +1,9 @@
 #include "penstock/connectors/from_kafka.hpp"
 
 #include <algorithm>
+#include <asio/post.hpp>
 #include <asio/this_coro.hpp>
+#include <asio/use_awaitable.hpp>
 #include <map>
 #include <system_error>
 
@@ -148,6 +150,8 @@ asio::awaitable<void> emit_all(Emitter<std::vector<KafkaMessage>> out, Consumer&
       out.node().set_partition(batch.first);
       co_await out.emit(std::move(batch.second.messages), std::move(token));
     }
+    // emit() lets the loop run only after dozens of elements. So many batches would delay the timer of the commits.
+    co_await asio::post(out.executor(), asio::use_awaitable);
   }
 }
 
