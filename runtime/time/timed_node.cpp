@@ -4,9 +4,12 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/graph/table_paths.hpp"
+#include "runtime/graph/walk.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/file_identity.hpp"
 #include "runtime/time/clock_facts.hpp"
@@ -17,6 +20,14 @@ namespace {
 Timing timing_of_output(NodeBase& node) {
   const MutexLock lock(shape_mutex());
   return TimingWalk().of_output(node);
+}
+
+// The last snapshot waits for such a source, so it saves the windows of this node after their flush.
+bool ends_before_another_source(NodeBase& node) {
+  if (node.saving() == nullptr) return false;
+  return std::ranges::any_of(walk_and_pin({&node}, Direction::kBoth, carries_elements), [](const NodePtr& each) {
+    return dynamic_cast<SourceControl*>(each.get()) != nullptr && !has_passed_end(*each) && !only_feeds_tables(*each);
+  });
 }
 
 }  // namespace
@@ -93,7 +104,8 @@ bool TimeFigures::may_flush(NodeBase& node) {
           "'" + node.name() + "' does not emit its incomplete results, because " + text_of_end(end));
     return false;
   }
-  if (needs_whole_input && open() > 0 && std::exchange(has_emitted_all_, true)) {
+  const bool may_become_final = needs_whole_input || has_emitted_all_ || ends_before_another_source(node);
+  if (may_become_final && open() > 0 && std::exchange(has_emitted_all_, true)) {
     log(LogLevel::kWarning, "persist",
         "an earlier run has made the results of '" + node.name() +
             "' final, so the new results cover only the new input. A dataset, a sink that appends in transactions, or "

@@ -128,6 +128,22 @@ TEST_F(TableRows, ABatchStaysOpenForTheNextRunAlthoughTheTableOutlivesTheInput) 
   }
 }
 
+TEST_F(TableRows, AWindowWarnsIfAnotherInputHasOutlivedItsOwnInAnEarlierRun) {
+  for (std::vector<int> input = {1}; input.size() < 3; input.push_back(2)) {
+    EXPECT_EQ(log.text, "");
+    TableRun run;
+    const auto seconds = from_iterable(input, {.loop = run.loop}).named("in");
+    const auto timed = seconds.event_time([](int x) { return std::chrono::sys_seconds(x * 1s); }).named("time");
+    const auto counts = timed.tumbling(1h).count().named("counts");
+    const auto texts = counts.map([](const auto& window) { return std::to_string(window.value); });
+    texts.union_with(run.refreshed(table)).sink([](const std::string& /*text*/) {});
+    seconds.persist("state.db", {.every = 1s});
+    texts.start();
+    run.loop.advance(5s);
+  }
+  EXPECT_THAT(log.text, HasSubstr("has made the results of 'counts' final"));
+}
+
 TEST_F(TableRows, RunReturnsIfOnlyTheTableIsLeftAfterAFailure) {
   const auto refresh = [](Emitter<std::string> out) -> asio::awaitable<void> {
     for (;;) {
