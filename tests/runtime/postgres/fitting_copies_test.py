@@ -119,7 +119,8 @@ class Copies(WithPrograms, WithServer):
         self.addCleanup(self.sql, "set client_min_messages = error; drop schema ann, bob cascade")
         self.append("in", "1 a")
         first = self.job(state=f"{self.db} user=ann").says("result")
-        self.job(state=f"{self.db} user=bob").says("in the schema bob, but the schema ann has a state of that name").end()
+        warned = self.job(state=f"{self.db} user=bob").says("in the schema bob, but the schema ann has a state of that name")
+        self.assertEqual(warned.says("result").end(), 0)  # before its first result, it would end without a snapshot
         chosen = self.job(state=f"{self.db} user=bob options=-csearch_path=bob").says("continues")
         for copy in (first, chosen):
             copy.end()
