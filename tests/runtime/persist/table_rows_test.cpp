@@ -136,7 +136,7 @@ TEST_F(TableRows, AWindowWarnsIfAnotherInputHasOutlivedItsOwnInAnEarlierRun) {
     const auto timed = seconds.event_time([](int x) { return std::chrono::sys_seconds(x * 1s); }).named("time");
     const auto counts = timed.tumbling(1h).count().named("counts");
     const auto texts = counts.map([](const auto& window) { return std::to_string(window.value); });
-    texts.union_with(run.refreshed(table)).sink([](const std::string& /*text*/) {});
+    texts.union_with(run.refreshed(table)).named("both").sink([](const std::string& /*text*/) {});
     seconds.persist("state.db", {.every = 1s});
     texts.start();
     run.loop.advance(5s);
