@@ -116,8 +116,8 @@ class Outbox {
  public:
   virtual ~Outbox() = default;
   virtual void pump() = 0;
-  // Calls Driver::check_time() soon, because a deadline has moved forward. The caller holds the driver's lock.
-  virtual void look_at_the_time() = 0;
+  // Calls Driver::check_time() by this time, because a deadline has moved forward. The caller holds the driver's lock.
+  virtual void look_at_the_time(TimePoint at) = 0;
   // Calls Driver::flush() after this time, because outcomes wait for more of them. The caller holds
   // the driver's lock.
   virtual void remind(Duration after) = 0;

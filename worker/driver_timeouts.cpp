@@ -17,7 +17,7 @@ void Driver::watch_time(Slot& slot, Duration timeout) {
 void Driver::check_time_at(TimePoint at) {
   if (at >= next_check_) return;
   next_check_ = at;
-  if (outbox_) outbox_->look_at_the_time();
+  if (outbox_) outbox_->look_at_the_time(at);
 }
 
 // Marks running tasks that nothing needs any more, because their stored results would never be freed. `inbound.cancels`

@@ -64,7 +64,7 @@ class Link::Session final : public Outbox {
   void read_until(absl::FunctionRef<bool()> is_done) override { connection_->poller().take_over(is_done); }
   void stop_reading() override { connection_->poller().hand_back(); }
 
-  void look_at_the_time() override { link_.link_.wake(Clock::now()); }
+  void look_at_the_time(TimePoint at) override { link_.link_.wake(at); }
 
   void remind(Duration after) override {
     hold_ = after;

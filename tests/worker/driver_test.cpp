@@ -21,7 +21,7 @@ constexpr std::size_t kNoLimit = 1 << 30;
 class CountingOutbox : public Outbox {
  public:
   void pump() override { ++pumps; }
-  void look_at_the_time() override { ++looks; }
+  void look_at_the_time(TimePoint) override { ++looks; }
   void remind(Duration after) override {
     ++reminders;
     reminded_after = after;

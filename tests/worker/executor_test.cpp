@@ -41,7 +41,7 @@ class CollectingOutbox : public Outbox {
       more_.notify_all();
     }
   }
-  void look_at_the_time() override {}
+  void look_at_the_time(TimePoint) override {}
   void remind(Duration) override {}  // not needed, because the last thread without a task sends everything
   std::vector<SendDone> wait_for(std::size_t count) {
     std::unique_lock lock(mutex_);
