@@ -60,6 +60,7 @@ penstock_public_library(penstock_runtime
   nodes/batch_tokens.cpp
   nodes/batcher.cpp
   nodes/cut_confirmations.cpp
+  nodes/encoding_sink.cpp
   nodes/join.cpp
   nodes/join_pause.cpp
   nodes/join_wait.cpp

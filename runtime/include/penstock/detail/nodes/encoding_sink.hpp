@@ -1,0 +1,46 @@
+// Lets the workers that read blocks of a file also encode and compress the results for a file sink.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace penstock {
+class Decoder;
+}
+
+namespace penstock::detail {
+
+class Delivery;
+
+// The half of a sink that runs on a worker. It keeps no rows between its calls. Not thread-safe.
+struct SinkEncoder {
+  // Takes the result of EncodingSink::describe_encoder(). Throws Error if that is invalid.
+  static SinkEncoder from(std::string_view description);
+  // A description begins with one of these, which reads the rest. Its result is empty if that fails.
+  using Make = SinkEncoder (*)(Decoder& in);
+  static void describe(Make make, std::string& out);
+  static SinkEncoder read(Decoder& in);
+
+  // Appends one element. If it throws, the caller removes the new bytes, and leaves the element to the client.
+  std::function<void(const void* element, std::string& rows)> add;
+  // Appends the input of write_encoded() to `out`. `rows` has the results of `count` calls of add(), and is not a part of `out`.
+  std::function<void(std::string_view rows, std::size_t count, std::string& out)> pack;
+};
+
+// A sink's node inherits from it. Call its functions on the node's loop.
+class EncodingSink {
+ public:
+  // Returns false if the sink needs the elements themselves. Throws std::runtime_error for code in a module without a build-id.
+  virtual bool describe_encoder(std::string& out) = 0;
+  // Whether each pack() should get as many rows as possible, because it makes a row group of them.
+  virtual bool wants_large_blocks() const { return false; }
+  // Takes the result of one pack() instead of its elements. It may throw and hold the delivery, like receive().
+  virtual void write_encoded(std::string_view bytes, Delivery& delivery) = 0;
+
+ protected:
+  ~EncodingSink() = default;
+};
+
+}  // namespace penstock::detail
