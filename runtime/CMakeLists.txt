@@ -42,6 +42,7 @@ penstock_public_library(penstock_runtime
   graph/retries.cpp
   graph/shape.cpp
   graph/shortage.cpp
+  graph/slow_path.cpp
   graph/stream.cpp
   graph/table_paths.cpp
   graph/timing.cpp

@@ -58,6 +58,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
     NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
     nodes[i]->report(node);
     if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
+    if (const NodeMeter* const meter = nodes[i]->meter()) node.slow_path = meter->slow_path;
     if (report.failure.empty()) report.failure = failure_of(node, *nodes[i]->life());
   }
   if (report.failure.empty() && std::uncaught_exceptions() > 0) report.failure = "an exception has destroyed it";

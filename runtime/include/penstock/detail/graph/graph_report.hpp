@@ -54,7 +54,8 @@ struct NodeReport {
   bool is_scatter = false;
   std::optional<TimeReport> time = {};
   std::optional<LagReport> lag = {};
-  bool has_failed = false;  // of a source: an error has stopped it
+  bool has_failed = false;     // of a source: an error has stopped it
+  std::string slow_path = {};  // see note_slow_path()
 };
 
 // The copies of a program that share a state, as their database sees them.

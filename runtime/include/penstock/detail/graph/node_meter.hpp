@@ -54,6 +54,8 @@ class NodeMeter {
 
   // They get the last report of the node's graph. Protected by shape_mutex().
   mutable std::vector<std::weak_ptr<LastReports>> heirs;
+  // See note_slow_path(). Protected by shape_mutex().
+  std::string slow_path;
 
  private:
   friend class NodeRun;
