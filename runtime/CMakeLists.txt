@@ -62,6 +62,7 @@ penstock_public_library(penstock_runtime
   nodes/batcher.cpp
   nodes/cut_confirmations.cpp
   nodes/encoding_sink.cpp
+  nodes/exact_sum.cpp
   nodes/join.cpp
   nodes/join_pause.cpp
   nodes/join_wait.cpp
@@ -145,6 +146,7 @@ penstock_public_library(penstock_runtime
   state/shard.cpp
   state/state_store.cpp
   tables/flat_index.cpp
+  tables/key_order.cpp
   tables/numbered_list.cpp
   tables/slabs.cpp
   tasks/elf_symbols.cpp

@@ -1,12 +1,14 @@
 #include "runtime/persist/nested_conversion.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/nodes/exact_sum.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -36,6 +38,14 @@ Transcode repeating(Transcode each) {
     for (std::uint64_t left = count; is_valid && left > 0; --left) is_valid = each(in, out);
     return is_valid;
   };
+}
+
+// A struct of two doubles may be an ExactSum.
+bool copy_two_doubles(Decoder& in, std::string& out) {
+  std::pair<double, double> both;
+  if (!in.read(both)) return false;
+  encode(both, out);
+  return !std::isnan(both.first) || both.second != kWideSumMark || repeating<std::uint64_t>(copying(1))(in, out);
 }
 
 // Reads both signatures side by side: see signature.hpp. Its functions return null if these do not fit together.
@@ -103,6 +113,7 @@ class SignatureWalk {
     if (from != to && begins_with_type(from_, from) && begins_with_type(to_, to) && skip(from, to)) return converting();
     if (skip("[")) return closed_by("]", repeating<std::uint64_t>(next()));
     if (skip("?")) return repeating<bool>(next());
+    if (skip("{f8;f8;}")) return copy_two_doubles;
     if (skip("{")) return fields(";", "}");
     if (skip("(")) return fields(",", ")");
     if (skip("t(")) return closed_by(")", next());

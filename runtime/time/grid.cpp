@@ -98,9 +98,6 @@ void Grid::saves(SavedState& saved) const {
 
 void append_window(WindowList& list, void* window) { list.push_back(window); }
 void erase_window(WindowList& list, void* window) { std::erase(list, window); }
-void sort_windows(WindowList& list, bool (*comes_first)(void*, void*)) {
-  std::sort(list.begin(), list.end(), comes_first);
-}
 
 struct FailedWindows::Failure {
   std::exception_ptr error;

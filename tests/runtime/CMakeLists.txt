@@ -38,6 +38,12 @@ penstock_test(event_time_test LABEL unit
           event_time/totals_test.cpp
   LIBRARIES penstock_runtime)
 
+penstock_test_program(exact_sums exact_sums.cpp)
+target_link_libraries(exact_sums PRIVATE penstock_runtime)
+add_test(NAME exact_sums COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/exact_sums_test.py $<TARGET_FILE:exact_sums>)
+set_tests_properties(exact_sums PROPERTIES LABELS integration TIMEOUT 120)
+penstock_sanitized_test(exact_sums)
+
 if(TARGET penstock::formats)
   penstock_test(formats_test LABEL unit
     SOURCES formats/dead_letter_file_test.cpp formats/files_test.cpp formats/folder_test.cpp formats/from_csv_test.cpp formats/json_test.cpp
@@ -51,7 +57,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
     SOURCES persist/advice_test.cpp persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/folder_state_test.cpp persist/format_test.cpp
             persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp persist/progress_test.cpp persist/table_rows_test.cpp
             persist/key_samples_test.cpp persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/whole_input_test.cpp persist/wrong_rows_test.cpp
-            persist/commit_phase_test.cpp persist/node_facts_test.cpp
+            persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk

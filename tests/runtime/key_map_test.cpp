@@ -14,6 +14,7 @@
 
 #include "gtest/gtest.h"
 #include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/tables/key_order.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -110,6 +111,40 @@ TEST(KeyMap, GroupsKeysAsTheirOwnComparisonDoes) {
   expect_like_std_map([](int n) { return std::pair(n / 2, Caseless{n % 2 == 0 ? "tea" : "TEA"}); });
   expect_like_std_map([](int n) { return std::pair(static_cast<Parity>(n), n / 8); });
   expect_like_std_map([](int n) { return OnlyOrdered(n); });
+}
+
+TEST(KeyMap, ComparesEachByteOfAStringAndNoneAfterIt) {
+  for (std::size_t size = 0; size < 20; ++size) {
+    const std::string text(size, '\0');
+    std::string shortened = text + "the earlier contents";
+    shortened.resize(size);
+    EXPECT_TRUE(are_equal_keys(text, shortened) && hash_of_key(text) == hash_of_key(shortened)) << size;
+    for (std::size_t at = 0; at <= size; ++at) {
+      const std::string other = std::string(text).replace(at, 1, 1, at < size ? '\x80' : '\0');
+      EXPECT_FALSE(are_equal_keys(text, other) || hash_of_key(text) == hash_of_key(other)) << size << " " << at;
+    }
+  }
+}
+
+template <class K>
+void expect_sorted_by_rank(K (*make)(std::uint64_t)) {
+  std::mt19937_64 random(1);
+  std::vector<K> keys(5000);
+  std::vector<void*> order;
+  order.reserve(keys.size());
+  for (K& key : keys) order.push_back(&(key = make(random())));
+  const auto is_less = [](void* a, void* b) { return *static_cast<K*>(a) < *static_cast<K*>(b); };
+  const auto rank_of = [](void* key) { return rank_of_key(*static_cast<K*>(key)); };
+  sort_by_rank(order, rank_of, is_less);
+  EXPECT_TRUE(std::ranges::is_sorted(order, is_less));
+  EXPECT_EQ(std::set(order.begin(), order.end()).size(), keys.size());
+}
+
+TEST(KeyMap, RanksSortKeysAsTheirComparisonDoes) {
+  expect_sorted_by_rank(+[](std::uint64_t n) { return n >> n % 64; });
+  expect_sorted_by_rank(+[](std::uint64_t n) { return std::pair(static_cast<int>(n) >> n % 32, n); });
+  expect_sorted_by_rank(
+      +[](std::uint64_t n) { return std::string(n % 19, "\0a\xe4"[n % 3]) + std::to_string(n % 997); });
 }
 
 TEST(KeyMap, SpreadsMultiplesOfPowersOfTwo) {

@@ -20,6 +20,10 @@
 // more. It does so for standard containers without floating-point numbers, unless its policy needs the failed element. If
 // combine() throws, the result lacks only that element, but the error comes later.
 //
+// A sum of floating-point numbers is correctly rounded, like math.fsum() of Python. So neither a sum nor a mean depends on
+// the order of the elements. Each is infinite only if an element is, or if the result itself is too large. Infinities of
+// both signs give NaN.
+//
 // If a window contains a NaN, its sum, mean, minimum, maximum, variance and quantiles are NaN. They recover when the
 // NaN has left the window. count() counts NaNs, and count_distinct() counts them as one value. For top(), min_by() and
 // max_by(), a NaN beats all numbers. To ignore NaNs, use filter() before the window.
@@ -51,6 +55,7 @@
 #include <vector>
 
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/exact_sum.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 
@@ -94,24 +99,6 @@ constexpr auto number(const V& value) {
     return Real<V>();
   }
 }
-
-// A sum and its accumulated rounding error. The result is as exact as a sum in twice the precision. (Ogita, Rump,
-// Oishi: Accurate sum and dot product, SIAM J. Sci. Comput. 26(6), 2005; Knuth gives the exact error of one addition.)
-// -ffast-math breaks it.
-template <class R>
-struct CompensatedSum {
-  R sum;
-  R lost;
-
-  // `lost` is not finite if `sum` is infinite. Then its difference from itself is NaN.
-  R value() const { return lost - lost == 0 ? sum + lost : sum; }
-
-  friend CompensatedSum operator+(const CompensatedSum& a, const CompensatedSum& b) {
-    const R sum = a.sum + b.sum;
-    const R part = sum - a.sum;
-    return {sum, a.lost + b.lost + ((a.sum - (sum - part)) + (b.sum - part))};
-  }
-};
 
 // A sum modulo 2^64. If the final sum fits, it is correct even if a partial sum overflowed.
 template <class R>
@@ -157,13 +144,13 @@ struct Count {
   std::size_t result(std::size_t count) const { return count; }
 };
 
-// The sum. Integers are summed in 64 bits, modulo 2^64. Floating-point numbers are summed as double, with compensation
-// for rounding errors. Other types need a + b, and keep their type.
+// The sum. Integers are summed in 64 bits, modulo 2^64. Floating-point numbers are summed exactly, and the result is
+// the nearest double. Other types need a + b, and keep their type.
 struct Sum {
   template <class V>
   auto of(const V& value) const {
     if constexpr (std::is_floating_point_v<V>) {
-      return detail::CompensatedSum<detail::Real<V>>{value, 0};
+      return detail::ExactSum<detail::Real<V>>(value);
     } else if constexpr (std::is_integral_v<V>) {
       using Wide = std::conditional_t<std::is_signed_v<V>, std::int64_t, std::uint64_t>;
       return detail::IntegerSum<Wide>{static_cast<std::uint64_t>(value)};
@@ -182,7 +169,7 @@ struct Sum {
     return older + newer;
   }
   template <class R>
-  R result(const detail::CompensatedSum<R>& sum) const {
+  R result(const detail::ExactSum<R>& sum) const {
     return sum.value();
   }
   template <class R>
@@ -195,17 +182,17 @@ struct Sum {
   }
 };
 
-// The arithmetic mean, as double.
+// The arithmetic mean, as double: the correctly rounded sum, divided by the count.
 struct Mean {
   template <class R>
   struct Partial {
-    detail::CompensatedSum<R> sum;
+    detail::ExactSum<R> sum;
     R count;
   };
 
   template <class V>
   auto of(const V& value) const {
-    return Partial<detail::Real<V>>{{detail::number(value), 0}, 1};
+    return Partial<detail::Real<V>>{detail::ExactSum<detail::Real<V>>(detail::number(value)), 1};
   }
   template <class R>
   Partial<R> combine(const Partial<R>& older, const Partial<R>& newer) const {
@@ -213,7 +200,7 @@ struct Mean {
   }
   template <class R>
   R result(const Partial<R>& all) const {
-    return all.sum.value() / all.count;
+    return all.sum.divided_by(all.count);
   }
 };
 

@@ -18,6 +18,8 @@
 #pragma once
 
 #include <ranges>
+#include <string>
+#include <vector>
 
 #include "penstock/detail/stream_class.hpp"
 
@@ -34,6 +36,8 @@ class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
   void receive(U&& value, Delivery& delivery) {
     if constexpr (std::is_lvalue_reference_v<U> && !std::ranges::range<const T>) {
       receive(T(value), delivery);  // some views change while they are iterated
+    } else if constexpr (std::is_same_v<U, std::vector<std::string>>) {
+      for (std::string& item : value) this->push_down(std::move(item), delivery);  // moving a short string copies it
     } else {
       for (auto&& item : value) this->push_down(own<U>(item), delivery);
     }

@@ -53,7 +53,7 @@ using KeyOf = typename KeyCall<Key, T>::K;
 
 template <class K>
 const K& checked_key(const K& key) {
-  if constexpr (std::equality_comparable<K>) {
+  if constexpr (std::equality_comparable<K> && !kIsPlainKey<K>) {
     if (!(key == key)) throw Error("a key must equal itself, and NaN does not");
   }
   return key;

@@ -97,7 +97,7 @@ class FlatTable {
   }
 
   SlabId id_of(const K& key, std::uint32_t hash) const {
-    return index_.find(hash, [&](SlabId id) { return std::equal_to<K>()(key, key_of(entries_[id])); });
+    return index_.find(hash, [&](SlabId id) { return detail::are_equal_keys(key, key_of(entries_[id])); });
   }
 
   template <class... Parts>

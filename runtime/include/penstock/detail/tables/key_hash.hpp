@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "penstock/detail/state/storable.hpp"
+#include "penstock/detail/tables/short_text.hpp"
 
 namespace penstock::detail {
 
@@ -80,6 +81,27 @@ consteval Insight insight_into() {
   }
 }
 
+// Integers, strings and tuples of these. No program can change how they compare.
+template <class K>
+inline constexpr bool kIsPlainKey = (std::is_integral_v<K> && sizeof(K) <= 8) || std::is_same_v<K, std::string>;
+template <class A, class B>
+inline constexpr bool kIsPlainKey<std::pair<A, B>> = (kIsPlainKey<A> && kIsPlainKey<B>);
+template <class First, class... Rest>
+inline constexpr bool kIsPlainKey<std::tuple<First, Rest...>> = (kIsPlainKey<First> && ... && kIsPlainKey<Rest>);
+
+template <class K>
+[[gnu::always_inline]] inline bool are_equal_keys(const K& a, const K& b) {
+  if constexpr (std::is_same_v<K, std::string>) {
+    return a.size() == b.size() && (a.size() <= ShortText::kMostBytes ? ShortText(a) == ShortText(b) : a == b);
+  } else if constexpr (kIsPlainKey<K> && !std::is_integral_v<K>) {
+    return [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+      return (detail::are_equal_keys(std::get<kIndex>(a), std::get<kIndex>(b)) && ...);
+    }(std::make_index_sequence<std::tuple_size_v<K>>());
+  } else {
+    return std::equal_to<K>()(a, b);
+  }
+}
+
 class KeyHasher {
  public:
   std::uint32_t hash() const { return static_cast<std::uint32_t>(state_ * 0xD6E8FEB86659FD93 >> 32U); }
@@ -87,6 +109,13 @@ class KeyHasher {
   void add_bits(std::uint64_t bits) {
     state_ = (state_ ^ bits) * 0x9E3779B97F4A7C15;
     state_ ^= state_ >> 32U;
+  }
+
+  [[gnu::always_inline]] void add(const std::string& text) {
+    if (text.size() > ShortText::kMostBytes) return add_bits(std::hash<std::string>()(text));
+    const ShortText words(text);
+    add_bits(words.first);
+    add_bits(words.second);
   }
 
   template <class T>
@@ -97,8 +126,6 @@ class KeyHasher {
         add_bits(static_cast<std::uint64_t>(part >> 64U));
     } else if constexpr (std::is_floating_point_v<T>) {
       add_bits(std::bit_cast<std::uint64_t>(static_cast<double>(part)));
-    } else if constexpr (std::is_same_v<T, std::string>) {
-      add_bits(std::hash<std::string>()(part));
     } else if constexpr (std::is_same_v<T, std::chrono::year_month_day>) {
       add(std::tuple(static_cast<int>(part.year()), static_cast<unsigned>(part.month()),
                      static_cast<unsigned>(part.day())));
@@ -125,9 +152,9 @@ class KeyHasher {
 
 // It mixes std::hash too, which is the identity for integers.
 template <class K>
-std::uint32_t hash_of_key(const K& key) {
+inline std::uint32_t hash_of_key(const K& key) {
   KeyHasher hasher;
-  if constexpr (Hashable<K>) {
+  if constexpr (Hashable<K> && !std::is_same_v<K, std::string>) {
     hasher.add_bits(std::hash<K>{}(key));
   } else {
     hasher.add(key);

@@ -122,6 +122,37 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Measure<A, P> of;
 };
 
+// Sum and Mean have no add() themselves, because a derived aggregate with its own of() would inherit it.
+template <class T, class A, class P, bool kMerges>
+  requires std::same_as<A, aggregates::Mean> ||
+           (std::same_as<A, aggregates::Sum> && std::is_floating_point_v<ProjectionOf<P, T>>)
+struct Fold<T, Measure<A, P>, kMerges> {
+  using Input = Real<ProjectionOf<P, T>>;
+  using State = decltype(A().of(Input()));
+  using Result = Input;
+  using Calculated = bool;
+  static constexpr bool kCommutes = true;
+  static constexpr bool kCopies = false;
+
+  Input input(const T& element, EventNanos /*time*/) const {
+    return detail::number(detail::invoke(of.projection, element));
+  }
+  State first(Input input) const { return of.aggregate.of(input); }
+  [[gnu::always_inline]] void add(State& state, Input input) const {
+    if constexpr (std::is_same_v<A, aggregates::Sum>) {
+      state.add(input);
+    } else {
+      state.sum.add(input);
+      ++state.count;
+    }
+  }
+  void merge(State& older, const State& newer) const { older = of.aggregate.combine(older, newer); }
+  Result result(State& state, bool /*last*/) const { return of.aggregate.result(state); }
+  std::string name() const { return aggregate_name(of.aggregate); }
+
+  Measure<A, P> of;
+};
+
 template <class T, class P, bool kMerges>
 struct Fold<T, Measure<aggregates::Quantile, P>, kMerges> {
   using Input = Real<ProjectionOf<P, T>>;

@@ -61,7 +61,6 @@ class Grid {
 using WindowList = std::vector<void*>;
 void append_window(WindowList& list, void* window);
 void erase_window(WindowList& list, void* window);
-void sort_windows(WindowList& list, bool (*comes_first)(void*, void*));
 
 // The errors of windows whose aggregate has thrown. Such a window has no result.
 class FailedWindows {

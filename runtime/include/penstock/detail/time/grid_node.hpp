@@ -314,20 +314,8 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     });
   }
 
-  static void sort(WindowList& order) {
-    const auto comes_first = [](void* a, void* b) {
-      return Base::comes_first(entry_at(a).first, entry_at(a).second->window, entry_at(b).first,
-                               entry_at(b).second->window);
-    };
-    if constexpr (std::is_same_v<K, std::string> || std::is_same_v<Key, Unkeyed>) {
-      sort_windows(order, comes_first);  // strings are compared by a call anyway
-    } else {
-      std::sort(order.data(), order.data() + order.size(), comes_first);
-    }
-  }
-
   [[gnu::noinline]] void add_results(Due due, const Pane& pane, WindowList& order, Delivery& delivery) {
-    sort(order);
+    Base::template sort<Entry>(order);
     for (void* const window : order) {
       auto& [key, row] = entry_at(window);
       this->add_result(due, pane.start, pane.end, key, row.change().window, delivery, due.later == nullptr);

@@ -56,15 +56,17 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
   void close_until(EventNanos /*end*/, Delivery& delivery) {
     const Owned<Totals> totals = std::exchange(totals_, Owned<Totals>(new Totals));
     this->figures_.set_open(0);
-    std::vector<Total*> order;
-    order.reserve(totals->size());
-    for (auto& [key, row] : *totals) {
-      order.push_back(&row.change());
-      row.leave();
+    std::vector<void*> order(totals->size());
+    void** next = order.data();
+    for (Entry& entry : *totals) {
+      *next++ = &entry;
+      entry.second.leave();
     }
-    std::sort(order.begin(), order.end(),
-              [](const Total* a, const Total* b) { return Base::comes_first(*a->key, a->window, *b->key, b->window); });
-    for (Total* const total : order) emit(*total, delivery);
+    Base::template sort<Entry>(order);
+    for (std::size_t i = 0; i < order.size(); ++i) {
+      detail::prefetch(*static_cast<Entry*>(order[std::min(i + 8, order.size() - 1)]));
+      emit(static_cast<Entry*>(order[i])->second.change(), delivery);
+    }
     if constexpr (!kHasKey && kHasZero<F> && std::is_default_constructible_v<Result>) {
       const WithStamp none(delivery, Stamp());
       if (!has_emitted_ && order.empty()) this->push_down(Result(), delivery);
@@ -89,6 +91,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     const K* key;
   };
   using Totals = KeyMap<K, typename SavedTable<Total>::Row>;
+  using Entry = std::pair<const K, typename SavedTable<Total>::Row>;
 
   template <class Piece>
   void add(const K& key, const Piece& piece, const Delivery& delivery) {

@@ -1,6 +1,7 @@
 // The base class of the nodes for windows in event time.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "penstock/detail/state/saved_table.hpp"
+#include "penstock/detail/tables/key_order.hpp"
 #include "penstock/detail/time/folds.hpp"
 #include "penstock/detail/time/pending_parts.hpp"
 #include "penstock/detail/time/timed_node.hpp"
@@ -159,6 +161,22 @@ class EventWindowNode : public Operator<Derived, T, Result> {
       return key < other_key;
     } else {
       return window.number < other.number;
+    }
+  }
+
+  // Sorts the addresses of entries, which are pairs of a key and the row of its window.
+  template <class Entry>
+  static void sort(std::vector<void*>& entries) {
+    const auto is_before = [](void* first, void* second) {
+      const Entry& a = *static_cast<Entry*>(first);
+      const Entry& b = *static_cast<Entry*>(second);
+      return comes_first(a.first, a.second->window, b.first, b.second->window);
+    };
+    if constexpr (kIsPlainKey<K>) {
+      const auto rank_of = [](void* entry) { return detail::rank_of_key(static_cast<Entry*>(entry)->first); };
+      sort_by_rank(entries, rank_of, is_before);
+    } else {
+      std::sort(entries.data(), entries.data() + entries.size(), is_before);
     }
   }
 

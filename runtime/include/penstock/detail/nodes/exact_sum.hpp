@@ -1,0 +1,115 @@
+// A sum of floating-point numbers that is rounded only once, so it does not depend on their order or grouping.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "penstock/detail/codec/coder.hpp"
+
+namespace penstock::detail {
+
+class WideNumber;
+PENSTOCK_EXPORT WideNumber* copy_wide_number(const WideNumber& number);
+PENSTOCK_EXPORT void free_wide_number(WideNumber* number) noexcept;
+
+// An encoded sum is two numbers. If these are NaN and this mark, a string with the real sum follows: see docs/state-file.md.
+inline constexpr double kWideSumMark = 0x1.50656E73p+1000;
+
+// R is double or long double. The exact value is sum_ + lost_ + *rest_. The first two suffice unless the numbers differ by
+// many orders of magnitude, or overflow. After an infinity or a NaN, only sum_ counts.
+template <class R>
+class PENSTOCK_EXPORT ExactSum {
+ public:
+  ExactSum() = default;
+  explicit ExactSum(R value) : sum_(value) {}
+  ExactSum(const ExactSum& other)
+      : sum_(other.sum_),
+        lost_(other.lost_),
+        rest_(other.rest_ != nullptr ? copy_wide_number(*other.rest_) : nullptr) {}
+  ExactSum(ExactSum&& other) noexcept
+      : sum_(other.sum_), lost_(other.lost_), rest_(std::exchange(other.rest_, nullptr)) {}
+  ExactSum& operator=(ExactSum other) noexcept {
+    sum_ = other.sum_;
+    lost_ = other.lost_;
+    std::swap(rest_, other.rest_);
+    return *this;
+  }
+  ~ExactSum() {
+    if (rest_ != nullptr) free_wide_number(rest_);
+  }
+
+  [[gnu::always_inline]] void add(R value) {
+    const R sum = sum_ + value;
+    const R error = error_of(sum_, value, sum);
+    const R lost = lost_ + error;
+    if (!is_exact(lost_, error, lost)) [[unlikely]]
+      return add_slowly(value);
+    sum_ = sum;
+    lost_ = lost;
+  }
+
+  [[gnu::always_inline]] friend ExactSum operator+(const ExactSum& a, const ExactSum& b) {
+    const R sum = a.sum_ + b.sum_;
+    const R error = error_of(a.sum_, b.sum_, sum);
+    const R earlier = a.lost_ + b.lost_;
+    const R lost = earlier + error;
+    if (a.rest_ == nullptr && b.rest_ == nullptr && is_exact(a.lost_, b.lost_, earlier) &&
+        is_exact(earlier, error, lost)) [[likely]]
+      return {sum, lost};
+    return a.plus_slowly(b);
+  }
+
+  R value() const { return divided_by(1); }
+  // Divides the rounded sum, even if that is too large for R.
+  R divided_by(R count) const {
+    const R sum = sum_ + lost_;
+    return rest_ == nullptr && __builtin_isfinite(sum) ? sum / count : divide_slowly(count);
+  }
+
+  void encode(std::string& out) const;
+  bool decode(Decoder& in);
+
+ private:
+  ExactSum(R sum, R lost) : sum_(sum), lost_(lost) {}
+
+  // The rounding error of sum = a + b, by Knuth's TwoSum. It is not finite if any step overflows.
+  static R error_of(R a, R b, R sum) {
+    const R part = sum - a;
+    return (a - (sum - part)) + (b - part);
+  }
+  // Subtracting the larger operand never rounds. With -ffast-math, the compiler would drop all of these steps.
+  [[gnu::always_inline]] static bool is_exact([[maybe_unused]] R a, [[maybe_unused]] R b, [[maybe_unused]] R sum) {
+#if defined(__ASSOCIATIVE_MATH__) || __FINITE_MATH_ONLY__
+    return false;
+#else
+    return sum - a == b && sum - b == a;
+#endif
+  }
+
+  void add_slowly(R value);
+  ExactSum plus_slowly(const ExactSum& other) const;
+  R divide_slowly(R count) const;
+  WideNumber& rest();
+
+  R sum_ = 0;
+  R lost_ = 0;
+  WideNumber* rest_ = nullptr;  // owned
+};
+
+}  // namespace penstock::detail
+
+template <class R>
+struct penstock::Codec<penstock::detail::ExactSum<R>> {
+  static void encode(const detail::ExactSum<R>& sum, std::string& out) { sum.encode(out); }
+  static bool decode(Decoder& in, detail::ExactSum<R>& sum) { return sum.decode(in); }
+  static std::string signature() { return sizeof(R) == sizeof(double) ? "{f8;f8;}" : "{f16;f16;}"; }
+};
+
+// State files know a sum as a struct, so its signature lacks the prefix of other codecs.
+template <class R>
+struct penstock::detail::Coder<penstock::detail::ExactSum<R>, penstock::detail::Kind::kUser> : Codec<ExactSum<R>> {
+  using Parts = Types<>;
+  static constexpr std::size_t kMinSize = 2 * sizeof(R);
+  static void sign(Signature& out) { out.text(Codec<ExactSum<R>>::signature()); }
+};

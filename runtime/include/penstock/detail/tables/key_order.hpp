@@ -1,0 +1,32 @@
+// Sorts the entries of a table by their keys. Most of that work needs only a number for each key, which saves cache misses.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <vector>
+
+#include "penstock/detail/tables/key_hash.hpp"
+
+namespace penstock::detail {
+
+// The first eight bytes, as a big-endian number.
+std::uint64_t rank_of_text(const std::string& text);
+
+// A key with a lower rank is less. Requires kIsPlainKey<K>.
+template <class K>
+std::uint64_t rank_of_key(const K& key) {
+  if constexpr (std::is_same_v<K, std::string>) {
+    return rank_of_text(key);
+  } else if constexpr (std::is_integral_v<K>) {
+    return static_cast<std::uint64_t>(key) ^ std::uint64_t{std::is_signed_v<K>} << 63U;
+  } else {
+    return detail::rank_of_key(std::get<0>(key));
+  }
+}
+
+// comes_first() decides between equal ranks.
+void sort_by_rank(std::vector<void*>& entries, std::uint64_t (*rank_of)(void*), bool (*comes_first)(void*, void*));
+
+}  // namespace penstock::detail

@@ -1,0 +1,83 @@
+// Tests the saved form of floating-point sums. tests/runtime/exact_sums_test.py checks their digits.
+#include <cstdlib>
+#include <filesystem>
+#include <limits>
+#include <tuple>
+#include <vector>
+
+#include "penstock/codec.hpp"
+#include "penstock/totals.hpp"
+#include "tests/runtime/persist/support.hpp"
+
+namespace penstock::persist_tests {
+namespace {
+
+// The sum, the mean and the largest of all values so far.
+template <class Largest>
+auto continue_sums(const std::vector<double>& values, const PersistOptions& options = {}) {
+  const Stream<double> in;
+  std::tuple<double, double, Largest> result;
+  in.total()
+      .aggregate_all(of_window.sum(), of_window.mean(), of_window.max([](double) { return Largest{7}; }))
+      .named("sums")
+      .sink([&](const auto& all) { result = all; });
+  in.persist("state.db", options);
+  for (const double value : values) in.emit(value);
+  in.close();
+  return result;
+}
+
+TEST(FormatWithWideSums, ContinuesFromItsSampleAndThroughAnUpgrade) {
+  const InFolder folder;
+  if (const char* const to = std::getenv("PENSTOCK_WRITE_SAMPLE")) {
+    continue_sums<int>({1e308, 1e308, 1e100, 0.1, 1e-100});
+    std::filesystem::copy_file("state.db", std::string(to) + "/format_1_sums.db");
+    GTEST_SKIP() << "wrote the sample";
+  }
+  std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_sums.db", "state.db");
+  EXPECT_EQ(continue_sums<int>({-1e308, -1e100, -1e308}), std::tuple(0.1, 0.1 / 8, 7));
+  EXPECT_EQ(continue_sums<long>({-0.1}, {.upgrades = {upgrade<int>("sums", [](int old) { return old + 1L; })}}),
+            std::tuple(1e-100, 1e-100 / 9, 8L));
+}
+
+template <class R>
+void expect_old_sums_to_load() {
+  struct Old {
+    R sum;
+    R lost;
+  };
+  using Limits = std::numeric_limits<R>;
+  EXPECT_EQ(signature_of<detail::ExactSum<R>>(), signature_of<Old>());
+  const auto continued = [](Old old) {
+    std::string bytes;
+    encode(old, bytes);
+    detail::ExactSum<R> sum;
+    EXPECT_TRUE(decode(bytes, sum).ok());
+    for (const R value : {Limits::max(), Limits::max(), R{-1e30}, -Limits::max(), -Limits::max()}) sum.add(value);
+    return sum.value();
+  };
+  EXPECT_EQ(continued({1e30, R{1} / 3}), R{1} / 3);
+  EXPECT_EQ(continued({Limits::infinity(), Limits::quiet_NaN()}), Limits::infinity());
+}
+
+TEST(FormatWithWideSums, ReadsTheTwoNumbersOfEarlierReleases) {
+  expect_old_sums_to_load<double>();
+  expect_old_sums_to_load<long double>();
+}
+
+TEST(FormatWithWideSums, RefusesDigitsOutOfRange) {
+  const auto is_accepted = [](std::int32_t position, std::int64_t digit) {
+    std::string whole;
+    std::string bytes;
+    encode(std::tuple(0.0, 0.0, position, std::vector{digit}), whole);
+    encode(std::tuple(detail::kNan<double>, detail::kWideSumMark, whole), bytes);
+    detail::ExactSum<double> sum;
+    return decode(bytes, sum).ok();
+  };
+  EXPECT_TRUE(is_accepted(-3, 5));
+  EXPECT_FALSE(is_accepted(INT32_MIN, 5));
+  EXPECT_FALSE(is_accepted(-3, INT64_MAX));
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests
