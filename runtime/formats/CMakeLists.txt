@@ -38,7 +38,8 @@ penstock_public_library(penstock_formats
   csv/from_csv.cpp
   csv/habits.cpp
   csv/header.cpp
-  csv/plain_row.cpp
+  csv/plain_columns.cpp
+  csv/plain_rows.cpp
   csv/rows.cpp
   csv/separator.cpp
   csv/settings.cpp

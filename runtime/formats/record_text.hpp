@@ -17,7 +17,7 @@ namespace penstock::detail {
 // Not thread-safe.
 class RecordText {
  public:
-  // So many bytes after the text may be read. simdjson needs that.
+  // So many bytes after the text may be read. simdjson and PlainRows need that.
   static constexpr std::size_t kPadding = 128;
 
   // With `checks`, it notices invalid UTF-8, and reads Western text as Windows-1252 unless there is an `encoding`. Throws
@@ -28,7 +28,7 @@ class RecordText {
   void append(std::string_view bytes);
   void end();
 
-  // The text that has not been consumed. A zero byte follows it. Valid until append() or end().
+  // The text that has not been consumed. Valid until append() or end().
   std::string_view unread() const { return std::string_view(text_).substr(consumed_); }
   void consume(std::size_t bytes) { consumed_ += bytes; }
   // Counts bytes that it has not got as consumed.

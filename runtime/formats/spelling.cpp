@@ -1,11 +1,14 @@
 #include "runtime/formats/spelling.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/sources/text/file_parser.hpp"
 
 namespace penstock::detail {
 namespace {
+
+constinit thread_local bool* has_held_warning = nullptr;
 
 bool has_own_times(const ColumnOptions& own) {
   return !own.time_format.empty() || own.time_unit.not_negative("time_unit") != Duration::zero();
@@ -35,8 +38,16 @@ void Spelling::set(const std::string& subject, const ColumnOptions& all, bool wa
 }
 
 void Spelling::warn(const std::string& text) const {
-  if (warning_ && !warning_->is_logged.exchange(true)) warn_of_input(warning_->subject + ": " + text);
+  if (!warning_ || warning_->is_logged) return;
+  if (has_held_warning != nullptr) {
+    *has_held_warning = true;
+  } else if (!warning_->is_logged.exchange(true)) {
+    warn_of_input(warning_->subject + ": " + text);
+  }
 }
+
+HeldWarnings::HeldWarnings() : outer_(std::exchange(has_held_warning, &has_any_)) {}
+HeldWarnings::~HeldWarnings() { has_held_warning = outer_; }
 
 bool has_own_spelling(const CsvMember& member) {
   const ColumnOptions& own = member.options;

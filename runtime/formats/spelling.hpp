@@ -76,6 +76,21 @@ struct Spelling {
   std::shared_ptr<Warning> warning_;
 };
 
+// While it exists, Spelling::warn() on this thread only notes that it has a warning. So a reader can try a record before its turn.
+class HeldWarnings {
+ public:
+  HeldWarnings();
+  ~HeldWarnings();
+  HeldWarnings(const HeldWarnings&) = delete;
+  HeldWarnings& operator=(const HeldWarnings&) = delete;
+
+  bool has_any() const { return has_any_; }
+
+ private:
+  mutable bool has_any_ = false;
+  bool* const outer_;
+};
+
 bool has_own_spelling(const CsvMember& member);
 
 // Throws Error. `subject` begins the message.

@@ -27,6 +27,9 @@ namespace {
 
 using CellReader = std::unique_ptr<ColumnReader>;
 
+// In one batch of records. A dictionary may give a long text to each row.
+constexpr std::size_t kMostTextBytesOfColumn = std::size_t{128} << 10;
+
 bool is_integer_member(const Shape& shape) {
   return shape.kind == Shape::Kind::kSigned || shape.kind == Shape::Kind::kUnsigned;
 }
@@ -53,6 +56,11 @@ class CopyingReader final : public FixedWidthReader {
   void read_value(std::int64_t index, void* to) override {
     std::memcpy(to, bytes_ + static_cast<std::size_t>(index) * kBytes, kBytes);
   }
+  std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    const std::uint8_t* const first = bytes_ + static_cast<std::size_t>(index) * kBytes;
+    for (std::size_t i = 0; i < members.count; ++i) std::memcpy(members[i], first + i * kBytes, kBytes);
+    return members.count;
+  }
 };
 
 template <class T>
@@ -62,6 +70,15 @@ class IntegerCellReader final : public FixedWidthReader {
     if (const Refusal why = store_integer(value, *shape, to)) refuse(std::to_string(value), why);
     if (shape->kind == Shape::Kind::kFloat && !may_round && static_cast<WideInteger>(load_real(*shape, to)) != value)
       refuse(std::to_string(value), kWouldBeRounded);
+  }
+  std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    const auto convert = []<class To>(T value, To& result) {
+      result = static_cast<To>(value);
+      return std::in_range<To>(value);
+    };
+    if (shape->kind != Shape::Kind::kSigned || shape->size < sizeof(std::int32_t)) return 0;
+    return shape->size == sizeof(std::int32_t) ? convert_each<T, std::int32_t>(index, members, convert)
+                                               : convert_each<T, std::int64_t>(index, members, convert);
   }
 };
 
@@ -130,14 +147,21 @@ class DecimalCellReader final : public FixedWidthReader {
   static constexpr std::size_t kLargestExactScale = 22;
   static constexpr std::int64_t kSixteenDigits = 1'000'000'000'000'000;
 
+  std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    if (shape->kind != Shape::Kind::kFloat || shape->size != sizeof(double) || scale_ > kLargestExactScale) return 0;
+    const auto divide = [divisor = divisor_](auto value, double& result) {
+      const auto narrow = static_cast<std::int64_t>(value);
+      result = static_cast<double>(narrow) / divisor;
+      return narrow == value && narrow > -kSixteenDigits && narrow < kSixteenDigits;
+    };
+    if (width_ == sizeof(std::int32_t)) return convert_each<std::int32_t, double>(index, members, divide);
+    if (width_ == sizeof(std::int64_t)) return convert_each<std::int64_t, double>(index, members, divide);
+    return width_ == sizeof(WideInteger) ? convert_each<WideInteger, double>(index, members, divide) : 0;
+  }
+
   void read_value(std::int64_t index, void* to) override {
-    const bool is_double = shape->kind == Shape::Kind::kFloat && shape->size == sizeof(double);
-    if (is_double && width_ == sizeof(WideInteger) && scale_ <= kLargestExactScale) {
-      if (const auto value = at<WideInteger>(index); value > -kSixteenDigits && value < kSixteenDigits) {
-        *static_cast<double*>(to) = static_cast<double>(static_cast<std::int64_t>(value)) / divisor_;
-        return;
-      }
-    }
+    if (read_values(index, {static_cast<char*>(to), 0, 1}) > 0) return;
+    const bool is_double = shape->size == sizeof(double);
     const std::string text = text_at(index);
     if (shape->kind == Shape::Kind::kFloat) return is_double ? read_real<double>(text, to) : read_real<float>(text, to);
     Habits habits;
@@ -218,9 +242,23 @@ class TextCellReader final : public ColumnReader {
 
   void read_value(std::int64_t index, void* to) override {
     const std::string_view text = text_at(index);
+    *text_bytes += text.size();
     if (shape->kind != Shape::Kind::kString) return convert(text, to);
     static_cast<std::string*>(to)->clear();
     static_cast<std::string*>(to)->append(text);  // faster than assign()
+  }
+
+  std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    if (shape->kind != Shape::Kind::kString || offsets_ == nullptr || !indices_.empty() || letters_ == nullptr)
+      return 0;
+    const std::int32_t* const starts = offsets_ + index;
+    const char* const letters = letters_;
+    const std::int64_t padded = texts_->buffers[2]->size() - static_cast<std::int64_t>(kPlainPadding);
+    const std::int64_t end = std::min(padded, starts[0] + static_cast<std::int64_t>(kMostTextBytesOfColumn));
+    std::size_t i = 0;
+    for (; i < members.count && starts[i + 1] <= end; ++i)
+      store_plain_text({letters + starts[i], letters + starts[i + 1]}, members[i]);
+    return i;
   }
 
   bool is_nothing(std::int64_t index) const override {
@@ -336,6 +374,22 @@ CellReader bytes_reader(const parquet::LogicalType& logical, const Shape& shape)
 }
 
 }  // namespace
+
+std::size_t ColumnReader::read_rows(std::int64_t row, RecordSpan members) {
+  const HeldWarnings warnings;
+  const std::size_t limit = *text_bytes + kMostTextBytesOfColumn;
+  std::size_t done = 0;
+  try {
+    if (present_ == nullptr) done = read_values(first_ + row, members);
+    for (; done < members.count && *text_bytes < limit; ++done) {
+      read(row + static_cast<std::int64_t>(done), members[done]);
+      if (warnings.has_any()) break;
+    }
+  } catch (...) {  // read() gets it again at the turn of that row
+    return done;
+  }
+  return done;
+}
 
 const arrow::DataType& storage_of(const arrow::DataType& type) {
   return type.id() == arrow::Type::EXTENSION

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "penstock/detail/formats/shape.hpp"
+#include "penstock/detail/sources/record_batch.hpp"
 #include "runtime/formats/spelling.hpp"
 
 namespace parquet {
@@ -43,8 +44,13 @@ class ColumnReader {
         : read_null(to);
   }
 
+  // Reads one row into each member, and returns their number. It stops before a value that fails or warns, and after long texts.
+  std::size_t read_rows(std::int64_t row, RecordSpan members);
+
   // `index` counts from the start of the array's buffers.
   virtual void read_value(std::int64_t index, void* to) = 0;
+  // A shortcut for read_rows() if no value is null. It may stop anywhere.
+  virtual std::size_t read_values(std::int64_t /*index*/, RecordSpan /*members*/) { return 0; }
   // Whether the value leaves an optional empty, as "N/A" does for a number.
   virtual bool is_nothing(std::int64_t /*index*/) const { return false; }
 
@@ -52,6 +58,7 @@ class ColumnReader {
   std::string column;
   bool may_round = false;
   const Spelling* spelling = nullptr;
+  std::size_t* text_bytes = nullptr;  // that all readers of the file have copied
 
  protected:
   virtual void bind_values(const arrow::ArrayData& array) = 0;
@@ -79,6 +86,20 @@ class FixedWidthReader : public ColumnReader {
     T value;
     std::memcpy(&value, bytes_ + static_cast<std::size_t>(index) * sizeof value, sizeof value);
     return value;
+  }
+
+  // For read_values(). It stops if convert(value, result) returns false.
+  template <class From, class To, class Convert>
+  std::size_t convert_each(std::int64_t index, RecordSpan members, Convert convert) const {
+    const std::uint8_t* const first = bytes_ + static_cast<std::size_t>(index) * sizeof(From);
+    for (std::size_t i = 0; i < members.count; ++i) {
+      From value;
+      std::memcpy(&value, first + i * sizeof value, sizeof value);
+      To result{};
+      if (!convert(value, result)) return i;
+      std::memcpy(members[i], &result, sizeof result);
+    }
+    return members.count;
   }
 
   const std::uint8_t* bytes_ = nullptr;

@@ -76,6 +76,13 @@ class ParquetRows final : public FileReader {
     return {Found::Kind::kElement};
   }
 
+  std::size_t peek(RecordBatch& records) override {
+    if (row_ >= batch_.end) return 0;
+    const RecordSpan fresh = records.fresh(std::min<std::uint64_t>(records.room(), batch_.end - row_));
+    return records.keep(plan_.row->read_values(static_cast<std::int64_t>(row_ - batch_.begin), fresh));
+  }
+  void advance(std::size_t records) override { row_ += records; }
+
   void skip(std::uint64_t records) override { row_ += std::min(records, rows_ - row_); }
   std::vector<std::uint64_t> groups() const override {
     return cursor_ ? cursor_->groups() : std::vector<std::uint64_t>{0};

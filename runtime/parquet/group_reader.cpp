@@ -62,6 +62,16 @@ class FilteredFile final : public parquet::ParquetFileReader::Contents {
   std::map<int, GroupReader::Position>& positions_;
 };
 
+// Then Arrow need not widen them. It chooses a width by the precision, which may be less than that of the stored values.
+bool has_only_narrow_decimals(const parquet::SchemaDescriptor& schema) {
+  for (int leaf = 0; leaf < schema.num_columns(); ++leaf) {
+    const parquet::ColumnDescriptor& column = *schema.Column(leaf);
+    const parquet::Type::type fitting = column.type_precision() <= 9 ? parquet::Type::INT32 : parquet::Type::INT64;
+    if (column.logical_type()->is_decimal() && column.physical_type() != fitting) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 GroupReader::GroupReader(const std::shared_ptr<arrow::io::RandomAccessFile>& file, arrow::TimeUnit::type int96_unit) {
@@ -76,6 +86,7 @@ GroupReader::GroupReader(const std::shared_ptr<arrow::io::RandomAccessFile>& fil
   arrays.set_arrow_extensions_enabled(false);
   auto filtered = std::make_unique<parquet::ParquetFileReader>();
   filtered->Open(std::make_unique<FilteredFile>(file, pages, positions_));
+  arrays.set_smallest_decimal_enabled(has_only_narrow_decimals(*filtered->metadata()->schema()));
   PARQUET_ASSIGN_OR_THROW(file_, parquet::arrow::FileReader::Make(pool, std::move(filtered), arrays));
 }
 

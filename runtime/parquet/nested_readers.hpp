@@ -52,6 +52,13 @@ class StructColumnReader final : public ColumnReader {
     for (const Member& member : members) member.reader->read(index, static_cast<char*>(to) + member.offset);
     for (const auto& set : constants) set(static_cast<char*>(to));
   }
+  std::size_t read_values(std::int64_t index, RecordSpan records) override {
+    for (const Member& member : members) records.count = member.reader->read_rows(index, records.member(member.offset));
+    for (const auto& set : constants) {
+      for (std::size_t i = 0; i < records.count; ++i) set(records[i]);
+    }
+    return records.count;
+  }
 };
 
 // For containers, arrays and maps. Only a map has a key.

@@ -115,6 +115,7 @@ struct ReadPlanner {
     reader->column = column;
     reader->may_round = settings.may_round;
     reader->spelling = spelling;
+    reader->text_bytes = plan.text_bytes.get();
     return reader;
   }
 

@@ -32,7 +32,8 @@ struct ReadPlan {
   std::map<int, ColumnReader*> int96_readers;  // by leaf
   std::vector<int> leaves;                     // the columns to read, in the order of the file
   std::unique_ptr<ColumnReader> row;           // for a struct array of these
-  std::string warning;                         // if an optional member may have a wrong name
+  std::unique_ptr<std::size_t> text_bytes = std::make_unique<std::size_t>();
+  std::string warning;  // if an optional member may have a wrong name
 };
 
 }  // namespace penstock::detail

@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/numbers.hpp"
+#include "runtime/formats/plain_values.hpp"
 #include "runtime/formats/times.hpp"
 #include "runtime/parquet/column_reader.hpp"
 #include "runtime/parquet/row_layout.hpp"
@@ -77,6 +78,17 @@ class TimeCellReader final : public TickReader {
 
  private:
   void read_value(std::int64_t index, void* to) override { store(WideInteger{at<T>(index)} * unit_, to); }
+  std::size_t read_values(std::int64_t index, RecordSpan members) override {
+    if (!is_plain_time(*shape)) return 0;
+    const bool is_finer = unit_ % shape->count == 0;
+    if (!is_finer && shape->count % unit_ != 0) return 0;
+    const std::int64_t ratio = is_finer ? unit_ / shape->count : shape->count / unit_;
+    return convert_each<T, std::int64_t>(index, members, [=](std::int64_t value, std::int64_t& ticks) {
+      if (is_finer) return !__builtin_mul_overflow(value, ratio, &ticks);
+      ticks = value / ratio - (value % ratio < 0 ? 1 : 0);
+      return true;
+    });
+  }
 
   const std::int64_t unit_;
 };

@@ -5,25 +5,13 @@
 #include <optional>
 
 #include "penstock/detail/sources/block_taker.hpp"
+#include "runtime/nodes/write_burst.hpp"
 #include "runtime/sources/folder/folder_input.hpp"
 #include "runtime/sources/inputs/byte_stream.hpp"
 #include "runtime/sources/inputs/declared_input.hpp"
 
 namespace penstock::detail {
 namespace {
-
-// Letting the loop run other work costs a system call, which takes as long as several short elements.
-class Turn {
- public:
-  explicit Turn(const Loop& loop) : loop_(&loop), end_(loop.now() + kLength) {}
-  bool is_over() const { return loop_->has_virtual_time() || loop_->now() >= end_; }
-
- private:
-  static constexpr Duration kLength = std::chrono::microseconds{100};
-
-  const Loop* loop_;
-  TimePoint end_;
-};
 
 bool is_byte_stream(const FileSetup& setup) {
   return ByteStream::is_descriptor(setup.path) || (setup.has_records && ByteStream::is_pipe_or_device(setup.path));
@@ -46,6 +34,25 @@ std::exception_ptr explained(const FileSetup& setup, const FileError& error) {
 }
 
 }  // namespace
+
+// Letting the loop run other work costs a system call, which takes as long as several short elements.
+class FileSource::Turn {
+ public:
+  explicit Turn(const Loop& loop) : loop_(&loop), end_(loop.now() + kLength) {}
+  bool is_over() const { return loop_->has_virtual_time() || loop_->now() >= end_; }
+
+ private:
+  static constexpr Duration kLength = std::chrono::microseconds{100};
+
+  const Loop* loop_;
+  TimePoint end_;
+};
+
+// A record that has failed.
+struct FileSource::Unread {
+  std::exception_ptr error;
+  std::any record;
+};
 
 FileSource::FileSource(const NodeContext& context, FileSetup setup)
     : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail && !setup.watch}), setup_(std::move(setup)) {
@@ -86,7 +93,10 @@ PresentInput FileSource::present_input() {
   return input_ ? input_->present_input(usual) : usual;
 }
 
-void FileSource::saves(SavedState& saved) { input().saves(saved); }
+void FileSource::saves(SavedState& saved) {
+  advance_input();
+  input().saves(saved);
+}
 
 asio::awaitable<void> FileSource::run_body() {
   set_is_behind(true);  // except while it waits for input
@@ -120,56 +130,103 @@ std::shared_ptr<BlockRoute> FileSource::find_route() {
   return route_ = may_ask ? taker->block_route(*this, setup_) : nullptr;
 }
 
-// It suspends only if the stream makes it wait. A stop loses no element, because it ends before it takes the next one.
+// It suspends only if the stream makes it wait. A stop loses no element, because the input has passed only those that were pushed.
 asio::awaitable<void> FileSource::emit_all(Next next) {
-  Turn turn(*loop());
+  advance_input();
+  filled_ = 0;  // an earlier run may have left records, which the input still has
   for (;;) {
-    std::exception_ptr error;
-    std::any record;
-    Found found;
-    try {
-      void* const element = fresh_element();
-      found = next(element);
-      if (found.kind == Found::Kind::kElement && setup_.file_name.offset >= 0)
-        setup_.file_name.set(element, input_->path());
-      if (!found) co_return note_lag();
-    } catch (const UnreadableFile&) {
-      throw;
-    } catch (const FileError& failed) {
-      error = explained(setup_, failed);
-    } catch (const BadRecord& bad) {
-      error = std::current_exception();
-      record = bad.record();
-    } catch (const Error&) {
-      error = std::current_exception();
-    }
-    if (found.kind == Found::Kind::kBusy) {
-      if (!turn.is_over()) continue;
-      co_await yield_to(*loop());
-      if (is_cancelled()) throw_aborted();
-      turn = Turn(*loop());
-      continue;
-    }
+    Delivery delivery;
+    const Found found = emit_for_a_turn(next, delivery);
+    if (!found) co_return note_lag();
     if (found.kind == Found::Kind::kWait) {
       asio::awaitable<void> ready = until_ready(*found.task, context().domain->shared_loop());
       co_await std::move(ready);
       continue;
     }
-    show_progress();
-    begin_emit();
-    Delivery delivery;
-    guarded(*this, delivery, [&] {
-      if (error) return give_up(error, std::move(record), delivery);
-      found.kind == Found::Kind::kResults ? found.task->push(found.part, delivery) : push_element(delivery);
-    });
-    if (!has_settled(delivery) && (!delivery.immediate_success() || turn.is_over())) {
+    if (found.kind == Found::Kind::kBusy) {
+      co_await yield_to(*loop());
+    } else {
       if (loop()->now() >= next_lag_) note_lag();
       co_await settle(std::move(delivery));
-      turn = Turn(*loop());
+      end_emit();
+    }
+    if (is_cancelled()) throw_aborted();
+  }
+}
+
+// Returns the last thing that it has found. If it has pushed that, the caller must settle the delivery.
+Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
+  const Turn turn(*loop());
+  WriteBurst burst(loop());
+  for (;;) {
+    Unread unread;
+    const Found found = pushed_ < filled_ ? Found{Found::Kind::kElement} : find(next, unread);
+    if (found.kind == Found::Kind::kBusy && !turn.is_over()) continue;
+    if (found.kind != Found::Kind::kElement && found.kind != Found::Kind::kResults) return found;
+    show_progress();
+    begin_emit();
+    if (pushed_ < filled_) {
+      if (push_batch(turn, delivery)) return found;
+    } else {
+      guarded(*this, delivery, [&] {
+        unread.error ? give_up(unread.error, std::move(unread.record), delivery)
+                     : found.task->push(found.part, delivery);
+      });
+      if (must_settle(turn, delivery)) return found;
     }
     end_emit();
     if (is_cancelled()) throw_aborted();
   }
+}
+
+// After kElement, either the batch has records or `unread` has an error.
+Found FileSource::find(Next next, Unread& unread) {
+  filled_ = pushed_ = passed_ = 0;
+  try {
+    RecordBatch& records = batch();
+    if (!records.is_cut()) filled_ = input_->peek(records);
+    if (filled_ == 0) {
+      if (const Found found = next(records.fresh(1)[0]); found.kind != Found::Kind::kElement) return found;
+      filled_ = passed_ = 1;
+    }
+    for (std::size_t i = 0; setup_.file_name.offset >= 0 && i < filled_; ++i)
+      setup_.file_name.set(records[i], input_->path());
+  } catch (const UnreadableFile&) {
+    throw;
+  } catch (const FileError& failed) {
+    unread.error = explained(setup_, failed);
+  } catch (const BadRecord& bad) {
+    unread = {std::current_exception(), bad.record()};
+  } catch (const Error&) {
+    unread.error = std::current_exception();
+  }
+  return {Found::Kind::kElement};
+}
+
+inline bool FileSource::must_settle(const Turn& turn, Delivery& delivery) {
+  return !has_settled(delivery) && (!delivery.immediate_success() || turn.is_over());
+}
+
+// Pushes records as long as nothing happens to them or to the source. Returns whether the last one must settle.
+bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
+  const RecordBatch& records = batch();
+  for (;;) {
+    try {
+      push_element(records[pushed_++], delivery);
+    } catch (...) {
+      handle_error(std::current_exception(), delivery);
+    }
+    const bool settles = must_settle(turn, delivery);
+    if (settles || pushed_ == filled_ || !CoroutineNode::is_running() || is_cancelled() || life()->closed()) {
+      advance_input();
+      return settles;
+    }
+    if (saving() != nullptr) begin_emit();  // slow elements must not delay a snapshot
+  }
+}
+
+void FileSource::advance_input() {
+  if (passed_ < pushed_) input_->advance(pushed_ - std::exchange(passed_, pushed_));
 }
 
 }  // namespace penstock::detail

@@ -6,6 +6,7 @@
 
 #include "penstock/formats/from_csv.hpp"
 #include "penstock/formats/to_csv.hpp"
+#include "tests/fuzz/batch_reading.hpp"
 #include "tests/fuzz/file_reading.hpp"
 
 namespace penstock::fuzz::csv {
@@ -80,6 +81,8 @@ void check(unsigned bits, std::string_view bytes, std::size_t piece_bytes) {
   const detail::FileSetup setup = setup_of<T>(options_of(bits));
   const Reading<T> reading = (bits & kPauses) != 0 ? read_file<T>(setup, bytes, piece_bytes, true)
                                                    : read_in_two_ways<T>(setup, bytes, piece_bytes);
+  const auto make_setup = [bits] { return setup_of<T>(options_of(bits)); };
+  PENSTOCK_CHECK(difference_of_readers<T>(make_setup, bytes, piece_bytes * piece_bytes).empty());
   // Without a first line, the first cell could look like the start of another encoding or format.
   const std::string text = written(reading.elements);
   const FromCsvOptions plain{

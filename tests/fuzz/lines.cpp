@@ -7,6 +7,7 @@
 #include "penstock/formats/from_jsonl.hpp"
 #include "penstock/formats/json.hpp"
 #include "runtime/sources/text/line_reader.hpp"
+#include "tests/fuzz/batch_reading.hpp"
 #include "tests/fuzz/file_reading.hpp"
 
 namespace penstock::fuzz::lines {
@@ -31,6 +32,8 @@ void check_text(unsigned options, std::string_view bytes, std::size_t piece_byte
   const std::size_t max_bytes = (options & kIsShort) != 0 ? 8 : 1 << 20;
   const detail::LineFormat format{"lines", delimiters[options & kDelimiterBits], max_bytes};
   const detail::FileSetup setup{"lines", "input", [&format] { return std::make_unique<detail::LineReader>(format); }};
+  const auto same_setup = [&]() -> const detail::FileSetup& { return setup; };
+  PENSTOCK_CHECK(difference_of_readers<std::string>(same_setup, bytes, piece_bytes).empty());
   for (const std::string& line : read_in_two_ways<std::string>(setup, bytes, piece_bytes).elements)
     PENSTOCK_CHECK(line.size() <= max_bytes && line.find(format.delimiter.value_or("\n")) == std::string::npos);
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "runtime/formats/csv/habits.hpp"
+#include "runtime/formats/csv/plain_rows.hpp"
 #include "runtime/formats/csv/rows.hpp"
 #include "runtime/formats/csv/settings.hpp"
 
@@ -61,10 +62,11 @@ class CsvColumns {
   std::optional<Mistake> check_length(const CsvRow& row) const;
   // For a row of the right length.
   std::optional<Mistake> read(const CsvRow& row, void* record);
+  // Call it if that row was a new header. Otherwise a member that loses its column would keep the name of one.
+  void clear_members(void* record) const;
 
-  // Splits and reads the first row in one pass. Returns its size without the line end. Returns 0
-  // if the row has anything unusual, such as a quote or a mistake. A zero byte must follow the text.
-  std::size_t read_plain(std::string_view text, char separator, void* record);
+  // Reads one row into each record, up to the first row that needs read() or may be a header. Returns their number.
+  std::size_t read_plain(const PlainRows& rows, RecordSpan records);
 
   // Notes how the row spells numbers and dates.
   void learn_from(const CsvRow& row);
@@ -86,14 +88,12 @@ class CsvColumns {
   std::uint64_t changes() const { return changes_; }
 
  private:
-  enum class Shortcut : std::uint8_t { kNone, kInteger, kDouble, kString };  // of read_plain()
   struct Bound {
     const CsvMember* member;
     const Shape* shape;     // of the value
     const Shape* optional;  // null unless the member is one
     const Spelling* spelling;
     std::size_t column;
-    Shortcut shortcut = Shortcut::kNone;
     Habits habits = {};
     YearFinder years = {};
   };
@@ -108,8 +108,10 @@ class CsvColumns {
   bool is_bound(const CsvMember& member) const;
   Refusal read_member(Bound& bound, const CsvCell& cell, char* to);
   unsigned shown_in_file() const;
-  const char* read_plain_cell(Bound& bound, const char* at, const char* end, char separator, char* to);
-  static Shortcut shortcut_for(const Bound& bound);
+  bool read_quietly(Bound& bound, std::string_view raw, char* to);
+  template <class Shortcut>
+  std::size_t read_cells(Bound& bound, PlainRows::Column cells, RecordSpan members, Shortcut shortcut);
+  std::size_t read_column(Bound& bound, const PlainRows& rows, RecordSpan members);
   void reconsider();
 
   const CsvSettings* settings_;

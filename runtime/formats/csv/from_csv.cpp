@@ -11,6 +11,7 @@
 #include "penstock/detail/utf8.hpp"
 #include "runtime/formats/csv/doubts.hpp"
 #include "runtime/formats/csv/header.hpp"
+#include "runtime/formats/csv/notes.hpp"
 #include "runtime/formats/csv/separator.hpp"
 #include "runtime/formats/record_text.hpp"
 #include "runtime/sources/text/file_parser.hpp"
@@ -23,18 +24,6 @@ constexpr std::size_t kSeparatorSampleBytes = std::size_t{64} << 10;
 constexpr std::size_t kLookAheadBytes = std::size_t{4} << 20;
 constexpr std::size_t kNoEnd = std::string_view::npos;
 
-// Lets a parser continue in the middle of a file. State files contain it, so it must not change.
-struct CsvNotes {
-  std::string header;  // empty without one
-  std::int32_t separator;
-  std::uint64_t line;
-  bool follows_return;
-  bool is_overlong;
-  bool skips_header;
-  bool is_utf8;
-  CsvColumns::Learned learned;
-};
-
 class CsvParser final : public FileParser {
  public:
   explicit CsvParser(std::shared_ptr<const CsvSettings> settings)
@@ -42,8 +31,6 @@ class CsvParser final : public FileParser {
         options_(settings_->options),
         text_(settings_->origin.subject, options_.encoding, true),
         dialect_(dialect_of(settings_->origin.subject, options_)),
-        has_plain_rows_(options_.null_marks.empty() && dialect_.escape == CsvDialect::kNone &&
-                        (dialect_.quote == '"' || dialect_.quote == '\'' || dialect_.quote == CsvDialect::kNone)),
         skips_header_(options_.header && settings_->members.empty()) {
     dialect_.trims = !settings_->members.empty();
   }
@@ -57,7 +44,11 @@ class CsvParser final : public FileParser {
 
   bool next(void* element) override {
     if (!has_layout_ && !(has_layout_ = find_layout())) return false;
-    if (element != nullptr && read_plain_row(element)) return true;
+    if (element != nullptr && split_plain(1) > 0 &&
+        columns_->read_plain(plain_, {static_cast<char*>(element), 0, 1}) > 0) {
+      advance(1);
+      return true;
+    }
     while (split_row()) {
       if (is_empty_row() || std::exchange(skips_header_, false)) {
         consume_row();
@@ -71,6 +62,18 @@ class CsvParser final : public FileParser {
       }
     }
     return false;
+  }
+
+  std::size_t peek(RecordBatch& batch) override {
+    const std::size_t rows = split_plain(batch.room());
+    return rows > 0 ? batch.keep(columns_->read_plain(plain_, batch.fresh(rows))) : 0;
+  }
+  void advance(std::size_t records) override {
+    if (records == 0) return;
+    const std::string_view passed = plain_.first(plain_passed_ += records);
+    text_.consume(plain_start_ + passed.size() - text_.position());
+    follows_return_ = passed.back() == '\r';
+    line_ += records;
   }
 
   std::optional<Place> place() const override {
@@ -331,7 +334,7 @@ class CsvParser final : public FileParser {
   }
 
   // Returns whether the row was a header. Later rows would be misread under the old one.
-  bool take_later_header(bool fails) {
+  bool take_later_header(bool fails, void* filled = nullptr) {
     using Is = LaterHeader::Kind;
     if (!fails && row_.cells.size() > 1 && !columns_->may_be_header(row_)) return false;
     LaterHeader later = later_header(*settings_, *columns_, row_, fails);
@@ -351,6 +354,7 @@ class CsvParser final : public FileParser {
     if (later.kind != Is::kOther) return later.kind == Is::kSame;
     if (!later.header->columns.is_complete()) refuse_header(later.header->columns, "the header in " + this_line());
     warn_once("order", this_line() + " is a new header with the columns " + later.header->columns.found());
+    if (filled != nullptr) columns_->clear_members(filled);
     return accept_header(*std::move(later.header));
   }
 
@@ -365,21 +369,12 @@ class CsvParser final : public FileParser {
     }
   }
 
-  bool read_plain_row(void* record) {
-    const char separator = dialect_.separator == CsvDialect::kOneColumn ? '\n' : static_cast<char>(dialect_.separator);
-    const bool is_usual =
-        separator == ',' || separator == ';' || separator == '\t' || separator == '|' || separator == '\n';
-    if (!columns_ || !is_usual || !has_plain_rows_ || tried_bytes_ > 0 || text_.has_invalid_bytes()) return false;
+  std::size_t split_plain(std::size_t most) {
+    if (!has_layout_ || !columns_ || skips_header_ || tried_bytes_ > 0 || text_.has_invalid_bytes()) return 0;
     const std::string_view text = unread();
-    const char first = *text.data();
-    if (is_overlong_ || first == '#' || first == '/' || first == kCtrlZ || first == '\xEF' || first == dialect_.comment)
-      return false;
-    const std::size_t size = columns_->read_plain(text, separator, record);
-    if (size == 0 || size >= options_.max_record_bytes) return false;
-    follows_return_ = text[size] == '\r';
-    text_.consume(size + 1);
-    ++line_;
-    return true;
+    plain_start_ = text_.position();
+    plain_passed_ = 0;
+    return plain_.split(text, dialect_, {columns_->size(), most, options_.max_record_bytes});
   }
 
   void check_quotes() {
@@ -419,7 +414,7 @@ class CsvParser final : public FileParser {
     if (record == nullptr || mistake || columns_->has_only_text() || row_.cells.size() < columns_->size()) {
       const bool fails =
           record != nullptr ? mistake.has_value() : columns_->may_be_header(row_) && !columns_->could_read(row_);
-      if (take_later_header(fails)) return Outcome::kSkipped;
+      if (take_later_header(fails, record)) return Outcome::kSkipped;
     }
     if (mistake && mistake->is_ambiguous) warn_once("ambiguous", "rows fail: " + mistake->why);
     if (mistake) fail_row(*mistake);
@@ -467,7 +462,9 @@ class CsvParser final : public FileParser {
   const FromCsvOptions& options_;
   RecordText text_;
   CsvDialect dialect_;  // its separator is 0 until it is known
-  const bool has_plain_rows_;
+  PlainRows plain_;
+  std::uint64_t plain_start_ = 0;  // the position of their text
+  std::size_t plain_passed_ = 0;
   CsvRow row_;
   std::uint64_t line_ = 1;
   std::size_t tried_bytes_ = 0;  // of a row that was incomplete

@@ -12,6 +12,7 @@
 #include "runtime/formats/record_text.hpp"
 #include "runtime/formats/sent_settings.hpp"
 #include "runtime/sources/text/file_parser.hpp"
+#include "runtime/sources/text/peeked_lines.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -50,6 +51,26 @@ class JsonlParser final : public FileParser {
     }
     if (text_.is_at_end()) warn_of_missing_keys();
     return false;
+  }
+
+  std::size_t peek(RecordBatch& batch) override {
+    const bool looks_at_keys = missing_.is_watching() && settings_->shape.kind == Shape::Kind::kStruct;
+    if (items_ || line_end_ != '\n' || is_overlong_ || searched_ > 0 || looks_at_keys) return 0;
+    const std::size_t count = lines_.find(text_.unread(), '\n', settings_->max_bytes, batch.room());
+    if (count == 0) return 0;
+    const RecordSpan records = batch.fresh(count);
+    const HeldWarnings warnings;
+    std::size_t done = 0;
+    while (done < count &&
+           reader_.try_to_read({lines_[done], true, settings_->origin, 0, &settings_->folders}, settings_->shape,
+                               records[done], *settings_->keys) &&
+           !warnings.has_any())
+      ++done;
+    return batch.keep(done);
+  }
+  void advance(std::size_t records) override {
+    text_.consume(lines_.pass(records));
+    line_ += records;
   }
 
   std::optional<Place> place() const override {
@@ -169,6 +190,7 @@ class JsonlParser final : public FileParser {
 
   const std::shared_ptr<const JsonlSettings> settings_;
   RecordText text_;
+  PeekedLines lines_;
   JsonReader reader_;
   MissingKeys missing_;
   std::optional<ArrayItems> items_;  // if the file begins with an array

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstring>
 #include <optional>
 #include <string>
 
@@ -13,6 +14,7 @@
 #include "runtime/formats/json/mending.hpp"
 #include "runtime/formats/json/private_simdjson.hpp"
 #include "runtime/formats/numbers.hpp"
+#include "runtime/formats/plain_values.hpp"
 #include "runtime/formats/record_text.hpp"
 
 namespace penstock::detail {
@@ -158,7 +160,25 @@ class ValueReader {
     return error == std::errc() ? read_text({text.data(), end}, shape, to) : kOutOfRange;
   }
 
+  // simdjson pads the buffer of its strings. Inlining would enlarge each level of the stack.
+  [[gnu::noinline]] bool read_plain(dom::element value, const Shape& shape, void* to) const {
+    std::string_view text;
+    const bool is_string = !has_nan_ && value.get(text) == simdjson::SUCCESS;
+    if (is_string && shape.kind == Shape::Kind::kString) {
+      store_plain_text(text, to);
+      return true;
+    }
+    if (!is_plain_time(shape)) return false;
+    std::int64_t ticks = 0;
+    const bool is_read =
+        is_string ? read_plain_time(text, shape, spelling_, ticks)
+                  : value.get(ticks) == simdjson::SUCCESS && read_plain_count(ticks, shape, spelling_, ticks);
+    if (is_read) std::memcpy(to, &ticks, sizeof ticks);
+    return is_read;
+  }
+
   void read_member(std::string_view key, dom::element value, const Shape& shape, void* to) const {
+    if (read_plain(value, shape, to)) return;
     try {
       read(value, shape, to);
     } catch (Mismatch& mismatch) {
@@ -315,6 +335,17 @@ void JsonReader::read(const Text& text, const Shape& shape, void* to, const Json
     ValueReader(keys.usual(), has_nan).read_root(root, shape, to, {keys, text}, missing);
   } catch (const Mismatch& mismatch) {
     throw text.origin.error(text.line, text.json, mismatch.path, mismatch.why);
+  }
+}
+
+bool JsonReader::try_to_read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys) {
+  dom::element root;
+  if (parser_->parse(text.json.data(), text.json.size(), !text.is_padded).get(root) != simdjson::SUCCESS) return false;
+  try {
+    ValueReader(keys.usual(), false).read_root(root, shape, to, {keys, text}, nullptr);
+    return true;
+  } catch (...) {  // read() gets it again
+    return false;
   }
 }
 

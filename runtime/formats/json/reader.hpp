@@ -26,6 +26,8 @@ class JsonReader {
 
   // Throws RecordError.
   void read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys, MissingKeys* missing = nullptr);
+  // Returns false if read() would fail or have to mend the text.
+  bool try_to_read(const Text& text, const Shape& shape, void* to, const JsonKeys& keys);
 
  private:
   struct Parser;

@@ -20,6 +20,8 @@ class TextFileReader final : public FileReader {
     feed();
     return {Found::Kind::kBusy};
   }
+  std::size_t peek(RecordBatch& batch) override { return content_.peek(batch); }
+  void advance(std::size_t records) override { content_.advance(records); }
   void skip(std::uint64_t records) override { content_.drop(records); }
 
   std::optional<Place> place() override {

@@ -15,7 +15,7 @@ namespace penstock::detail {
 
 // A record that fails counts like any other. All functions may throw FileError, or UnreadableFile with the path.
 // Not thread-safe.
-class FileReader {
+class FileReader : public BatchReader {
  public:
   virtual ~FileReader() = default;
 

@@ -134,6 +134,18 @@ Found FolderInput::read(void* element) {
   return found;
 }
 
+// Only step() knows where the piece of a worker begins.
+std::size_t FolderInput::peek(RecordBatch& batch) {
+  if (!current_ || !current_->reader || queue_->has_pieces()) return 0;
+  const Current& now = *current_;
+  return now.read == now.records && now.records < now.submits_at ? now.reader->peek(batch) : 0;
+}
+
+void FolderInput::advance(std::size_t records) {
+  current_->reader->advance(records);
+  current_->read = current_->records += records;
+}
+
 void FolderInput::prepare_reader() {
   Current& now = *current_;
   try {

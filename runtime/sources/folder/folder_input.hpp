@@ -21,6 +21,8 @@ class FolderInput final : public FileInput {
   FolderInput(FileSource& source, const FileSetup& setup);
 
   asio::awaitable<void> emit() override;
+  std::size_t peek(RecordBatch& batch) override;
+  void advance(std::size_t records) override;
   void saves(SavedState& saved) override;
   PresentInput present_input(PresentInput /*usual*/) override { return {present_files(), true}; }
   void note_lag() override;

@@ -11,7 +11,7 @@
 namespace penstock::detail {
 
 // It survives stop(), so the next emit() continues where this one stopped. Not thread-safe, except for open().
-class FileInput {
+class FileInput : public BatchReader {
  public:
   // Both must outlive it.
   FileInput(FileSource& source, const FileSetup& setup) : source_(source), setup_(setup) {}

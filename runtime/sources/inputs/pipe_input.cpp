@@ -50,6 +50,9 @@ class PipeInput final : public FileInput {
     if (saved.work().is_describing()) saved.work().form.needs_no_name = true;
   }
 
+  std::size_t peek(RecordBatch& batch) override { return content_.peek(batch); }
+  void advance(std::size_t records) override { content_.advance(records); }
+
  private:
   static constexpr Duration kLongestWait = std::chrono::minutes{1};
 

@@ -39,6 +39,9 @@ class WholeFileInput final : public FileInput {
     if (source_.saving() == nullptr) file_.reset();
   }
 
+  std::size_t peek(RecordBatch& batch) override { return content_->peek(batch); }
+  void advance(std::size_t records) override { content_->advance(records); }
+
   void saves(SavedState& saved) override {
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
     if (saved.work().is_saving()) open();

@@ -29,6 +29,13 @@ class FileContent {
   void pause() { is_paused_ = true; }
   void end() { is_ending_ = true; }
   Found next(void* element);
+  std::size_t peek(RecordBatch& batch) {
+    return form_ == Form::kKnown && !is_skipping_ && to_drop_ == 0 ? parser_->peek(batch) : 0;
+  }
+  void advance(std::size_t records) {
+    parser_->advance(records);
+    bookmark_.taken += records;
+  }
   // Whether bytes wait for a block to fill. Then flush() makes next() go on without more of them.
   bool reads_ahead() const { return ahead_.is_open(); }
   void flush() { is_flushing_ = true; }

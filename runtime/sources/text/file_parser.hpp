@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "penstock/detail/sources/record_batch.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -23,7 +24,7 @@ class UnreadableFile : public Error {
 };
 
 // After each other call, call next() until it returns false. Not thread-safe.
-class FileParser {
+class FileParser : public BatchReader {
  public:
   virtual ~FileParser() = default;
 

@@ -51,6 +51,19 @@ bool LineReader::next(void* element) {
   return line.has_value();
 }
 
+std::size_t LineReader::peek(RecordBatch& batch) {
+  if (!record_end_) return 0;
+  const std::size_t count = lines_.find(splitter_.untouched(), *record_end_, splitter_.max_line_bytes(), batch.room());
+  if (count == 0) return 0;
+  const RecordSpan records = batch.fresh(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    std::string_view line = lines_[i];
+    if (decoder_ && line.ends_with('\r')) line.remove_suffix(1);
+    static_cast<std::string*>(static_cast<void*>(records[i]))->append(line);
+  }
+  return batch.keep(count);
+}
+
 std::optional<FileParser::Place> LineReader::place() const {
   if (decoder_ && !decoder_->is_plain()) return std::nullopt;
   return Place{splitter_.size(), splitter_.is_skipping() ? "skips" : "line"};

@@ -10,6 +10,7 @@
 #include "penstock/detail/sources/line_splitter.hpp"
 #include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text/file_parser.hpp"
+#include "runtime/sources/text/peeked_lines.hpp"
 #include "runtime/sources/text/text_decoder.hpp"
 
 namespace penstock::detail {
@@ -37,6 +38,8 @@ class LineReader final : public FileParser {
   void end() override;
   // Throws Error once for each line that is too long.
   bool next(void* element) override;
+  std::size_t peek(RecordBatch& batch) override;
+  void advance(std::size_t records) override { splitter_.drop(lines_.pass(records)); }
   std::optional<Place> place() const override;
   void resume(std::string_view notes) override;
   std::optional<char> record_end() const override { return record_end_; }
@@ -49,6 +52,7 @@ class LineReader final : public FileParser {
 
   std::optional<TextDecoder> decoder_;
   LineSplitter splitter_;
+  PeekedLines lines_;
   std::optional<char> record_end_;
   bool ending_ = false;
   bool only_skipped_ = false;  // whether all bytes came from skip_to()

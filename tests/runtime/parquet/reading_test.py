@@ -55,9 +55,22 @@ class Reading(ParquetCase):
             self.column([1.5], kind)
             self.expect("double", [1.5])
 
+    def test_a_bad_value_within_a_batch_fails_alone(self):
+        numbers = range(-300, 300)
+        texts = [str(n) * (n % 9) for n in numbers]
+        for kind, values, wanted, column, bad in [
+            ("int", numbers, numbers, pa.int64(), 2**31),
+            ("double", [Decimal(n) / 100 for n in numbers], [n / 100 for n in numbers], pa.decimal128(18, 2), Decimal(10**18 - 1) / 100),
+            ("text", texts, texts, pa.string(), None),
+        ]:
+            self.column([*values, bad, *values, *values], column, store_decimal_as_integer=True, row_group_size=1000)
+            self.expect(kind, [*wanted, "bad: row 601,", *wanted, *wanted])
+
     def test_decimals_keep_their_digits(self):
         values = [Decimal("19.99"), Decimal("-0.07"), Decimal("0.00")]
         writers = [lambda kind=kind: self.column(values, kind(9, 2)) for kind in (pa.decimal32, pa.decimal64, pa.decimal128, pa.decimal256)]
+        writers += [lambda kind=kind: self.column(values, kind, store_decimal_as_integer=True)
+                    for kind in (pa.decimal32(9, 2), pa.decimal64(9, 2), pa.decimal128(9, 2), pa.decimal128(18, 2), pa.decimal256(18, 2))]
         writers += [lambda size=size: from_duckdb(*(f"({v})::decimal({size}, 2)" for v in values)) for size in (4, 18, 38)]
         for write in *writers, lambda: pl.DataFrame({"v": values}).write_parquet("a.parquet"):
             write()

@@ -32,7 +32,12 @@ template <class T>
 void print_rows(const std::string& path, const penstock::FromParquetOptions& options, std::uint64_t skipped) {
   const auto setup = detail::parquet_setup(path, &detail::shape_of<T, detail::ShapeUse::kRead>, options, {});
   const auto reader = setup.make_reader(detail::FollowedFile::open(path, false));
+  detail::RecordBatchOf<T> batch;
   for (reader->skip(skipped);;) {
+    const std::size_t count = reader->peek(batch);
+    for (std::size_t i = 0; i < count; ++i) std::cout << penstock::to_json(*static_cast<T*>(batch[i])) << '\n';
+    reader->advance(count);
+    if (count > 0) continue;
     try {
       T row;
       if (!reader->next(&row)) return;
@@ -56,6 +61,7 @@ void answer_requests() {
       {"float", print_rows<One<float>>},
       {"double", print_rows<One<double>>},
       {"string", print_rows<One<std::optional<std::string>>>},
+      {"text", print_rows<One<std::string>>},
       {"enum", print_rows<One<State>>},
       {"bytes", print_rows<One<std::vector<std::uint8_t>>>},
       {"nanos", print_rows<One<chrono::sys_time<chrono::nanoseconds>>>},

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "penstock/detail/sources/coroutine_source.hpp"
+#include "penstock/detail/sources/record_batch.hpp"
 #include "penstock/file_name_member.hpp"
 #include "penstock/shard.hpp"
 #include "penstock/source.hpp"
@@ -82,19 +83,30 @@ class FileSource : public CoroutineNode {
   }
 
  private:
-  // Returns the element for the parser to fill, and passes it on.
-  virtual void* fresh_element() = 0;
-  virtual void push_element(Delivery& delivery) = 0;
+  class Turn;
+  struct Unread;
+
+  virtual RecordBatch& batch() = 0;
+  virtual void push_element(void* element, Delivery& delivery) = 0;
 
   asio::awaitable<void> run_body() override;
   FileInput& input();
   asio::awaitable<void> emit_input();
+  Found emit_for_a_turn(Next next, Delivery& delivery);
+  Found find(Next next, Unread& unread);
+  bool push_batch(const Turn& turn, Delivery& delivery);
+  bool must_settle(const Turn& turn, Delivery& delivery);
+  void advance_input();
   void note_lag();
   std::shared_ptr<BlockRoute> find_route();
 
   FileSetup setup_;
   std::once_flag chosen_;
   std::shared_ptr<FileInput> input_;
+  // Counts of the records of the batch.
+  std::size_t filled_ = 0;
+  std::size_t pushed_ = 0;
+  std::size_t passed_ = 0;  // by the position of the input
   TimePoint next_lag_;
   bool shows_progress_ = false;
   std::optional<std::uint64_t> route_shape_;
@@ -108,12 +120,14 @@ class FileNode final : public FileSource, public Outlet<T> {
   NodeBase& node() override { return *this; }
 
  private:
-  void* fresh_element() override { return &element_.emplace(); }
-  void push_element(Delivery& delivery) override { this->push_down(std::move(*element_), delivery); }
+  RecordBatch& batch() override { return batch_; }
+  void push_element(void* element, Delivery& delivery) override {
+    this->push_down(std::move(*static_cast<T*>(element)), delivery);
+  }
   OutletBase& outlet() override { return *this; }
   void on_close() override { interrupt(Flight(graph())); }
 
-  std::optional<T> element_;
+  RecordBatchOf<T> batch_;
 };
 
 template <class T>

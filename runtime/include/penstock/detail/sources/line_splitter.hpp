@@ -38,6 +38,13 @@ class LineSplitter {
 
   bool is_skipping() const { return overlong_; }
 
+  // For a caller that finds lines itself: the bytes from the start of the next line, or none if next() has begun that line.
+  std::string_view untouched() const {
+    return overlong_ || searched_ > begin_ ? std::string_view() : std::string_view(bytes_).substr(begin_);
+  }
+  void drop(std::size_t bytes) { drop_to(begin_ + bytes); }
+  std::size_t max_line_bytes() const { return max_line_bytes_; }
+
   // Discards all bytes.
   void clear();
 

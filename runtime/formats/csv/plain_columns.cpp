@@ -1,0 +1,116 @@
+// Reads plain rows into records, one column after the other.
+#include <fast_float/fast_float.h>
+
+#include <cmath>
+#include <cstdint>
+#include <cstring>
+#include <utility>
+
+#include "runtime/formats/csv/columns.hpp"
+#include "runtime/formats/numbers.hpp"
+#include "runtime/formats/plain_values.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// The member may be a duration or a time point.
+template <class T>
+bool store_plain(T value, void* to) {
+  std::memcpy(to, &value, sizeof value);
+  return true;
+}
+
+template <class Real>
+[[gnu::noinline]] bool read_long_real(std::string_view text, void* to) {
+  Real value = 0;
+  const auto [end, error] = fast_float::from_chars(text.begin(), text.end(), value);
+  return end == text.end() && error == std::errc() && std::isfinite(value) && store_plain(value, to);
+}
+
+void* emplace_in(const Shape& optional, void* member) {
+  void* value = nullptr;
+  optional.add(member, [&value](void*, void* item) { value = item; });
+  return value;
+}
+
+}  // namespace
+
+// A cell that shows how the file spells its values must wait for its turn.
+bool CsvColumns::read_quietly(Bound& bound, std::string_view raw, char* to) {
+  const HeldWarnings warnings;
+  const Habits before = bound.habits;
+  const bool is_read = read_member(bound, PlainRows::cell_of(raw, dialect_), to) == nullptr;
+  return std::exchange(bound.habits, before).shown == before.shown && is_read && !warnings.has_any();
+}
+
+// The shortcut gets the text without its outer quotes, unless that is empty.
+template <class Shortcut>
+std::size_t CsvColumns::read_cells(Bound& bound, PlainRows::Column cells, RecordSpan members, Shortcut shortcut) {
+  const int quote = dialect_.quote;
+  const Shape* const optional = bound.optional;
+  for (std::size_t row = 0; row < members.count; ++row) {
+    std::string_view text = cells[row];
+    if (*text.data() == quote) text = {text.data() + 1, text.size() - 2};
+    if (!text.empty() && shortcut(text, optional != nullptr ? emplace_in(*optional, members[row]) : members[row]))
+      continue;
+    if (!read_quietly(bound, cells[row], members[row])) return row;
+  }
+  return members.count;
+}
+
+std::size_t CsvColumns::read_column(Bound& bound, const PlainRows& rows, RecordSpan members) {
+  using Is = Shape::Kind;
+  const Shape& shape = *bound.shape;
+  const Spelling& spelling = *bound.spelling;
+  const auto read = [&](auto shortcut) { return read_cells(bound, rows.column(bound.column), members, shortcut); };
+  const bool has_usual_quote = dialect_.quote == '"' || dialect_.quote == '\'' || dialect_.quote == CsvDialect::kNone;
+  const bool has_shortcut = has_usual_quote && shape.names == nullptr && settings_->options.null_marks.empty();
+  const Is kind = has_shortcut ? shape.kind : Is::kOther;
+  if (kind == Is::kString) {
+    return read([pair = static_cast<char>(rows.has_pairs() ? dialect_.quote : 0)](std::string_view text, void* to) {
+      const auto may_be_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
+      if (text.front() == '=' || text.front() == '\'' || may_be_blank(text.front()) || may_be_blank(text.back()) ||
+          (pair != '\0' && text.find(pair) != std::string_view::npos))
+        return false;
+      store_plain_text(text, to);
+      return true;
+    });
+  }
+  if (kind == Is::kSigned || kind == Is::kUnsigned) {
+    return read([&shape, fits = kind == Is::kSigned && shape.size == 8](std::string_view text, void* to) {
+      std::int64_t value = 0;
+      if (!read_plain_integer(text, value)) return false;
+      if (fits) return store_plain(value, to);
+      if (shape.size == 4 && value >= 0 && value <= INT32_MAX) return store_plain(static_cast<std::int32_t>(value), to);
+      return store_integer(value, shape, to) == nullptr;
+    });
+  }
+  if (kind == Is::kFloat) {
+    const bool has_points =
+        spelling.decimal == '.' ||
+        (spelling.decimal == '\0' && (bound.habits.shown & bound.habits.assumed & Habits::kPoint) != 0);
+    return read([has_points, is_double = shape.size == sizeof(double)](std::string_view text, void* to) {
+      if (double value = 0; is_double && read_short_double(text, has_points, value)) return store_plain(value, to);
+      return has_points && (is_double ? read_long_real<double>(text, to) : read_long_real<float>(text, to));
+    });
+  }
+  return read([&, is_time = has_shortcut && is_plain_time(shape)](std::string_view text, void* to) {
+    std::int64_t ticks = 0;
+    return is_time && read_plain_time(text, shape, spelling, ticks) && store_plain(ticks, to);
+  });
+}
+
+std::size_t CsvColumns::read_plain(const PlainRows& rows, RecordSpan records) {
+  for (std::size_t column = 0; has_only_text_ && !key_names_.empty() && column < size(); ++column) {
+    for (std::size_t row = 0; row < records.count; ++row) {
+      if (is_key_name(PlainRows::cell_of(rows.column(column)[row], dialect_).text)) records.count = row;
+    }
+  }
+  for (Bound& bound : bound_) records.count = read_column(bound, rows, records.member(bound.member->offset));
+  for (const FolderValue* value : folder_values_) {
+    for (std::size_t row = 0; row < records.count; ++row) value->fill(records[row]);
+  }
+  return records.count;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,61 @@
+// The fast way to split CSV. It finds the cells of many rows, and leaves each unusual row to CsvRow::split().
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "runtime/formats/csv/rows.hpp"
+
+namespace penstock::detail {
+
+// kVector is like kPortable on processors without SSE2. With kNone, no row is plain.
+enum class CsvScan : std::uint8_t { kVector, kPortable, kNone };
+// Tests change it while no source runs.
+CsvScan& csv_scan();
+
+// A plain row is one complete line with the right number of cells. It has quotes only around cells, or in pairs between those.
+// It is not empty, has no escape character, and does not begin like a comment or a file.
+class PlainRows {
+ public:
+  struct Limits {
+    std::size_t columns;
+    std::size_t rows;
+    std::size_t row_bytes;
+  };
+
+  // Returns the number of plain rows with which the text begins. It may read 64 bytes after the text.
+  std::size_t split(std::string_view text, const CsvDialect& dialect, const Limits& limits);
+
+  // A copy of this stays in registers while members are written.
+  struct Column {
+    // With its quotes and spaces.
+    std::string_view operator[](std::size_t row) const {
+      const std::uint32_t* const at = starts + row * stride;
+      return {text + at[0], at[1] - at[0] - 1};
+    }
+
+    const char* text;
+    const std::uint32_t* starts;
+    std::size_t stride;
+  };
+  Column column(std::size_t index) const { return {text_, starts_.data() + index, stride_}; }
+  // The cell as CsvRow::split() finds it.
+  static CsvCell cell_of(std::string_view raw, const CsvDialect& dialect);
+  // Whether any cell may have a pair of quotes in it.
+  bool has_pairs() const { return has_pairs_; }
+  // The text of the first rows, without the \n of a last \r\n. `rows` must not be 0.
+  std::string_view first(std::size_t rows) const { return {text_, starts_[rows * stride_ - 1]}; }
+
+ private:
+  template <class Bytes>
+  std::size_t scan(std::string_view text, CsvDialect dialect, Limits limits);
+
+  const char* text_ = nullptr;
+  std::vector<std::uint32_t> starts_;  // for each row: those of its cells, and that of the text after it
+  std::size_t stride_ = 0;
+  bool has_pairs_ = false;
+};
+
+}  // namespace penstock::detail

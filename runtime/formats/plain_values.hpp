@@ -1,0 +1,150 @@
+// Quick ways to read the usual spellings of values. If one returns false, read_cell() decides.
+#pragma once
+
+#include <array>
+#include <bit>
+#include <chrono>
+#include <cstdint>
+#include <cstring>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "runtime/formats/spelling.hpp"
+
+namespace penstock::detail {
+
+// These functions may read so many bytes after a text. Fixed sizes avoid branches that the processor cannot predict.
+inline constexpr std::size_t kPlainPadding = 15;
+
+// Such a string needs no memory of its own, so its constructor does not throw.
+[[gnu::flatten]] inline void store_short_text(std::string_view text, std::string* member) {
+  std::destroy_at(member);
+  std::construct_at(member, text.data(), kPlainPadding)->erase(text.size());
+}
+
+inline void store_plain_text(std::string_view text, void* to) {
+  auto* const member = static_cast<std::string*>(to);
+  if (text.size() <= kPlainPadding) return store_short_text(text, member);
+  member->clear();
+  member->append(text);  // faster than assign()
+}
+
+// One to eight characters in the bytes of a word, after leading zeros.
+class DigitWord {
+ public:
+  explicit DigitWord(std::string_view text) {
+    std::memcpy(&word_, text.data(), sizeof word_);
+    word_ = (word_ ^ kEach * '0') << 8 * (sizeof word_ - text.size());
+  }
+
+  bool has_only_digits() const { return others() == 0; }
+  // If the first other character is a point, this removes it and returns the number of characters after it.
+  std::size_t remove_point() {
+    if (has_only_digits()) return 0;
+    const int shift = std::countr_zero(others()) - 7;
+    if ((word_ >> shift & 0xFF) != ('.' ^ '0')) return 0;
+    const std::uint64_t before = (std::uint64_t{1} << shift) - 1;
+    word_ = (word_ & ~before << 8) | (word_ & before) << 8;
+    return static_cast<std::size_t>(7 - shift / 8);
+  }
+  // Joins neighbours to numbers of two, four and eight digits.
+  std::int64_t value() const {
+    const std::uint64_t twos = (word_ * 10 + (word_ >> 8)) & 0x00FF'00FF'00FF'00FF;
+    const std::uint64_t fours = (twos * 100 + (twos >> 16)) & 0x0000'FFFF'0000'FFFF;
+    return static_cast<std::uint32_t>(fours * 10'000 + (fours >> 32));
+  }
+
+ private:
+  static constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
+
+  std::uint64_t others() const { return ((word_ + kEach * (0x80 - 10)) | word_) & kEach * 0x80; }
+
+  std::uint64_t word_ = 0;
+};
+
+inline bool read_plain_digits(std::string_view text, std::int64_t& value) {
+  if (text.empty() || text.size() > 18) return false;
+  value = 0;
+  for (std::size_t size = (text.size() - 1) % 8 + 1; !text.empty(); size = 8) {
+    const DigitWord digits({text.data(), size});
+    if (!digits.has_only_digits()) return false;
+    value = value * 100'000'000 + digits.value();
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
+inline bool read_plain_integer(std::string_view text, std::int64_t& value) {
+  const int signs = text.starts_with('-') ? 1 : 0;
+  text.remove_prefix(static_cast<std::size_t>(signs));
+  if (!read_plain_digits(text, value)) return false;
+  value *= 1 - 2 * signs;
+  return true;
+}
+
+// The digits and the power of ten are exact, so their quotient is rounded only once.
+inline bool read_short_double(std::string_view text, bool has_points, double& value) {
+  static constexpr std::array<double, 16> kDivisors{1,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
+                                                    -1, -1e1, -1e2, -1e3, -1e4, -1e5, -1e6, -1e7};
+  if (text.empty()) return false;
+  const auto signs = static_cast<std::size_t>(text.front() == '-');
+  text.remove_prefix(signs);
+  if (text.empty() || text.size() > 8 || text.back() == '.') return false;
+  DigitWord digits(text);
+  const std::size_t places = has_points ? digits.remove_point() : 0;
+  value = static_cast<double>(digits.value()) / kDivisors[8 * signs + places];
+  return digits.has_only_digits();
+}
+
+inline bool is_plain_time(const Shape& shape) {
+  return shape.kind == Shape::Kind::kTime && shape.size == sizeof(std::int64_t);
+}
+
+// For a number in the option time_unit. A time in January 1970 may need a warning.
+inline bool read_plain_count(std::int64_t count, const Shape& shape, const Spelling& spelling, std::int64_t& ticks) {
+  std::int64_t nanoseconds = 0;
+  if (__builtin_mul_overflow(count, spelling.time_unit.count(), &nanoseconds) ||
+      std::chrono::nanoseconds(nanoseconds) < std::chrono::days(31))
+    return false;
+  ticks = spelling.time_unit.count() == shape.count ? count : nanoseconds / shape.count;
+  return true;
+}
+
+// Reads "10:20:30" and an optional fraction.
+inline bool read_plain_clock(std::string_view text, std::int64_t& nanoseconds) {
+  if (text.size() < 8 || text.size() > 18 || text[2] != ':' || text[5] != ':') return false;
+  std::int64_t hour = 0, minute = 0, second = 0, fraction = 0;
+  if (!read_plain_digits({&text[0], 2}, hour) || !read_plain_digits({&text[3], 2}, minute) ||
+      !read_plain_digits({&text[6], 2}, second) || hour > 23 || minute > 59 || second > 59)
+    return false;
+  if (text.size() > 8) {
+    if (text[8] != '.' || !read_plain_digits(text.substr(9), fraction)) return false;
+    for (std::size_t size = text.size(); size < 18; ++size) fraction *= 10;
+  }
+  nanoseconds = ((hour * 60 + minute) * 60 + second) * std::nano::den + fraction;
+  return true;
+}
+
+// Reads a count, or ISO 8601 in UTC.
+inline bool read_plain_time(std::string_view text, const Shape& shape, const Spelling& spelling, std::int64_t& ticks) {
+  namespace chrono = std::chrono;
+  if (text.size() < 10 || text[4] != '-')
+    return read_plain_digits(text, ticks) && read_plain_count(ticks, shape, spelling, ticks);
+  const bool names_utc = text.size() > 10 && text.back() == 'Z';
+  if (names_utc) text.remove_suffix(1);
+  static const absl::TimeZone utc = absl::UTCTimeZone();
+  if (spelling.time_format || (!names_utc && spelling.time_zone != utc)) return false;
+  std::int64_t year = 0, month = 0, day = 0, clock = 0;
+  if (text[7] != '-' || !read_plain_digits({&text[0], 4}, year) || !read_plain_digits({&text[5], 2}, month) ||
+      !read_plain_digits({&text[8], 2}, day))
+    return false;
+  if (text.size() > 10 && ((text[10] != 'T' && text[10] != ' ') || !read_plain_clock(text.substr(11), clock)))
+    return false;
+  const auto date = chrono::year(static_cast<int>(year)) / static_cast<int>(month) / static_cast<int>(day);
+  if (year < 1970 || year > 2261 || !date.ok()) return false;  // the nanoseconds must be positive, and fit
+  ticks = (chrono::nanoseconds(chrono::sys_days(date).time_since_epoch()).count() + clock) / shape.count;
+  return true;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,102 @@
+// The records that a reader of files fills at once: see BatchReader.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <type_traits>
+
+namespace penstock::detail {
+
+// An array of records, or one member of each.
+struct RecordSpan {
+  char* operator[](std::size_t index) const { return first + index * stride; }
+  RecordSpan member(std::ptrdiff_t offset) const { return {first + offset, stride, count}; }
+
+  char* first = nullptr;
+  std::size_t stride = 0;
+  std::size_t count = 0;
+};
+
+// Not thread-safe.
+class RecordBatch {
+ public:
+  static constexpr std::size_t kMostRecords = 256;
+  static constexpr std::size_t kMostBytes = std::size_t{32} << 10;  // they stay in the cache
+
+  explicit RecordBatch(std::size_t record_bytes) : records_{nullptr, record_bytes, 0} {}
+  virtual ~RecordBatch() = default;
+
+  void* operator[](std::size_t index) const { return records_[index]; }
+  // Whether the reader has given up at a record. Another peek() would only fail at the same one.
+  bool is_cut() const { return is_cut_; }
+
+  // ---- for readers
+
+  // The number of records to try. It shrinks if many are unusual, because the work after such a record is lost.
+  std::size_t room() const { return room_; }
+  // Replaces all records with so many that have their default values.
+  RecordSpan fresh(std::size_t count) {
+    const bool reuses = count <= allocated_ && ++uses_ % kMostUses != 0;
+    records_.first = static_cast<char*>(renew(count, reuses));
+    if (!reuses) allocated_ = count;
+    records_.count = count;
+    is_cut_ = false;
+    return records_;
+  }
+  // Says how many of those were filled, and returns that number.
+  std::size_t keep(std::size_t count) {
+    is_cut_ = count < records_.count;
+    room_ = std::min({is_cut_ ? count : 2 * room_, kMostRecords - 1, kMostBytes / records_.stride}) + 1;
+    return count;
+  }
+
+ private:
+  // A string that is used again keeps its memory. Without a limit, each would grow to the longest text of its column.
+  static constexpr unsigned kMostUses = 32;
+
+  virtual void* renew(std::size_t count, bool reuses) = 0;
+
+  RecordSpan records_;
+  std::size_t allocated_ = 0;
+  std::size_t room_ = 1;
+  unsigned uses_ = 0;
+  bool is_cut_ = false;
+};
+
+template <class T>
+class RecordBatchOf final : public RecordBatch {
+ public:
+  RecordBatchOf() : RecordBatch(sizeof(T)) {}
+
+ private:
+  void* renew(std::size_t count, [[maybe_unused]] bool reuses) override {
+    if constexpr (std::is_nothrow_move_assignable_v<T> && (std::is_aggregate_v<T> || std::is_same_v<T, std::string>)) {
+      if (reuses) {
+        T* const first = array_.get();
+        for (std::size_t i = 0; i < count; ++i) first[i] = T();
+        return first;
+      }
+    }
+    array_.reset(new T[count]());
+    return array_.get();
+  }
+
+  std::unique_ptr<T[]> array_;
+};
+
+// The fast way to read records. Its user calls next() of the same object if peek() finds none.
+class BatchReader {
+ public:
+  // Fills the batch with the next records, and returns their number. It stops before any record that is incomplete, fails,
+  // warns or changes how later ones are read. It does not move the position, so the records may be dropped.
+  virtual std::size_t peek(RecordBatch& /*batch*/) { return 0; }
+  // Moves the position past so many more of these records. Since peek(), the reader must only have been asked for its position.
+  virtual void advance(std::size_t /*records*/) {}
+
+ protected:
+  ~BatchReader() = default;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,44 @@
+// The lines of a batch, for a parser whose records are lines.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+#include <vector>
+
+namespace penstock::detail {
+
+class PeekedLines {
+ public:
+  // Finds the first complete lines, and returns their number. It stops before a line of more than `max_bytes`.
+  std::size_t find(std::string_view text, char end, std::size_t max_bytes, std::size_t most) {
+    text_ = text.substr(0, kMostBytes);
+    starts_.assign(1, 0);
+    passed_ = 0;
+    while (starts_.size() <= most) {
+      const std::size_t found = text_.find(end, starts_.back());
+      if (found == std::string_view::npos || found - starts_.back() > max_bytes) break;
+      starts_.push_back(found + 1);
+    }
+    return starts_.size() - 1;
+  }
+
+  // Without its last byte.
+  std::string_view operator[](std::size_t line) const {
+    return {text_.data() + starts_[line], starts_[line + 1] - starts_[line] - 1};
+  }
+
+  // Returns the size of so many more lines.
+  std::size_t pass(std::size_t lines) {
+    passed_ += lines;
+    return starts_[passed_] - starts_[passed_ - lines];
+  }
+
+ private:
+  static constexpr std::size_t kMostBytes = std::size_t{64} << 10;  // an unfinished line is searched again and again
+
+  std::string_view text_;
+  std::vector<std::size_t> starts_ = {0};
+  std::size_t passed_ = 0;
+};
+
+}  // namespace penstock::detail
