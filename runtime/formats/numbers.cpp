@@ -174,6 +174,24 @@ bool drop_unit(std::string& text, const Spelling& spelling, Habits& habits) {
   return true;
 }
 
+// Writes the same as to_chars() for numbers like prices, but faster. Returns null for others. Two decimals with at most 15
+// digits never are the same double, so no other text is as short.
+char* write_short_real(double value, char* to) {
+  constexpr std::uint32_t kScale = 1'000'000;
+  const double size = std::abs(value);
+  if (!(size >= 1e-3 && size < 1e9)) return nullptr;
+  const std::int64_t scaled = (static_cast<std::int64_t>(size * (2 * kScale)) + 1) / 2;
+  const auto whole = static_cast<std::uint32_t>(scaled / kScale);
+  auto fraction = static_cast<std::uint32_t>(scaled % kScale);
+  const bool may_get_exponent = fraction == 0 && whole % 100'000 == 0;
+  if (static_cast<double>(scaled) / kScale != size || may_get_exponent) return nullptr;
+  if (value < 0) *to++ = '-';
+  to = std::to_chars(to, to + 10, whole).ptr;
+  if (fraction != 0) *to++ = '.';
+  for (; fraction != 0; fraction = fraction * 10 % kScale) *to++ = static_cast<char>('0' + fraction * 10 / kScale);
+  return to;
+}
+
 }  // namespace
 
 bool is_ambiguous_number(std::string_view text) {
@@ -251,14 +269,17 @@ void write_number(const Shape& shape, const void* from, std::string& out) {
     return std::abs(value) < 1e18 ? std::to_chars(first, last, value)
                                   : std::to_chars(first, last, value, std::chars_format::scientific);
   };
+  const char* end = nullptr;
   if (shape.kind == Shape::Kind::kFloat) {
     const double value = load_real(shape, from);
-    out.append(first, (shape.size == sizeof(float) ? real(static_cast<float>(value)) : real(value)).ptr);
+    end = shape.size == sizeof(float) ? real(static_cast<float>(value)).ptr : write_short_real(value, first);
+    if (end == nullptr) end = real(value).ptr;
   } else if (const WideInteger value = load_integer(shape, from); value < 0) {
-    out.append(first, std::to_chars(first, last, static_cast<std::int64_t>(value)).ptr);
+    end = std::to_chars(first, last, static_cast<std::int64_t>(value)).ptr;
   } else {
-    out.append(first, std::to_chars(first, last, static_cast<std::uint64_t>(value)).ptr);
+    end = std::to_chars(first, last, static_cast<std::uint64_t>(value)).ptr;
   }
+  out.append(first, static_cast<std::size_t>(end - first));
 }
 
 }  // namespace penstock::detail

@@ -370,9 +370,14 @@ Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spe
 
 void write_time(const Shape& shape, const void* from, std::string& out) {
   const auto append = [&out](const char* before, std::int64_t number, std::size_t width) {
+    if (*before != '\0') out += *before;
+    if (width == 2 && number < 100) {
+      out += static_cast<char>('0' + number / 10);
+      out += static_cast<char>('0' + number % 10);
+      return;
+    }
     std::array<char, 20> text{};
     const auto size = static_cast<std::size_t>(std::to_chars(text.begin(), text.end(), number).ptr - text.data());
-    if (*before != '\0') out += *before;
     for (; width > size; --width) out += '0';
     out.append(text.data(), size);
   };

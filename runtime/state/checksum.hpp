@@ -1,7 +1,6 @@
 // The checksum of the state file. docs/state-file.md defines it, so it must not change.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
@@ -17,9 +16,14 @@ class Checksum {
   }
   Checksum& add(std::string_view bytes) {
     add(bytes.size());
-    for (std::size_t at = 0; at < bytes.size(); at += sizeof(std::uint64_t)) {
-      std::uint64_t word = 0;
-      std::memcpy(&word, bytes.data() + at, std::min(sizeof word, bytes.size() - at));
+    std::uint64_t word = 0;
+    for (; bytes.size() >= sizeof word; bytes.remove_prefix(sizeof word)) {
+      std::memcpy(&word, bytes.data(), sizeof word);
+      add(word);
+    }
+    if (!bytes.empty()) {
+      word = 0;
+      std::memcpy(&word, bytes.data(), bytes.size());
       add(word);
     }
     return *this;

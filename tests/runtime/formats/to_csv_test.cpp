@@ -1,4 +1,5 @@
 #include <bit>
+#include <charconv>
 #include <cmath>
 #include <random>
 
@@ -26,6 +27,19 @@ TEST_F(ToCsv, KeepsTextAsText) {
             "id,item,unit_price\n-1,\"'=1+2\",-0.5\n2,\"'@a\",\n3,\"' +x\",1e+30\n4,\"a;=b\n\"\"c\"\"\",1\n5,it's,2\n");
   write<Order>({orders[0]}, to_csv(path, {.truncate = true, .header = false, .guard_formulas = false}));
   EXPECT_EQ(content(), "-1,=1+2,-0.5\n");
+}
+
+TEST_F(ToCsv, WritesDecimalsAndTheirNeighboursWithTheFewestDigits) {
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 20'000; ++i) {
+    const std::string digits = std::to_string(random()).substr(1, 1 + random() % 15);
+    const double decimal = std::stod(digits + "e" + std::to_string(static_cast<int>(random() % 16) - 9));
+    if (decimal == 0 || decimal >= 1e17) continue;
+    for (const double value : {decimal, -decimal, std::nextafter(decimal, 0.0)}) {
+      char text[32];
+      ASSERT_EQ(to_json(value), std::string(text, std::to_chars(text, text + sizeof text, value).ptr));
+    }
+  }
 }
 
 struct Ticket {
