@@ -60,7 +60,7 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
 
   void receive(const Failure& failure, Delivery& delivery) {
     const MutexLock lock(letters_mutex());
-    file_.write(&failure, delivery.token(), loop());
+    file_.write(&failure, delivery.token(), nullptr);
   }
   void saves(SavedState& saved) override {
     if (saved.work().is_describing()) saved.work().form.shared_name = "dead letters in " + path_;

@@ -67,9 +67,11 @@ void RecordFile::saves(SavedState& saved) {
 }
 
 void RecordFile::write(const void* record, const Token& token, const Loop* loop) {
-  line_.clear();
-  setup_.format(record, line_);
-  file_->append(line_, setup_.end_of_line, token, setup_.buffer_bytes, loop);
+  std::string line = std::move(line_);  // the token of an earlier line may emit when append() releases it
+  line.clear();
+  setup_.format(record, line);
+  file_->append(line, setup_.end_of_line, token, setup_.buffer_bytes, loop);
+  line_ = std::move(line);
 }
 
 }  // namespace penstock::detail

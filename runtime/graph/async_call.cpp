@@ -29,7 +29,10 @@ class AsyncCall {
   // Runs as a callback of the loop.
   void operator()() { run(&Completion::tell_here); }
   // Runs inside the initiating call, on the thread where elements pass.
-  void run_now() { run(&Completion::tell_later); }
+  void run_now() {
+    const WriteBurst none(nullptr);  // the handler must learn whether its line was written
+    run(&Completion::tell_later);
+  }
 
  private:
   void run(void (Completion::*tell)(std::exception_ptr) &&) {

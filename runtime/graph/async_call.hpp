@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/stream_class.hpp"
+#include "runtime/nodes/write_burst.hpp"
 
 namespace penstock::detail {
 
@@ -23,7 +24,11 @@ void run_action(Action& action, const NodeLife& life, Delivery& delivery) {
 template <class Function>
 void finish_while_lasts(Loop* loop, Delivery delivery, Function done) {
   if (loop == nullptr || delivery.immediate()) return std::move(delivery).finish(std::move(done));
-  std::move(delivery).finish(loop->while_lasts(std::move(done)));
+  // A join may release the element within the burst of its other source.
+  std::move(delivery).finish(loop->while_lasts([done = std::move(done)](std::exception_ptr error) mutable {
+    std::exception_ptr unwritten = WriteBurst::write_all();
+    done(error ? std::move(error) : std::move(unwritten));
+  }));
 }
 
 }  // namespace penstock::detail

@@ -10,6 +10,7 @@
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/passage.hpp"
+#include "runtime/nodes/write_burst.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -171,6 +172,7 @@ void Upstreams::arrive(Mark mark, Delivery& delivery) {
 void Upstreams::mark_now(Mark mark, Delivery& delivery) {
   if (mark.is_watermark()) return InputTimes::of(*this).tell(node(), delivery);
   if (!mark.is_end()) return node().pass_down(mark, delivery);
+  const WriteBurst burst(node().loop());
   end_now(delivery);
   // A sink passes no end to its dead-letter stream.
   if (Inlet<Failure>* const errors = node().dead_letter()) end_cycle(errors->node(), &node(), delivery);

@@ -44,6 +44,11 @@ bool names_a_descriptor(std::string_view path) {
   return path.starts_with("/dev/std") || path.starts_with("/dev/fd/") || path.starts_with("/proc/");
 }
 
+std::pair<std::uint64_t, std::uint64_t> device_and_inode(const DiskFile& file) {
+  const struct stat status = file.status();
+  return {status.st_dev, status.st_ino};
+}
+
 bool may_persist() { return &penstock_may_persist != nullptr; }
 
 }  // namespace
@@ -159,6 +164,7 @@ void TextFile::check_file() {
   waiting_.insert(0, was_written_when_deleted(file_->descriptor()) ? start + unchecked_ : start);
   unchecked_.clear();
   file_ = std::move(opened);
+  identity_ = device_and_inode(*file_);
   log(LogLevel::kWarning, "stream", event + ". Further lines go to the new file");
 }
 
@@ -167,13 +173,17 @@ void TextFile::append(std::string_view text, std::string_view end_of_line, const
   if (awaits_snapshot_)
     throw Error(std::string(kind_) + "(): persist() has failed, so '" + path_ + "' stays unchanged");
   if (!has_started_) start();
-  if (loop != nullptr && WriteBurst::takes(*this, loop, wait_bytes == 0 && !checked_path_.empty()))
+  if (identity_ == decltype(identity_)()) identity_ = device_and_inode(*file_);
+  if (WriteBurst::takes(*this, loop, wait_bytes == 0 && !checked_path_.empty())) {
     wait_bytes = kMostBytesOfBurst;
+    has_lines_of_burst_ = true;
+  }
   const std::size_t total = waiting_.size() + text.size() + end_of_line.size();
   const bool waits = total > 0 && total <= wait_bytes;
   const bool is_checked = waits || checked_path_.empty() || check_file_sometimes();
   const std::size_t before = waiting_.size();
-  waiting_.append(text).append(end_of_line);
+  waiting_ += text;
+  for (const char c : end_of_line) waiting_ += c;
   if (waits) {
     if (token) tokens_.push_back(token);
     return;
@@ -261,10 +271,14 @@ std::size_t TextFile::write_waiting() {
   std::string_view rest = waiting_;
   try {
     ledger_ ? ledger_->write(rest, last_cut_) : file_->write(rest);
+    has_lines_of_burst_ = false;
     return waiting_.size();
   } catch (const DiskError& error) {
     write_problem_ = error.reason();
-    return waiting_.size() - rest.size();
+    const std::size_t written = waiting_.size() - rest.size();
+    if (!has_lines_of_burst_ || written == 0) return written;
+    take_back(written);
+    return 0;
   }
 }
 

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <sstream>
 
 #include "runtime/nodes/write_burst.hpp"
@@ -186,8 +187,87 @@ TEST_F(SinkToTextfile, LinesOfABurstThatCannotBeWrittenAreAnErrorAndStayInTheSin
   }
   ASSERT_NE(error, nullptr);
   EXPECT_THROW(std::rethrow_exception(error), Unavailable);
+  EXPECT_EQ(text(), "");
   file.flush();
   EXPECT_EQ(text(), "one\ntwo\nthree\n");
+}
+
+TEST_F(SinkToTextfile, LinesForTwoFilesWaitForTheOutermostBurst) {
+  const auto loop = LoopRef(VirtualLoop()).get();
+  detail::TextFile one(path, true);
+  detail::TextFile other(path + ".other", true);
+  {
+    const detail::WriteBurst outer(loop.get());
+    for (detail::TextFile* file : {&one, &other, &one, &other}) {
+      const detail::WriteBurst inner(loop.get());
+      file->append("a", "", {}, 0, loop.get());
+    }
+    EXPECT_EQ(text(), "");
+  }
+  EXPECT_EQ(text(), "aa");
+  EXPECT_EQ(std::filesystem::file_size(path + ".other"), 2U);
+  std::filesystem::remove(path + ".other");
+}
+
+// Pushes the lines as a file source does, and calls `then` before the burst ends.
+void in_burst(const VirtualLoop& loop, const Stream<std::string>& to, const std::vector<std::string>& lines,
+              const std::function<void()>& then, const Token& token = {}) {
+  const Stream<int> step(loop);
+  step.sink([&](int) {
+    const detail::WriteBurst burst(LoopRef(loop).get().get());
+    detail::Delivery delivery(token);
+    for (const std::string& line : lines)
+      dynamic_cast<detail::Outlet<std::string>&>(*to.pin()).push_down(line, delivery);
+    then();
+  });
+  step.emit(0);
+}
+
+TEST_F(SinkToTextfile, AnEmitWithinABurstWritesItsLineAtOnce) {
+  const VirtualLoop loop;
+  const Stream<std::string> source(loop);
+  source.sink_to_textfile(path);
+  in_burst(loop, source, {"a"}, [&] {
+    EXPECT_EQ(text(), "");
+    source.async_emit("b", [](const std::exception_ptr&) {});
+    EXPECT_EQ(text(), "a\nb\n");
+  });
+}
+
+TEST_F(SinkToTextfile, AnEmitThatAJoinReleasesWithinABurstHasItsLineWritten) {
+  VirtualLoop loop;
+  const Stream<std::string> own(loop);
+  const Stream<std::string> other(loop);
+  own.zip(other, {.maxsize = 1}).starmap(std::plus<std::string>()).sink_to_textfile(path);
+  for (const char* line : {"a", "b"}) own.async_emit(line, [](const std::exception_ptr&) {});
+  loop.advance(1s);
+  in_burst(loop, other, {"1"}, [&] { EXPECT_EQ(text(), "a1\n"); });
+}
+
+TEST_F(SinkToTextfile, ABurstOnAFullDiskIsAnErrorAndLeavesNeitherHalfALineNorAReleasedToken) {
+  const VirtualLoop loop;
+  const Stream<std::string> source(loop);
+  source.sink_to_textfile(path);
+  bool is_released = false;
+  {
+    const FileSizeLimit limit(5);
+    in_burst(
+        loop, source, {"one", "two"}, [] {}, Token([&] { is_released = true; }));
+  }
+  EXPECT_THROW(source.drain(), Unavailable);
+  EXPECT_TRUE(is_refused(source, "three", 5));
+  EXPECT_EQ(text(), "");
+  EXPECT_FALSE(is_released);
+  source.emit("four");
+  EXPECT_EQ(text(), "one\ntwo\nfour\n");
+  EXPECT_TRUE(is_released);
+}
+
+TEST_F(SinkToTextfile, ASinkThatRetriesWritesEachLineOfABurstAtOnce) {
+  const VirtualLoop loop;
+  const Stream<std::string> source(loop);
+  source.sink_to_textfile(path).on_error(ErrorPolicy::retry(1));
+  in_burst(loop, source, {"a"}, [&] { EXPECT_EQ(text(), "a\n"); });
 }
 
 TEST_F(SinkToTextfile, RemovesAPartiallyWrittenLine) {

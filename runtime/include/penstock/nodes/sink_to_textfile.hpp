@@ -7,7 +7,8 @@
 // other elements need an operator<<.
 //
 // When emit() returns, the operating system has the line, unless options.buffer_bytes is set. The data is not
-// synchronised to the disk.
+// synchronised to the disk. Elements that are ready together, such as those of a file source, share a system call if the sink
+// writes to a regular file. No line waits for further input.
 //
 // If the file is deleted or replaced, the sink logs a warning and continues in the file that the path leads to then. A
 // fast stream may repeat a few lines of a deleted file there. With persist(), elements and snapshots fail instead.
@@ -19,7 +20,7 @@
 // - options.end_of_line: the text after each element. Default: "\n".
 // - options.buffer_bytes: collects lines until they are larger than this number of bytes, and then writes them
 //   together. The node holds the tokens (token.hpp) of these elements until then. The end of the stream, and the
-//   destruction of the graph, write the remaining lines. Default: 0, which writes each line at once.
+//   destruction of the graph, write the remaining lines. Default: 0, which lets no line wait for further input.
 //
 // Errors: throws Error with the path and the reason if the file cannot be opened. If a line cannot be written, for
 // example because the disk is full, the element fails with Unavailable (error.hpp), which no policy skips. A regular
@@ -41,13 +42,14 @@ namespace penstock {
 namespace detail {
 
 template <class T>
-class SinkToTextfileNode : public Operator<SinkToTextfileNode<T>, T, Nothing> {
+class SinkToTextfileNode : public Operator<SinkToTextfileNode<T>, T, Nothing>, public EncodingSink {
  public:
   SinkToTextfileNode(NodeContext context, const std::string& path, TextFileOptions options, bool has_finite_input)
       : Operator<SinkToTextfileNode, T, Nothing>(std::move(context), "sink_to_textfile", kConsumingNode),
         options_(std::move(options)),
         file_(path, options_.truncate, "sink_to_textfile", has_finite_input) {
     declare_output(*this, path);
+    file_.set_sink(*this);
   }
 
   template <class U>
@@ -55,6 +57,22 @@ class SinkToTextfileNode : public Operator<SinkToTextfileNode<T>, T, Nothing> {
     with_text(std::as_const(value), [&](std::string_view text) {
       file_.append(text, options_.end_of_line, delivery.token(), options_.buffer_bytes, this->loop());
     });
+  }
+
+  // An operator<< stays in the client, because it may use the state of the program.
+  bool describe_encoder(std::string& out) override {
+    if constexpr (std::is_same_v<T, std::string> || std::is_arithmetic_v<T>) {
+      const auto append = [](const void* element, std::string& lines) {
+        with_text(*static_cast<const T*>(element), [&lines](std::string_view text) { lines += text; });
+      };
+      describe_lines(append, options_.end_of_line, out);
+      return !may_retry(*this);
+    } else {
+      return false;
+    }
+  }
+  void write_encoded(std::string_view lines, Delivery& delivery) override {
+    file_.append(lines, "", delivery.token(), options_.buffer_bytes, this->loop());
   }
 
   void flush(Delivery& delivery) {

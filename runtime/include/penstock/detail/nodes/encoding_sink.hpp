@@ -13,6 +13,7 @@ class Decoder;
 namespace penstock::detail {
 
 class Delivery;
+class NodeBase;
 
 // The half of a sink that runs on a worker. It keeps no rows between its calls. Not thread-safe.
 struct SinkEncoder {
@@ -28,6 +29,14 @@ struct SinkEncoder {
   // Appends the input of write_encoded() to `out`. `rows` has the results of `count` calls of add(), and is not a part of `out`.
   std::function<void(std::string_view rows, std::size_t count, std::string& out)> pack;
 };
+
+// Whether the policy of the sink needs each element, to try it again after an error.
+bool may_retry(const NodeBase& sink);
+
+// Describes an encoder of lines, whose text this function appends.
+using AppendText = void (*)(const void* element, std::string& out);
+void describe_lines(AppendText append, const std::string& end_of_line, std::string& out);
+SinkEncoder encoder_of_lines(std::function<void(const void*, std::string&)> append, std::string end_of_line);
 
 // A sink's node inherits from it. Call its functions on the node's loop.
 class EncodingSink {

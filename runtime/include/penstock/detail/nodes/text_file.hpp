@@ -8,9 +8,11 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/nodes/encoding_sink.hpp"
 #include "penstock/token.hpp"
 
 namespace penstock {
@@ -40,6 +42,8 @@ class TextFile {
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
 
+  // This node gets the errors of lines that have waited for a WriteBurst.
+  void set_sink(NodeBase& sink) { sink_ = &sink; }
   // Writes the result of `text` before the first line. It gets the path of the file that takes the lines, or "" for an empty file.
   void start_with(std::function<std::string(const std::string&)> text);
   // Buffers a line, and writes the buffer if it has more than `wait_bytes`. If writing fails, drops this line, keeps
@@ -74,12 +78,15 @@ class TextFile {
   const std::string path_;
   std::string checked_path_;  // absolute; empty unless it names a regular file
   std::shared_ptr<DiskFile> file_;
-  std::shared_ptr<DiskFile> replaced_;  // the file itself, while file_ and checked_path_ are its draft
+  std::shared_ptr<DiskFile> replaced_;                // the file itself, while file_ and checked_path_ are its draft
+  std::pair<std::uint64_t, std::uint64_t> identity_;  // the device and the inode of file_, from the first line on
+  NodeBase* sink_ = nullptr;
   bool wants_draft_ = false;
   std::chrono::steady_clock::time_point checks_renewed_;
   unsigned checks_ = 0;    // since then
   std::string unchecked_;  // the lines that were written since the last check
   std::string waiting_;
+  bool has_lines_of_burst_ = false;  // then waiting_ is written completely or not at all
   std::string write_problem_;
   std::vector<Token> tokens_;  // of the lines in waiting_
   bool has_started_ = false;
