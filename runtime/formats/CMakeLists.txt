@@ -58,6 +58,7 @@ penstock_public_library(penstock_formats
   rolled/output.cpp
   rolled/path_pattern.cpp
   rolled/publisher.cpp
+  rolled/row_runs.cpp
   rolled/spool.cpp)
 target_include_directories(penstock_formats PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)

@@ -23,6 +23,7 @@ penstock_public_library(penstock_parquet
   earlier_columns.cpp
   from_parquet.cpp
   group_reader.cpp
+  joined_footer.cpp
   read_plan.cpp
   row_layout.cpp
   to_parquet.cpp)

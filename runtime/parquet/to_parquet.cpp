@@ -1,20 +1,27 @@
 #include <arrow/array/util.h>
 #include <arrow/io/interfaces.h>
+#include <arrow/io/memory.h>
 #include <arrow/memory_pool.h>
 #include <arrow/type.h>
 #include <parquet/arrow/writer.h>
+#include <parquet/file_reader.h>
+#include <parquet/file_writer.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <memory>
 #include <mutex>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "penstock/log.hpp"
 #include "penstock/parquet/to_parquet.hpp"
+#include "runtime/formats/sent_settings.hpp"
 #include "runtime/parquet/column_builder.hpp"
 #include "runtime/parquet/earlier_columns.hpp"
+#include "runtime/parquet/joined_footer.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -22,12 +29,16 @@ namespace {
 constexpr std::size_t kMostRowGroupBytes = std::size_t{64} << 20;
 // A column with more distinct values continues without a dictionary. Arrow's default would hash all values of a row group.
 constexpr std::int64_t kMostDictionaryBytes = std::int64_t{128} << 10;
+// Small row groups make a file large and slow. So a worker leaves its rows to the sink, unless they reach one of these.
+constexpr std::size_t kLeastPackedRows = 16'384;
+constexpr std::size_t kLeastPackedBytes = std::size_t{1} << 20;
 
 class EncoderOutput final : public arrow::io::OutputStream {
  public:
   explicit EncoderOutput(FileEncoder::Write write) : write_(std::move(write)) {}
 
-  void detach() { write_ = nullptr; }
+  FileEncoder::Write detach() { return std::exchange(write_, nullptr); }
+  std::int64_t position() const { return position_; }
 
   arrow::Status Write(const void* data, std::int64_t size) override {
     if (write_) write_({static_cast<const char*>(data), static_cast<std::size_t>(size)});
@@ -110,12 +121,44 @@ class ParquetEncoder final : public FileEncoder {
     }
   }
 
+  // The writer asks the output for the position of each page, so other bytes may lie between its groups.
+  void add_packed(std::string_view file) override {
+    if (rows_.length() > 0) write_group();
+    const PackedGroups packed = PackedGroups::of(file);
+    copied_.push_back({std::string(packed.footer), output_->position() - PackedGroups::kStart, groups_});
+    PARQUET_THROW_NOT_OK(output_->Write(packed.groups.data(), std::ssize(packed.groups)));
+  }
+
   void finish() override {
     if (rows_.length() > 0) write_group();
+    EncoderOutput rest(copied_.empty() ? nullptr : output_->detach());
     PARQUET_THROW_NOT_OK(writer_->Close());
+    if (!copied_.empty()) parquet::WriteFileMetaData(*joined_footer(*writer_->metadata()), &rest);
   }
 
  private:
+  struct Copied {
+    std::string footer;
+    std::int64_t shift;
+    int own_groups_before;
+  };
+
+  std::shared_ptr<parquet::FileMetaData> joined_footer(const parquet::FileMetaData& own) {
+    std::shared_ptr<parquet::FileMetaData> all = own.Subset({});
+    int next = 0;
+    const auto append_own = [&](int end) {
+      for (; next < end; ++next) append_moved_group(*all, *own.RowGroup(next), 0);
+    };
+    for (Copied& copied : copied_) {
+      append_own(copied.own_groups_before);
+      const auto other = parquet::ReadMetaData(
+          std::make_shared<arrow::io::BufferReader>(arrow::Buffer::FromString(std::move(copied.footer))));
+      for (int i = 0; i < other->num_row_groups(); ++i) append_moved_group(*all, *other->RowGroup(i), copied.shift);
+    }
+    append_own(groups_);
+    return all;
+  }
+
   void write_group() {
     if (rows_.round_times() && !writing_->options.keep_nanoseconds.has_value() &&
         !writing_->has_warned.exchange(true)) {
@@ -130,11 +173,14 @@ class ParquetEncoder final : public FileEncoder {
       PARQUET_THROW_NOT_OK(writer_->WriteColumnChunk(*arrow::MakeArray(column)));
     rows_.clear();
     bytes_ = 0;
+    ++groups_;
   }
 
   const std::shared_ptr<const ParquetWriting> writing_;
   ColumnBuilder rows_;
   std::size_t bytes_ = 0;
+  int groups_ = 0;  // of the writer
+  std::vector<Copied> copied_;
   const std::shared_ptr<EncoderOutput> output_;
   std::unique_ptr<parquet::arrow::FileWriter> writer_;
 };
@@ -155,34 +201,90 @@ arrow::Compression::type codec_named(const std::string& name) {
   throw Error("to_parquet(): compression must be snappy, zstd, gzip, lz4, brotli or none, not '" + name + "'");
 }
 
+std::shared_ptr<ParquetWriting> prepare_writing(ShapeOf shape, const ToParquetOptions& options, bool is_on_worker) {
+  auto writing = std::make_shared<ParquetWriting>();
+  writing->options = options;
+  writing->layout = RowLayout::of(shape());
+  writing->group_rows = options.row_group_rows.at_least(1, "to_parquet(): row_group_rows");
+  parquet::WriterProperties::Builder properties;
+  if (is_on_worker) properties.disable_write_page_index();
+  writing->properties = properties.memory_pool(arrow::system_memory_pool())
+                            ->compression(codec_named(options.compression))
+                            ->dictionary_pagesize_limit(kMostDictionaryBytes)
+                            ->enable_page_checksum()
+                            ->build();
+  return writing;
+}
+
+// Not before the first rows, because a fresh start may remove the earlier files.
+void settle_types(ParquetWriting& writing) {
+  std::call_once(writing.has_types, [&writing] { keep_earlier_types(writing); });
+}
+
+bool has_window(const RowLayout& layout) {
+  return (layout.shape != nullptr && layout.shape->is_window) || std::ranges::any_of(layout.parts, has_window);
+}
+
+bool has_types_by_option(const RowLayout& layout) {
+  return layout.unit == 1 || layout.signature().ends_with("[u8]") ||
+         std::ranges::any_of(layout.parts, has_types_by_option);
+}
+
+// The client must warn of rounded windows. And a later run may have options that give the columns other types.
+bool workers_may_pack(const ParquetWriting& writing, bool is_persisted) {
+  return writing.group_rows <= ToParquetOptions().row_group_rows && !has_window(writing.layout) &&
+         !(is_persisted && has_types_by_option(writing.layout));
+}
+
+bool send_parquet_writer(SentSettings sent, ShapeOf& shape, ToParquetOptions& options, bool& packs) {
+  auto& [compression, row_group_rows, keep_nanoseconds, bytes_as_binary] = options;
+  return sent.all(shape, compression, row_group_rows, keep_nanoseconds, bytes_as_binary, packs);
+}
+
+// Packed rows are a Parquet file.
+SinkEncoder read_parquet_encoder(Decoder& in) {
+  ShapeOf shape = nullptr;
+  ToParquetOptions options;
+  bool packs = false;
+  if (!send_parquet_writer(SentSettings(in), shape, options, packs)) return {};
+  const auto writing = prepare_writing(shape, options, true);
+  return {[writing](const void* row, std::string& rows) { writing->layout.encode(row, rows); },
+          [writing, packs](std::string_view rows, std::size_t count, std::string& out) {
+            if (!packs || (count < std::min(writing->group_rows, kLeastPackedRows) && rows.size() < kLeastPackedBytes))
+              return;
+            ParquetEncoder file(writing, [&out](std::string_view bytes) { out += bytes; });
+            file.add(rows, count);
+            file.finish();
+          }};
+}
+
 }  // namespace
 
-RolledFormat parquet_format(const std::string& path, const Shape& shape, const ToParquetOptions& options) {
+RolledFormat parquet_format(const std::string& path, ShapeOf shape, const ToParquetOptions& options) {
   if (path.ends_with(".gz") || path.ends_with(".zst")) {
     throw Error(
         "to_parquet(): cannot write '" + path +
         "', because a Parquet file is compressed inside. End the name with .parquet, and set the option compression");
   }
-  const auto writing = std::make_shared<ParquetWriting>();
+  const auto writing = prepare_writing(shape, options, false);
   writing->path = path;
   std::error_code ignored;
   writing->working_folder = std::filesystem::current_path(ignored);
-  writing->options = options;
-  writing->layout = RowLayout::of(shape);
-  writing->group_rows = options.row_group_rows.at_least(1, "to_parquet(): row_group_rows");
-  writing->properties = parquet::WriterProperties::Builder()
-                            .memory_pool(arrow::system_memory_pool())
-                            ->compression(codec_named(options.compression))
-                            ->dictionary_pagesize_limit(kMostDictionaryBytes)
-                            ->enable_page_checksum()
-                            ->build();
-  return {"to_parquet", "parquet 1 " + writing->layout.signature(),
-          [writing](const void* row, std::string& rows) { writing->layout.encode(row, rows); },
-          [writing](FileEncoder::Write write) {
-            // Not earlier, because a fresh start may remove the files.
-            std::call_once(writing->has_types, [&writing] { keep_earlier_types(*writing); });
-            return std::make_unique<ParquetEncoder>(writing, std::move(write));
-          }};
+  RolledFormat format{
+      .kind = "to_parquet", .signature = "parquet 1 " + writing->layout.signature(), .has_row_groups = true};
+  format.encode = [writing](const void* row, std::string& rows) { writing->layout.encode(row, rows); };
+  format.open = [writing](FileEncoder::Write write) {
+    settle_types(*writing);
+    return std::make_unique<ParquetEncoder>(writing, std::move(write));
+  };
+  format.describe = [writing, shape](bool is_persisted, std::string& out) mutable {
+    settle_types(*writing);
+    ToParquetOptions settled = writing->options;
+    bool packs = workers_may_pack(*writing, is_persisted);
+    SinkEncoder::describe(&read_parquet_encoder, out);
+    send_parquet_writer(SentSettings(out), shape, settled, packs);
+  };
+  return format;
 }
 
 }  // namespace penstock::detail

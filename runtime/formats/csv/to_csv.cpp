@@ -1,6 +1,8 @@
 #include "penstock/formats/to_csv.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
@@ -9,6 +11,7 @@
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/csv/separator.hpp"
 #include "runtime/formats/numbers.hpp"
+#include "runtime/formats/sent_settings.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -16,10 +19,13 @@ namespace {
 constexpr std::size_t kExactDigits = 15;        // of a spreadsheet
 constexpr std::size_t kLongestInFormula = 255;  // of Excel
 
+constexpr std::string_view kSignsOfNumbers = "0123456789.,eE+-%$() ";
+constexpr std::string_view kQuotedSigns = "\",;|\t\r\n";
+
 bool has_digit(std::string_view text) { return text.find_first_of("0123456789") != std::string_view::npos; }
 
 bool looks_like_number(std::string_view text) {
-  return has_digit(text) && text.find_first_not_of("0123456789.,eE+-%$() ") == std::string_view::npos &&
+  return has_digit(text) && text.find_first_not_of(kSignsOfNumbers) == std::string_view::npos &&
          text.find_first_of("eE") != 0 &&
          (text.find('-') == std::string_view::npos || text.find_first_of("eE") == text.rfind('-') - 1 ||
           text.rfind('-') == 0);
@@ -41,7 +47,16 @@ bool may_be_converted(std::string_view text) {
 
 class CsvWriter {
  public:
-  CsvWriter(CsvMembers members, ToCsvOptions options) : members_(std::move(members)), options_(std::move(options)) {}
+  CsvWriter(CsvMembers members, ToCsvOptions options) : members_(std::move(members)), options_(std::move(options)) {
+    for (std::size_t code = 0; code < classes_.size(); ++code) {
+      const auto c = static_cast<char>(code);
+      if (kSignsOfNumbers.find(c) == std::string_view::npos) classes_[code] |= kNotInNumber;
+      if (kQuotedSigns.find(c) != std::string_view::npos || c == options_.separator) classes_[code] |= kQuoted;
+      if (c == kCtrlZ || c == '"' || c == '=' || options_.keep_text) classes_[code] |= kRare;
+      if (code >= 0x80) classes_[code] |= kNotAscii;
+      if (std::string_view("' +-@\t\r\n#\xEF").find(c) != std::string_view::npos) classes_[code] |= kRareAtStart;
+    }
+  }
 
   std::string header() const {
     std::string line;
@@ -52,7 +67,8 @@ class CsvWriter {
     return line;
   }
 
-  void operator()(const void* record, std::string& line) const {
+  void operator()(const void* record, std::string& line) {
+    begin_ = line.size();
     if (members_.empty()) return write_cells(*static_cast<const std::vector<std::string>*>(record), line);
     for (const CsvMember& member : members_) {
       if (&member != &members_.front()) line += options_.separator;
@@ -64,10 +80,17 @@ class CsvWriter {
         shape.each(value, [&](const void*, const void* item) { write_value(shape.item(), item, true, line); });
       }
     }
-    if (line.size() < members_.size()) mark_as_record(line);
+    if (line.size() - begin_ < members_.size()) mark_as_record(line);
   }
 
  private:
+  // The classes of a byte, as bits.
+  static constexpr std::uint8_t kNotInNumber = 1;
+  static constexpr std::uint8_t kQuoted = 2;
+  static constexpr std::uint8_t kRare = 4;
+  static constexpr std::uint8_t kRareAtStart = 8;
+  static constexpr std::uint8_t kNotAscii = 16;
+
   void write_cells(const std::vector<std::string>& cells, std::string& line) const {
     for (const std::string& cell : cells) {
       if (&cell != &cells.front()) line += options_.separator;
@@ -76,6 +99,10 @@ class CsvWriter {
   }
 
   void write_value(const Shape& shape, const void* value, bool is_optional, std::string& line) const {
+    if (shape.kind == Shape::Kind::kString)
+      return write_string(*static_cast<const std::string*>(value), is_optional, line);
+    if (options_.separator == ',' && options_.decimal == '.' && !options_.keep_text && !is_text(shape))
+      return write_cell(shape, value, line);
     std::string text;
     write_cell(shape, value, text);
     if (is_text(shape)) return write_string(text, is_optional, line);
@@ -92,14 +119,30 @@ class CsvWriter {
     line.append(R"("="")").append(text).append(R"(""")");
   }
 
+  // Decides about most texts in one pass. Returns false if the text needs the rules below.
+  bool write_usual_string(std::string_view text, std::string& line) const {
+    unsigned all = 0;
+    for (const char c : text) all |= classes_[static_cast<unsigned char>(c)];
+    if ((all & (kNotInNumber | kRare)) != kNotInNumber || text.back() == ' ' ||
+        (classes_[static_cast<unsigned char>(text.front())] & kRareAtStart) != 0 ||
+        ((all & kNotAscii) != 0 && !is_utf8(text)))
+      return false;
+    if ((all & kQuoted) != 0) line += '"';
+    line += text;
+    if ((all & kQuoted) != 0) line += '"';
+    return true;
+  }
+
   // A reader could take a # for a comment, and Ctrl-Z for the end of the file.
   void write_string(std::string_view text, bool quotes_empty, std::string& line) const {
+    if (write_usual_string(text, line)) return;
     if (!is_utf8(text)) return write_string(valid_utf8(text), quotes_empty, line);
     if (options_.keep_text && may_be_converted(text)) return write_formula(text, line);
-    const bool needs_quotes =
-        text.empty() ? quotes_empty
-                     : (looks_like_number(text) && !(members_.empty() && is_plain_number(text))) ||
-                           (line.empty() && text.front() == '#') || text.find(kCtrlZ) != std::string_view::npos;
+    const bool needs_quotes = text.empty()
+                                  ? quotes_empty
+                                  : (looks_like_number(text) && !(members_.empty() && is_plain_number(text))) ||
+                                        (line.size() == begin_ && text.front() == '#') ||
+                                        text.find(kCtrlZ) != std::string_view::npos;
     write_text(text, needs_quotes, line);
   }
 
@@ -109,7 +152,7 @@ class CsvWriter {
     const bool has_guard = options_.guard_formulas && needs_guard(text);
     const bool has_quotes = text.empty() || needs_quotes
                                 ? needs_quotes
-                                : has_guard || text.find_first_of("\",;|\t\r\n") != std::string_view::npos ||
+                                : has_guard || text.find_first_of(kQuotedSigns) != std::string_view::npos ||
                                       text.find(options_.separator) != std::string_view::npos || text.front() == ' ' ||
                                       text.back() == ' ' || text.starts_with("\xEF\xBB\xBF") ||
                                       text.starts_with("sep=");
@@ -124,12 +167,27 @@ class CsvWriter {
     const auto member = std::ranges::find_if(members_, [](const CsvMember& each) {
       return each.shape().kind != Shape::Kind::kOptional || each.shape().item().kind != Shape::Kind::kString;
     });
-    if (member != members_.end()) line.insert(static_cast<std::size_t>(member - members_.begin()), "\"\"");
+    if (member != members_.end()) line.insert(begin_ + static_cast<std::size_t>(member - members_.begin()), "\"\"");
   }
 
   CsvMembers members_;
   ToCsvOptions options_;
+  std::array<std::uint8_t, 256> classes_{};
+  std::size_t begin_ = 0;  // of the present row, which may follow others
 };
+
+bool send_csv_writer(SentSettings sent, CsvMembers& members, ToCsvOptions& options) {
+  auto& [truncate, header, separator, decimal, guard_formulas, byte_order_mark, end_of_line, buffer_bytes, keep_text] =
+      options;
+  return sent.all(members, separator, decimal, guard_formulas, end_of_line, keep_text);
+}
+
+SinkEncoder read_csv_encoder(Decoder& in) {
+  CsvMembers members;
+  ToCsvOptions options;
+  if (!send_csv_writer(SentSettings(in), members, options)) return {};
+  return encoder_of_lines(CsvWriter(std::move(members), options), options.end_of_line);
+}
 
 }  // namespace
 
@@ -144,6 +202,10 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
     throw Error(R"(to_csv(): end_of_line must be "\n" or "\r\n")");
   if (const auto own = std::ranges::find_if(members, has_own_spelling); own != members.end())
     throw Error("to_csv(): the column " + quoted_start(own->name) + " has options, which are only for reading");
+  const auto describe = [members, sent = options](std::string& out) mutable {
+    SinkEncoder::describe(&read_csv_encoder, out);
+    send_csv_writer(SentSettings(out), members, sent);
+  };
   const CsvWriter writer(std::move(members), options);
   return {"to_csv",
           path,
@@ -153,7 +215,8 @@ RecordFile::Setup csv_file(const std::string& path, CsvMembers members, const To
           options.end_of_line,
           options.header ? writer.header() : "",
           options.byte_order_mark,
-          writer.header() + ' ' + options.separator + options.decimal + (options.end_of_line == "\n" ? "" : " CRLF")};
+          writer.header() + ' ' + options.separator + options.decimal + (options.end_of_line == "\n" ? "" : " CRLF"),
+          describe};
 }
 
 }  // namespace penstock::detail

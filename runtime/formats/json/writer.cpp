@@ -1,4 +1,5 @@
 // to_json() and to_jsonl().
+#include <algorithm>
 #include <cmath>
 #include <string>
 #include <string_view>
@@ -9,11 +10,17 @@
 #include "penstock/formats/to_jsonl.hpp"
 #include "runtime/formats/cells.hpp"
 #include "runtime/formats/numbers.hpp"
+#include "runtime/formats/sent_settings.hpp"
 
 namespace penstock::detail {
 namespace {
 
 void write_string(std::string_view text, std::string& out) {
+  const auto is_plain = [](unsigned char c) { return c >= 0x20 && c < 0x80 && c != '"' && c != '\\'; };
+  if (std::ranges::all_of(text, is_plain)) {
+    (out += '"').append(text) += '"';
+    return;
+  }
   if (!is_utf8(text)) return write_string(valid_utf8(text), out);
   out += '"';
   for (const char c : text) {
@@ -67,10 +74,18 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
   for (std::size_t i = 0; i < static_cast<std::size_t>(shape.count); ++i) write_item(nullptr, bytes + i * shape.size);
   if (shape.members == nullptr) return;
   for (const MemberShape& member : shape.members()) {
-    if (!member.name.empty()) out.append("\"").append(member.name).append("\":");
+    if (!member.name.empty()) {
+      (out += '"').append(member.name) += '"';
+      out += ':';
+    }
     write_json(member.shape(), bytes + member.offset, out);
     out += ',';
   }
+}
+
+SinkEncoder read_jsonl_encoder(Decoder& in) {
+  ShapeOf shape = nullptr;
+  return SentSettings(in).all(shape) ? encoder_of_lines(jsonl_file("", shape, {}).format, "\n") : SinkEncoder();
 }
 
 }  // namespace
@@ -114,9 +129,14 @@ void write_json(const Shape& shape, const void* value, std::string& out) {
   }
 }
 
-RecordFile::Setup jsonl_file(const std::string& path, const Shape& shape, const ToJsonlOptions& options) {
-  return {"to_jsonl", path, options.truncate, options.buffer_bytes,
-          [&shape](const void* record, std::string& line) { write_json(shape, record, line); }};
+RecordFile::Setup jsonl_file(const std::string& path, ShapeOf shape, const ToJsonlOptions& options) {
+  RecordFile::Setup setup{"to_jsonl", path, options.truncate, options.buffer_bytes};
+  setup.format = [shape](const void* record, std::string& out) { write_json(shape(), record, out); };
+  setup.describe = [shape](std::string& out) mutable {
+    SinkEncoder::describe(&read_jsonl_encoder, out);
+    SentSettings(out).all(shape);
+  };
+  return setup;
 }
 
 }  // namespace penstock::detail

@@ -72,34 +72,54 @@ Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& 
 // ---- open parts ----
 
 void Dataset::add(const void* row, const RowLabel& label, const Token& token, const Loop& loop) {
+  row_.clear();
+  if (row_.capacity() > kMostFlushBytes) row_.shrink_to_fit();
+  target_.format.encode(row, row_);
+  append({row_}, label, token, loop);
+}
+
+void Dataset::add(RowRun run, const Token& token, const Loop& loop) {
+  if (const Period own = pattern_.period_of(run.label.seconds);
+      own.start != run.period.start || own.end != run.period.end)
+    throw Unavailable("a worker has other rules for the time zone " + options_.time_zone +
+                      ". Install the same tzdata there");
+  const Part* const part = open_.find(run.label);
+  const bool fits = run.count + (part != nullptr ? part->rows : 0) <= options_.max_rows &&
+                    run.bytes + (part != nullptr ? part->bytes : 0) <= options_.max_bytes;
+  if (fits || run.sizes.empty()) {
+    const bool is_packed = !run.packed.empty();
+    return append({is_packed ? run.packed : run.rows, run.count, run.bytes, is_packed}, run.label, token, loop);
+  }
+  while (!run.sizes.empty()) append({run.take_row()}, run.label, token, loop);
+}
+
+void Dataset::append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop) {
   Part* part = open_.find(label);
-  const std::size_t before = part != nullptr ? part->buffer.size() : 0;
   bool is_alone = false;  // where the clocks go back over midnight, a row can be outside of its period
   if (buffered_.size() == buffered_.capacity()) buffered_.reserve(2 * buffered_.size() + 1);
   if (part == nullptr) {
-    std::string first;
-    target_.format.encode(row, first);
+    std::vector<Rows> first;
+    first.push_back({std::string(rows.content), 0, rows.is_packed});
     const Period period = pattern_.period_of(label.seconds);
     const std::string name = pattern_.name_of(label);
     check_same_mount(pattern_.root(), pattern_.path_of(name, 1).parent_path());
     part = &open_part(period, name, label.keys);
-    part->buffer = std::move(first);
+    part->buffers = std::move(first);
+    buffered_.push_back(part);
     part->opened = loop.now();
     is_alone = !open_.add(*part);
+  } else if (part->buffers.empty() || part->buffers.back().are_packed || rows.is_packed) {
+    spare_ = rows.content;
+    part->buffers.push_back({std::exchange(spare_, {}), 0, rows.is_packed});
+    if (part->buffers.size() == 1) buffered_.push_back(part);
   } else {
-    try {
-      target_.format.encode(row, part->buffer);
-    } catch (...) {
-      part->buffer.resize(before);
-      throw;
-    }
+    part->buffers.back().bytes += rows.content;
   }
-  const std::size_t bytes = part->buffer.size() - before;
-  if (part->buffered_rows++ == 0) buffered_.push_back(part);
-  buffered_bytes_ += bytes;
-  all_bytes_ += bytes;
-  part->bytes += bytes;
-  ++part->rows;
+  part->buffers.back().count += rows.count;
+  buffered_bytes_ += rows.content.size();
+  all_bytes_ += rows.bytes;
+  part->bytes += rows.bytes;
+  part->rows += rows.count;
   if (token) {
     part->tokens.push_back(token);
     ++open_tokens_;
@@ -127,7 +147,9 @@ Part& Dataset::open_part(Period period, const std::string& name, const std::stri
 
 void Dataset::add_empty_file() {
   if (!is_unused_file()) return;
-  close(*buffered_.emplace_back(&open_part({}, pattern_.name_of({}), "")));
+  Part& part = open_part({}, pattern_.name_of({}), "");
+  part.buffers.emplace_back();
+  close(*buffered_.emplace_back(&part));
 }
 
 std::filesystem::path Dataset::incomplete_path() const { return pattern_.example() += kIncompleteEnding; }
@@ -150,7 +172,8 @@ void Dataset::flush() {
   std::vector<Chunk> chunks;
   spool_.begin_writing();
   for (Part* const part : buffered_) {
-    chunks.push_back(spool_.add(part->last, part->buffer, part->buffered_rows));
+    Chunk& last = chunks.emplace_back(part->last);
+    for (const Rows& rows : part->buffers) last = spool_.add(last, rows);
     part->saved->change();
   }
   spool_.finish_writing();
@@ -158,8 +181,9 @@ void Dataset::flush() {
     Part& part = *buffered_[i];
     if (part.first_segment == 0) spool_.pin(part.first_segment = chunks[i].segment);
     part.last = chunks[i];
-    part.buffered_rows = 0;
-    std::string().swap(part.buffer);
+    if (i == 0 && part.buffers.back().bytes.capacity() <= kMostFlushBytes)
+      spare_ = std::move(part.buffers.back().bytes);
+    part.buffers.clear();
   }
   buffered_.clear();
   buffered_bytes_ = 0;
@@ -211,7 +235,7 @@ DiskWork Dataset::next_work(absl::FunctionRef<bool(std::uint64_t)> is_durable, b
   std::uint64_t bytes = 0;
   for (const Part* const part : closed_) {
     if (work.builds.size() == kMostBuilds || bytes >= kEnoughBytesToBuild) break;
-    if (part->buffered_rows > 0 || part->first_segment == 0) flush();
+    if (!part->buffers.empty()) flush();
     work.builds.push_back({part->last, spool_.new_file()});
     bytes += part->bytes;
   }

@@ -19,6 +19,7 @@
 #include "runtime/formats/rolled/open_parts.hpp"
 #include "runtime/formats/rolled/part_numbers.hpp"
 #include "runtime/formats/rolled/publisher.hpp"
+#include "runtime/formats/rolled/row_runs.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail::rolling {
@@ -30,10 +31,12 @@ class Dataset {
   Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& options);
 
   const RolledTarget& target() const { return target_; }
+  const RollOptions& options() const { return options_; }
   const Lease* lease() const { return lease_.get(); }
 
   // Changes nothing if the row is at fault. Holds the token until the file is published.
   void add(const void* row, const RowLabel& label, const Token& token, const Loop& loop);
+  void add(RowRun run, const Token& token, const Loop& loop);
   bool wants_flush() const;
   // Moves the buffers to the spool, or throws and keeps them.
   void flush();
@@ -71,6 +74,14 @@ class Dataset {
   std::size_t buffered_bytes() const { return buffered_bytes_; }
 
  private:
+  // Adds `count` rows to one file. They had `bytes` bytes before they were packed.
+  struct Addition {
+    std::string_view content;
+    std::size_t count = 1;
+    std::size_t bytes = content.size();
+    bool is_packed = false;
+  };
+  void append(const Addition& rows, const RowLabel& label, const Token& token, const Loop& loop);
   Part& open_part(Period period, const std::string& name, const std::string& keys);
   void close(Part& part);
   void stage(Part& part, WorkFile file, std::uint64_t save);
@@ -96,6 +107,8 @@ class Dataset {
   std::deque<Part*> closed_;
   std::deque<Part*> staged_;
   std::vector<Part*> buffered_;
+  std::string row_;
+  std::string spare_;                                      // the memory of a flushed buffer
   std::deque<std::pair<std::uint64_t, WorkFile>> unused_;  // each with the first save that does not need it
   std::vector<Token> published_tokens_;
   std::uint64_t all_bytes_ = 0;

@@ -3,11 +3,13 @@
 #include <zstd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <new>
 #include <string>
 #include <utility>
 
+#include "penstock/codec.hpp"
 #include "penstock/detail/formats/rolled_sink.hpp"
 #include "penstock/error.hpp"
 
@@ -15,23 +17,28 @@ namespace penstock::detail {
 namespace {
 
 constexpr std::size_t kCompressorBytes = std::size_t{128} << 10;
+// Fewer bytes compress badly on their own, so the sink compresses them together with their neighbours.
+constexpr std::size_t kLeastPackedText = std::size_t{32} << 10;
 
 class PlainEncoder final : public FileEncoder {
  public:
   explicit PlainEncoder(Write write) : write_(std::move(write)) {}
   void add(std::string_view rows, std::size_t /*count*/) override { write_(rows); }
+  void add_packed(std::string_view packed) override { write_(packed); }
   void finish() override {}
 
  private:
   const Write write_;
 };
 
+// A file has one gzip member, because some readers silently stop after the first. So packed rows are bare deflate blocks.
 class GzipEncoder final : public FileEncoder {
  public:
-  explicit GzipEncoder(Write write) : write_(std::move(write)), out_(kCompressorBytes, '\0') {
+  GzipEncoder(Write write, bool is_file) : write_(std::move(write)), is_file_(is_file), out_(kCompressorBytes, '\0') {
     constexpr int kLevel = 3;  // the best of zlib's fast method
-    constexpr int kWithGzipHeader = MAX_WBITS + 16;
-    if (deflateInit2_(&stream_, kLevel, Z_DEFLATED, kWithGzipHeader, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
+    constexpr int kWithoutHeader = -MAX_WBITS;
+    if (is_file) write_({"\x1F\x8B\x08\0\0\0\0\0\0\x03", 10});
+    if (deflateInit2_(&stream_, kLevel, Z_DEFLATED, kWithoutHeader, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
                       sizeof stream_) != Z_OK)
       throw std::bad_alloc();
   }
@@ -43,12 +50,32 @@ class GzipEncoder final : public FileEncoder {
     for (std::size_t at = 0; at < rows.size(); at += kCompressorBytes)
       pack(rows.substr(at, kCompressorBytes), Z_NO_FLUSH);
   }
-  void finish() override { pack({}, Z_FINISH); }
+  void add_packed(std::string_view packed) override {
+    Trailer other;
+    if (packed.size() < sizeof other) throw Error("spooled rows are damaged");
+    packed.copy(reinterpret_cast<char*>(&other), sizeof other, packed.size() - sizeof other);
+    pack({}, Z_FULL_FLUSH);  // later rows must not refer to earlier ones
+    write_(packed.substr(0, packed.size() - sizeof other));
+    trailer_.crc = static_cast<std::uint32_t>(crc32_combine(trailer_.crc, other.crc, other.size));
+    trailer_.size += other.size;
+  }
+  void finish() override {
+    pack({}, is_file_ ? Z_FINISH : Z_SYNC_FLUSH);
+    write_({reinterpret_cast<const char*>(&trailer_), sizeof trailer_});
+  }
 
  private:
+  struct Trailer {
+    std::uint32_t crc = 0;
+    std::uint32_t size = 0;  // wraps around
+  };
+
   void pack(std::string_view bytes, int flush) {
     stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
     stream_.avail_in = static_cast<uInt>(bytes.size());
+    if (!bytes.empty())
+      trailer_.crc = static_cast<std::uint32_t>(crc32(trailer_.crc, stream_.next_in, stream_.avail_in));
+    trailer_.size += stream_.avail_in;
     do {
       stream_.next_out = reinterpret_cast<Bytef*>(out_.data());
       stream_.avail_out = static_cast<uInt>(out_.size());
@@ -58,10 +85,13 @@ class GzipEncoder final : public FileEncoder {
   }
 
   const Write write_;
+  const bool is_file_;
   std::string out_;
   z_stream stream_{};
+  Trailer trailer_;
 };
 
+// Packed rows are a frame of their own.
 class ZstdEncoder final : public FileEncoder {
  public:
   explicit ZstdEncoder(Write write) : write_(std::move(write)), out_(kCompressorBytes, '\0') {
@@ -71,8 +101,14 @@ class ZstdEncoder final : public FileEncoder {
 
   void add(std::string_view rows, std::size_t /*count*/) override {
     for (ZSTD_inBuffer in{rows.data(), rows.size(), 0}; in.pos < in.size;) pack(in, ZSTD_e_continue);
+    if (!rows.empty()) ends_with_frame_ = false;
+  }
+  void add_packed(std::string_view packed) override {
+    finish();
+    write_(packed);
   }
   void finish() override {
+    if (std::exchange(ends_with_frame_, true)) return;
     for (ZSTD_inBuffer none{}; pack(none, ZSTD_e_end) > 0;) {
     }
   }
@@ -88,13 +124,27 @@ class ZstdEncoder final : public FileEncoder {
 
   const Write write_;
   std::string out_;
+  bool ends_with_frame_ = false;
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), &ZSTD_freeCCtx};
 };
 
-std::unique_ptr<FileEncoder> encoder_for_path(const std::string& path, FileEncoder::Write write) {
-  if (path.ends_with(".gz")) return std::make_unique<GzipEncoder>(std::move(write));
+std::unique_ptr<FileEncoder> encoder_for_path(const std::string& path, FileEncoder::Write write, bool is_file) {
+  if (path.ends_with(".gz")) return std::make_unique<GzipEncoder>(std::move(write), is_file);
   if (path.ends_with(".zst")) return std::make_unique<ZstdEncoder>(std::move(write));
   return std::make_unique<PlainEncoder>(std::move(write));
+}
+
+SinkEncoder read_compressing_encoder(Decoder& in) {
+  std::string path;
+  if (!in.read(path)) return {};
+  const bool compresses = path.ends_with(".gz") || path.ends_with(".zst");
+  return {SinkEncoder::read(in).add, [path, compresses](std::string_view rows, std::size_t count, std::string& out) {
+            if (!compresses || rows.size() < kLeastPackedText || rows.size() > UINT32_MAX) return;
+            const auto append = [&out](std::string_view bytes) { out += bytes; };
+            const auto encoder = encoder_for_path(path, append, false);
+            encoder->add(rows, count);
+            encoder->finish();
+          }};
 }
 
 }  // namespace
@@ -105,19 +155,19 @@ RolledFormat rolled_lines(const RecordFile::Setup& setup) {
   for (const char* const other : {".bz2", ".xz", ".zip", ".lz4", ".zstd", ".gzip"}) {
     if (setup.path.ends_with(other)) throw Error(subject + "the sink cannot write " + other + ". Use .gz or .zst");
   }
-  const auto encode = [setup, line = std::string()](const void* row, std::string& rows) mutable {
-    line.clear();
-    setup.format(row, line);
-    rows.append(line).append(setup.end_of_line);
-  };
   const std::string start =
       (setup.byte_order_mark ? "\xEF\xBB\xBF" : "") + (setup.header.empty() ? "" : setup.header + setup.end_of_line);
   const auto open = [start, path = setup.path](FileEncoder::Write write) {
-    auto encoder = encoder_for_path(path, std::move(write));
+    auto encoder = encoder_for_path(path, std::move(write), true);
     encoder->add(start, 0);
     return encoder;
   };
-  return {setup.kind, setup.layout, encode, open};
+  const auto describe = [path = setup.path, lines = setup.describe](bool /*is_persisted*/, std::string& out) {
+    SinkEncoder::describe(&read_compressing_encoder, out);
+    encode(path, out);
+    lines(out);
+  };
+  return {setup.kind, setup.layout, encoder_of_lines(setup.format, setup.end_of_line).add, open, describe};
 }
 
 }  // namespace penstock::detail

@@ -36,15 +36,16 @@ class Output final : public RolledOutput, CommittingSink {
   Output& operator=(const Output&) = delete;
 
   void write(const void* row, const RowLabel& label, Delivery& delivery) override {
-    check_room();
-    if (!has_finite_input_) has_finite_input_ = has_finite_input(node_);
-    files_.add(row, label, is_persisted_ ? Token() : delivery.token(), *node_.loop());
-    if (is_persisted_ && delivery.token()) tokens_.emplace_back(phase().next_save(), delivery.token());
-    if (has_flushed_ != phase().has_seen_last()) note_flush();
-    if (files_.wants_flush() && !phase().is_in_outage()) attempt([this] { files_.flush(); });
-    if (is_full() && (emits_.empty() || emits_.back().id() != delivery.id())) emits_.push_back(delivery.hold());
-    if ((has_work() && !flight_) || (files_.closed() > 0 && !work_) || has_ended_) driver_.step_soon();
-    driver_.tick_later();
+    take(delivery, [&](const Token& token) { files_.add(row, label, token, *node_.loop()); });
+  }
+
+  bool describe_encoder(std::string& out) override {
+    return !may_retry(node_) && describe_runs(files_.target(), files_.options(), is_persisted_, out);
+  }
+  bool wants_large_blocks() const override { return files_.target().format.has_row_groups; }
+  void write_encoded(std::string_view runs, Delivery& delivery) override {
+    while (!runs.empty())
+      take(delivery, [&](const Token& token) { files_.add(RowRun::take_from(runs), token, *node_.loop()); });
   }
 
   void on_watermark(EventNanos watermark) override {
@@ -116,6 +117,19 @@ class Output final : public RolledOutput, CommittingSink {
   bool needs_snapshots() const {
     return is_persisted_ &&
            !(gets_all_rows_again_ && phase().is_after_last() && tokens_.empty() && !driver_.is_forbidden());
+  }
+
+  template <class Add>
+  void take(Delivery& delivery, Add add) {
+    check_room();
+    if (!has_finite_input_) has_finite_input_ = has_finite_input(node_);
+    add(is_persisted_ ? Token() : delivery.token());
+    if (is_persisted_ && delivery.token()) tokens_.emplace_back(phase().next_save(), delivery.token());
+    if (has_flushed_ != phase().has_seen_last()) note_flush();
+    if (files_.wants_flush() && !phase().is_in_outage()) attempt([this] { files_.flush(); });
+    if (is_full() && (emits_.empty() || emits_.back().id() != delivery.id())) emits_.push_back(delivery.hold());
+    if ((has_work() && !flight_) || (files_.closed() > 0 && !work_) || has_ended_) driver_.step_soon();
+    driver_.tick_later();
   }
 
   void check_room() const {

@@ -29,8 +29,7 @@ struct Part {
   std::uint64_t number = 0;  // in its path, once it is staged
 
   // The rest is not saved.
-  std::string buffer;
-  std::size_t buffered_rows = 0;
+  std::vector<Rows> buffers;  // each becomes a chunk
   std::vector<Token> tokens;  // only without persist()
   TimePoint opened;
   std::uint64_t bytes_before = 0;  // of the whole sink, when it was opened

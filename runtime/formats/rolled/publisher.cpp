@@ -81,9 +81,9 @@ void build_all(const DiskWork& work, const RolledFormat& format, const std::atom
   for (const DiskWork::Build& build : work.builds) {
     EncodedBytes out(files.emplace_back(path_in(work.folder, build.file), kCreating));
     const auto encoder = format.open([&out](std::string_view bytes) { out.add(bytes); });
-    read_chunks(work.folder, build.last, [&](std::string_view rows, std::size_t count) {
+    read_chunks(work.folder, build.last, [&](const Rows& rows) {
       if (is_cancelled) throw Unavailable("the sink was destroyed");
-      encoder->add(rows, count);
+      rows.are_packed ? encoder->add_packed(rows.bytes) : encoder->add(rows.bytes, rows.count);
       out.check();
     });
     encoder->finish();

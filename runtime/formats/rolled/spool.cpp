@@ -17,6 +17,14 @@ constexpr unsigned kRunShift = 32;
 constexpr std::uint64_t kSegmentBytes = std::uint64_t{64} << 20;
 constexpr std::size_t kMostUnsyncedSegments = 16;
 
+constexpr std::uint64_t kPackedFlag = std::uint64_t{1} << 63;  // in the number of rows
+
+// A release that does not know packed rows refuses them, because their checksum differs.
+std::uint32_t checksum_of(const Rows& rows) {
+  const std::uint32_t sum = Checksum().add(rows.bytes).value();
+  return rows.are_packed ? ~sum : sum;
+}
+
 struct ChunkHead {
   std::uint32_t checksum() const {
     return Checksum().add(previous.segment).add(previous.offset).add(bytes).add(rows).value();
@@ -36,8 +44,7 @@ std::filesystem::path path_in(const std::filesystem::path& folder, WorkFile file
   return folder / absl::StrCat(".", absl::Hex(file, absl::kZeroPad16));
 }
 
-void read_chunks(const std::filesystem::path& folder, Chunk last,
-                 absl::FunctionRef<void(std::string_view, std::size_t)> use) {
+void read_chunks(const std::filesystem::path& folder, Chunk last, absl::FunctionRef<void(const Rows&)> use) {
   std::optional<DiskFile> file;
   WorkFile open = 0;
   const auto check = [&](bool is_intact) {
@@ -54,12 +61,14 @@ void read_chunks(const std::filesystem::path& folder, Chunk last,
           std::pair(head.previous.segment, head.previous.offset) < std::pair(last.segment, last.offset));
     chain.emplace_back(last, head);
   }
-  for (std::string rows; !chain.empty(); chain.pop_back()) {
+  for (Rows rows; !chain.empty(); chain.pop_back()) {
     const auto& [chunk, head] = chain.back();
-    rows.resize(head.bytes);
-    read(chunk.segment, chunk.offset + sizeof head, rows);
-    check(head.of_rows == Checksum().add(rows).value());
-    if (head.rows > 0) use(rows, head.rows);
+    rows.bytes.resize(head.bytes);
+    rows.count = head.rows & ~kPackedFlag;
+    rows.are_packed = (head.rows & kPackedFlag) != 0;
+    read(chunk.segment, chunk.offset + sizeof head, rows.bytes);
+    check(head.of_rows == checksum_of(rows));
+    if (rows.count > 0) use(rows);
   }
 }
 
@@ -133,11 +142,11 @@ void Spool::begin_writing() {
   open_ = std::move(file);
 }
 
-Chunk Spool::add(Chunk previous, std::string_view rows, std::size_t count) {
+Chunk Spool::add(Chunk previous, const Rows& rows) {
   const Chunk chunk{segments_.rbegin()->first, segments_.rbegin()->second.size + unwritten_.size()};
-  ChunkHead head{previous, rows.size(), count, Checksum().add(rows).value()};
+  ChunkHead head{previous, rows.bytes.size(), rows.count | (rows.are_packed ? kPackedFlag : 0), checksum_of(rows)};
   head.of_head = head.checksum();
-  unwritten_.append(reinterpret_cast<const char*>(&head), sizeof head).append(rows);
+  unwritten_.append(reinterpret_cast<const char*>(&head), sizeof head).append(rows.bytes);
   return chunk;
 }
 

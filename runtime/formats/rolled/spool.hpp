@@ -30,9 +30,15 @@ struct Chunk {
   std::uint64_t offset = 0;
 };
 
+// The content of a chunk.
+struct Rows {
+  std::string bytes = {};
+  std::size_t count = 0;
+  bool are_packed = false;  // see FileEncoder::add_packed()
+};
+
 // Passes the chunks up to `last` to `use`, from the first on. Any thread may call it.
-void read_chunks(const std::filesystem::path& folder, Chunk last,
-                 absl::FunctionRef<void(std::string_view rows, std::size_t count)> use);
+void read_chunks(const std::filesystem::path& folder, Chunk last, absl::FunctionRef<void(const Rows& rows)> use);
 
 class Spool {
  public:
@@ -44,7 +50,7 @@ class Spool {
 
   // The chunks between these two calls are written together. They are void if finish_writing() throws.
   void begin_writing();
-  Chunk add(Chunk previous, std::string_view rows, std::size_t count);
+  Chunk add(Chunk previous, const Rows& rows);
   void finish_writing();
 
   // Keeps this segment and all later ones.

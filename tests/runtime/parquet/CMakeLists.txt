@@ -12,7 +12,7 @@ endfunction()
 
 penstock_test_program(parquet_tool tool.cpp)
 target_link_libraries(parquet_tool PRIVATE penstock::parquet penstock::persist)
-foreach(name reading writing datasets)
+foreach(name reading writing datasets packed)
   penstock_parquet_test(${name} parquet_tool)
 endforeach()
 

@@ -139,6 +139,40 @@ int unspool(std::size_t count) {
   return 0;
 }
 
+// Prints a file of the rows in the input. A line "pack" or "add" says what happens to the rows before it.
+int join_packed_rows(const detail::RolledFormat& of_worker, const detail::RolledFormat& format) {
+  std::string description;
+  of_worker.describe(true, description);
+  const auto worker = detail::SinkEncoder::from(description);
+  const auto encoder = format.open([](std::string_view bytes) { std::cout << bytes; });
+  std::size_t count = 0;
+  for (std::string line, rows; std::getline(std::cin, line);) {
+    if (line.starts_with('{')) {
+      const auto row = penstock::parse_json<Everything>(line);
+      worker.add(&row, rows);
+      ++count;
+      continue;
+    }
+    std::string packed;
+    if (line == "pack") worker.pack(rows, count, packed);
+    line == "pack" ? encoder->add_packed(packed) : encoder->add(rows, count);
+    rows.clear();
+    count = 0;
+  }
+  encoder->finish();
+  return 0;
+}
+
+// The worker has another compression for Parquet, as an earlier run may have had.
+int join_packed_rows(const std::string& path) {
+  const detail::ShapeOf row = detail::parquet_row<Everything>();
+  if (path.ends_with(".parquet"))
+    return join_packed_rows(detail::parquet_format(path, row, {"zstd", 100}),
+                            detail::parquet_format(path, row, {"snappy", 100}));
+  const auto lines = detail::rolled_lines(detail::jsonl_file(path, row, {}));
+  return join_packed_rows(lines, lines);
+}
+
 // The time is the end of the window, and its key.
 int print_window(std::int64_t nanoseconds, const std::string& keeps) {
   using Window = penstock::KeyedWindowResult<penstock::EventTime, std::vector<std::uint8_t>>;
@@ -188,6 +222,7 @@ int main(int argc, char** argv) try {
   if (command == "copy") return copy_dataset(std::stol(words.at(1)));
   if (command == "watch") return watch_items(words.at(1));
   if (command == "unspool") return unspool(std::stoul(words.at(1)));
+  if (command == "join") return join_packed_rows(words.at(1));
   if (command == "window") return print_window(std::stol(words.at(1)), words.at(2));
   if (command == "each_kind") return write_each_kind();
   if (command == "library_of") return print_library_of(words.at(1));

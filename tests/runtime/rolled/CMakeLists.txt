@@ -1,4 +1,4 @@
-penstock_test(rolled_test LABEL unit SOURCES rolled_test.cpp LIBRARIES penstock::persist penstock::formats)
+penstock_test(rolled_test LABEL unit SOURCES encoders_test.cpp rolled_test.cpp LIBRARIES penstock::persist penstock::formats)
 target_compile_definitions(rolled_test PRIVATE ROLLED_SAMPLE="${CMAKE_CURRENT_SOURCE_DIR}/format_1")
 
 # A separate program, because it replaces system calls, and forks before it has a thread.

@@ -56,7 +56,7 @@ struct ToCsvOptions {
   bool byte_order_mark = false;
   // "\n" or "\r\n". Default: "\n".
   std::string end_of_line = "\n";
-  // Collects rows until they are larger than this number of bytes. Default: 0, which writes each row at once.
+  // Collects rows until they are larger than this number of bytes. Default: 0, which lets no row wait for further input.
   Size buffer_bytes = 0;
   // Writes ="00501" for texts that a spreadsheet could read as a number, date or truth value, and for integers with more than
   // 15 digits. Such a text has at most 255 bytes and no quote. from_csv() reads that back, but other programs do not. Default: false.

@@ -34,18 +34,18 @@ namespace penstock {
 struct ToJsonlOptions {
   // Removes the previous content of the file. Default: false, which appends to it.
   bool truncate = false;
-  // Collects lines until they are larger than this number of bytes. Default: 0, which writes each line at once.
+  // Collects lines until they are larger than this number of bytes. Default: 0, which lets no line wait for further input.
   Size buffer_bytes = 0;
 };
 
 namespace detail {
-RecordFile::Setup jsonl_file(const std::string& path, const Shape& shape, const ToJsonlOptions& options);
+RecordFile::Setup jsonl_file(const std::string& path, ShapeOf shape, const ToJsonlOptions& options);
 }  // namespace detail
 
 // Returns a sink for pipe() that writes a JSON Lines file.
 inline auto to_jsonl(std::string path, ToJsonlOptions options = {}) {
   return [path = std::move(path), options]<class T>(const Stream<T>& stream) {
-    const detail::Shape& shape = detail::shape_of<T, detail::ShapeUse::kWrite>();
+    const detail::ShapeOf shape = &detail::shape_of<T, detail::ShapeUse::kWrite>;
     return stream.template attach_sink<detail::RecordSink<T>>(detail::jsonl_file(path, shape, options), *stream.pin());
   };
 }
@@ -54,7 +54,7 @@ inline auto to_jsonl(std::string path, ToJsonlOptions options = {}) {
 template <class... By>
 auto to_jsonl(std::string pattern, Rolled<By...> how) {
   return [pattern = std::move(pattern), how = std::move(how)]<class T>(const Stream<T>& stream) {
-    const auto file = detail::jsonl_file(pattern, detail::shape_of<T, detail::ShapeUse::kWrite>(), {});
+    const auto file = detail::jsonl_file(pattern, &detail::shape_of<T, detail::ShapeUse::kWrite>, {});
     return detail::attach_rolled(stream, pattern, how, detail::rolled_lines(file));
   };
 }

@@ -19,6 +19,7 @@
 // a string that is not UTF-8, an invalid date, or more than 256 MiB. A full disk is an outage: see Unavailable in error.hpp.
 //
 // Thread safety: the thread that calls emit(), or the graph's loop, stores the rows on disk. A thread of the sink compresses them.
+// If the sink directly follows gather(), the workers that read a file do that instead.
 //
 // Example:
 //
@@ -40,7 +41,8 @@ namespace penstock {
 struct ToParquetOptions {
   // "snappy", "zstd", "gzip", "lz4", "brotli" or "none". Default: "snappy".
   std::string compression = "snappy";
-  // The rows of a row group. A group also ends at 64 MiB before compression. Default: 131,072.
+  // The rows of a row group. A group also ends at 64 MiB before compression. Workers that encode rows end a group with each
+  // block of the input, unless this is above its default. Default: 131,072.
   Size row_group_rows = 1 << 17;
   // Whether time points keep their nanoseconds, which Spark refuses. Otherwise they are rounded down to microseconds.
   // Default: they do, except for the start and the end of a window.
@@ -52,13 +54,13 @@ struct ToParquetOptions {
 namespace detail {
 
 // Throws Error for invalid options.
-RolledFormat parquet_format(const std::string& path, const Shape& shape, const ToParquetOptions& options);
+RolledFormat parquet_format(const std::string& path, ShapeOf shape, const ToParquetOptions& options);
 
 template <class T>
-const Shape& parquet_row() {
+ShapeOf parquet_row() {
   static_assert(shape_kind<T>() == Shape::Kind::kStruct || shape_kind<T>() == Shape::Kind::kTuple,
                 "a row of a Parquet file must be a struct without a constructor, base class, C array or bit-field");
-  return shape_of<T, ShapeUse::kWrite>();
+  return &shape_of<T, ShapeUse::kWrite>;
 }
 
 }  // namespace detail

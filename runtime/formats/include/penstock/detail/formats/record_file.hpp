@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "penstock/detail/nodes/text_file.hpp"
@@ -20,11 +21,12 @@ class RecordFile {
     std::string path;
     bool truncate = false;
     Size buffer_bytes = 0;
-    std::function<void(const void* record, std::string& line)> format = {};
+    std::function<void(const void* record, std::string& out)> format = {};  // appends
     std::string end_of_line = "\n";
     std::string header = {};  // the first line of the file, if it is not empty
     bool byte_order_mark = false;
-    std::string layout = {};  // rows with another one must not be in the same file
+    std::string layout = {};                              // rows with another one must not be in the same file
+    std::function<void(std::string& out)> describe = {};  // a SinkEncoder that makes the same lines
   };
 
   // Throws Error if the file cannot be opened, or has another header.
@@ -32,10 +34,15 @@ class RecordFile {
 
   // These throw Unavailable.
   void write(const void* record, const Token& token, const Loop* loop);
+  void write_lines(std::string_view lines, const Token& token, const Loop* loop) {
+    file_->append(lines, "", token, setup_.buffer_bytes, loop);
+  }
   void flush() { file_->flush(); }
   void end(NodeBase& sink) { file_->end(sink); }
 
   void saves(SavedState& saved);
+  void set_sink(NodeBase& sink) { file_->set_sink(sink); }
+  void describe(std::string& out) const { setup_.describe(out); }
   const std::string& path() const { return setup_.path; }
 
  private:
@@ -45,16 +52,25 @@ class RecordFile {
 };
 
 template <class T>
-class RecordSink : public Operator<RecordSink<T>, T, Nothing> {
+class RecordSink : public Operator<RecordSink<T>, T, Nothing>, public EncodingSink {
  public:
   RecordSink(NodeContext context, RecordFile::Setup setup, NodeBase& upstream)
       : Operator<RecordSink, T, Nothing>(std::move(context), setup.kind, kConsumingNode),
         file_(std::move(setup), has_finite_input(upstream)) {
     declare_output(*this, file_.path());
+    file_.set_sink(*this);
   }
 
   void receive(const T& value, Delivery& delivery) {
     file_.write(std::addressof(value), delivery.token(), this->loop());
+  }
+
+  bool describe_encoder(std::string& out) override {
+    file_.describe(out);
+    return !may_retry(*this);
+  }
+  void write_encoded(std::string_view lines, Delivery& delivery) override {
+    file_.write_lines(lines, delivery.token(), this->loop());
   }
 
   void flush(Delivery& delivery) {

@@ -21,17 +21,23 @@ class FileEncoder {
   virtual ~FileEncoder() = default;
   // `rows` has the results of `count` calls of RolledFormat::encode.
   virtual void add(std::string_view rows, std::size_t count) = 0;
+  // Takes rows that a worker has compressed: see RolledFormat::describe.
+  virtual void add_packed(std::string_view packed) = 0;
   virtual void finish() = 0;
 };
 
 struct RolledFormat {
   const char* kind;  // of the node; a string literal
   // Describes the result of `encode`. A restart refuses spooled rows with another signature.
-  std::string signature;
+  std::string signature = {};
   // Appends one row. An exception fails only that row.
-  std::function<void(const void* row, std::string& rows)> encode;
+  std::function<void(const void* row, std::string& rows)> encode = {};
   // An exception of the encoder stops the stream.
-  std::function<std::unique_ptr<FileEncoder>(FileEncoder::Write write)> open;
+  std::function<std::unique_ptr<FileEncoder>(FileEncoder::Write write)> open = {};
+  // Describes a SinkEncoder whose add() is `encode`. Its pack() compresses the rows, or appends nothing if that does not pay.
+  // With persist(), every program with the same signature must be able to use the result.
+  std::function<void(bool is_persisted, std::string& out)> describe = {};
+  bool has_row_groups = false;
 };
 
 }  // namespace penstock::detail

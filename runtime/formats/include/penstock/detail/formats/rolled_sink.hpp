@@ -1,6 +1,7 @@
 // The node of rolled output. It finds the time and the keys of each row, and leaves the rest to RolledOutput.
 #pragma once
 
+#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "penstock/detail/formats/record_file.hpp"
 #include "penstock/detail/formats/rolled_format.hpp"
@@ -22,12 +24,22 @@ struct RollOptions;
 
 namespace penstock::detail {
 
+struct RowLabel;
+
+// A member of the row that is its time or one of its keys.
+struct LabelMember {
+  std::ptrdiff_t offset = 0;
+  void (*add)(RowLabel& label, const void* member) = nullptr;
+};
+
 struct RolledTarget {
   std::string pattern;
   RolledFormat format;
   bool is_whole_file = false;  // then the pattern is a plain path
   bool has_time = false;
   std::size_t keys = 0;
+  std::vector<LabelMember> members =
+      {};  // for workers. They get no function, because it may use the state of the program.
 };
 
 // Says to which file a row belongs.
@@ -58,6 +70,9 @@ class RolledOutput {
   virtual ~RolledOutput() = default;
 
   virtual void write(const void* row, const RowLabel& label, Delivery& delivery) = 0;
+  virtual bool describe_encoder(std::string& out) = 0;
+  virtual bool wants_large_blocks() const = 0;
+  virtual void write_encoded(std::string_view runs, Delivery& delivery) = 0;
   virtual void on_watermark(EventNanos watermark) = 0;
   virtual void end(Delivery& delivery) = 0;
   virtual void before_exit(Delivery& delivery) = 0;
@@ -70,7 +85,7 @@ class RolledOutput {
 RolledFormat rolled_lines(const RecordFile::Setup& setup);
 
 template <class T, class... By>
-class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing> {
+class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing>, public EncodingSink {
   static_assert((std::is_invocable_v<By&, const T&> && ...),
                 "rolled_by() and by() need a member or a function of the row");
   static constexpr std::size_t kTimes =
@@ -82,6 +97,7 @@ class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing> {
       : Operator<RolledSink, T, Nothing>(context, target.format.kind, kConsumingNode), by_(std::move(by)) {
     target.has_time = kTimes > 0;
     target.keys = sizeof...(By) - kTimes;
+    std::apply([&](const By&... each) { (note_member(each, target), ...); }, by_);
     output_.reset(RolledOutput::make(*this, target, options));
   }
 
@@ -90,6 +106,10 @@ class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing> {
     std::apply([&](By&... by) { (label_.add(std::invoke(by, row)), ...); }, by_);
     output_->write(std::addressof(row), label_, delivery);
   }
+
+  bool describe_encoder(std::string& out) override { return output_->describe_encoder(out); }
+  bool wants_large_blocks() const override { return output_->wants_large_blocks(); }
+  void write_encoded(std::string_view runs, Delivery& delivery) override { output_->write_encoded(runs, delivery); }
 
   void start() override { this->need_loop({}); }
   EventNanos on_watermark(EventNanos watermark, Delivery& /*delivery*/) override {
@@ -103,6 +123,15 @@ class RolledSink final : public Operator<RolledSink<T, By...>, T, Nothing> {
   NodeBase::Holdup holdup() const override { return output_->holdup(); }
 
  private:
+  template <class F>
+  static void note_member(const F& /*function*/, RolledTarget& /*target*/) {}
+  template <class M, class Owner>
+    requires(std::is_object_v<M> && std::is_same_v<Owner, T>)
+  static void note_member(M Owner::*const& pointer, RolledTarget& target) {
+    target.members.push_back({std::bit_cast<std::ptrdiff_t>(pointer),
+                              [](RowLabel& label, const void* member) { label.add(*static_cast<const M*>(member)); }});
+  }
+
   std::tuple<By...> by_;
   RowLabel label_;
   Owned<RolledOutput> output_;

@@ -1,0 +1,166 @@
+#include "runtime/formats/rolled/row_runs.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <map>
+#include <memory>
+#include <optional>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/tasks/function_codec.hpp"
+#include "penstock/error.hpp"
+
+namespace penstock::detail::rolling {
+namespace {
+
+struct RunSettings {
+  std::string pattern;
+  std::string time_zone;
+  bool has_time = false;
+  std::uint64_t keys = 0;
+  std::uint64_t max_rows = 0;
+  std::uint64_t max_bytes = 0;
+};
+
+// Comes before each row until it is packed.
+struct RowHead {
+  std::uint32_t file = 0;
+  std::uint32_t size = 0;
+};
+
+class RunEncoder {
+ public:
+  static SinkEncoder make(Decoder& in) {
+    const auto made = std::make_shared<RunEncoder>();
+    if (!made->read(in)) return {};
+    return {[made](const void* row, std::string& rows) { made->add(row, rows); },
+            [made](std::string_view rows, std::size_t /*count*/, std::string& out) { made->pack(rows, out); }};
+  }
+
+ private:
+  struct File {
+    RowLabel label;
+    Period period;
+    std::string sizes = {};  // these two are empty between the calls of pack()
+    std::string rows = {};
+  };
+
+  bool read(Decoder& in) {
+    if (!in.read(settings_)) return false;
+    while (members_.size() < settings_.keys + (settings_.has_time ? 1 : 0)) {
+      LabelMember& member = members_.emplace_back();
+      member.add = reinterpret_cast<decltype(member.add)>(const_cast<void*>(decode_code(in)));
+      if (member.add == nullptr || !in.read(member.offset)) return false;
+    }
+    format_ = SinkEncoder::read(in);
+    if (members_.empty()) {
+      files_.emplace_back();
+    } else {
+      pattern_.emplace(RolledTarget{settings_.pattern, {"rolled_by"}, false, settings_.has_time, settings_.keys},
+                       settings_.time_zone);
+    }
+    return true;
+  }
+
+  void add(const void* row, std::string& rows) {
+    RowHead head{pattern_ ? file_of(row) : 0};
+    const std::size_t begin = rows.append(sizeof head, '\0').size();
+    format_.add(row, rows);
+    if (!std::in_range<std::uint32_t>(rows.size() - begin)) throw Error("the row is too large for a worker");
+    head.size = static_cast<std::uint32_t>(rows.size() - begin);
+    std::memcpy(&rows[begin - sizeof head], &head, sizeof head);
+  }
+
+  std::uint32_t file_of(const void* row) {
+    label_.keys.clear();
+    for (const LabelMember& member : members_) member.add(label_, static_cast<const char*>(row) + member.offset);
+    if (!recent_.contains(label_.seconds)) recent_ = pattern_->period_of(label_.seconds);
+    if (!recent_.contains(label_.seconds)) throw Error("the row is outside of its period");
+    auto& by_keys = numbers_[recent_.end];
+    if (const auto known = by_keys.find(label_.keys); known != by_keys.end()) return known->second;
+    pattern_->name_of(label_);  // throws if the row can have no file
+    files_.push_back({label_, recent_});
+    return by_keys[label_.keys] = static_cast<std::uint32_t>(files_.size() - 1);
+  }
+
+  void pack(std::string_view rows, std::string& out) {
+    std::vector<File*> used;
+    if (files_.size() == 1) files_.front().rows.reserve(rows.size());
+    for (RowHead head; !rows.empty(); rows.remove_prefix(sizeof head + head.size)) {
+      std::memcpy(&head, rows.data(), sizeof head);
+      File& file = files_.at(head.file);
+      if (file.sizes.empty()) used.push_back(&file);
+      append_bytes(head.size, file.sizes);
+      file.rows += rows.substr(sizeof head, head.size);
+    }
+    for (File* const file : used) write_run(*file, out);
+  }
+
+  void write_run(File& file, std::string& out) const {
+    std::string sizes = std::exchange(file.sizes, {});
+    std::string rows = std::exchange(file.rows, {});
+    const std::uint64_t count = sizes.size() / sizeof(RowHead::size);
+    const std::uint64_t bytes = rows.size();
+    std::string packed;
+    if (count <= settings_.max_rows && bytes <= settings_.max_bytes) format_.pack(rows, count, packed);
+    if (!packed.empty() && settings_.max_rows == SIZE_MAX && settings_.max_bytes >= RollOptions().max_bytes) {
+      sizes.clear();
+      rows.clear();
+    }
+    const auto write = [&out](const auto&... value) { (penstock::encode(value, out), ...); };
+    write(file.label.seconds, file.label.keys, file.period, count, bytes, packed, sizes, rows);
+  }
+
+  RunSettings settings_;
+  std::vector<LabelMember> members_;
+  SinkEncoder format_;
+  std::optional<PathPattern> pattern_;  // only if rows have a time or keys
+  RowLabel label_;
+  Period recent_{0, 0};
+  std::vector<File> files_;
+  std::map<std::int64_t, std::unordered_map<std::string, std::uint32_t>> numbers_;  // by end of period, and keys
+};
+
+}  // namespace
+
+RowRun RowRun::take_from(std::string_view& bytes) {
+  Decoder in(bytes);
+  const auto view = [&in](std::string_view& text) {
+    std::size_t size = 0;
+    return in.length(size, 1) && in.take(size, text);
+  };
+  RowRun run;
+  if (!in.read(run.label.seconds) || !in.read(run.label.keys) || !in.read(run.period) || !in.read(run.count) ||
+      !in.read(run.bytes) || !view(run.packed) || !view(run.sizes) || !view(run.rows) || run.count == 0 ||
+      run.sizes.size() % sizeof(RowHead::size) != 0)
+    throw Unavailable("the rows of a worker cannot be decoded: " + in.error());
+  bytes.remove_prefix(bytes.size() - in.left());
+  return run;
+}
+
+std::string_view RowRun::take_row() {
+  std::uint32_t size = 0;
+  std::memcpy(&size, sizes.data(), sizeof size);
+  sizes.remove_prefix(sizeof size);
+  const std::string_view row = rows.substr(0, size);
+  rows.remove_prefix(row.size());
+  return row;
+}
+
+bool describe_runs(const RolledTarget& target, const RollOptions& options, bool is_persisted, std::string& out) {
+  if (target.members.size() != target.keys + (target.has_time ? 1 : 0)) return false;
+  SinkEncoder::describe(&RunEncoder::make, out);
+  penstock::encode(
+      RunSettings{target.pattern, options.time_zone, target.has_time, target.keys, options.max_rows, options.max_bytes},
+      out);
+  for (const LabelMember& member : target.members) {
+    encode_code(reinterpret_cast<const void*>(member.add), out);
+    penstock::encode(member.offset, out);
+  }
+  target.format.describe(is_persisted, out);
+  return true;
+}
+
+}  // namespace penstock::detail::rolling
