@@ -24,6 +24,9 @@ penstock_public_library(penstock_client
   blocks/epochs.cpp
   blocks/fold_target.cpp
   blocks/route.cpp
+  keyed/key_calls.cpp
+  keyed/keyed_rounds.cpp
+  keyed/round_tasks.cpp
   streams/accumulate_tasks.cpp
   streams/batch_call.cpp
   streams/in_order.cpp

@@ -14,11 +14,20 @@ bool has_timer(KeyTimers::Own& own, EventNanos time) {
 
 }  // namespace
 
-void KeyTimers::set(Own& own, EventNanos time, EventNanos now) {
+void check_timed_keys(NodeBase& upstream, const KeyedProcessOptions& options) {
+  require_times("keyed_process", upstream);
+  if (options.expire_after)
+    throw Error("keyed_process(): expire_after is not possible with timers. Call context.forget() in a timer");
+}
+
+void TimerKeeper::set(Own& own, EventNanos time, EventNanos now) {
   if (time <= now)
     throw Error("wake_at(): the time " + text_of_time(time) + " must be after context.time(), which is " +
                 text_of_time(now));
-  if (has_timer(own, time)) return;
+  if (!has_timer(own, time)) set_new(own, time);
+}
+
+void KeyTimers::set_new(Own& own, EventNanos time) {
   if (all_.size() >= limit_) refuse_more(node_, "timers", "max_timers", limit_);
   add({time, ++last_number_, &own});
 }

@@ -133,6 +133,17 @@ void accumulate(Clock::time_point end) {
   check.end(feed(source, end, __func__));
 }
 
+void keyed_states(Clock::time_point end) {
+  penstock::Stream<std::int64_t> source;
+  Check check([](std::int64_t i) { return (i / 7 + 1) * (i % 7 + i) / 2; });
+  const auto add = [](std::int64_t& sum, std::int64_t x) { return sum += x; };
+  source.scatter()
+      .keyed_process([](std::int64_t x) { return x % 7; }, std::int64_t{0}, add)
+      .gather()
+      .sink(std::ref(check));
+  check.end(feed(source, end, __func__));
+}
+
 void windows(Clock::time_point end) {
   penstock::Stream<std::int64_t> source;
   // The first two windows are shorter.
@@ -170,7 +181,7 @@ int main(int argc, char** argv) {
   const auto client = penstock::Client::connect(argv[1]);
   const auto end = Clock::now() + std::chrono::seconds(std::atoi(argv[2]));
   std::vector<std::thread> threads;
-  for (const auto run : {map_and_branch, accumulate, windows, large_values, misbehaving_tasks})
+  for (const auto run : {map_and_branch, accumulate, keyed_states, windows, large_values, misbehaving_tasks})
     threads.emplace_back(run, end);
   for (std::thread& thread : threads) thread.join();
   std::cout << "{\"elements\": " << emitted << ", \"lost\": " << lost << ", \"duplicated\": " << duplicated

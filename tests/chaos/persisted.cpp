@@ -96,6 +96,19 @@ int run_job(const penstock::Client& client, const std::string& input, const std:
   const auto balances = orders.keyed_accumulate(account_of, add_order, std::int64_t{0}).named("balances");
   balances.gather().map(balance_line).sink_to_textfile(folder + "/balances.txt", {.buffer_bytes = 4096}).named("out");
 
+  const auto on_order = [](std::int64_t& sum, const auto& order, auto& context) {
+    sum = add_order(sum, order);
+    context.cancel_timers();
+    context.wake_at(context.time() + 500ms);
+  };
+  const auto on_pause = [](std::int64_t& sum, auto& context) {
+    context.emit(sum);
+    if (sum % 3 == 0) context.forget();
+  };
+  const auto pauses =
+      orders.keyed_process<std::int64_t>(account_of, std::int64_t{0}, on_order, on_pause, {.process_late = true});
+  write(pauses.named("pauses").gather(), "pauses.txt");
+
   const auto amounts = orders.map(amount_of);
   write(amounts.accumulate(std::plus<std::int64_t>(), std::int64_t{0}).named("total").gather(), "totals.txt");
   const auto batches = amounts.partition(7).named("batches").map(sum_of);

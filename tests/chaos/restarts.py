@@ -11,7 +11,8 @@ from disk import Disk
 
 Job = collections.namedtuple("Job", "arguments orders longest_delay garbage outputs")  # the first output shows the progress
 NODES = Job([], 4000, 3000, 0.02,
-            ["totals.txt", "balances.txt", "batches.txt", "windows.txt", "late.txt", "bad.txt", "rejected.txt"])
+            ["totals.txt", "balances.txt", "batches.txt", "pauses.txt",
+             "windows.txt", "late.txt", "bad.txt", "rejected.txt"])
 BLOCKS = Job(["blocks"], 80_000, 6000, 0.001, ["late.txt", "windows.txt", "bad.txt"])
 PATIENCE = 60  # seconds; for one run, and for collecting the evidence after the time is over
 # Without so many of each, equal files prove too little.

@@ -33,6 +33,7 @@ set(compile_fail_cases
   distributed_scatter
   distributed_sink
   distributed_sink_to_vector
+  distributed_interval_join
   distributed_keyed_process
   distributed_union_type
   distributed_window

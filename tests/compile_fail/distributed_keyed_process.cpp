@@ -1,9 +1,8 @@
-// expect: joins in event time, look_up() and keyed_process() run in this process
+// expect: this lambda captures a reference
 #include <penstock/penstock.hpp>
-// This line keeps the precompiled header first.
-#include <penstock/event_time.hpp>
 
 int main() {
-  penstock::Stream<int>().scatter().keyed_process<int>([](int n) { return n; }, 0, [](int&, int, auto&) {},
-                                                       [](int&, auto&) {});
+  int total = 0;
+  penstock::Stream<int>().scatter().keyed_process([](int n) { return n; }, 0,
+                                                  [&total](int&, int n) { return total += n; });
 }

@@ -40,6 +40,7 @@ void windows(const Hits& hits) {
 }
 
 void with_workers(const Hits& hits) {
+  hits.scatter().keyed_process(&Hit::url, 0, [](int& count, const Hit&) { return ++count; }).gather();
   hits.scatter().event_time(&Hit::time, {.max_delay = 5s}).tumbling(1min).by(&Hit::url).count().gather().sink(print);
 }
 

@@ -197,6 +197,13 @@ class DistributedStream : public detail::NotOnFutures<T> {
   template <class K = Function, class F = Function, class State, class... Extra>
   auto keyed_accumulate(const K& key, const F& function, const State& start, KeyOptions options,
                         const Extra&... extra) const;
+  // Calls function(state, x) on a worker, with the state of the key of x. See distributed_keyed_process.hpp.
+  template <class Out = void, class K = Function, class State, class F = Function>
+  auto keyed_process(K key, State start, F function, const KeyedProcessOptions& options = {}) const;
+  // The same in the order of event time, with timers for each key. See distributed_keyed_process.hpp.
+  template <class Out = void, class K = Function, class State, class E = Function, class W = Function>
+    requires(!std::is_same_v<W, KeyedProcessOptions>)
+  auto keyed_process(K key, State start, E on_element, W on_timer, const KeyedProcessOptions& options = {}) const;
 
   // ---- in the client, over futures ----
 
@@ -449,4 +456,5 @@ class DistributedStream : public detail::NotOnFutures<T> {
 
 #include "penstock/detail/distributed_impl.hpp"
 #include "penstock/distributed_event_time.hpp"
+#include "penstock/distributed_keyed_process.hpp"
 #include "penstock/distributed_window.hpp"

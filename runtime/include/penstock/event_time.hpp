@@ -138,9 +138,7 @@ struct TimeDoor {
     if constexpr (std::is_void_v<Out>) {
       return refused_stream();
     } else {
-      require_times("keyed_process", *stream.pin());
-      if (options.expire_after)
-        throw Error("keyed_process(): expire_after is not possible with timers. Call context.forget() in a timer");
+      check_timed_keys(*stream.pin(), options);
       auto& node = stream.template attach<KeyedProcessNode<T, Out, K, State, E, W>>(
           std::move(key), std::move(start), std::move(on_element), std::move(on_timer), options);
       return EventResults<Out, T>(stream.handle(node), &node.late());

@@ -5,7 +5,8 @@
 // loop has ended. A read does not count as a use of its key.
 //
 // Nothing waits for input. So a table that is still loading has only its rows so far, keyed_process() in event time lacks the
-// elements that wait for the watermark, and keyed_accumulate() after scatter() lacks those in flight. A shard has only its own keys.
+// elements that wait for the watermark, and a node after scatter() lacks those in flight. There, a key of keyed_process() that is about
+// to be forgotten may keep an older state until then. A shard has only its own keys.
 //
 // Parameters:
 // - Key: the result type of the node's key function.

@@ -97,24 +97,11 @@ class NotOnFutures : public RemoteStream {
   auto look_up(const Row& table, const LookUpOptions& options = {}) const {
     return here<Row>().look_up(table.gather(), options);
   }
-  template <class Out = void, class K, class State, class F>
-  auto keyed_process(const K& key, const State& start, const F& function,
-                     const KeyedProcessOptions& options = {}) const {
-    return here<F>().template keyed_process<Out>(key, start, function, options);
-  }
-  template <class Out = void, class K, class State, class E, class W>
-    requires(!std::is_same_v<W, KeyedProcessOptions>)
-  auto keyed_process(const K& key, const State& start, const E& on_element, const W& on_timer,
-                     const KeyedProcessOptions& options = {}) const {
-    return here<E>().template keyed_process<Out>(key, start, on_element, on_timer, options);
-  }
 
  private:
   template <class U>
   auto here() const {
-    static_assert(kNever<U>,
-                  "joins in event time, look_up() and keyed_process() run in this process: use them before scatter() "
-                  "or after gather()");
+    static_assert(kNever<U>, "joins in event time run in this process: use them before scatter() or after gather()");
     return this_stream().gather();
   }
   const DistributedStream<T>& this_stream() const { return static_cast<const DistributedStream<T>&>(*this); }

@@ -4,7 +4,8 @@
 //   out  ------------7--|      an alert when it has been silent for 5
 //
 // Use it for rules that windows and joins cannot express, such as "alert if a sensor is silent for five minutes". Without timers,
-// you need no event time: see nodes/keyed_process.hpp. The application can read the states: see key_states.hpp.
+// you need no event time: see nodes/keyed_process.hpp. The application can read the states: see key_states.hpp. After scatter(),
+// the functions run on workers: see distributed_keyed_process.hpp.
 //
 // The stream needs event_time() before it: see event_time.hpp. Elements wait until the watermark has passed them. So the
 // functions get elements and timers in the order of their times, whatever the order of arrival. At equal times, timers
@@ -46,6 +47,7 @@
 
 #include <any>
 #include <cstddef>
+#include <type_traits>
 #include <utility>
 
 #include "penstock/detail/nodes/state_access.hpp"
@@ -81,14 +83,16 @@ class KeyContext {
 
  private:
   template <class, class, class, class, class, class>
+  friend class detail::TimedKeyCalls;
+  template <class, class, class, class, class, class, class>
   friend class detail::KeyedProcessNode;
 
-  KeyContext(const K& key, detail::KeyTimers& timers, detail::KeyTimers::Own& own, detail::Stamp stamp, bool has_ended,
-             detail::DueResults<Out>& due)
+  KeyContext(const K& key, detail::TimerKeeper& timers, detail::KeyTimers::Own& own, detail::Stamp stamp,
+             bool has_ended, detail::DueResults<Out>& due)
       : key_(key), timers_(timers), own_(own), stamp_(std::move(stamp)), has_ended_(has_ended), due_(due) {}
 
   const K& key_;
-  detail::KeyTimers& timers_;
+  detail::TimerKeeper& timers_;
   detail::KeyTimers::Own& own_;
   const detail::Stamp stamp_;
   const bool has_ended_;
@@ -99,9 +103,14 @@ class KeyContext {
 
 namespace detail {
 
-template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
-class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, OnElement, OnTimer>, T, Out>,
-                         public StateAccess {
+// Derived is a subclass with its own receive(), or void.
+template <class T, class Out, class Key, class State, class OnElement, class OnTimer, class Derived>
+class KeyedProcessNode
+    : public Operator<std::conditional_t<std::is_void_v<Derived>,
+                                         KeyedProcessNode<T, Out, Key, State, OnElement, OnTimer>, Derived>,
+                      T, Out>,
+      public StateAccess {
+  friend Derived;
   using K = KeyOf<Key, T>;
   using Context = KeyContext<K, Out>;
   static_assert(std::is_invocable_v<const OnElement&, State&, const T&, Context&> &&
@@ -112,7 +121,7 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
  public:
   KeyedProcessNode(const NodeContext& context, Key key, State start, OnElement on_element, OnTimer on_timer,
                    const KeyedProcessOptions& options)
-      : Operator<KeyedProcessNode, T, Out>(context, "keyed_process", kWindowingNode),
+      : KeyedProcessNode::Operator(context, "keyed_process", kWindowingNode),
         StateAccess(&slots_, typeid(&slots_)),
         key_(std::move(key)),
         start_(std::move(start)),
@@ -125,13 +134,9 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    const EventNanos time = required_time(*this, delivery);
-    late_.count_input();
-    const bool is_late = time < figures_.watermark();
+    const bool is_late = check_arrival(delivery);
     if (is_late && !processes_late_) return late_.take<T>(std::forward<U>(value), figures_.watermark(), delivery);
-    if (!is_late && waiting_.size() >= max_elements_)
-      refuse_more(*this, "elements that wait", "max_elements", max_elements_);
-    waiting_.add(time, Item{keep<T>(std::forward<U>(value)), delivery.token()});
+    waiting_.add(delivery.event_time(), Item{keep<T>(std::forward<U>(value)), delivery.token()});
     if (is_late) run_until(figures_.watermark(), true, delivery);
   }
 
@@ -183,6 +188,15 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
   using Slot = KeySlot<K, State>;
   using Row = typename SavedTable<Slot>::Row;
 
+  // Returns whether the element is late.
+  bool check_arrival(const Delivery& delivery) {
+    const EventNanos time = required_time(*this, delivery);
+    late_.count_input();
+    if (time < figures_.watermark()) return true;
+    if (waiting_.size() >= max_elements_) refuse_more(*this, "elements that wait", "max_elements", max_elements_);
+    return false;
+  }
+
   void run_until(EventNanos watermark, bool is_late, Delivery& delivery) {
     for (;;) {
       const bool has_element = waiting_.has_before(watermark);
@@ -201,21 +215,25 @@ class KeyedProcessNode : public Operator<KeyedProcessNode<T, Out, Key, State, On
     T& value = first.item.value;
     const WithStamp own(delivery, {std::move(first.item.token), first.time});
     try {
-      const auto on_element = [&](State& state, Context& context) {
-        context.is_late_ = is_late;
-        detail::invoke(on_element_, state, std::as_const(value), context);
-      };
-      DueResults<Out> due;
-      {
-        const Change change(*this);
-        call(slot_of(detail::invoke(key_, std::as_const(value))), false, delivery, on_element, due);
-      }
-      due.push(*this, delivery);
+      process(value, is_late, delivery);
     } catch (...) {
       std::any element;
       if constexpr (kRetriable<T>) element = Carefully<T>::to_any(std::addressof(value), true);
       this->give_up(std::current_exception(), std::move(element), delivery);
     }
+  }
+
+  void process(const T& value, bool is_late, Delivery& delivery) {
+    const auto on_element = [&](State& state, Context& context) {
+      context.is_late_ = is_late;
+      detail::invoke(on_element_, state, value, context);
+    };
+    DueResults<Out> due;
+    {
+      const Change change(*this);
+      call(slot_of(detail::invoke(key_, value)), false, delivery, on_element, due);
+    }
+    due.push(*this, delivery);
   }
 
   void wake(Row& slot, EventNanos time, bool has_ended, Delivery& delivery) {

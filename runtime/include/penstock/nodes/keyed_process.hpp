@@ -5,7 +5,8 @@
 //
 // The function changes the state in place, so a large state is never copied. It gets the elements in the order of their arrival,
 // and each result has the event time of its element, if that has one. For timers and the order of event time, see
-// event_time/keyed_process.hpp. The application can read the states: see key_states.hpp.
+// event_time/keyed_process.hpp. The application can read the states: see key_states.hpp. After scatter(), the function runs on
+// workers: see distributed_keyed_process.hpp.
 //
 // The function may take a context as its third argument, which is valid during the call:
 // - context.key() returns the key.
@@ -48,16 +49,20 @@
 namespace penstock {
 namespace detail {
 
-// With kReturns, the function returns its output.
-template <class T, class Out, bool kReturns, class Key, class State, class F>
-class KeyedStepNode : public Operator<KeyedStepNode<T, Out, kReturns, Key, State, F>, T, Out>, public StateAccess {
+// With kReturns, the function returns its output. Derived is a subclass with its own receive() and expire(), or void.
+template <class T, class Out, bool kReturns, class Key, class State, class F, class Derived = void>
+class KeyedStepNode
+    : public Operator<
+          std::conditional_t<std::is_void_v<Derived>, KeyedStepNode<T, Out, kReturns, Key, State, F>, Derived>, T, Out>,
+      public StateAccess {
+  friend Derived;
   using K = KeyOf<Key, T>;
   using Context = StepContext<K, std::conditional_t<kReturns, void, Out>>;
   using Slot = UsedState<State>;
 
  public:
   KeyedStepNode(const NodeContext& context, Key key, State start, F function, const KeyedProcessOptions& options)
-      : Operator<KeyedStepNode, T, Out>(context, "keyed_process", kConsumingNode),
+      : KeyedStepNode::Operator(context, "keyed_process", kConsumingNode),
         StateAccess(&slots_, typeid(&slots_)),
         key_(std::move(key)),
         start_(std::move(start)),
@@ -65,15 +70,16 @@ class KeyedStepNode : public Operator<KeyedStepNode<T, Out, kReturns, Key, State
         max_keys_(options.max_keys.at_least(1, "keyed_process(): max_keys")),
         expiry_(method<&KeyedStepNode::expire>(this), options) {}
 
-  void receive(const T& value, Delivery& delivery) {
+  void receive(const T& value, Delivery& delivery) { process(value, expiry_.now(), delivery); }
+  void process(const T& value, Duration now, Delivery& delivery) {
     const K& key = detail::invoke(key_, value);
     Context context(key);
     if constexpr (kReturns) {
-      Out result = step(value, context);
+      Out result = step(value, now, context);
       if (context.forgets()) forget(key);
       this->push_down(std::move(result), delivery);
     } else {
-      step(value, context);
+      step(value, now, context);
       if (context.forgets()) forget(key);
       for (auto&& result : context.emitted()) this->push_down(std::move(result), delivery);
     }
@@ -106,11 +112,10 @@ class KeyedStepNode : public Operator<KeyedStepNode<T, Out, kReturns, Key, State
     bool& is_running;
   };
 
-  auto step(const T& value, Context& context) {
+  auto step(const T& value, Duration now, Context& context) {
     if (std::exchange(is_running_, true)) refuse_nested_step(*this);
     const Running until_the_end{is_running_};
     const Change change(*this);
-    const Duration now = expiry_.now();
     if (expiry_.is_on()) drop_idle(now);  // a busy loop delays the timer
     if (slots_.size() >= max_keys_ && slots_.find(checked_key(context.key())) == nullptr) refuse_key(*this, max_keys_);
     Slot& slot = slots_.use(
@@ -133,7 +138,7 @@ class KeyedStepNode : public Operator<KeyedStepNode<T, Out, kReturns, Key, State
     while (slots_.size() > 0 && expiry_.is_due(slots_.oldest().used, now)) slots_.drop_oldest();
   }
 
-  void expire() {
+  virtual void expire() {
     const Change change(*this);
     drop_idle(expiry_.now());
     if (slots_.size() > 0) expiry_.watch(slots_.oldest().used);
@@ -148,34 +153,41 @@ class KeyedStepNode : public Operator<KeyedStepNode<T, Out, kReturns, Key, State
   bool is_running_ = false;
 };
 
+// Returns the type of the output, or void after a compiler error.
+template <class T, class Out, class K, class State, class F>
+auto step_output() {
+  using Context = StepContext<KeyOf<K, T>, Out>;
+  if constexpr (!Known<T> || !KeyCall<K, T>::kFits) {
+    return std::type_identity<void>();
+  } else if constexpr (!StepFunction<F, State, T, Context> || CopiesState<F, State, T, Context>) {
+    static_assert(std::is_void_v<F>,
+                  "keyed_process(key, start, f) needs f(State& state, const T& element) or f(State& state, const T& "
+                  "element, auto& context), where State is the type of start. f must not be mutable");
+    return std::type_identity<void>();
+  } else {
+    using Result = decltype(detail::run_step(std::declval<const F&>(), std::declval<State&>(), std::declval<const T&>(),
+                                             std::declval<Context&>()));
+    constexpr bool kReturns = std::is_void_v<Out>;
+    constexpr bool kFits = kReturns != std::is_void_v<Result> && !AwaitableResult<Result>;
+    static_assert(kFits,
+                  "the function of keyed_process(...) must return its output, and that of keyed_process<Out>(...) must "
+                  "return nothing and call context.emit(). Neither can be a coroutine");
+    return std::conditional<kFits, std::conditional_t<kReturns, Result, Out>, void>();
+  }
+}
+
 }  // namespace detail
 
 template <class T>
 template <class Out, class K, class State, class F>
 auto Stream<T>::keyed_process(K key, State start, F function, const KeyedProcessOptions& options) const {
   using Kept = detail::Stored<State>;
-  using Context = detail::StepContext<detail::KeyOf<K, T>, Out>;
-  if constexpr (!detail::Known<T> || !detail::KeyCall<K, T>::kFits) {
-    return detail::refused_stream();
-  } else if constexpr (!detail::StepFunction<F, Kept, T, Context> || detail::CopiesState<F, Kept, T, Context>) {
-    static_assert(std::is_void_v<F>,
-                  "keyed_process(key, start, f) needs f(State& state, const T& element) or f(State& state, const T& "
-                  "element, auto& context), where State is the type of start. f must not be mutable");
+  using Result = typename decltype(detail::step_output<T, Out, K, Kept, F>())::type;
+  if constexpr (std::is_void_v<Result>) {
     return detail::refused_stream();
   } else {
-    using Result =
-        decltype(detail::run_step(function, std::declval<Kept&>(), std::declval<const T&>(), std::declval<Context&>()));
-    constexpr bool kReturns = std::is_void_v<Out>;
-    constexpr bool kFits = kReturns != std::is_void_v<Result> && !detail::AwaitableResult<Result>;
-    static_assert(kFits,
-                  "the function of keyed_process(...) must return its output, and that of keyed_process<Out>(...) must "
-                  "return nothing and call context.emit(). Neither can be a coroutine");
-    if constexpr (kFits) {
-      using Node = detail::KeyedStepNode<T, std::conditional_t<kReturns, Result, Out>, kReturns, K, Kept, F>;
-      return handle(attach<Node>(std::move(key), std::move(start), std::move(function), options));
-    } else {
-      return detail::refused_stream();
-    }
+    using Node = detail::KeyedStepNode<T, Result, std::is_void_v<Out>, K, Kept, F>;
+    return handle(attach<Node>(std::move(key), std::move(start), std::move(function), options));
   }
 }
 

@@ -7,14 +7,20 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/tables/sorted_runs.hpp"
+#include "penstock/event_time/options.hpp"
 
 namespace penstock::detail {
 
-template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
+template <class T, class Out, class Key, class State, class OnElement, class OnTimer, class Derived = void>
 class KeyedProcessNode;
+template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
+class TimedKeyCalls;
 
-// Timers with equal times fire in the order in which they were set.
-class KeyTimers {
+// Throws Error unless keyed_process() with timers can follow this node.
+void check_timed_keys(NodeBase& upstream, const KeyedProcessOptions& options);
+
+// Takes the calls of a KeyContext.
+class TimerKeeper {
  public:
   struct Own;
   struct Timer {
@@ -29,17 +35,32 @@ class KeyTimers {
     SortedRuns<Timer> timers;
   };
 
+  // Throws Error if the time is not after `now`, or at the limit.
+  void set(Own& own, EventNanos time, EventNanos now);
+  virtual void cancel(Own& own) = 0;
+
+ protected:
+  ~TimerKeeper() = default;
+
+ private:
+  virtual void set_new(Own& own, EventNanos time) = 0;
+};
+
+// Timers with equal times fire in the order in which they were set.
+class KeyTimers final : public TimerKeeper {
+ public:
   KeyTimers(const NodeBase& node, std::size_t limit) : node_(node), limit_(limit) {}
 
   std::size_t size() const { return all_.size(); }
-  // Throws Error if the time is not after `now`, or at the limit.
-  void set(Own& own, EventNanos time, EventNanos now);
-  void cancel(Own& own);
+  std::size_t limit() const { return limit_; }
+  const SortedRuns<Timer>& all() const { return all_; }
+  void cancel(Own& own) override;
   // Removes the first timer, unless it is after this time.
   std::optional<Timer> take_until(EventNanos time);
   void saves(SavedState& saved, Own& own);
 
  private:
+  void set_new(Own& own, EventNanos time) override;
   void add(const Timer& timer);
 
   const NodeBase& node_;

@@ -71,6 +71,7 @@ template <class Out>
 class DueResults {
  public:
   void add(Out value, Stamp stamp) { all_.emplace_back(std::move(value), std::move(stamp)); }
+  const auto& all() const { return all_; }
   void push(Outlet<Out>& outlet, Delivery& delivery) {
     for (auto& [value, stamp] : all_) {
       const WithStamp own(delivery, std::move(stamp));

@@ -1,0 +1,174 @@
+// The task of keyed_process(): a worker makes the calls of some keys, and records their effects. See keyed_rounds.hpp.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "penstock/detail/nodes/key_step.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
+#include "penstock/detail/tasks/keyed_batch.hpp"
+#include "penstock/detail/time/key_timers.hpp"
+#include "penstock/future.hpp"
+
+namespace penstock {
+template <class K, class Out>
+class KeyContext;
+}
+
+namespace penstock::detail {
+
+template <class Out>
+class DueResults;
+
+class KeyRecorder : public TimerKeeper {
+ public:
+  virtual void add_result(absl::FunctionRef<void(std::string&)> encode) = 0;
+
+ protected:
+  ~KeyRecorder() = default;
+};
+
+// The part of the task that knows the types. It has the state of one key at a time.
+class KeyCalls {
+ public:
+  struct Call {
+    KeyRecorder& recorder;
+    TimerKeeper::Own& timers;
+    std::string_view element;  // empty for a timer
+    EventNanos time;
+    bool is_late;
+    bool has_ended;
+  };
+
+  // Replaces the input of the task with its output.
+  void run(Value& value);
+
+  // Without a state, the next element begins a new key.
+  virtual void load(std::string_view key, std::string_view state) = 0;
+  // Returns whether the function has forgotten the key.
+  virtual bool call(const Call& call) = 0;
+  // Appends nothing if the key has no state.
+  virtual void save(std::string& state) const = 0;
+
+ protected:
+  ~KeyCalls() = default;
+};
+
+// A ComposedFunction. The function for elements comes first, and then the key.
+template <class... F>
+struct KeyFunctions {
+  std::tuple<F...> made_of;
+};
+
+template <class State, class... F>
+class CallsWithState : public KeyCalls {
+ public:
+  using Functions = KeyFunctions<F...>;
+  using Constants = Bound<Functions, State>;
+
+  explicit CallsWithState(const Constants& constants)
+      : functions_(constants.function.get().made_of), start_(std::get<0>(constants.extra)) {}
+
+  void load(std::string_view /*key*/, std::string_view state) override {
+    state_.reset();
+    if (!state.empty()) state_.emplace(value_of<State>(Decoder(state)));
+  }
+  void save(std::string& state) const override {
+    if (state_) penstock::encode(*state_, state);
+  }
+
+ protected:
+  ~CallsWithState() = default;
+  State& state() { return state_ ? *state_ : state_.emplace(start_); }
+  const std::tuple<F...>& functions() const { return functions_; }
+
+ private:
+  const std::tuple<F...>& functions_;
+  const State& start_;
+  std::optional<State> state_;
+};
+
+template <class T, class Out, bool kReturns, class Key, class State, class F>
+class StepKeyCalls final : public CallsWithState<State, F, Key> {
+ public:
+  using CallsWithState<State, F, Key>::CallsWithState;
+
+  bool call(const KeyCalls::Call& call) override {
+    const auto& [function, key_of] = this->functions();
+    const auto add = [&call](const Out& result) {
+      call.recorder.add_result([&result](std::string& out) { penstock::encode(result, out); });
+    };
+    const T element = value_of<T>(Decoder(call.element));
+    const KeyOf<Key, T>& key = detail::invoke(key_of, element);
+    StepContext<KeyOf<Key, T>, std::conditional_t<kReturns, void, Out>> context(key);
+    if constexpr (kReturns) {
+      add(detail::run_step(function, this->state(), element, context));
+    } else {
+      detail::run_step(function, this->state(), element, context);
+      for (auto&& result : context.emitted()) add(result);
+    }
+    return context.forgets();
+  }
+};
+
+template <class T, class Out, class Key, class State, class OnElement, class OnTimer>
+class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer> {
+  using Base = CallsWithState<State, OnElement, Key, OnTimer>;
+  using K = KeyOf<Key, T>;
+
+ public:
+  using Base::Base;
+
+  void load(std::string_view key, std::string_view state) override {
+    Base::load(key, state);
+    has_key_ = !key.empty();
+    if (has_key_) key_ = value_of<K>(Decoder(key));
+  }
+
+  bool call(const KeyCalls::Call& call) override {
+    const auto& [on_element, key_of, on_timer] = this->functions();
+    DueResults<Out> due;
+    KeyContext<K, Out> context(key_, call.recorder, call.timers, {{}, call.time}, call.has_ended, due);
+    context.is_late_ = call.is_late;
+    if (call.element.empty()) {
+      detail::invoke(on_timer, this->state(), context);
+    } else {
+      const T element = value_of<T>(Decoder(call.element));
+      if (!has_key_) key_ = detail::invoke(key_of, element);
+      has_key_ = true;
+      detail::invoke(on_element, this->state(), element, context);
+    }
+    for (const auto& result : due.all())
+      call.recorder.add_result([&result](std::string& out) { penstock::encode(result.first, out); });
+    return context.forgets_;
+  }
+
+ private:
+  K key_{};
+  bool has_key_ = false;
+};
+
+template <class Calls>
+struct [[gnu::visibility("hidden")]] KeyCallsTask
+    : TaskType<KeyCallsTask<Calls>, typename Calls::Functions, KeyedBatchInput, KeyedBatchOutput> {
+  using Constants = typename Calls::Constants;
+
+  template <class State>
+  static StageSpec stage(const typename Calls::Functions& functions, const State& start) {
+    static_cast<void>(sizeof(Anchor<&KeyCallsTask::registered>));
+    return {&KeyCallsTask::entry, Constants::constants(functions, start)};
+  }
+
+  static std::string signature() { return task_signature<typename Calls::Functions>("effects"); }
+  static auto bind(std::string_view constants, std::string& error) { return Constants::from(constants, error); }
+  static void decode(Decoder& input, Value& value) { input.take(input.left(), value.emplace<KeyedBatchInput>().bytes); }
+  static void encode(const Value& value, std::string& output) { output += value.get<KeyedBatchOutput>().bytes; }
+  static void call(const void* bound, Value& value) { Calls(*static_cast<const Constants*>(bound)).run(value); }
+};
+
+}  // namespace penstock::detail

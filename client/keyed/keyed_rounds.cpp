@@ -1,0 +1,283 @@
+// Divides the input of keyed_process() into batches, and takes their steps.
+#include "penstock/detail/keyed_rounds.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "client/keyed/round_tasks.hpp"
+#include "client/log.hpp"
+#include "client/streams/scatter_gate.hpp"
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/tasks/keyed_batch.hpp"
+#include "runtime/nodes/write_burst.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// A cut waits for two batches, so their size follows the speed of the functions and of the nodes downstream.
+constexpr std::chrono::duration<double> kTimeOfStepBatch = std::chrono::milliseconds{100};
+constexpr std::size_t kLeastStepsPerThread = 8;
+constexpr std::size_t kMostGrowthOfStepBatch = 8;
+constexpr std::size_t kMostBytesOfStepBatch = std::size_t{8} << 20;
+// Then other handlers of the loop get their turn.
+constexpr int kStepsInTurn = 1024;
+
+}  // namespace
+
+class KeyedRounds::Queue {
+ public:
+  struct Input {
+    enum class Kind : std::uint8_t { kElement, kWatermark, kFlush, kOtherMark };
+
+    Kind kind;
+    Mark mark = {};
+    Stamp stamp = {};
+    Duration clock = {};
+    std::optional<bool> advances = {};  // set when the node has seen the watermark
+    Delivery held = {};
+  };
+
+  Queue(KeyedRounds& typed, const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,
+        const KeyedProcessOptions& options)
+      : typed_(typed),
+        inlet_(self.inlet),
+        node_(self.node),
+        outlet_(self.outlet),
+        timers_(timers),
+        tasks_(typed, node_, present_, timers, client, stage, options),
+        most_steps_(kLeastStepsPerThread * tasks_.threads()) {
+    node_.need_loop({});
+  }
+  ~Queue() {
+    const auto has_element = &StepBatch::Step::has_element;
+    const auto left = std::ranges::count_if(std::span(present_.steps).subspan(step_), has_element) +
+                      std::ranges::count_if(next_.steps, has_element);
+    if (left > 0 && node_.saving() == nullptr)
+      client::log().warn("stream destroyed with elements in flight: {}. Call drain() first to wait for them", left);
+  }
+  Queue(const Queue&) = delete;
+  Queue& operator=(const Queue&) = delete;
+
+  RoundTasks& tasks() { return tasks_; }
+  bool is_busy() const { return flight_.has_value(); }
+
+  void enter(Input input, Delivery& delivery) {
+    if (!inputs_.empty() || !admit(input)) inputs_.emplace_back(std::move(input)).held = delivery.hold();
+    if (is_busy() || (inputs_.empty() && next_.steps.empty())) return;
+    flight_.emplace(node_.graph());
+    pump_later();
+  }
+
+  void add_step(KeyedElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
+    const auto index = static_cast<std::uint32_t>(next_.steps.size());
+    const ElementHead head{element.stamp.time, element.until};
+    StepBatch::Step& step = add({std::move(element), true, 0, next_.elements.size()});
+    if (encode == nullptr) return;
+    try {
+      append_plain(next_.elements, head);
+      KeyNumber number = 0;
+      KeyedBatchWriter(next_.elements).text_of([&](std::string& out) { number = (*encode)(out); });
+      StepBatch::Key& key = next_.key(number);
+      (key.elements++ == 0 ? key.first_step : next_.steps[key.last_step].next_of_key) = index;
+      key.last_step = index;
+      step.element.key = number;
+      step.bytes = next_.elements.size() - step.first_byte;
+    } catch (...) {
+      step.element.error = std::current_exception();
+    }
+    // A late element may set timers that are due at once.
+    if (timers_ != nullptr && head.time < head.until) add({{{}, head.until}});
+  }
+
+ private:
+  // ---- the next batch
+
+  StepBatch::Step& add(StepBatch::Step step) {
+    next_.until = std::max(next_.until, step.element.until);
+    return next_.steps.emplace_back(std::move(step));
+  }
+  bool is_full() const { return next_.steps.size() >= most_steps_ || next_.elements.size() >= kMostBytesOfStepBatch; }
+  bool has_steps() const { return !present_.steps.empty() || !next_.steps.empty(); }
+
+  // Returns false if the input must wait.
+  bool admit(Input& input) {
+    if (is_full() || input.kind == Input::Kind::kOtherMark) return false;
+    if (input.kind != Input::Kind::kElement) return admit_watermark(input);
+    typed_.admit(std::move(input.stamp), input.clock);
+    return true;
+  }
+
+  bool admit_watermark(Input& input) {
+    const EventNanos time = input.mark.time;
+    if (!input.advances.has_value()) {
+      if (time == kEndOfTime && has_steps()) return false;  // their errors may forbid the flush
+      input.advances = typed_.advance(time);
+    }
+    const bool advances = input.advances.value_or(false);
+    while (advances && typed_.release(time)) {
+      if (is_full()) return false;
+    }
+    // A worker sees only some keys, so it could not tell which timers come after the last element.
+    if (time == kEndOfTime && !next_.steps.empty()) return false;
+    add({{{{}, input.kind == Input::Kind::kFlush ? kUntimed : time}, advances ? time : kUntimed}});
+    return true;
+  }
+
+  void admit_waiting() {
+    while (!inputs_.empty()) {
+      const bool passes = inputs_.front().kind == Input::Kind::kOtherMark && !has_steps();
+      if (!passes && !admit(inputs_.front())) return;
+      Input first = std::move(inputs_.front());
+      inputs_.pop_front();
+      if (passes) inlet_.Upstreams::mark_now(first.mark, first.held);
+    }
+  }
+
+  // Returns false if there is nothing to do.
+  bool turn_batch() {
+    if (!present_.steps.empty()) fit_size();
+    step_ = element_ = 0;
+    present_.steps.clear();
+    present_.keys.clear();
+    present_.elements.clear();
+    present_.until = kUntimed;
+    admit_waiting();
+    std::swap(present_, next_);
+    typed_.turn_batch();
+    began_ = std::chrono::steady_clock::now();
+    admit_waiting();
+    return !present_.steps.empty();
+  }
+
+  void fit_size() {
+    const Duration time = std::max(std::chrono::steady_clock::now() - began_ - tasks_.end_batch(), Duration(1));
+    const std::size_t steps = present_.steps.size();
+    const auto fitting = static_cast<std::size_t>(kTimeOfStepBatch / time * static_cast<double>(steps));
+    most_steps_ = std::min(fitting, std::max(most_steps_, kMostGrowthOfStepBatch * element_));
+    most_steps_ = std::min(std::max(most_steps_, kLeastStepsPerThread * tasks_.threads()), kMostStepsInBatch);
+  }
+
+  // ---- the present batch
+
+  void pump_later() {
+    node_.loop()->post(node_.while_alive([this] { pump(); }));
+  }
+
+  // While the node is busy, exactly one handler is going to call this.
+  void pump() {
+    if (step_ == present_.steps.size() && !turn_batch()) {
+      const std::optional<Flight> last = std::exchange(flight_, std::nullopt);
+      return typed_.on_idle();
+    }
+    WriteBurst burst(node_.loop());
+    bool continues = true;
+    for (int turn = 0; continues && turn < kStepsInTurn && step_ < present_.steps.size(); ++turn)
+      continues = take_step();
+    if (std::exception_ptr error = burst.end()) node_.graph()->report(std::move(error));
+    if (continues) pump_later();
+  }
+
+  // These return false if the node waits for a round or a delivery.
+  bool take_step() {
+    StepBatch::Step& step = present_.steps[step_];
+    const EventNanos until = step.element.until;
+    if (timers_ != nullptr && timers_->size() > 0 && timers_->all().front().time <= until) {
+      const KeyNumber key = typed_.key_of_timer(*timers_->all().front().own);
+      if (tasks_.needs_round(key)) return wait_for_round(key);
+      return deliver_call(key, {}, [&](Delivery& delivery) { typed_.run_timer(until, delivery); });
+    }
+    if (step.has_element) return take_element(step);
+    ++step_;
+    const Mark watermark = Mark::watermark(step.element.stamp.time);
+    return watermark.time == kUntimed || deliver_call(kNoKeyNumber, {}, [&](Delivery& delivery) {
+             outlet_.downstreams().pass(watermark, delivery, outlet_);
+           });
+  }
+
+  bool take_element(StepBatch::Step& step) {
+    KeyedElement& element = step.element;
+    if (element.key != kNoKeyNumber) {
+      if (tasks_.needs_round(element.key) && typed_.has_room(element)) return wait_for_round(element.key);
+      StepBatch::Key& key = present_.keys[element.key];
+      --key.elements;
+      key.first_step = step.next_of_key;
+    }
+    ++step_;
+    return deliver_call(element.key, std::move(element.stamp), [&, index = element_++](Delivery& delivery) {
+      try {
+        if (element.error) std::rethrow_exception(element.error);
+        typed_.run_element(index, element, delivery);
+      } catch (...) {
+        node_.give_up(std::current_exception(), typed_.failed_element(index), delivery);
+      }
+    });
+  }
+
+  bool wait_for_round(KeyNumber key) {
+    tasks_.begin_round(key, [this] { pump(); });
+    return false;
+  }
+
+  template <class Run>
+  bool deliver_call(KeyNumber key, Stamp stamp, const Run& run) {
+    const auto push = [&](Delivery& delivery) {
+      const OutcomeDelivery scope(delivery);
+      tasks_.begin_call(key);
+      run(delivery);
+      tasks_.end_call();
+    };
+    return deliver(node_, std::move(stamp), push, [this] { pump(); });
+  }
+
+  KeyedRounds& typed_;
+  Upstreams& inlet_;
+  NodeBase& node_;
+  OutletBase& outlet_;
+  const KeyTimers* const timers_;
+  std::optional<Flight> flight_;
+  std::deque<Input> inputs_;  // their deliveries wait
+  StepBatch next_;
+  StepBatch present_;
+  RoundTasks tasks_;
+  std::size_t most_steps_;
+  std::size_t step_ = 0;
+  std::size_t element_ = 0;
+  TimePoint began_;
+};
+
+KeyedRounds::KeyedRounds(const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,
+                         const KeyedProcessOptions& options)
+    : queue_(new Queue(*this, self, timers, client, stage, options)) {}
+KeyedRounds::~KeyedRounds() = default;
+
+void KeyedRounds::enter(Duration clock, Delivery& delivery) {
+  queue_->enter({.kind = Queue::Input::Kind::kElement, .stamp = delivery.stamp(), .clock = clock}, delivery);
+}
+
+void KeyedRounds::enter(Mark mark, Delivery& delivery) {
+  if (mark.is_end()) enter_flush(delivery);
+  queue_->enter({mark.is_watermark() ? Queue::Input::Kind::kWatermark : Queue::Input::Kind::kOtherMark, mark},
+                delivery);
+}
+
+void KeyedRounds::enter_flush(Delivery& delivery) {
+  queue_->enter({Queue::Input::Kind::kFlush, Mark::watermark(kEndOfTime)}, delivery);
+}
+
+void KeyedRounds::add_step(KeyedElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
+  queue_->add_step(std::move(element), encode);
+}
+
+bool KeyedRounds::replay(absl::FunctionRef<void(const KeyEffect&)> apply) { return queue_->tasks().replay(apply); }
+
+bool KeyedRounds::is_busy() const { return queue_->is_busy(); }
+
+NodeBase::Holdup KeyedRounds::holdup_of_rounds() const {
+  if (!queue_->tasks().is_waiting()) return {};
+  return {.why = "waits for results from the cluster", .from_outside = true};
+}
+
+}  // namespace penstock::detail

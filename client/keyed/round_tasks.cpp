@@ -1,0 +1,300 @@
+#include "client/keyed/round_tasks.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/streams/accumulate_tasks.hpp"
+#include "client/streams/outages.hpp"
+#include "client/streams/remote_outcome.hpp"
+#include "penstock/client.hpp"
+#include "penstock/detail/tasks/bound_plan.hpp"
+#include "penstock/detail/tasks/keyed_batch.hpp"
+#include "runtime/graph/slow_path.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// For the input of a round, and for its scripts. The rest waits for another round.
+constexpr std::size_t kMostBytesOfRound = std::size_t{32} << 20;
+// A shorter task would not be worth its messages.
+constexpr std::int64_t kLeastNanosOfKeyTask = 500'000;
+constexpr std::size_t kKeyTasksPerThread = 2;
+constexpr std::int64_t kNotableNanosOfStates = 200'000'000;
+
+PlanPtr plan_of_key_calls(const Client& client, const StageSpec& spec, const NodeBase& node) {
+  auto stage = make_stage(*spec.entry, spec.constants);
+  if (!stage.ok()) throw Error(std::string(stage.status().message()));
+  return accumulate_plan(client.port(), *std::move(stage), client.options(), node);
+}
+
+// No error policy may skip the elements of a key because its state cannot travel.
+std::exception_ptr outage_of_key(const NodeBase& node, const std::exception_ptr& error) {
+  if (is_outage(error)) return error;
+  return std::make_exception_ptr(
+      Unavailable("a state or a result of '" + node.name() + "' cannot travel: " + Failure{error, ""}.text()));
+}
+
+// Returns the encoded AccumulateItem if the call has thrown.
+std::string_view replay_call(RoundReader& script, absl::FunctionRef<void(const KeyEffect&)> apply) {
+  using Is = KeyEffect::Kind;
+  for (;;) {
+    KeyEffect effect{script.plain<Is>()};
+    if (effect.kind == Is::kReturn) return {};
+    if (effect.kind == Is::kThrow) return script.text();
+    if (effect.kind == Is::kResult) effect.bytes = script.text();
+    if (effect.kind == Is::kTimer) effect.time = script.plain<EventNanos>();
+    apply(effect);
+  }
+}
+
+void each_timer_until(const SortedRuns<KeyTimers::Timer>& timers, EventNanos until, std::size_t most,
+                      absl::FunctionRef<void(const KeyTimers::Timer&)> visit) {
+  timers.each_from([](const KeyTimers::Timer& /*timer*/) { return false; },
+                   [&](const KeyTimers::Timer& timer) {
+                     if (timer.time > until) return false;
+                     visit(timer);
+                     return --most > 0;
+                   });
+}
+
+}  // namespace
+
+RoundTasks::RoundTasks(KeyedRounds& typed, NodeBase& node, StepBatch& batch, const KeyTimers* timers,
+                       const Client& client, const StageSpec& stage, const KeyedProcessOptions& options)
+    : typed_(typed),
+      node_(node),
+      batch_(batch),
+      timers_(timers),
+      port_(client.port()),
+      plan_(plan_of_key_calls(client, stage, node)),
+      expire_after_(options.expire_after.value_or(Duration::zero())),
+      nanos_per_call_(kLeastNanosOfKeyTask) {}
+
+RoundTasks::~RoundTasks() {
+  for (const Task& task : tasks_) cancel_all(port_, {task.cell});
+}
+
+std::size_t RoundTasks::threads() const { return std::max(port_->threads(), 1U); }
+
+// ---- sending
+
+bool RoundTasks::needs_round(KeyNumber number) {
+  const StepBatch::Key& key = batch_.key(number);
+  return key.script.empty() && !key.error && (!runs_here_ || key.runs_alone);
+}
+
+void RoundTasks::begin_round(KeyNumber needed, absl::AnyInvocable<void()> then) {
+  began_ = std::chrono::steady_clock::now();
+  then_ = std::move(then);
+  if (std::string name = node_.name(); name != plan_->stages().front().name)
+    plan_ = renamed(port_, *plan_, std::move(name));
+  submit(batch_.key(needed).runs_alone ? std::vector{needed} : choose_keys(needed));
+  unsettled_ = tasks_.size();
+  const auto settled = node_.while_alive([this] {
+    if (--unsettled_ == 0) end_round();
+  });
+  for (const Task& task : tasks_)
+    task.cell->watch([loop = node_.context().domain->shared_loop(), settled] { loop->post(settled); });
+}
+
+std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
+  std::vector<KeyNumber> chosen;
+  const auto choose = [&](KeyNumber number) {
+    StepBatch::Key& key = batch_.key(number);
+    if (needs_round(number) && !key.runs_alone && !std::exchange(key.is_chosen, true)) chosen.push_back(number);
+  };
+  if (batch_.elements.empty() && scripts_ == 0 && !has_failed_) {
+    // The timers of all keys may fire in one batch. The needed key has the first one.
+    batch_.keys.clear();
+    typed_.forget_key_numbers();
+  } else {
+    choose(needed);
+  }
+  for (KeyNumber number = 0; number < std::min(batch_.keys.size(), batch_.steps.size()); ++number) {
+    if (batch_.keys[number].elements > 0) choose(number);
+  }
+  if (timers_ != nullptr) {
+    each_timer_until(timers_->all(), batch_.until, kMostStepsInBatch,
+                     [&](const KeyTimers::Timer& timer) { choose(typed_.key_of_timer(*timer.own)); });
+  }
+  for (const KeyNumber number : chosen) batch_.keys[number].is_chosen = false;
+  return chosen;
+}
+
+void RoundTasks::submit(std::span<const KeyNumber> keys) {
+  const auto calls_of = [this](KeyNumber number) { return std::max<std::size_t>(batch_.keys[number].elements, 1); };
+  std::size_t calls = 0;
+  for (const KeyNumber number : keys) calls += calls_of(number);
+  const std::size_t calls_per_task =
+      std::max<std::size_t>(1 + (calls - 1) / (kKeyTasksPerThread * threads()), kLeastNanosOfKeyTask / nanos_per_call_);
+  const RoundHead head{batch_.until, expire_after_.count(),
+                       batch_.keys[keys.front()].runs_alone ? 0 : kMostBytesOfRound / (calls + keys.size())};
+  for (std::size_t bytes = 0; !keys.empty() && bytes < kMostBytesOfRound;) {
+    Task& task = tasks_.emplace_back();
+    try {
+      std::string input;
+      append_plain(input, head);
+      for (calls = 0; !keys.empty() && calls < calls_per_task && input.size() < kAccumulatedBytes;) {
+        const KeyNumber number = task.keys.emplace_back(keys.front());
+        keys = keys.subspan(1);
+        calls += calls_of(number);
+        write_key(number, input);
+      }
+      bytes += input.size();
+      task.cell = port_->submit(plan_, std::move(input), Want::kHere);
+    } catch (...) {
+      task.cell = failed_cell(std::current_exception());
+    }
+  }
+}
+
+void RoundTasks::write_key(KeyNumber number, std::string& out) {
+  const StepBatch::Key& key = batch_.keys[number];
+  key_bytes_.clear();
+  state_bytes_.clear();
+  const KeyFacts facts = typed_.encode_key(number, key_bytes_, state_bytes_);
+  KeyedBatchWriter texts(out);
+  texts.text(key_bytes_);
+  texts.text(state_bytes_);
+  KeyHead head{facts.used.count(), 0, 0, key.runs_alone ? std::min(key.elements, 1U) : key.elements};
+  std::string times;
+  if (facts.timers != nullptr) {
+    each_timer_until(facts.timers->timers, batch_.until, SIZE_MAX, [&](const KeyTimers::Timer& timer) {
+      append_plain(times, timer.time);
+      ++head.due_timers;
+    });
+    head.later_timers = facts.timers->timers.size() - head.due_timers;
+  }
+  append_plain(out, head);
+  out += times;
+  for (std::uint32_t i = 0, at = key.first_step; i < head.elements; ++i) {
+    const StepBatch::Step& step = batch_.steps[at];
+    out.append(batch_.elements, step.first_byte, step.bytes);
+    at = step.next_of_key;
+  }
+}
+
+// ---- receiving
+
+void RoundTasks::end_round() {
+  const RoundCosts before = costs_;
+  const std::size_t timers_before = more_timers_;
+  std::int64_t longest = 0;
+  for (const Task& task : tasks_) {
+    try {
+      const RoundCosts costs = read_scripts(task);
+      longest = std::max(longest, costs.call_nanos);
+      costs_ = {costs_.calls + costs.calls, costs_.call_nanos + costs.call_nanos,
+                costs_.state_nanos + costs.state_nanos, costs_.state_bytes + costs.state_bytes};
+    } catch (...) {
+      fail(task, node_.saving() != nullptr ? in_persisted_graph(std::current_exception()) : std::current_exception());
+    }
+  }
+  if (timers_ != nullptr && more_timers_ > timers_before) keep_timers_in_limit();
+  tasks_.clear();
+  if (costs_.calls > before.calls)
+    nanos_per_call_ =
+        std::max<std::int64_t>((costs_.call_nanos - before.call_nanos) / (costs_.calls - before.calls), 1);
+  overhead_ += std::chrono::steady_clock::now() - began_ - std::chrono::nanoseconds(longest);
+  judge_costs();
+  std::exchange(then_, nullptr)();
+}
+
+RoundCosts RoundTasks::read_scripts(const Task& task) {
+  const Outcome& outcome = task.cell->outcome();
+  if (outcome.error) std::rethrow_exception(outcome.error);
+  RoundReader in(outcome.bytes());
+  for (const KeyNumber number : task.keys) {
+    StepBatch::Key& key = batch_.keys[number];
+    key.owner = task.cell;
+    ++scripts_;
+    key.script = RoundReader(in.text());
+    if (key.script.empty()) throw Unavailable("a task of '" + node_.name() + "' has skipped a key");
+    key.state = in.text();
+    const auto tail = in.plain<KeyTail>();
+    key.calls_before_state = tail.calls_before_state;
+    more_timers_ += tail.more_timers;
+  }
+  const auto costs = in.plain<RoundCosts>();
+  const auto sane = [](std::int64_t figure) { return std::clamp<std::int64_t>(figure, 0, std::int64_t{1} << 40); };
+  return {sane(costs.calls), sane(costs.call_nanos), sane(costs.state_nanos), sane(costs.state_bytes)};
+}
+
+void RoundTasks::fail(const Task& task, const std::exception_ptr& error) {
+  has_failed_ = true;
+  const bool is_final = is_outage(error);
+  for (const KeyNumber number : task.keys) {
+    StepBatch::Key& key = batch_.keys[number];
+    drop_script(key);
+    if (is_final) {
+      key.error = error;
+    } else if (std::exchange(key.runs_alone, true)) {
+      key.error = has_killed_workers(error) ? error : outage_of_key(node_, error);
+    }
+  }
+}
+
+// At max_timers, wake_at() throws in the middle of a function. A worker cannot know when, because that depends on all keys.
+void RoundTasks::keep_timers_in_limit() {
+  if (timers_->size() + more_timers_ <= timers_->limit()) return;
+  runs_here_ = true;
+  for (const Task& task : tasks_) {
+    for (const KeyNumber number : task.keys) {
+      StepBatch::Key& key = batch_.keys[number];
+      if (key.owner) key.runs_alone = false;
+      drop_script(key);
+    }
+  }
+  note_slow_path(node_, "runs its functions in the client, because it may reach max_timers. Raise max_timers");
+}
+
+// The client encodes and decodes each state too, and moving a byte takes about a nanosecond.
+void RoundTasks::judge_costs() {
+  const std::int64_t nanos = 2 * costs_.state_nanos + costs_.state_bytes;
+  if (std::max(nanos, costs_.call_nanos) < kNotableNanosOfStates) return;
+  if (nanos <= std::exchange(costs_, {}).call_nanos) return;
+  note_slow_path(node_,
+                 "spends more time on sending its states to the workers than on its functions. Make the states "
+                 "smaller, or call gather() before it");
+}
+
+// ---- replaying
+
+bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
+  StepBatch::Key& key = batch_.keys.at(std::exchange(calling_, kNoKeyNumber));
+  if (key.error) std::rethrow_exception(is_outage(key.error) ? key.error : std::exchange(key.error, nullptr));
+  if (key.script.empty()) return false;
+  std::exception_ptr error;
+  try {
+    // The last state comes first, so that states_of() is not behind the results.
+    if (!key.state.empty() && key.calls_before_state-- == 0)
+      apply({KeyEffect::Kind::kState, std::exchange(key.state, {})});
+    if (const std::string_view failure = replay_call(key.script, apply); !failure.empty())
+      error = error_of(value_of<AccumulateItem>(Decoder(failure)), *plan_);
+  } catch (...) {
+    error = key.error = outage_of_key(node_, std::current_exception());
+    has_failed_ = true;
+  }
+  if (key.script.empty() || key.error) drop_script(key);
+  if (error) std::rethrow_exception(node_.saving() != nullptr ? in_persisted_graph(error) : error);
+  return true;
+}
+
+// The rest of a script is wrong if the node has refused one of its calls.
+void RoundTasks::end_call() {
+  if (calling_ != kNoKeyNumber) drop_script(batch_.keys[std::exchange(calling_, kNoKeyNumber)]);
+}
+
+void RoundTasks::drop_script(StepBatch::Key& key) {
+  key.script = RoundReader();
+  if (std::exchange(key.owner, nullptr)) --scripts_;
+}
+
+Duration RoundTasks::end_batch() {
+  scripts_ = more_timers_ = 0;
+  runs_here_ = has_failed_ = false;
+  return std::exchange(overhead_, {});
+}
+
+}  // namespace penstock::detail
