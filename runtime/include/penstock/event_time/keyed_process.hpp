@@ -238,14 +238,16 @@ class KeyedProcessNode
 
   void wake(Row& slot, EventNanos time, bool has_ended, Delivery& delivery) {
     const WithStamp own(delivery, {{}, time});
-    guarded(*this, delivery, [&] {
+    try {
       DueResults<Out> due;
       {
         const Change change(*this);
         call(slot, has_ended, delivery, on_timer_, due);
       }
       due.push(*this, delivery);
-    });
+    } catch (...) {  // within receive(), handle_error() would blame the late element, and keep only one error
+      this->give_up(std::current_exception(), {}, delivery);
+    }
   }
 
   Row& slot_of(const K& key) {
