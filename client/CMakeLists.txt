@@ -22,8 +22,11 @@ penstock_public_library(penstock_client
   blocks/block_results.cpp
   blocks/block_run.cpp
   blocks/epochs.cpp
-  blocks/fold_target.cpp
+  blocks/parcel.cpp
+  blocks/pipeline.cpp
   blocks/route.cpp
+  blocks/slow_paths.cpp
+  blocks/step_runner.cpp
   keyed/key_calls.cpp
   keyed/keyed_rounds.cpp
   keyed/round_tasks.cpp

@@ -86,7 +86,7 @@ class Driver final : public detail::TaskPort,
   // Stores a value as the result of a task: a large one stays on a worker.
   detail::CellPtr store(detail::Payload bytes);
   // Gives a value to all workers that need it, until the handle is destroyed.
-  std::shared_ptr<const void> broadcast(const std::string& name, detail::Payload bytes);
+  std::shared_ptr<const void> broadcast(const std::string& name, detail::Payload bytes) override;
   // Reads a value that a worker stores.
   detail::CellPtr read(ValueId value);
   // Returns where a worker stores the value, or null if that is not known.

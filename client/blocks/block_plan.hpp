@@ -2,10 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "penstock/detail/owned.hpp"
+#include "penstock/detail/tasks/function_codec.hpp"
 #include "runtime/sources/blocks/block.hpp"
 
 namespace penstock::detail {
@@ -19,23 +20,58 @@ struct SentStage {
   std::string constants;
 };
 
-struct FoldPlan {
-  std::uint64_t stages_before_clock = 0;
-  std::string clock;   // see FoldingClock::describe()
-  std::string folder;  // see FoldingWindows::describe()
-  std::string rules;   // the bytes of EpochRules
+enum class StepKind : std::uint8_t {
+  kPass,   // a gather() of elements that are in the client already
+  kGate,   // a scatter()
+  kQueue,  // another gather(), or the second half of flatten()
+  kFunction,
+  kItems,  // the first half of flatten()
+  kTable,
+  kClock,
+  // These end a branch.
+  kFold,
+  kSink,
+  kValues,
+};
+inline bool has_stage(StepKind kind) { return kind == StepKind::kFunction || kind == StepKind::kItems; }
+
+// Stands for a node: see pipeline.hpp. The steps form a tree, in which each one comes directly before its branches.
+struct SentStep {
+  StepKind kind = StepKind::kPass;
+  std::uint64_t end = 0;            // the index after its last branch
+  std::string description = {};     // from the node
+  std::string rules = {};           // of a fold after a clock: the bytes of EpochRules
+  bool moves_argument = false;      // of a function
+  bool wants_large_blocks = false;  // of a sink
 };
 
 // The constants of the task.
 struct BlockPlan {
   std::string parser;  // FileSetup::setup_from, and its bytes
   std::vector<SentStage> stages;
-  std::optional<FoldPlan> fold;
+  std::vector<SentStep> steps;
   std::int64_t file_name = -1;  // see FileNameMember::offset
 };
 
 // The input of the task is a BlockHead, and then the bytes of the block as a string.
-// Its output is a BlockReport, and then the results of all parts as a string. These are epochs (epochs.hpp), or else each
-// result is a string with its encoding.
+// Its output is a BlockReport, and then the results of all parts as a string. A part has a section for each step without
+// a stage. That of kValues has a string for each encoded value. That of a clock has epochs (epochs.hpp), and the sections of the steps
+// after the clock are in these.
+struct SectionHead {
+  std::uint64_t elements = 0;  // that have come to the step
+  std::uint64_t partials = 0;  // of a fold
+  std::uint64_t bytes = 0;     // that follow
+};
+
+// Throws Error if the description of a step is invalid.
+template <class Made>
+Owned<Made> made_from(std::string_view description) {
+  Decoder in(description);
+  const auto make = reinterpret_cast<typename Made::Make>(const_cast<void*>(decode_code(in)));
+  Owned<Made> made = make != nullptr ? make(in) : Owned<Made>();
+  if (const std::string error = in.error(); !made || !error.empty())
+    throw Error("a step of a block is invalid: " + error);
+  return made;
+}
 
 }  // namespace penstock::detail

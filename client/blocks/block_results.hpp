@@ -1,10 +1,10 @@
-// The results of a part of a block, between scatter() and the node that takes them. They skip the nodes whose functions the
-// worker has applied.
+// Makes elements of a distributed stream from the results of a block, and owns their slots.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -13,39 +13,35 @@
 
 namespace penstock::detail {
 
-// It owns their slots, and gives all of them back when the last result has left.
 class BlockResults final : public SlotOwner, public std::enable_shared_from_this<BlockResults> {
  public:
-  // A run of values that leaves this outlet. `owner` keeps them alive. Each has taken this time.
-  BlockResults(Outlet<RemoteElement>& outlet, std::vector<std::string_view> values, CellPtr owner, Duration each);
-  // Partial results, which enter the queue of this gather(). When it is their turn, it calls `deliver`.
-  BlockResults(Inlet<RemoteElement>& gather, absl::AnyInvocable<void(Delivery&)> deliver);
+  // A gate or a queue calls it when it is the turn of a parcel (parcel.hpp), instead of passing an element on.
+  using Deliver = absl::AnyInvocable<void(const Ticket&, Delivery&)>;
 
-  // Call it once, when the gate has given them slots.
+  explicit BlockResults(Deliver deliver = nullptr) : deliver_(std::move(deliver)) {}
+
+  // Call it once, when the gate has given the parcel its slots.
   RemoteElement admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, EventNanos watermark);
-  void push(RemoteElement element, Delivery& delivery);
+  // These keep the slots of the parcel with this ticket. `owner` keeps the values alive, and each has taken this time.
+  static RemoteElement queued(const Ticket& parcel, Deliver deliver);
+  static RemoteElement run_of(const Ticket& parcel, std::vector<std::string_view> values, CellPtr owner, Duration each);
 
-  bool are_folded() const { return gather_ != nullptr; }
-  void deliver(Delivery& delivery) { deliver_(delivery); }
+  void deliver(const Ticket& ticket, Delivery& delivery) { deliver_(ticket, delivery); }
 
   void free_slots(std::size_t /*elements*/, std::size_t /*bytes*/) override {}
   void leave() override;
   void observe(Duration run, std::size_t result_bytes, std::size_t elements) override;
-  BlockResults* block_results() override { return this; }
+  BlockResults* block_results() override { return deliver_ ? this : nullptr; }
 
  private:
-  Outlet<RemoteElement>* const outlet_ = nullptr;
-  Inlet<RemoteElement>* const gather_ = nullptr;
-  absl::AnyInvocable<void(Delivery&)> deliver_;
-  const std::size_t elements_ = 1;
-  CellPtr cell_;
+  RemoteElement within(const Ticket& parcel, std::size_t elements, Outcome outcome);
+  RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome);
 
+  Deliver deliver_;
   std::shared_ptr<SlotOwner> gate_;
+  Ticket parcel_;  // unless it has slots of its own
   std::size_t slots_ = 0;
   std::size_t bytes_ = 0;
 };
-
-// Tells the dashboard of elements that have not passed the node itself.
-void count_in_meter(NodeBase& node, std::size_t taken, std::size_t emitted);
 
 }  // namespace penstock::detail

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstring>
 #include <ctime>
 #include <memory>
 #include <optional>
@@ -12,8 +11,8 @@
 #include <vector>
 
 #include "client/blocks/block_plan.hpp"
-#include "client/blocks/epochs.hpp"
 #include "client/blocks/paused_readers.hpp"
+#include "client/blocks/step_runner.hpp"
 #include "penstock/detail/block_task.hpp"
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
@@ -30,25 +29,20 @@ struct BlockStage::Input {
 };
 
 struct BlockStage::Output {
-  struct Work {
-    std::size_t calls = 0;
-    std::chrono::nanoseconds time{};
-  };
-
   BlockReport report;
   std::string results;
-  std::vector<Work> work;  // of each function
+  std::vector<StepRunner::Work> work;  // of each function
   std::size_t tallied = 1;
 };
 
 namespace {
 
 // The source reads the rest of a block that exceeds these.
-constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::milliseconds{200};
-// A part enters the in-flight limit as a whole.
-constexpr std::size_t kMostValuesInPart = 1024;
-constexpr std::size_t kMostPartialsInPart = 4096;
-constexpr std::size_t kOneTimedOf = 64;
+constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::milliseconds{500};
+constexpr std::size_t kMostUnusedBytes = std::size_t{2} << 20;  // less than a parser looks ahead
+constexpr std::uint64_t kRecordsBetweenClocks = 8;
+// A block should take many times as long as the client needs to merge its results.
+constexpr std::chrono::nanoseconds kWorkForPartial = std::chrono::microseconds{4};
 
 // It is much quicker than steady_clock.
 std::chrono::nanoseconds coarse_time() {
@@ -74,16 +68,15 @@ struct BoundBlock {
 
 class BlockRun {
  public:
-  BlockRun(const BoundBlock& bound, BlockStage::Fresh fresh, BlockStage::Output& output)
-      : bound_(bound), fresh_(fresh), output_(output) {
+  BlockRun(const BoundBlock& bound, BlockStage::Fresh fresh, BlockStage::Encode encode_record,
+           BlockStage::Output& output)
+      : bound_(bound), fresh_(fresh), output_(output), steps_(bound.plan, bound.steps, encode_record) {
     Decoder in(bound.plan.parser);
     const auto make = reinterpret_cast<decltype(FileSetup::setup_from)>(const_cast<void*>(decode_code(in)));
     std::optional<FileSetup> setup = make != nullptr ? make(in) : std::nullopt;
     if (!setup) throw BadInput("the parser of a block is invalid: " + in.error());
     setup_ = std::make_shared<FileSetup>(*std::move(setup));
     setup_->file_name.offset = bound.plan.file_name;
-    if (bound.plan.fold) epochs_.emplace(*bound.plan.fold, output.results);
-    output.work.resize(bound.steps.size());
   }
 
   void run(const BlockStage::Input& input) {
@@ -93,12 +86,21 @@ class BlockRun {
       output_.results.resize(results_before_);
     }
     output_.report.nanoseconds = std::chrono::nanoseconds(std::chrono::steady_clock::now() - begin_).count();
+    output_.report.unpacked_bytes = std::max(steps_.bytes(), output_.results.size());
+    output_.report.wanted_nanoseconds =
+        std::ranges::any_of(bound_.plan.steps, &SentStep::wants_large_blocks)
+            ? kLongestBlock.count()
+            : kWorkForPartial.count() * static_cast<std::int64_t>(steps_.most_partials());
+    output_.work = steps_.work();
   }
 
  private:
   enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable, kBusy };
 
-  bool is_at_limit() const { return coarse_time() > deadline_ || output_.results.size() > kMostResultBytesOfBlock; }
+  bool is_at_limit() const {
+    return (records_ % kRecordsBetweenClocks == 0 && coarse_time() > deadline_) ||
+           steps_.bytes() > kMostResultBytesOfBlock;
+  }
 
   void read_block(const BlockStage::Input& input, const std::string& notes) {
     const Split& split = input.head.splits.at(0);
@@ -162,7 +164,7 @@ class BlockRun {
       // Smaller pieces would not shorten the way to the first record.
       if (done++ == 0 && piece.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
       ++appended_;  // each record counts as a byte
-      count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(value), {});
+      count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && steps_.add(value), {});
     }
     reader_->rest.first = piece.first + done;
     if (piece.count != Split::kAll && done > 0) bound_.readers.put(std::move(reader_));
@@ -181,15 +183,15 @@ class BlockRun {
       return false;
     }
     appended_ += bytes.size() + (had_return ? 1 : 0);
-    while (parser_->progress().changes == last_.changes) {
+    if (parser_->progress().changes != last_.changes) return false;
+    while (!is_at_limit()) {
       Value value;
       const Record record = parse(value);
       const FileParser::Progress now = parser_->progress();
       if (record == Record::kUnreadable || now.changes != last_.changes) return false;
-      if (record == Record::kNone) return true;
-      const bool is_done = std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(value);
+      if (record == Record::kNone) return now.unused_bytes < kMostUnusedBytes;
+      const bool is_done = std::exchange(warnings_, 0) == 0 && record == Record::kGood && steps_.add(value);
       count(is_done, now);
-      if (is_at_limit()) return false;
     }
     return false;
   }
@@ -212,50 +214,6 @@ class BlockRun {
     }
   }
 
-  // Returns false if a function has thrown.
-  bool apply(Value& value) {
-    const std::size_t steps = bound_.steps.size();
-    const bool is_timed = ++records_ % kOneTimedOf == 0;
-    const std::size_t before = output_.results.size();
-    try {
-      const std::size_t first = epochs_ ? std::min<std::size_t>(bound_.plan.fold->stages_before_clock, steps) : steps;
-      call(value, 0, first, is_timed);
-      if (!value.has_value()) return true;
-      if (!epochs_) return add_value(value), true;
-      epochs_->take_time(value);
-      call(value, first, steps, is_timed);
-      epochs_->add(value);
-      return true;
-    } catch (const BlockFolder::Spoiled&) {
-      throw;
-    } catch (const MissingSharedValue&) {
-      throw;
-    } catch (...) {
-      if (!epochs_) output_.results.resize(before);
-      return false;
-    }
-  }
-
-  void call(Value& value, std::size_t first, std::size_t end, bool is_timed) {
-    using Clock = std::chrono::steady_clock;
-    for (std::size_t i = first; i < end && value.has_value(); ++i) {
-      const Clock::time_point begin = is_timed ? Clock::now() : Clock::time_point();
-      bound_.steps[i].entry->call(bound_.steps[i].bound.get(), value);
-      ++output_.work[i].calls;
-      if (is_timed) output_.work[i].time += (Clock::now() - begin) * kOneTimedOf;
-    }
-  }
-
-  void add_value(const Value& value) {
-    std::string& out = output_.results;
-    encode_length(0, out);
-    const std::size_t begin = out.size();
-    bound_.steps.back().entry->encode(value, out);
-    const std::uint64_t size = out.size() - begin;
-    std::memcpy(&out[begin - sizeof size], &size, sizeof size);
-    ++values_;
-  }
-
   // Adds the bytes since the last record to a part.
   void count(bool is_done, const FileParser::Progress& now) {
     if (is_done != part_.is_done && part_.bytes > 0) end_part();
@@ -264,15 +222,14 @@ class BlockRun {
     part_.bytes += used - std::exchange(used_, used);
     part_.lines += now.lines - std::exchange(last_, now).lines;
     ++part_.records;
-    if (epochs_ ? epochs_->count() >= kMostPartialsInPart : values_ >= kMostValuesInPart) end_part();
+    ++records_;
+    if (steps_.is_part_full()) end_part();
   }
 
   // A part that is not done ends after the results of the next record, which stay for the next part.
   void end_part() {
     if (part_.is_done) {
-      if (epochs_) epochs_->end_epoch();
-      if (epochs_) epochs_->reset_count();
-      values_ = 0;
+      steps_.end_part(output_.results);
       part_.result_bytes = output_.results.size() - std::exchange(results_before_, output_.results.size());
     }
     if (part_.bytes > 0) output_.report.parts.push_back(part_);
@@ -282,13 +239,13 @@ class BlockRun {
   const BoundBlock& bound_;
   const BlockStage::Fresh fresh_;
   BlockStage::Output& output_;
+  StepRunner steps_;
   std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
   std::chrono::nanoseconds deadline_ = coarse_time() + kLongestBlock;
   std::shared_ptr<FileSetup> setup_;
   std::string path_;
   std::unique_ptr<FileParser> parser_;
   std::unique_ptr<PausedReaders::Reader> reader_;  // for pieces, instead of the parser
-  std::optional<EpochMaker> epochs_;
 
   std::uint64_t appended_ = 0;
   std::uint64_t used_ = 0;
@@ -298,7 +255,6 @@ class BlockRun {
   std::size_t records_ = 0;
 
   BlockReport::Part part_;
-  std::size_t values_ = 0;
   std::size_t results_before_ = 0;
 };
 
@@ -315,14 +271,13 @@ std::shared_ptr<const void> BlockStage::bind(std::string_view constants, std::st
   if (constants.empty()) return nullptr;
   auto bound = std::make_shared<BoundBlock>();
   error = decode_error(constants, bound->plan);
-  if (error.empty() && bound->plan.stages.empty() && !bound->plan.fold) error = "a block has nothing to compute";
-  if (!error.empty() || bound->plan.stages.empty()) return bound;
-  std::vector<Stage> stages;
-  for (const SentStage& sent : bound->plan.stages)
-    stages.push_back({sent.module, sent.offset, "", sent.function, sent.signature, sent.constants});
-  const absl::StatusOr<BoundPlan> functions = BoundPlan::bind(stages);
-  if (functions.ok()) bound->steps = functions->steps();
-  error = std::string(functions.status().message());
+  for (const SentStage& sent : bound->plan.stages) {
+    if (!error.empty()) break;
+    const Stage stage{sent.module, sent.offset, "", sent.function, sent.signature, sent.constants};
+    const absl::StatusOr<BoundPlan> function = BoundPlan::bind({&stage, 1});
+    if (function.ok()) bound->steps.push_back(function->steps().front());
+    error = std::string(function.status().message());
+  }
   return bound;
 }
 
@@ -340,9 +295,9 @@ void BlockStage::decode(Decoder& input, Value& value) {
 }
 
 // The first function also gets the time for parsing and folding.
-void BlockStage::run(const void* bound, Value& value, Fresh fresh) {
+void BlockStage::run(const void* bound, Value& value, Fresh fresh, Encode encode_record) {
   Output output;
-  BlockRun(*static_cast<const BoundBlock*>(bound), fresh, output).run(value.get<Input>());
+  BlockRun(*static_cast<const BoundBlock*>(bound), fresh, encode_record, output).run(value.get<Input>());
   std::chrono::nanoseconds left(output.report.nanoseconds);
   for (std::size_t i = 1; i < output.work.size(); ++i)
     left -= output.work[i].time = std::min(output.work[i].time, left);
@@ -354,7 +309,7 @@ void BlockStage::run(const void* bound, Value& value, Fresh fresh) {
 void BlockStage::tally(Value& value) {
   auto& output = value.get<Output>();
   if (output.tallied >= output.work.size()) return;
-  const Output::Work& work = output.work[output.tallied++];
+  const StepRunner::Work& work = output.work[output.tallied++];
   tell_meter(work.calls, work.time);
 }
 

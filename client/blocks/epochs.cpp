@@ -30,16 +30,6 @@ struct SentRules {
   bool commutes, is_exact, has_elements, has_watermarks;
 };
 
-template <class Made>
-Owned<Made> made_from(std::string_view bytes) {
-  Decoder in(bytes);
-  const auto make = reinterpret_cast<typename Made::Make>(const_cast<void*>(decode_code(in)));
-  Owned<Made> made = make != nullptr ? make(in) : Owned<Made>();
-  if (const std::string error = in.error(); !made || !error.empty())
-    throw Error("the fold of a block is invalid: " + error);
-  return made;
-}
-
 }  // namespace
 
 bool may_be_rounded(std::string_view signature) {
@@ -74,71 +64,57 @@ EpochRules EpochRules::from(std::string_view bytes) {
           .has_watermarks = sent.has_watermarks};
 }
 
-EpochMaker::EpochMaker(const FoldPlan& plan, std::string& out)
-    : rules_(EpochRules::from(plan.rules)),
-      clock_(plan.clock.empty() ? Owned<BlockClock>() : made_from<BlockClock>(plan.clock)),
-      folder_(made_from<BlockFolder>(plan.folder)),
-      out_(out) {
-  if (rules_.size.count() != 0) grid_.emplace("block", rules_.size, rules_.step, rules_.grid);
+std::size_t EpochMaker::add_window(const EpochRules& rules) {
+  windows_.push_back({rules});
+  if (rules.size.count() != 0)
+    windows_.back().grid = std::make_unique<Grid>("block", rules.size, rules.step, rules.grid);
+  has_elements_ = has_elements_ || rules.has_elements;
+  has_watermarks_ = has_watermarks_ || rules.has_watermarks;
+  return windows_.size() - 1;
 }
 
-void EpochMaker::take_time(const Value& element) {
-  if (!clock_) return;
-  time_ = clock_->time_of(element);
-  element_.clear();
-  if (rules_.has_elements) clock_->encode(element, element_);
+EventNanos EpochMaker::take_time(const Value& element, std::string& encoded) const {
+  if (has_elements_) clock_->encode(element, encoded);
+  return clock_->time_of(element);
 }
 
 // If the order matters, a partial result must not skip an element of its key that goes to one of its windows.
-void EpochMaker::add(const Value& element) {
-  BlockFolder::Place place{0, time_, time_};
-  EventNanos behind_from = time_plus(time_, 1);
-  if (grid_) {
-    if (!slice_.contains(time_)) {
-      slice_ = grid_->slice_at(time_);
-      slice_is_behind_from_ = grid_->end(slice_.windows.first);
-    }
-    place = {rules_.commutes || !grid_->overlaps() ? slice_.from : 0, slice_.from, slice_.to};
-    behind_from = slice_is_behind_from_;
-  } else if (rules_.gap == 0) {
-    place = {0, kUntimed, kEndOfTime};
-    behind_from = kEndOfTime;
-  } else if (rules_.commutes && rules_.is_exact) {
-    place.to = time_plus(time_, rules_.gap);
+EventNanos EpochMaker::locate(std::size_t window, EventNanos time) {
+  auto& [rules, grid, slice, place, behind_from] = windows_[window];
+  if (grid && !slice.contains(time)) {
+    slice = grid->slice_at(time);
+    place = {rules.commutes || !grid->overlaps() ? slice.from : 0, slice.from, slice.to};
+    behind_from = grid->end(slice.windows.first);
+  } else if (rules.gap != 0) {
+    place = {0, time, rules.commutes && rules.is_exact ? time_plus(time, rules.gap) : time};
+    behind_from = time_plus(time, 1);
   }
-  const bool is_alone = element.has_value() && rules_.has_elements && behind_from <= watermark_;
-  if (is_alone) end_epoch();
-  if (element.has_value()) {
-    folder_->add(element, time_, place);
-    head_.behind_from = std::min(head_.behind_from, behind_from);
-    ++head_.folded;
-  }
-  ++head_.elements;
-  if (time_ < head_.newest) head_.disorder = std::max(head_.disorder, time_plus(head_.newest, -time_));
-  head_.oldest = std::min(head_.oldest, time_);
-  head_.newest = std::max(head_.newest, time_);
-  if (rules_.has_elements) elements_ += element_;
-  if (!rules_.has_watermarks) return;
-  if (time_ > newest_) watermark_ = watermark_after(newest_ = time_, rules_.time);
-  if (!is_alone && watermark_ < due_) return;
-  due_ = grid_ ? grid_->next_due(watermark_) : kEndOfTime;
-  end_epoch();
+  return behind_from;
 }
 
-void EpochMaker::end_epoch() {
-  if (head_.elements == 0) return;
-  try {
-    head_.partials = folder_->size();
-    count_ += std::max<std::size_t>(head_.partials, 1);
-    folder_->move_to(partials_);
-    encode(std::exchange(head_, {}), out_);
-    encode(partials_, out_);
-    encode(elements_, out_);
-  } catch (...) {
-    throw BlockFolder::Spoiled();
+bool EpochMaker::add(EventNanos time, EventNanos behind_from, std::string_view encoded) {
+  ++head_.elements;
+  head_.behind_from = std::min(head_.behind_from, behind_from);
+  if (time < head_.newest) head_.disorder = std::max(head_.disorder, time_plus(head_.newest, -time));
+  head_.oldest = std::min(head_.oldest, time);
+  head_.newest = std::max(head_.newest, time);
+  if (has_elements_) elements_ += encoded;
+  if (!has_watermarks_) return false;
+  if (time > newest_) watermark_ = watermark_after(newest_ = time, windows_.front().rules.time);
+  if (watermark_ < due_) return false;
+  due_ = kEndOfTime;
+  for (const Window& window : windows_) {
+    if (window.grid) due_ = std::min(due_, window.grid->next_due(watermark_));
   }
-  partials_.clear();
+  return true;
+}
+
+bool EpochMaker::end_epoch(std::string& out) {
+  if (head_.elements == 0) return false;
+  encode(std::exchange(head_, {}), out);
+  encode(elements_, out);
   elements_.clear();
+  return true;
 }
 
 }  // namespace penstock::detail

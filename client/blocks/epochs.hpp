@@ -1,7 +1,7 @@
-// Folds the records of a block for a window in event time, although a worker does not know the watermark before the block.
+// Folds the records of a block for the windows in event time, although a worker does not know the watermark before the block.
 //
 // The worker follows the watermark that the block itself shows. The true one is the greater of that and the one before the
-// block. An epoch ends whenever the worker's watermark makes results due. So nothing that the window cares about happens within
+// block. An epoch ends whenever the worker's watermark makes results due. So nothing that a window cares about happens within
 // an epoch, and each partial result is late as a whole or not at all.
 //
 // That suffices unless single elements matter: for late(), revisions, sessions, dead letters, max_ahead and max_jump. Then the
@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/blocks/block_plan.hpp"
 #include "penstock/detail/folding.hpp"
@@ -41,52 +42,54 @@ struct EpochRules {
   static EpochRules from(std::string_view bytes);
 };
 
-// The partial results and the elements follow it, each as a string.
+// The elements follow it as a string, and then the sections of the steps after the clock.
 struct EpochHead {
   EventNanos oldest = kEndOfTime;
   EventNanos newest = kUntimed;
   std::int64_t disorder = 0;            // how far an element was behind an earlier one of this epoch
   EventNanos behind_from = kEndOfTime;  // this watermark makes an element late, or lets it revise a window
   std::uint64_t elements = 0;           // of event_time()
-  std::uint64_t folded = 0;             // those that the filters after it have passed
-  std::uint64_t partials = 0;
 };
 
-// Runs on a worker.
+// Runs on a worker, and decides where the epochs of one event_time() end.
 class EpochMaker {
  public:
-  // Appends the epochs to `out`. Throws Error if the plan is invalid.
-  EpochMaker(const FoldPlan& plan, std::string& out);
+  // Throws Error if the description of the clock is invalid.
+  explicit EpochMaker(std::string_view clock) : clock_(made_from<BlockClock>(clock)) {}
+  // Returns its number.
+  std::size_t add_window(const EpochRules& rules);
 
-  // Call these two for each element: before and after the functions that follow event_time(). An empty value was dropped. They
-  // throw like BlockFolder::add().
-  void take_time(const Value& element);
-  void add(const Value& element);
+  // Also appends the element to `encoded`, if epochs have their elements.
+  EventNanos take_time(const Value& element, std::string& encoded) const;
+  // Sets place(window) for an element. Returns the watermark from which the element is behind.
+  EventNanos locate(std::size_t window, EventNanos time);
+  const BlockFolder::Place& place(std::size_t window) const { return windows_[window].place; }
+  bool needs_own_epoch(EventNanos behind_from) const { return has_elements_ && behind_from <= watermark_; }
+  // Call it after the folds have got the element. Returns true if the epoch must end.
+  bool add(EventNanos time, EventNanos behind_from, std::string_view encoded);
 
-  void end_epoch();
-  // The number of partial results since the last call of reset_count().
-  std::size_t count() const { return count_ + folder_->size(); }
-  void reset_count() { count_ = 0; }
+  // Appends the head and the elements. Returns false if the epoch is empty.
+  bool end_epoch(std::string& out);
 
  private:
-  const EpochRules rules_;
-  std::optional<Grid> grid_;
-  Owned<BlockClock> clock_;  // null for a total without event_time()
-  Owned<BlockFolder> folder_;
-  std::string& out_;
+  struct Window {
+    EpochRules rules;
+    std::unique_ptr<Grid> grid = {};
+    Grid::Slice slice = {};
+    BlockFolder::Place place{0, kUntimed, kEndOfTime};
+    EventNanos behind_from = kEndOfTime;
+  };
 
-  EventNanos time_ = kUntimed;
-  std::string element_;
-  Grid::Slice slice_;
-  EventNanos slice_is_behind_from_ = kEndOfTime;
+  Owned<BlockClock> clock_;
+  std::vector<Window> windows_;
+  bool has_elements_ = false;
+  bool has_watermarks_ = false;
 
   EpochHead head_;
-  std::string partials_;
   std::string elements_;
   EventNanos newest_ = kUntimed;
   EventNanos watermark_ = kUntimed;
   EventNanos due_ = kUntimed;  // the true watermark may pass anything at the first element
-  std::size_t count_ = 0;
 };
 
 }  // namespace penstock::detail

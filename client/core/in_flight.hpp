@@ -89,10 +89,11 @@ class InFlight {
   // A short run of very short tasks ends on one thread before a message could reach a second one.
   std::size_t useful_threads() const { return mean_run_ < kVeryShort ? 1 : threads_; }
 
+  bool has_quick_elements() const { return measured_ && mean_run_ < kLongestInBlock && mean_bytes_ < kLargestInBlock; }
   // A block ignores a fixed limit, and its elements wait for each other.
   bool suits_blocks() const {
-    return measured_ && mean_run_ < kLongestInBlock && mean_bytes_ < kLargestInBlock && run_time_ == kRunTime &&
-           limits_.elements == 0 && most_ >= kMost && limits_.bytes >= kLeastBytesForBlocks;
+    return has_quick_elements() && run_time_ == kRunTime && limits_.elements == 0 && most_ >= kMost &&
+           limits_.bytes >= kLeastBytesForBlocks;
   }
 
   std::size_t batch() const { return batch_; }

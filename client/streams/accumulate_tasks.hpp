@@ -27,4 +27,16 @@ std::exception_ptr of_whole_task(std::exception_ptr error);
 std::exception_ptr error_of(const AccumulateItem& failed, const Plan& plan);
 bool has_killed_workers(const std::exception_ptr& error);
 
+// Warns once if the elements and states of a node cost more to send than its function takes. Not thread-safe.
+class TravelCost {
+ public:
+  // Call it for each task that has succeeded.
+  void add(NodeBase& node, const Plan& plan, const Outcome& outcome, std::size_t elements);
+
+ private:
+  std::size_t elements_ = 0;
+  std::size_t bytes_ = 0;
+  Duration run_{};
+};
+
 }  // namespace penstock::detail

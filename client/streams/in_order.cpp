@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/nodes/write_burst.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -76,6 +77,7 @@ void InOrder::cancel_work() { drop_queued(*this, port_, *queue_); }
 void InOrder::mark_now(Mark mark, Delivery& delivery) { queue_->push_mark(mark, hold_of(mark, *this, delivery)); }
 
 void InOrder::pump() {
+  const WriteBurst burst(loop());
   for (int turn = 0; turn < kTurn; ++turn) {
     if (rest_->run.cell) {
       if (!deliver_of_run()) return;
@@ -108,8 +110,8 @@ bool InOrder::deliver_of_run() {
   }
   if (!run.is_run()) {
     OrderedQueue::Item one = std::exchange(run, {});
-    if (BlockResults* const results = one.ticket.block_results(); results != nullptr && results->are_folded())
-      return deliver_one(one.ticket, [results](Delivery& d) { results->deliver(d); });
+    if (BlockResults* const results = one.ticket.block_results())
+      return deliver_one(one.ticket, [&](Delivery& d) { results->deliver(one.ticket, d); });
     return is_dropped(one.cell->outcome()) ||
            deliver_one(one.ticket, [&](Delivery& d) { emit_settled(one.ticket, one.cell, d); });
   }
@@ -162,7 +164,8 @@ Gather::~Gather() {
 // The stream of late elements has its own gather(), whose policy must not replace that of the results.
 std::vector<NodePtr> local_nodes_before(NodeBase& node) {
   std::vector<NodePtr> nodes;
-  for (std::vector<NodePtr> next = upstreams_of(node); next.size() == 1; next = upstreams_of(*nodes.back())) {
+  for (std::vector<NodePtr> next = upstreams_of(node); !next.empty(); next = upstreams_of(*nodes.back())) {
+    if (next.size() > 1 && (nodes.empty() || !nodes.back()->facts().has_table)) break;
     if (next.front()->facts().emits_late) break;
     if (dynamic_cast<Gather*>(nodes.emplace_back(next.front()).get()) != nullptr) break;
   }

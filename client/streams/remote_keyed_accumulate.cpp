@@ -303,6 +303,7 @@ void RemoteKeyedAccumulateNode::finished(const Task& task) {
   } else {
     KeyedBatchReader in(task.cell->outcome().bytes());
     const WorkerNamePtr worker = shared(in.text());
+    std::size_t elements = 0;
     for (const Share& share : task.shares) {
       Key& key = share.row->change();
       if (in.is_at_end()) {  // an earlier key was slow, and this one may be too
@@ -311,8 +312,10 @@ void RemoteKeyedAccumulateNode::finished(const Task& task) {
         continue;
       }
       if (key.worker != worker) key.worker = worker;
+      elements += share.elements;
       read_share(share, in);
     }
+    travel_.add(*this, *plan_, task.cell->outcome(), elements);
   }
   if (!runs_.empty()) look_later();
   // After the other results that have arrived, so that their keys can share tasks again.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/core/key_batching.hpp"
+#include "client/streams/accumulate_tasks.hpp"
 #include "client/streams/keyed_run.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
@@ -143,6 +144,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   std::list<KeyedRun> runs_;
   client::KeyBatching batching_;
   OutageWatch outages_;
+  TravelCost travel_;
   std::unordered_map<std::string, WorkerNamePtr, Hash, std::equal_to<>> workers_;  // lets keys share the strings
   bool is_submit_posted_ = false;
   bool is_looking_ = false;

@@ -9,12 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "client/streams/accumulate_tasks.hpp"
 #include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
 #include "client/streams/room.hpp"
 #include "client/streams/saved_elements.hpp"
 #include "client/streams/scatter_gate.hpp"
+#include "penstock/detail/block_function.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/in_order.hpp"
@@ -127,6 +129,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   CellPtr task_;                             // while it is busy
   bool busy_ = false;
   OutageWatch outages_;
+  TravelCost travel_;
 };
 
 // The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes. Elements in
@@ -163,8 +166,11 @@ class RemoteSettledNode : public BeforeLocal, public RemoteOutlet {
 // Makes one element for each value in the output of flatten_stage().
 class RemoteFlattenNode : public InOrder, public RemoteOutlet {
  public:
-  RemoteFlattenNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate)
-      : InOrder(std::move(context), "flatten", {}, std::move(port)), room_(Room::create(std::move(gate))) {}
+  RemoteFlattenNode(NodeContext context, PortPtr port, std::shared_ptr<ScatterGate> gate, BlockFunction::Make make)
+      : InOrder(std::move(context), "flatten", {}, std::move(port)),
+        room_(Room::create(std::move(gate))),
+        items_(make) {}
+  BlockFunction::Make items() const { return items_; }
   NodeBase& node() override { return *this; }
 
  private:
@@ -175,6 +181,7 @@ class RemoteFlattenNode : public InOrder, public RemoteOutlet {
                   Delivery& delivery);
 
   const std::shared_ptr<Room> room_;
+  const BlockFunction::Make items_;
 };
 
 // Splits the output of key_stage() into key and element. Failed elements always skip the local nodes, because they have

@@ -18,6 +18,7 @@ Stage stage_of(const StageSpec& spec) {
   auto stage = make_stage(*spec.entry, spec.constants);
   if (!stage.ok()) throw Error(std::string(stage.status().message()));
   stage->uses = spec.uses;
+  stage->moves_argument = spec.moves_argument;
   return *std::move(stage);
 }
 
@@ -131,9 +132,9 @@ RemoteStream RemoteStream::add_filter(const char* kind, const StageSpec& predica
   return filtered;
 }
 
-RemoteStream RemoteStream::add_flatten(const StageSpec& items) const {
+RemoteStream RemoteStream::add_flatten(const StageSpec& items, BlockFunction::Make in_block) const {
   const RemoteStream apart = add_map("flatten", items);
-  return after(apart.futures().attach<RemoteFlattenNode>(port_, gate()));
+  return after(apart.futures().attach<RemoteFlattenNode>(port_, gate(), in_block));
 }
 
 RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<std::string> start) const {

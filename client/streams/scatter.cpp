@@ -3,12 +3,14 @@
 
 #include "client/blocks/block_results.hpp"
 #include "client/blocks/route.hpp"
+#include "client/blocks/slow_paths.hpp"
 #include "client/core/run_length.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
+#include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/state/checksum.hpp"
 
 namespace penstock::detail {
@@ -39,7 +41,7 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
             const EventNanos before = element.ticket.origin().watermark;
             if (before != kUntimed) pass_down(Mark::watermark(before), delivery);
             if (BlockResults* const results = element.ticket.block_results())
-              return results->push(std::move(element), delivery);
+              return results->deliver(element.ticket, delivery);
             if (element.ticket.size() > 1) count_more(element.ticket.size() - 1);
             push_down(std::move(element), delivery);
           },
@@ -74,6 +76,7 @@ std::shared_ptr<const std::any> Scatter::kept(std::any element) {
 
 void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
   keep_pace();
+  count_single();
   origin.watermark = watermark_.load(std::memory_order_relaxed);
   // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
   const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
@@ -106,9 +109,24 @@ void Scatter::enter(Mark mark, Delivery& delivery) {
 }
 
 std::shared_ptr<BlockRoute> Scatter::block_route(NodeBase& source, const FileSetup& setup) {
-  std::shared_ptr<BlockRoute> route = find_block_route(source, setup, *this, port_, route_.lock());
+  std::string obstacle;
+  std::shared_ptr<BlockRoute> route = find_block_route(source, setup, *this, port_, route_.lock(), obstacle);
   route_ = route;
+  const MutexLock lock(shape_mutex());
+  obstacle_ = std::move(obstacle);
   return route;
+}
+
+// The count may miss an element if several threads emit.
+void Scatter::count_single() {
+  const std::size_t singles = singles_.load(std::memory_order_relaxed) + 1;
+  const bool is_large = singles >= block_sizes().large_input;
+  singles_.store(is_large ? 0 : singles, std::memory_order_relaxed);
+  if (!is_large || records_of_blocks_.exchange(0) > singles || is_inner()) return;
+  UniqueLock lock(shape_mutex());
+  const std::string obstacle = obstacle_;
+  lock.unlock();
+  warn_if_without_blocks(*this, obstacle);
 }
 
 void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery) {

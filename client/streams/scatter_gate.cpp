@@ -157,6 +157,11 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
     return core_.in_flight().elements() - freed_ - freed_admitted_;
   }
 
+  client::InFlight limit() const override {
+    const MutexLock lock(mutex_);
+    return core_.in_flight();
+  }
+
   std::size_t capacity() const override {
     const MutexLock lock(mutex_);
     return core_.in_flight().capacity();

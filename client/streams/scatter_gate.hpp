@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/core/in_flight.hpp"
 #include "client/streams/pacer.hpp"
 #include "penstock/detail/export.hpp"
 #include "penstock/detail/graph/delivery.hpp"
@@ -98,6 +99,7 @@ class ScatterGate : public SlotOwner {
   virtual std::optional<Pacer::Terms> pace() const = 0;
   virtual std::size_t in_flight() const = 0;
   virtual InFlightReport report() = 0;
+  virtual client::InFlight limit() const = 0;
   virtual std::size_t capacity() const = 0;
   virtual const std::shared_ptr<Loop>& loop() const = 0;
 };

@@ -68,16 +68,19 @@ std::size_t Participant::edge_of(const Upstreams& inlet, const NodeBase& from) c
 bool Participant::enter(std::int64_t cut) {
   if (cut <= entered_) return false;
   entered_ = cut;
-  open_edges_ += plan_.edges.size();
+  for (const std::int64_t last : edge_cuts_) open_edges_ += last < cut ? 1 : 0;
   if (plan_.is_stored()) snapshots_->of(cut)->nodes[index_].watermarks = save_watermarks(plan_);
   return true;
 }
 
 bool Participant::cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) {
   std::int64_t& last = edge_cuts_[edge_of(inlet, from)];
-  if (std::exchange(last, cut.time) == cut.time) return false;  // the same stream is connected twice
-  const bool is_first = enter(cut.time);
-  --open_edges_;
+  if (last == cut.time) return false;  // the same stream is connected twice
+  // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the cut of its elements.
+  const bool waits = plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over();
+  const bool is_first = !waits && enter(cut.time);
+  last = cut.time;
+  if (cut.time <= entered_) --open_edges_;
   snapshots_->of(cut.time)->finish_part();
   return is_first;
 }

@@ -4,7 +4,7 @@
 // - A queue keeps the cut behind its elements, so it saves nothing. A node that may keep elements for long saves them
 //   instead (graph/backlog.cpp).
 // - Where streams meet, the first copy of the cut passes. The other edges are recorded until their copy comes. Cycles
-//   are such edges (persist/participant.hpp).
+//   are such edges (persist/participant.hpp). The cut of a finished table that workers may have waits instead.
 // - A sink that sends passes the cut when the elements before it have arrived (nodes/cut_confirmations.cpp).
 // - A file sink notes the length of its file. Several sinks of one file record their lines in the same way as edges
 //   (state/output_ledger.hpp).

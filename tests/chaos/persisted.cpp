@@ -12,10 +12,12 @@
 #include <functional>
 #include <iostream>
 #include <numeric>
+#include <optional>
 #include <penstock/event_time.hpp>
 #include <penstock/penstock.hpp>
 #include <penstock/persist.hpp>
 #include <penstock/run.hpp>
+#include <penstock/totals.hpp>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -128,6 +130,12 @@ int run_job(const penstock::Client& client, const std::string& input, const std:
   return penstock::run(lines);
 }
 
+// None, one or two.
+std::vector<Order> shares_of(const Order& order) { return {static_cast<std::size_t>(order.account % 3), order}; }
+Order with_rate(const Order& order, const std::optional<Order>& rate) {
+  return {order.milliseconds, order.account, order.amount * (rate ? rate->amount : 1)};
+}
+
 int run_blocks(const penstock::Client& client, const std::string& input, const std::string& folder) {
   penstock::detail::block_sizes() = {.least = 4096, .most = 16'384, .suit_all_streams = true};
   const auto write = [&folder](const auto& stream, const std::string& name) {
@@ -136,18 +144,23 @@ int run_blocks(const penstock::Client& client, const std::string& input, const s
   const penstock::Stream<Failure> bad;
   write(bad.map(bad_line), "bad.txt");
   const auto lines = penstock::from_textfile(input).named("input");
-  const auto windows = lines.scatter(client)
-                           .map(parse)
-                           .event_time(time_of, {.max_delay = 200ms})
-                           .hopping(4s, 2s)
-                           .by(region_of)
-                           .sum(amount_of);
+  const auto scattered = lines.scatter(client);
+  const auto orders = scattered.map(parse);
+  const auto windows = orders.event_time(time_of, {.max_delay = 200ms}).hopping(4s, 2s).by(region_of).sum(amount_of);
   write(windows.named("windows").gather().on_error(ErrorPolicy::dead_letter(bad)).map(window_line), "windows.txt");
   write(windows.late().gather().map(order_line), "late.txt");
 
+  write(scattered.gather(), "lines.txt");
+  const auto rates = penstock::from_iterable(std::vector<Order>{{0, 1, 3}, {0, 2, 7}}).named("rates");
+  const auto shares =
+      orders.map(shares_of).flatten().look_up(rates).by(region_of, account_of).named("rated").starmap(with_rate);
+  write(shares.map(order_line).gather().on_error(ErrorPolicy::skip()), "shares.txt");
+  const auto regions = shares.by(region_of).sum(amount_of).named("regions").gather().on_error(ErrorPolicy::skip());
+  write(regions.map([](const auto& total) { return line_of({total.key, total.value}); }), "regions.txt");
+
   lines.persist(folder + "/state.db", {.every = 10ms});
   std::cout << std::filesystem::file_size(folder + "/late.txt") << std::endl;
-  return penstock::run(lines);
+  return penstock::run(lines, rates);
 }
 
 }  // namespace

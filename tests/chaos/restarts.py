@@ -13,7 +13,8 @@ Job = collections.namedtuple("Job", "arguments orders longest_delay garbage outp
 NODES = Job([], 4000, 3000, 0.02,
             ["totals.txt", "balances.txt", "batches.txt", "pauses.txt",
              "windows.txt", "late.txt", "bad.txt", "rejected.txt"])
-BLOCKS = Job(["blocks"], 80_000, 6000, 0.001, ["late.txt", "windows.txt", "bad.txt"])
+BLOCKS = Job(["blocks"], 80_000, 6000, 0.001,
+             ["late.txt", "windows.txt", "bad.txt", "lines.txt", "shares.txt", "regions.txt"])
 PATIENCE = 60  # seconds; for one run, and for collecting the evidence after the time is over
 # Without so many of each, equal files prove too little.
 EVIDENCE = {"kills": 5, "restarts that lost lines": 3, "restarts from a later snapshot": 3}

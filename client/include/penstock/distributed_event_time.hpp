@@ -7,10 +7,12 @@
 // The open windows are in the client. If a file source stands directly before scatter(), workers parse blocks of the file, run
 // the maps and filters, and fold the elements into partial results, which the client merges. That needs these things:
 //
-// - Only quick maps and filters stand between scatter() and the window, and the stream does not branch there.
+// - Only quick maps, filters, flatten() and look_up() of a finished table stand between scatter() and the window.
+// - All branches after event_time() end in such windows, or in totals.
 // - The functions can be sent (task.hpp), and the partial result has an encoding (codec.hpp).
 //
-// Otherwise each element returns to the client. So do the first ones of a file, and those of a block that has failed.
+// Otherwise each element returns to the client, and a large file causes a warning. The first elements of a file always return, and
+// so do those of a block that has failed.
 //
 // Errors: as for the local nodes. The policy of the next gather() applies to them, and to the functions before them.
 //

@@ -306,6 +306,10 @@ class DistributedStream : public detail::NotOnFutures<T> {
   template <class Door = detail::TimeDoor<T>>
   auto session(Interval gap, const SessionOptions& options = {}) const;
 
+  // Pairs each element with the latest row of `table` that has its key. See nodes/look_up.hpp.
+  template <class Table>
+  auto look_up(const Table& table, const LookUpOptions& options = {}) const;
+
   // Emits a tuple of the first elements of all streams, then of the second ones, and so on. See nodes/zip.hpp.
   template <class... Others>
   auto zip(const Others&... others) const {
@@ -455,6 +459,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
 }  // namespace penstock
 
 #include "penstock/detail/distributed_impl.hpp"
+#include "penstock/detail/remote_look_up.hpp"
 #include "penstock/distributed_event_time.hpp"
 #include "penstock/distributed_keyed_process.hpp"
 #include "penstock/distributed_window.hpp"

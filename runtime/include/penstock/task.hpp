@@ -377,6 +377,7 @@ struct StageSpec {
   std::string constants;
   Uses uses = {};                              // the handles among the extra arguments
   std::string (*saved_signature)() = nullptr;  // of the key or the state, for persist()
+  bool moves_argument = false;
 };
 
 template <class... Extra>
@@ -415,7 +416,7 @@ template <class T, class F, class... Extra>
 StageSpec map_stage(const F& function, const Extra&... extra) {
   using Task = MapTask<std::decay_t<F>, T, Stored<Extra>...>;
   (void)sizeof(Anchor<&Task::registered>);
-  return {&Task::entry, Task::constants(function, extra...), uses_of(extra...)};
+  return {&Task::entry, Task::constants(function, extra...), uses_of(extra...), nullptr, Task::Call::prefers_move()};
 }
 
 template <class T, class F, class... Extra>

@@ -1,17 +1,16 @@
 // A block is a part of a file that a worker parses, and to whose records it applies the functions after scatter().
 //
 // It passes these steps:
-// - The task gets the parser, the quick maps and filters that follow, and a window in event time if there is one
-//   (client/blocks/route.cpp).
+// - The task gets the parser, and all nodes after scatter() that need nothing but the element (client/blocks/pipeline.hpp).
 // - The source cuts at a likely end of a record, and sends the state of its parser along. For a plain file it sends
 //   offsets, and each worker checks that it sees the same file (sources/blocks/text_blocks.hpp, sources/blocks/read_ahead.hpp).
 // - The worker divides the block into parts that it has done, and parts with anything unusual
-//   (client/blocks/block_run.cpp).
+//   (client/blocks/block_run.cpp, client/blocks/step_runner.hpp).
 // - The worker folds the records between two moments at which results are due (client/blocks/epochs.hpp).
 // - The source uses a part only if its parser has reached that byte in the assumed state. It reads all other parts
 //   itself (sources/blocks/text_blocks.cpp).
 // - The results take slots in the gate, in order with other elements, and skip the nodes that the worker has applied
-//   (client/blocks/block_results.hpp).
+//   (client/blocks/parcel.hpp).
 #pragma once
 
 #include <cstddef>
@@ -74,7 +73,9 @@ struct BlockReport {
   std::vector<Part>
       parts;  // from the start of the block. The source reads the rest, or everything if the task has failed.
   std::int64_t nanoseconds = 0;
-  bool is_unseen = false;  // the worker does not see the file
+  std::int64_t wanted_nanoseconds = 0;  // a block should take so long, or its results are too much work for the client
+  std::uint64_t unpacked_bytes = 0;     // of the results, as they count for kMostResultBytesOfBlock
+  bool is_unseen = false;               // the worker does not see the file
 
   struct Piece {
     std::uint64_t end_of_parts = 0;

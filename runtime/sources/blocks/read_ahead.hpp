@@ -36,10 +36,11 @@ struct Found {
 // Tests change them while no source runs.
 struct BlockSizes {
   std::size_t least = std::size_t{32} << 10;
-  std::size_t most = std::size_t{2} << 20;  // less than a parser looks ahead
+  std::size_t most = std::size_t{2} << 20;  // four times as much for results that gain from it
   bool suit_all_streams = false;            // however slow they seem
   // After this time, a worker leaves the rest of its pieces of files to the source.
   std::chrono::nanoseconds longest_task = std::chrono::seconds{1};
+  std::size_t large_input = 100'000;  // a slow path gets its warning after so many elements
 };
 BlockSizes& block_sizes();
 

@@ -7,6 +7,7 @@ namespace penstock::detail {
 namespace {
 
 constexpr std::chrono::nanoseconds kBlockTime = std::chrono::milliseconds{10};
+constexpr std::chrono::nanoseconds kLongBlockTime = std::chrono::milliseconds{80};
 constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;  // for the end of a block that is not read
 // A part that the source must read costs about as much as so many records.
 constexpr std::uint64_t kRecordsPerPart = 16;
@@ -131,7 +132,7 @@ std::optional<Found> TextBlocks::use(Block& block) {
   return std::nullopt;
 }
 
-// Makes the next blocks take about kBlockTime.
+// Makes the next blocks take about kBlockTime, or longer if the worker wants that.
 void TextBlocks::review(Block& block) {
   const BlockReport& report = block.task->report();
   std::uint64_t bytes = 0;
@@ -147,10 +148,13 @@ void TextBlocks::review(Block& block) {
   if (holes > 1 + records / kRecordsPerPart) return set_back(block);
   if (bytes == 0) return;
   if (bytes > block.size / 2 && block.setbacks == setbacks_) last_pause_ = 0;
-  const double fitting = static_cast<double>(bytes) * static_cast<double>(kBlockTime.count()) /
-                         static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1));
+  const std::int64_t time = std::clamp(report.wanted_nanoseconds, kBlockTime.count(), kLongBlockTime.count());
+  const double load =
+      std::max(static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) / static_cast<double>(time),
+               2 * static_cast<double>(report.unpacked_bytes) / kMostResultBytesOfBlock);
+  const double fitting = static_cast<double>(bytes) / load;
   const std::size_t least = block_sizes().least;
-  const std::size_t most = block_sizes().most;
+  const std::size_t most = block_sizes().most * (time > kBlockTime.count() ? 4 : 1);
   block_bytes_ = std::clamp(static_cast<std::size_t>(std::min(fitting, static_cast<double>(most))), least, most);
   const std::uint64_t expected = results * block_bytes_ / bytes;
   result_bytes_ = std::min<std::uint64_t>(expected, kMostResultBytesOfBlock);

@@ -158,8 +158,7 @@ void FileQueue::review(Batch& batch) {
   const BlockReport& report = batch.report();
   const std::size_t pieces = std::min(report.pieces.size(), batch.bytes.size());
   if (pieces == 0 || report.parts.empty()) return;
-  double results = 0;
-  for (const BlockReport::Part& part : report.parts) results += static_cast<double>(part.result_bytes);
+  const auto results = static_cast<double>(report.unpacked_bytes);
   const double of_limits =
       std::max(results / kMostResultBytesOfBlock, static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) /
                                                       static_cast<double>(block_sizes().longest_task.count()));

@@ -112,9 +112,9 @@ FAULTS = [
     Fault("a worker reads offsets only in the same file", "runtime/sources/blocks/block.cpp",
           "return now == version || (", "return true || (", BLOCKS),
     Fault("an epoch ends when results are due", "client/blocks/epochs.cpp",
-          "if (!is_alone && watermark_ < due_) return;", "if (!is_alone) return;", BLOCKS),
-    Fault("elements behind the watermark are not folded", "client/blocks/fold_target.cpp",
-          "if (has_elements && !is_plain)", "if (false)", BLOCKS),
+          "if (watermark_ < due_) return false;", "return false;", BLOCKS),
+    Fault("elements behind the watermark are not folded", "client/blocks/parcel.cpp",
+          "if (step(index).has_elements && !is_plain)", "if (false)", BLOCKS),
 ]
 
 

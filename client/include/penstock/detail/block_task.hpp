@@ -15,11 +15,12 @@ struct BlockStage {
   struct Input;
   struct Output;
   using Fresh = void* (*)(Value& record);
+  using Encode = void (*)(const Value& record, std::string& out);
 
   static std::shared_ptr<const void> bind(std::string_view constants, std::string& error);
   static void prepare(const void* bound);
   static void decode(Decoder& input, Value& value);
-  static void run(const void* bound, Value& value, Fresh fresh);
+  static void run(const void* bound, Value& value, Fresh fresh, Encode encode_record);
   static void encode(const Value& value, std::string& output);
   // For the stage that stands for the next function. It tells the dashboard what that function has done.
   static void tally(Value& value);
@@ -37,7 +38,9 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   // The later stages of the plan have no constants.
   static void call(const void* bound, Value& value) {
     if (bound == nullptr) return tally(value);
-    run(bound, value, [](Value& record) -> void* { return &record.emplace<T>(); });
+    run(
+        bound, value, [](Value& record) -> void* { return &record.emplace<T>(); },
+        [](const Value& record, std::string& out) { penstock::encode(record.get<T>(), out); });
   }
 };
 

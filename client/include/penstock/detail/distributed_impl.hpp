@@ -42,7 +42,8 @@ const Stream<T>& DistributedStream<T>::source() const {
 template <class T>
 auto DistributedStream<T>::flatten() const {
   if constexpr (std::ranges::range<T>) {
-    return DistributedStream<std::ranges::range_value_t<T>>(this->add_flatten(detail::flatten_stage<T>()));
+    return DistributedStream<std::ranges::range_value_t<T>>(
+        this->add_flatten(detail::flatten_stage<T>(), &detail::ItemsOf<T>::make));
   } else {
     static_assert(std::ranges::range<T>,
                   "flatten() needs elements that are ranges: a std::vector or another container");

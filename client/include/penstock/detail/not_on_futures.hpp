@@ -93,10 +93,6 @@ class NotOnFutures : public RemoteStream {
   auto interval_join(const B& right, Interval lower, Interval upper, const EventJoinOptions& options = {}) const {
     return here<B>().interval_join(right.gather(), lower, upper, options);
   }
-  template <class Row>
-  auto look_up(const Row& table, const LookUpOptions& options = {}) const {
-    return here<Row>().look_up(table.gather(), options);
-  }
 
  private:
   template <class U>

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/block_function.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/sources/block_taker.hpp"
 #include "penstock/nodes/options.hpp"
@@ -52,6 +53,7 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   virtual const TaskEntry* entry_for_blocks() const = 0;
   // Passes the results of a block on, after the elements that have entered. They count as so many slots and bytes.
   void enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery);
+  void count_records_of_block(std::size_t records) { records_of_blocks_ += records; }
 
  protected:
   // For an Origin.
@@ -65,11 +67,15 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
 
  private:
   void keep_pace();
+  void count_single();
 
   const PortPtr port_;
   const ScatterOptions first_options_;
   std::shared_ptr<ScatterGate> gate_;
   std::weak_ptr<BlockRoute> route_;
+  std::string obstacle_ PENSTOCK_GUARDED_BY(shape_mutex());  // why it has no route
+  std::atomic<std::size_t> singles_{0};                      // these two count from the last look for a slow path
+  std::atomic<std::size_t> records_of_blocks_{0};
   std::atomic<bool> is_inner_{false};
   std::atomic<bool> keeps_elements_{false};
   std::atomic<bool> keeps_pace_{false};
@@ -102,7 +108,7 @@ class RemoteStream : public NodeHandle {
   RemoteStream add_map(Stage named) const;
   RemoteStream add_map_batches(const StageSpec& function, const BatchOptions& options) const;
   RemoteStream add_filter(const char* kind, const StageSpec& predicate) const;
-  RemoteStream add_flatten(const StageSpec& items) const;
+  RemoteStream add_flatten(const StageSpec& items, BlockFunction::Make in_block) const;
   // `start` is the encoded state.
   RemoteStream add_accumulate(const StageSpec& step, std::optional<std::string> start) const;
   RemoteStream add_keyed_accumulate(const StageSpec& key, const StageSpec& step, std::string start,

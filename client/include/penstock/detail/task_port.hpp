@@ -109,6 +109,9 @@ class TaskPort {
   // Cancels the task of the cell, which settles with TaskCancelled.
   virtual void cancel(const CellPtr& cell) = 0;
 
+  // Offers a value to the workers while the result exists, without blocking. Returns null if it cannot.
+  virtual std::shared_ptr<const void> broadcast(const std::string&, Payload) { return nullptr; }
+
   // Shows the graph in the dashboard while it exists.
   virtual void watch(const Shared<Graph>&) {}
 

@@ -71,7 +71,7 @@ class Ticket {
   bool has_token() const;
   const Origin& origin(std::size_t index = 0) const { return element(index).origin; }
 
-  // Null unless a worker has computed the elements from a block of a file.
+  // Null unless it stands for a parcel: see client/blocks/parcel.hpp.
   BlockResults* block_results() const;
 
   // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. After an outage,

@@ -169,11 +169,13 @@ struct ElementCall {
   static constexpr bool kOk = check_call<kFit, F, T, Extra...>();
   using Raw = typename ResultOf<kOk ? kFit : Fit::kNone, F, T, Extra...>::Type;
   using Result = ValueOf<Raw>;
+  static constexpr bool prefers_move() {
+    return kFit == Fit::kRvalue || kBeginsWith<typename ParametersOf<F>::Type, T>;
+  }
 
   // For workers, which own `value`. Moves from it, unless that could choose another overload.
   static Result call(const F& function, T& value, const Extra&... extra) {
-    constexpr bool kPrefersMove = kFit == Fit::kRvalue || kBeginsWith<typename ParametersOf<F>::Type, T>;
-    [[maybe_unused]] constexpr bool kMoves = kPrefersMove && Invocable<const F&, T, const Extra&...>;
+    [[maybe_unused]] constexpr bool kMoves = prefers_move() && Invocable<const F&, T, const Extra&...>;
     if constexpr (!kOk) {
       return {};
     } else if constexpr (std::is_void_v<Raw>) {

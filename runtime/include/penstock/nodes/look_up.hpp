@@ -20,6 +20,9 @@
 // - It was deleted from a file between two runs with persist(). A restart reads an edited file again if it is the only source of
 //   the table, feeds nothing else, and no node in between has a state. The rows of a tail or a folder stay.
 //
+// Between scatter() and gather(), the table is in the client too. Once its stream has ended, the workers that read the blocks of a file
+// get a copy of up to 256 MiB, and call key_of_element themselves. The policy of the next gather() applies to the node.
+//
 // The application can read the table: see key_states.hpp.
 //
 // The node holds the token (token.hpp) of each row until the row leaves the table, or until s ends.
@@ -71,12 +74,20 @@ class LookUp {
             class Tombstone = std::nullptr_t>
   Stream<std::pair<T, std::optional<Row>>> by(Key key_of_element, RowKey key_of_row,
                                               Tombstone is_tombstone = {}) const {
+    return add<detail::LookUpNode>({.has_table = true}, std::move(key_of_element), std::move(key_of_row),
+                                   std::move(is_tombstone));
+  }
+
+  // ---- for the library ----
+  template <template <class...> class Node, class Key, class RowKey, class Tombstone>
+  auto add(detail::NodeFacts facts, Key key_of_element, RowKey key_of_row, Tombstone is_tombstone) const {
     static_assert(
         std::is_null_pointer_v<Tombstone> || std::is_invocable_v<const Tombstone&, const Row&>,
         "the third argument of by() must be bool is_tombstone(const Row&), or a pointer to a member of the row");
     const Stream<Row> rows = table_.handle(table_.template attach<detail::TableNode<Row>>());
-    return detail::join_streams<detail::LookUpNode<T, Row, Key, RowKey, Tombstone>>(
-        std::tie(elements_, rows), std::move(key_of_element), std::move(key_of_row), std::move(is_tombstone), options_);
+    return detail::join_streams<Node<T, Row, Key, RowKey, Tombstone>>(std::tie(elements_, rows), facts,
+                                                                      std::move(key_of_element), std::move(key_of_row),
+                                                                      std::move(is_tombstone), options_);
   }
 
  private:

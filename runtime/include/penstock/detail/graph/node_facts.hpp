@@ -27,6 +27,7 @@ struct NodeFacts {
   bool replaces_rows : 1 = false;      // each element replaces the row with its key, so the whole input may come again
   bool can_be_durable : 1 = false;     // it is a source with the option `durable`
   bool needs_whole_input : 1 = false;  // it holds all results back until a finite input has ended
+  bool sends_table : 1 = false;        // once its table has ended, workers may do its work
 };
 static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
 

@@ -106,7 +106,6 @@ class NodeLife : public Counted {
   // The same for other messages.
   static constexpr std::uint16_t kSkipsInShortage = 512;
   static constexpr std::uint16_t kIsUnflushed = 1024;
-  static constexpr std::uint16_t kFoldsInClient = 2048;
   bool tells_first(std::uint16_t message) const { return (notes_.fetch_or(message) & message) == 0; }
 
   // Why the end of a stream is not that of its input: see input_end.hpp.

@@ -25,8 +25,9 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   static_assert(kCopyable<Row>, "look_up() emits a row several times: map() others to a std::shared_ptr");
 
  public:
-  LookUpNode(const NodeContext& context, Key key, RowKey row_key, Tombstone is_tombstone, const LookUpOptions& options)
-      : Join<LookUpNode, Out, T, Row>(context, "look_up", {.has_table = true}),
+  LookUpNode(const NodeContext& context, NodeFacts facts, Key key, RowKey row_key, Tombstone is_tombstone,
+             const LookUpOptions& options)
+      : Join<LookUpNode, Out, T, Row>(context, "look_up", facts),
         StateAccess(&rows_, typeid(&rows_), &load_),
         key_(std::move(key)),
         row_key_(std::move(row_key)),
@@ -90,6 +91,13 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     load_.watch_sources();
     if (waiting_.size() > 0) release(delivery);
   }
+
+ protected:
+  bool has_final_table() const {
+    return this->template port<1>().is_over() && load_.is_loaded() && waiting_.size() == 0;
+  }
+  const Key& key_of_element() const { return key_; }
+  const LatestRows<K, Row>& latest_rows() const { return rows_; }
 
  private:
   struct Waiting {

@@ -72,6 +72,7 @@ struct Stage {
   std::string name = {};                               // set with named(); for messages
   std::uint64_t node = 0;                              // on the client: NodeLife::id() of its node; 0: none
   std::vector<std::shared_ptr<const void>> uses = {};  // on the client: broadcast values that the constants refer to
+  bool moves_argument = false;                         // on the client: the function may change its input
 };
 
 // The modules of this process with registered tasks, and an entry for each named task. Loading a library may add more.

@@ -42,6 +42,16 @@ class Value {
     return *made;
   }
 
+  // Stands for an object that it does not own.
+  void refer_to(const void* object) {
+    reset();
+    object_ = const_cast<void*>(object);
+    manage_ = [](Value& from, Value* to) {
+      if (to != nullptr) to->object_ = from.object_;
+    };
+  }
+  const void* address() const { return object_; }
+
   template <class T>
   T& get() {
     return *static_cast<T*>(object_);

@@ -1,0 +1,186 @@
+#include "client/blocks/parcel.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/blocks/block_results.hpp"
+#include "client/blocks/epochs.hpp"
+#include "client/core/in_flight.hpp"
+#include "client/streams/scatter_gate.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/nodes/encoding_sink.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "runtime/graph/slow_path.hpp"
+#include "runtime/sources/blocks/read_ahead.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// These let partial results and rows count for about as much as a run, so that the same limits bound the work before a snapshot.
+constexpr std::size_t kUsualSlotsOfSection = 1024;
+constexpr std::size_t kBytesOfSlot = 512;
+
+[[noreturn]] void refuse_results(const Decoder& in) {
+  throw Unavailable("the results of a block cannot be decoded: " + in.error());
+}
+
+std::string_view read_view(Decoder& in) {
+  std::size_t size = 0;
+  std::string_view bytes;
+  if (!in.length(size, 1) || !in.take(size, bytes)) refuse_results(in);
+  return bytes;
+}
+
+void count_in_meter(NodeBase& node, std::size_t taken, std::size_t emitted) {
+  if (node.meter() == nullptr) return;
+  if (taken > 0) node.meter()->taken(taken);
+  if (emitted > 0) node.meter()->emitted(emitted);
+}
+
+// With a delivery of its own, so that no error hides another one. `all` waits for it.
+void deliver_apart(NodeBase& node, Delivery& all, absl::FunctionRef<void(Delivery&)> action) {
+  Delivery own;
+  guarded(node, own, [&] {
+    const OutcomeDelivery scope(own);  // so that a later scatter makes it wait
+    action(own);
+  });
+  if (report_if_over(node, own)) return;
+  std::move(own).finish([graph = node.graph(), held = all.hold()](std::exception_ptr error) {
+    if (error) graph->report(std::move(error));
+  });
+}
+
+// With a state in PostgreSQL, a sink may write only while this copy of the program is in charge.
+void write_to_sink(NodeBase& sink, const NodeBase& from, std::string_view rows, Delivery& delivery) {
+  if (sink.saving() != nullptr && !sink.saving()->element_enters(*sink.inlets().front(), from, nullptr, delivery))
+    return;
+  guarded(sink, delivery, [&] { dynamic_cast<EncodingSink&>(sink).write_encoded(rows, delivery); });
+}
+
+}  // namespace
+
+Parcel::Parcel(Block block, std::size_t first, std::size_t end, Decoder& in)
+    : block_(std::move(block)), first_(first), sections_(end - first) {
+  for (std::size_t i = first; i < end; i = step(i).kind == StepKind::kClock ? step(i).end : i + 1) {
+    if (has_stage(step(i).kind)) continue;
+    SectionHead head;
+    std::string_view content;
+    if (!in.bytes(&head, sizeof head) || !in.take(head.bytes, content)) refuse_results(in);
+    sections_[i - first] = {head, content};
+  }
+}
+
+void Parcel::send(NodeBase& source, Delivery& delivery) const {
+  count_in_meter(source, 0, section(0).elements);
+  count();
+  enter(0, source, {}, delivery);
+}
+
+void Parcel::count() const {
+  for (std::size_t i = first_; i < first_ + sections_.size(); ++i) {
+    const std::size_t elements = section(i).elements;
+    const NodePtr node = elements > 0 ? step(i).node->pin() : nullptr;
+    if (!node) continue;
+    const bool passes = step(i).end > i + 1 && step(i).kind != StepKind::kClock;
+    count_in_meter(*node, elements, passes ? elements : 0);
+    if (!step(i).slow_node || step(i).slow_elements >= block_sizes().large_input) continue;
+    if ((step(i).slow_elements += elements) < block_sizes().large_input) continue;
+    if (const NodePtr slow = step(i).slow_node->pin()) note_slow_path(*slow, step(i).slow_path);
+  }
+}
+
+void Parcel::pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery) const {
+  const NodePtr node = step(index).node->pin();
+  for (std::size_t next = index + 1; node && next < step(index).end; next = step(next).end)
+    enter(next, *node, ticket, delivery);
+}
+
+// `ticket` has the slots of the last gate.
+void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const {
+  std::size_t slots = 0;
+  std::size_t bytes = 0;
+  for (std::size_t i = index; i < step(index).end; ++i) {
+    const Section& each = section(i);
+    if (each.bytes == 0) continue;
+    bytes += each.bytes;
+    const std::size_t packed = std::max(std::min(each.elements, kUsualSlotsOfSection), each.bytes / kBytesOfSlot);
+    slots += step(i).kind == StepKind::kValues ? each.elements : first_ > 0 ? each.partials : packed;
+  }
+  const NodePtr node = bytes > 0 ? step(index).node->pin() : nullptr;
+  if (!node) return;
+  const auto later = [&] {
+    return [self = shared_from_this(), index](const Ticket& own, Delivery& turn) { self->pass_on(index, own, turn); };
+  };
+  Decoder in(section(index).content);
+  switch (step(index).kind) {
+    case StepKind::kGate:
+      return static_cast<Scatter&>(*node).enter(std::make_shared<BlockResults>(later()), slots, bytes, delivery);
+    case StepKind::kQueue:
+      return static_cast<InOrder&>(*node).push(BlockResults::queued(ticket, later()), delivery);
+    case StepKind::kValues: {
+      std::vector<std::string_view> values;
+      values.reserve(std::min(slots, bytes));
+      return guarded(*node, delivery, [&] {
+        while (in.left() > 0) values.push_back(read_view(in));
+        dynamic_cast<Inlet<RemoteElement>&>(*node).push(
+            BlockResults::run_of(ticket, std::move(values), block_.owner, block_.each), delivery);
+      });
+    }
+    case StepKind::kClock:
+      return deliver_epochs(index, *node, from, delivery);
+    case StepKind::kFold:
+      if (!step(index).windows->merge_from(in, delivery)) refuse_results(in);
+      return;
+    case StepKind::kSink:
+      return write_to_sink(*node, from, section(index).content, delivery);
+    case StepKind::kTable:
+      // The cut of the table may have passed before the table had ended, and nothing records a parcel.
+      if (from.saving() != nullptr)
+        from.saving()->spoil_until(node->saving()->last_cut(), "a block was in flight to '" + node->name() + "'");
+      [[fallthrough]];
+    default:
+      return pass_on(index, ticket, delivery);
+  }
+}
+
+void Parcel::deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, Delivery& delivery) const {
+  FoldingClock& clock = *step(index).clock;
+  for (Decoder in(section(index).content); in.left() > 0;) {
+    EpochHead head;
+    if (!in.read(head)) refuse_results(in);
+    const std::string_view elements = read_view(in);
+    const auto epoch = std::make_shared<const Parcel>(block_, index + 1, step(index).end, in);
+    const bool is_plain = clock.accepts(head.newest) && clock.present_watermark() < head.behind_from &&
+                          epoch->suits_windows(head.behind_from);
+    if (step(index).has_elements && !is_plain) {
+      for (Decoder each(elements); each.left() > 0;) {
+        bool is_read = false;
+        deliver_apart(from, delivery, [&](Delivery& own) { is_read = clock.receive_from(each, own); });
+        if (!is_read) refuse_results(each);
+      }
+      continue;
+    }
+    count_in_meter(node, 0, head.elements);
+    epoch->count();
+    deliver_apart(from, delivery, [&](Delivery& own) {
+      epoch->pass_on(index, {}, own);
+      clock.have_passed(head.oldest, head.newest, head.disorder, own);
+    });
+  }
+}
+
+// For an epoch: whether no window finds an element behind its watermark, or may reach its limit.
+bool Parcel::suits_windows(EventNanos behind_from) const {
+  std::size_t in_flight = 0;
+  for (std::size_t i = first_; i < first_ + sections_.size(); ++i) {
+    if (step(i).kind == StepKind::kGate) in_flight += 2 * client::InFlight::kMost;
+    const NodePtr node = step(i).windows != nullptr ? step(i).node->pin() : nullptr;
+    if (!node) continue;
+    const FoldingWindows& windows = *step(i).windows;
+    const std::size_t more = (section(i).partials + in_flight) * step(i).windows_per_element;
+    if (windows.present_watermark() >= behind_from || windows.open_windows() + more > step(i).max_windows) return false;
+  }
+  return true;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,51 @@
+// The results of a part of a block, or of an epoch, in the client.
+//
+// A parcel takes the way of its elements, and waits in each gate and queue there. So it keeps its position among the marks, and among
+// the elements that the source has read itself. The nodes whose work the worker has done only count it.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "client/blocks/pipeline.hpp"
+
+namespace penstock::detail {
+
+// Its functions throw Unavailable if the results cannot be decoded.
+class Parcel : public std::enable_shared_from_this<Parcel> {
+ public:
+  struct Block {
+    std::shared_ptr<const BlockPipeline> pipeline;
+    CellPtr owner;    // of the bytes
+    Duration each{};  // the time for a record
+  };
+
+  // Reads the sections of the steps from `first` to before `end`.
+  Parcel(Block block, std::size_t first, std::size_t end, Decoder& in);
+
+  // For the parcel of a part. Call it on the thread of the source.
+  void send(NodeBase& source, Delivery& delivery) const;
+
+ private:
+  using Step = BlockPipeline::Step;
+  struct Section : SectionHead {
+    std::string_view content;
+  };
+
+  const Step& step(std::size_t index) const { return block_.pipeline->steps[index]; }
+  const Section& section(std::size_t index) const { return sections_[index - first_]; }
+
+  void count() const;
+  void pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
+  void enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const;
+  void deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, Delivery& delivery) const;
+  bool suits_windows(EventNanos behind_from) const;
+
+  const Block block_;
+  const std::size_t first_;
+  std::vector<Section> sections_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,259 @@
+#include "client/blocks/step_runner.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <span>
+#include <utility>
+
+#include "penstock/detail/tasks/shared_values.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::size_t kMostPartialsOfEpochs = 4096;  // in a part, because each may become a result at once
+constexpr std::size_t kMostPartialsOfFold = 131'072;
+constexpr std::size_t kOneTimedOf = 64;
+
+}  // namespace
+
+void RecordValues::grow() { all_.emplace_back().reset(new Value()); }
+
+StepRunner::StepRunner(const BlockPlan& plan, const std::vector<BoundPlan::Step>& stages, Encode encode_record)
+    : encode_record_(encode_record), steps_(plan.steps.size()) {
+  std::size_t next_stage = 0;
+  for (std::size_t i = 0; i < steps_.size(); ++i) {
+    const SentStep& sent = plan.steps[i];
+    if (sent.end <= i || sent.end > steps_.size()) throw Error("the steps of a block are invalid");
+    steps_[i].kind = sent.kind;
+    steps_[i].moves_argument = sent.moves_argument;
+    steps_[i].end = steps_.data() + sent.end;
+    if (has_stage(sent.kind)) steps_[i].stage = &stages.at(next_stage++);
+  }
+  link(steps_.at(0), nullptr, nullptr, plan);
+}
+
+void StepRunner::link(Step& step, const Step* maker, EpochMaker* epochs, const BlockPlan& plan) {
+  const SentStep& sent = plan.steps[static_cast<std::size_t>(&step - steps_.data())];
+  step.maker = maker;
+  if (step.kind == StepKind::kItems || step.kind == StepKind::kTable) {
+    step.function = made_from<BlockFunction>(sent.description);
+  } else if (step.kind == StepKind::kClock) {
+    step.epochs = std::make_unique<EpochMaker>(sent.description);
+    epochs = step.epochs.get();
+  } else if (step.kind == StepKind::kFold) {
+    step.folder = made_from<BlockFolder>(sent.description);
+    if (epochs != nullptr) step.window = epochs->add_window(EpochRules::from(sent.rules));
+  } else if (step.kind == StepKind::kSink) {
+    step.sink = SinkEncoder::from(sent.description);
+  }
+  if (step.function || step.stage != nullptr) maker = &step;
+  for (Step* next = &step + 1; next < step.end; next = next->end) {
+    step.branches = next != &step + 1;
+    link(*next, maker, epochs, plan);
+  }
+}
+
+// ---- functions ----------------------------------------------------------------------------------
+
+bool StepRunner::add(Value& record) {
+  ++records_;
+  has_folded_ = false;
+  bool is_done = true;
+  try {
+    visit(steps_.data(), &record, false);
+    fold_pending();
+  } catch (const BlockFolder::Spoiled&) {
+    throw;
+  } catch (const MissingSharedValue&) {
+    throw;
+  } catch (...) {
+    take_back();
+    is_done = false;
+  }
+  pending_.clear();
+  timed_.clear();
+  made_.clear();
+  return is_done;
+}
+
+void StepRunner::visit(Step* step, Value* value, bool is_shared) {
+  for (; step->kind != StepKind::kFold; ++step) {
+    if (std::exchange(step->record, records_) != records_) {
+      step->elements_before = step->elements;
+      step->bytes_before = step->bytes.size();
+    }
+    ++step->elements;
+    switch (step->kind) {
+      case StepKind::kFunction:
+        value = call(*step, value, is_shared);
+        if (!value->has_value()) return;
+        break;
+      case StepKind::kItems:
+      case StepKind::kTable:
+        return expand(*step, *value, is_shared);
+      case StepKind::kClock:
+        return take_time(*step, *value, is_shared);
+      case StepKind::kSink:
+      case StepKind::kValues:
+        return append(*step, *value);
+      default:
+        break;
+    }
+    if (step->branches || step + 1 == step->end) return visit_after(*step, *value, is_shared);
+  }
+  pending_.push_back({step, value});
+}
+
+void StepRunner::visit_after(Step& step, Value& value, bool is_shared) {
+  for (Step* next = &step + 1; next < step.end; next = next->end) visit(next, &value, is_shared || step.branches);
+}
+
+// Returns the result. A type need not be copyable, so its encoding makes the copy.
+Value* StepRunner::call(Step& step, Value* value, bool& is_shared) {
+  using Clock = std::chrono::steady_clock;
+  const void* const input = value->address();
+  if (is_shared && step.moves_argument) {
+    copied_.clear();
+    encode_input(step, *value, copied_);
+    Decoder in(copied_);
+    value = &made_.add();
+    step.stage->entry->decode(in, *value);
+    if (const std::string error = in.error(); !error.empty()) throw Error(error);
+  } else if (is_shared) {
+    value = &made_.add();
+    value->refer_to(input);
+  }
+  const bool is_timed = step.elements % kOneTimedOf == 0;
+  const Clock::time_point begin = is_timed ? Clock::now() : Clock::time_point();
+  step.stage->entry->call(step.stage->bound.get(), *value);
+  if (is_timed) step.time += (Clock::now() - begin) * kOneTimedOf;
+  is_shared = is_shared && value->address() == input;
+  return value;
+}
+
+void StepRunner::expand(Step& step, Value& value, bool is_shared) {
+  const std::size_t first = made_.size();
+  const bool are_shared = step.function->apply(value, is_shared, made_);
+  for (std::size_t i = first, end = made_.size(); i < end; ++i) visit_after(step, made_[i], are_shared);
+}
+
+void StepRunner::take_time(Step& step, Value& value, bool is_shared) {
+  const std::size_t own = pending_.size();
+  const std::size_t before = timed_.size();
+  const EventNanos time = step.epochs->take_time(value, timed_);
+  pending_.push_back({&step, nullptr, time, 0, timed_.size() - before});
+  visit_after(step, value, is_shared);
+  pending_[own].folds = pending_.size() - own - 1;
+}
+
+void StepRunner::append(Step& step, const Value& value) {
+  std::string& out = step.bytes;
+  const std::size_t before = out.size();
+  if (step.kind == StepKind::kSink) {
+    step.sink.add(value.address(), out);
+  } else {
+    encode_length(0, out);
+    encode_input(step, value, out);
+    const std::uint64_t size = out.size() - before - sizeof(std::uint64_t);
+    std::memcpy(&out[before], &size, sizeof size);
+    ++values_;
+  }
+  bytes_ += out.size() - before;
+}
+
+void StepRunner::encode_input(const Step& step, const Value& value, std::string& out) const {
+  if (step.maker == nullptr) return encode_record_(value, out);
+  step.maker->function ? step.maker->function->encode(value, out) : step.maker->stage->entry->encode(value, out);
+}
+
+void StepRunner::take_back() {
+  if (has_folded_) throw BlockFolder::Spoiled();
+  for (Step& step : steps_) {
+    if (step.record != records_) continue;
+    step.elements = std::max(step.elements_before, step.written);
+    if (!step.epochs) step.bytes.resize(step.bytes_before);
+  }
+}
+
+// ---- folds --------------------------------------------------------------------------------------
+
+void StepRunner::fold_pending() {
+  std::string_view timed = timed_;
+  for (std::span<const Pending> left = pending_; !left.empty(); left = left.subspan(1 + left.front().folds)) {
+    const Pending& first = left.front();
+    if (!first.step->epochs) {
+      fold(first, kUntimed, {0, kUntimed, kEndOfTime});
+      continue;
+    }
+    EpochMaker& epochs = *first.step->epochs;
+    const std::span<const Pending> folds = left.subspan(1, first.folds);
+    EventNanos behind_from = kEndOfTime;
+    for (const Pending& each : folds) behind_from = std::min(behind_from, epochs.locate(each.step->window, first.time));
+    const bool is_alone = !folds.empty() && epochs.needs_own_epoch(behind_from);
+    if (is_alone) end_epoch(*first.step);
+    for (const Pending& each : folds) fold(each, first.time, epochs.place(each.step->window));
+    has_folded_ = true;
+    bytes_ += first.bytes;
+    if (epochs.add(first.time, behind_from, timed.substr(0, first.bytes)) || is_alone) end_epoch(*first.step);
+    timed.remove_prefix(first.bytes);
+  }
+}
+
+void StepRunner::fold(const Pending& element, EventNanos time, const BlockFolder::Place& place) {
+  Step& step = *element.step;
+  step.folder->add(*element.value, time, place);
+  has_folded_ = true;
+  if (++step.elements % 1024 == 0 && step.folder->size() >= kMostPartialsOfFold) are_folds_full_ = true;
+}
+
+// ---- sections -----------------------------------------------------------------------------------
+
+void StepRunner::end_epoch(Step& clock) try {
+  if (!clock.epochs->end_epoch(clock.bytes)) return;
+  write_sections(&clock + 1, clock.end, clock.bytes);
+  if (partials_ >= kMostPartialsOfEpochs) are_folds_full_ = true;
+} catch (...) {
+  throw BlockFolder::Spoiled();
+}
+
+void StepRunner::end_part(std::string& out) try {
+  write_sections(steps_.data(), steps_.front().end, out);
+  values_ = partials_ = 0;
+  are_folds_full_ = false;
+} catch (...) {
+  throw BlockFolder::Spoiled();
+}
+
+void StepRunner::write_sections(Step* first, const Step* end, std::string& out) {
+  for (Step* step = first; step < end; step = step->epochs ? step->end : step + 1) {
+    if (has_stage(step->kind)) continue;
+    if (step->epochs) end_epoch(*step);
+    SectionHead head{.elements = step->elements - std::exchange(step->written, step->elements)};
+    const std::size_t begin = out.append(sizeof head, '\0').size();
+    if (step->folder) {
+      head.partials = step->folder->size();
+      partials_ += std::max<std::size_t>(head.partials, 1);
+      most_partials_ = std::max<std::size_t>(most_partials_, head.partials);
+      step->folder->move_to(out);
+      bytes_ += out.size() - begin;
+    } else if (step->kind == StepKind::kSink && head.elements > 0) {
+      step->sink.pack(step->bytes, head.elements, out);
+    } else {
+      out += step->bytes;
+    }
+    step->bytes.clear();
+    bytes_ += sizeof head;
+    head.bytes = out.size() - begin;
+    std::memcpy(&out[begin - sizeof head], &head, sizeof head);
+  }
+}
+
+std::vector<StepRunner::Work> StepRunner::work() const {
+  std::vector<Work> all;
+  for (const Step& step : steps_) {
+    if (step.stage != nullptr) all.push_back({step.elements, step.time});
+  }
+  return all;
+}
+
+}  // namespace penstock::detail

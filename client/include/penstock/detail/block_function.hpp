@@ -1,0 +1,98 @@
+// Lets the task of a block do the work of nodes that otherwise need the client: flatten() and look_up().
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <ranges>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "penstock/codec.hpp"
+#include "penstock/detail/owned.hpp"
+#include "penstock/detail/tasks/value.hpp"
+
+namespace penstock::detail {
+
+class TaskPort;
+
+// The values that were made of one record. They keep their addresses until clear().
+class RecordValues {
+ public:
+  Value& add() {
+    if (size_ == all_.size()) grow();
+    return *all_[size_++];
+  }
+  Value& operator[](std::size_t index) { return *all_[index]; }
+  std::size_t size() const { return size_; }
+  void clear() {
+    while (size_ > 0) all_[--size_]->reset();
+  }
+
+ private:
+  void grow();
+
+  std::vector<Owned<Value>> all_;
+  std::size_t size_ = 0;
+};
+
+// Runs on a worker. A value is shared if nothing may move from it.
+class BlockFunction {
+ public:
+  // Returns null if the bytes are invalid.
+  using Make = Owned<BlockFunction> (*)(Decoder& in);
+
+  virtual ~BlockFunction() = default;
+  // Adds the results of the element, which may refer to it. Returns whether they are shared.
+  virtual bool apply(Value& element, bool is_shared, RecordValues& results) const = 0;
+  virtual void encode(const Value& result, std::string& out) const = 0;
+};
+
+template <class T>
+class [[gnu::visibility("hidden")]] ItemsOf final : public BlockFunction {
+  using Item = std::ranges::range_value_t<T>;
+  using Reference = std::ranges::range_reference_t<T>;
+
+ public:
+  static Owned<BlockFunction> make(Decoder& /*in*/) { return Owned<BlockFunction>(new ItemsOf()); }
+
+  bool apply(Value& element, bool is_shared, RecordValues& results) const override {
+    constexpr bool kIsConst = std::is_same_v<Reference, const Item&>;
+    for (auto&& item : element.get<T>()) {
+      if constexpr (std::ranges::forward_range<T> && (kIsConst || std::is_same_v<Reference, Item&>)) {
+        results.add().refer_to(std::addressof(item));
+      } else {
+        results.add().emplace<Item>(std::forward<Reference>(item));
+      }
+    }
+    return is_shared || kIsConst || std::ranges::view<T>;
+  }
+  void encode(const Value& result, std::string& out) const override { penstock::encode(result.get<Item>(), out); }
+};
+
+// The node of look_up() on a distributed stream. Use it on the node's thread.
+class SentTable {
+ public:
+  static constexpr std::size_t kMostBytes = std::size_t{256} << 20;
+
+  // Whether no row can change any more, and no element waits.
+  virtual bool is_finished() const = 0;
+  // Requires is_finished(). Appends a BlockFunction::Make and its bytes, or returns false. The first call broadcasts the rows.
+  bool describe(TaskPort& port, std::string& out);
+  // Keeps the rows on the workers.
+  const std::shared_ptr<const void>& broadcast() const { return broadcast_; }
+
+ protected:
+  ~SentTable() = default;
+
+ private:
+  // The name of the broadcast rows will follow `function`. Returns false if either cannot be sent.
+  virtual bool encode_table(std::string& function, std::string& rows) const = 0;
+
+  bool is_tried_ = false;
+  std::string description_;
+  std::shared_ptr<const void> broadcast_;
+};
+
+}  // namespace penstock::detail
