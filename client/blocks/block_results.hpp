@@ -32,6 +32,7 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   void leave() override;
   void observe(Duration run, std::size_t result_bytes, std::size_t elements) override;
   BlockResults* block_results() override { return deliver_ ? this : nullptr; }
+  bool has_plain_elements() const override { return true; }
 
  private:
   RemoteElement within(const Ticket& parcel, std::size_t elements, Outcome outcome);

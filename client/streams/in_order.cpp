@@ -1,5 +1,6 @@
 #include "penstock/detail/in_order.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
 
@@ -36,6 +37,8 @@ void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit
 
 // The elements of the run that the node is delivering, or an element that waits for the watermark before it.
 struct InOrder::Rest {
+  bool is_within_plain_run() const { return run.first > 0 && run.ticket.size() > 1 && run.ticket.has_plain_elements(); }
+
   OrderedQueue::Item run;
   std::atomic<std::size_t> elements{0};
 };
@@ -80,6 +83,10 @@ void InOrder::pump() {
   const WriteBurst burst(loop());
   for (int turn = 0; turn < kTurn; ++turn) {
     if (rest_->run.cell) {
+      if (!passes_tickets_on() && !is_unneeded() && rest_->is_within_plain_run()) {
+        if (!deliver_plain_values()) return;
+        break;
+      }
       if (!deliver_of_run()) return;
       continue;
     }
@@ -123,6 +130,23 @@ bool InOrder::deliver_of_run() {
   rest_->elements.store(left.size() - values.size(), std::memory_order_relaxed);
   if (values.size() == 1 && values.front().empty()) return true;  // dropped
   return deliver_one(ticket, [&](Delivery& d) { emit_values(ticket, values, last ? last : run.cell, d); });
+}
+
+// Takes one turn. The values of a block need no ticket each, and the last one stays to keep their slots.
+bool InOrder::deliver_plain_values() {
+  OrderedQueue::Item& run = rest_->run;
+  const Values left = run.values();
+  const std::size_t most = std::min<std::size_t>(left.size() - 1, kTurn);
+  std::size_t done = 0;
+  bool goes_on = true;
+  for (Ticket none; goes_on && done < most && !is_unneeded(); ++done) {
+    const Values one = left.subspan(done, 1);
+    goes_on = one.front().empty() || deliver_one(none, [&](Delivery& d) { emit_values(none, one, run.cell, d); });
+  }
+  run.ticket.take(done);
+  run.first += done;
+  rest_->elements.store(left.size() - done, std::memory_order_relaxed);
+  return goes_on;
 }
 
 bool InOrder::deliver_watermark(Mark mark) {

@@ -74,6 +74,8 @@ const Ticket::Element& Ticket::element(std::size_t index) const {
 
 BlockResults* Ticket::block_results() const { return slots_ ? slots_->owner->block_results() : nullptr; }
 
+bool Ticket::has_plain_elements() const { return slots_ && slots_->owner->has_plain_elements(); }
+
 void Ticket::when_unused(absl::AnyInvocable<void()> notice) const {
   if (!slots_) return;
   auto* const added = new Slots::Notice{std::move(notice), nullptr};

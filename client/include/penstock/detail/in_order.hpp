@@ -41,6 +41,7 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
   using Values = std::span<const std::string_view>;
   virtual void emit_values(const Ticket& ticket, Values values, const CellPtr& owner, Delivery& delivery);
   virtual std::size_t at_once(Values) const { return 1; }
+  virtual bool passes_tickets_on() const { return true; }
 
   std::size_t in_flight() const;
 
@@ -49,6 +50,7 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
   void cancel_work() override;
   void pump();
   bool deliver_of_run();
+  bool deliver_plain_values();
   bool deliver_watermark(Mark mark);
   bool deliver_one(Ticket& ticket, absl::FunctionRef<void(Delivery&)> emit);
 
@@ -82,6 +84,8 @@ class Gather : public InOrder {
   void fail(const Ticket& ticket, Delivery& delivery);
 
  private:
+  bool passes_tickets_on() const override { return false; }
+
   std::atomic<bool> is_inner_{false};
 };
 

@@ -33,6 +33,8 @@ class SlotOwner {
   // The run time and the size of the result, for each of the elements.
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
   virtual BlockResults* block_results() { return nullptr; }
+  // Whether its elements have no stamps, and one origin without a record.
+  virtual bool has_plain_elements() const { return false; }
 };
 
 // Refers to the slot of one element, or to those of a run. Everything that was made of an element has a copy. The last
@@ -73,6 +75,7 @@ class Ticket {
 
   // Null unless it stands for a parcel: see client/blocks/parcel.hpp.
   BlockResults* block_results() const;
+  bool has_plain_elements() const;
 
   // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. After an outage,
   // it marks the token, because a node may drop the failed element before it reaches gather().
