@@ -68,9 +68,8 @@ struct BoundBlock {
 
 class BlockRun {
  public:
-  BlockRun(const BoundBlock& bound, BlockStage::Fresh fresh, BlockStage::Encode encode_record,
-           BlockStage::Output& output)
-      : bound_(bound), fresh_(fresh), output_(output), steps_(bound.plan, bound.steps, encode_record) {
+  BlockRun(const BoundBlock& bound, RecordBatch& batch, BlockStage::Encode encode_record, BlockStage::Output& output)
+      : bound_(bound), batch_(batch), output_(output), steps_(bound.plan, bound.steps, encode_record) {
     Decoder in(bound.plan.parser);
     const auto make = reinterpret_cast<decltype(FileSetup::setup_from)>(const_cast<void*>(decode_code(in)));
     std::optional<FileSetup> setup = make != nullptr ? make(in) : std::nullopt;
@@ -157,14 +156,14 @@ class BlockRun {
   bool read_piece(const Split& piece) {
     std::uint64_t done = 0;
     while (done < piece.count && !is_at_limit()) {
-      Value value;
-      const Record record = parse(value);
+      const std::size_t peeked = std::min<std::uint64_t>(peek(*reader_->rows), piece.count - done);
+      const Record record = peeked > 0 ? Record::kGood : parse();
       if (record == Record::kBusy) continue;
       if (record == Record::kNone || record == Record::kUnreadable) return record == Record::kNone && warnings_ == 0;
       // Smaller pieces would not shorten the way to the first record.
-      if (done++ == 0 && piece.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
-      ++appended_;  // each record counts as a byte
-      count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && steps_.add(value), {});
+      if (done == 0 && piece.first > 0 && appended_ == 0) begin_ = std::chrono::steady_clock::now();
+      if (peeked == 0) take_parsed(record);
+      done += peeked > 0 ? take_peeked(*reader_->rows, peeked) : 1;
     }
     reader_->rest.first = piece.first + done;
     if (piece.count != Split::kAll && done > 0) bound_.readers.put(std::move(reader_));
@@ -185,25 +184,57 @@ class BlockRun {
     appended_ += bytes.size() + (had_return ? 1 : 0);
     if (parser_->progress().changes != last_.changes) return false;
     while (!is_at_limit()) {
-      Value value;
-      const Record record = parse(value);
+      if (take_peeked(*parser_, peek(*parser_)) > 0) continue;
+      const Record record = parse();
       const FileParser::Progress now = parser_->progress();
       if (record == Record::kUnreadable || now.changes != last_.changes) return false;
       if (record == Record::kNone) return now.unused_bytes < kMostUnusedBytes;
-      const bool is_done = std::exchange(warnings_, 0) == 0 && record == Record::kGood && steps_.add(value);
-      count(is_done, now);
+      take_parsed(record);
     }
     return false;
   }
 
-  Record parse(Value& value) {
-    void* const record = fresh_(value);
+  // A warning belongs to the next record.
+  std::size_t peek(BatchReader& reader) { return batch_.is_cut() || warnings_ > 0 ? 0 : reader.peek(batch_); }
+
+  // Returns how many of the records it has taken.
+  std::size_t take_peeked(BatchReader& reader, std::size_t records) {
+    std::size_t counted = 0;
+    const auto count_until = [&](std::size_t end, bool are_done) {
+      if (end == counted) return;
+      reader.advance(end - counted);
+      count(are_done, end - std::exchange(counted, end));
+    };
+    std::size_t taken = 0;
+    while (taken < records) {
+      const bool is_done = apply(batch_[taken++]);
+      if (!is_done) count_until(taken - 1, true);
+      if (!is_done || steps_.is_part_full()) count_until(taken, is_done);
+      if (is_at_limit()) break;
+    }
+    count_until(taken, true);
+    return taken;
+  }
+
+  void take_parsed(Record record) {
+    count(std::exchange(warnings_, 0) == 0 && record == Record::kGood && apply(batch_[0]), 1);
+  }
+
+  bool apply(void* record) {
+    ++records_;
+    setup_->file_name.set(record, path_);
+    Value value;
+    value.refer_to(record);
+    return steps_.add(value);
+  }
+
+  Record parse() {
+    void* const record = batch_.fresh(1)[0];
     try {
       const QuietParsing quiet(warnings_);
       using Is = Found::Kind;
       const Is kind = reader_ ? reader_->rows->next(record).kind : parser_->next(record) ? Is::kElement : Is::kNothing;
       if (kind != Is::kElement) return kind == Is::kBusy ? Record::kBusy : Record::kNone;
-      setup_->file_name.set(record, path_);
       return Record::kGood;
     } catch (const FileError&) {
       return Record::kUnreadable;
@@ -215,14 +246,15 @@ class BlockRun {
   }
 
   // Adds the bytes since the last record to a part.
-  void count(bool is_done, const FileParser::Progress& now) {
+  void count(bool is_done, std::size_t records) {
+    const FileParser::Progress now = parser_ ? parser_->progress() : FileParser::Progress();
+    if (!parser_) appended_ += records;  // each counts as a byte
     if (is_done != part_.is_done && part_.bytes > 0) end_part();
     const std::uint64_t used = appended_ - now.unused_bytes;
     part_.is_done = is_done;
     part_.bytes += used - std::exchange(used_, used);
     part_.lines += now.lines - std::exchange(last_, now).lines;
-    ++part_.records;
-    ++records_;
+    part_.records += records;
     if (steps_.is_part_full()) end_part();
   }
 
@@ -237,7 +269,7 @@ class BlockRun {
   }
 
   const BoundBlock& bound_;
-  const BlockStage::Fresh fresh_;
+  RecordBatch& batch_;
   BlockStage::Output& output_;
   StepRunner steps_;
   std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
@@ -295,9 +327,9 @@ void BlockStage::decode(Decoder& input, Value& value) {
 }
 
 // The first function also gets the time for parsing and folding.
-void BlockStage::run(const void* bound, Value& value, Fresh fresh, Encode encode_record) {
+void BlockStage::run(const void* bound, Value& value, RecordBatch& batch, Encode encode_record) {
   Output output;
-  BlockRun(*static_cast<const BoundBlock*>(bound), fresh, encode_record, output).run(value.get<Input>());
+  BlockRun(*static_cast<const BoundBlock*>(bound), batch, encode_record, output).run(value.get<Input>());
   std::chrono::nanoseconds left(output.report.nanoseconds);
   for (std::size_t i = 1; i < output.work.size(); ++i)
     left -= output.work[i].time = std::min(output.work[i].time, left);

@@ -1,6 +1,7 @@
 #include "client/blocks/pipeline.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "client/blocks/slow_paths.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
+#include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "proto/values/shared_bytes.hpp"
 #include "runtime/graph/walk.hpp"
@@ -47,8 +49,8 @@ class PipelineFinder {
  public:
   using Step = BlockPipeline::Step;
 
-  PipelineFinder(const NodeBase& source, bool is_tail, const std::string& module, TaskPort& port)
-      : source_(source), is_tail_(is_tail), module_(module), port_(port) {}
+  PipelineFinder(bool is_tail, const std::string& module, TaskPort& port)
+      : is_tail_(is_tail), module_(module), port_(port) {}
 
   BlockPipeline find(Scatter& scatter) && {
     if (!add(scatter, {.scatter = &scatter}) || !is_useful(scatter)) found_.steps.clear();
@@ -131,7 +133,6 @@ class PipelineFinder {
       return clock->describe(step.description) || refuse(cannot_be_sent(node));
     }
     if (auto* const windows = dynamic_cast<FoldingWindows*>(&node)) return describe_fold(node, *windows, before, step);
-    if (node.loop() != source_.loop()) return refuse(needs_each_element(node));
     if (auto* const table = dynamic_cast<SentTable*>(&node)) return describe_table(node, *table, step);
     if (auto* const sink = dynamic_cast<EncodingSink*>(&node);
         sink != nullptr && !before.clock && sink->describe_encoder(step.description)) {
@@ -222,7 +223,6 @@ class PipelineFinder {
 
   static constexpr const char* kNeedsRecords = "the dead letters after ";
 
-  const NodeBase& source_;
   const bool is_tail_;
   const std::string& module_;
   TaskPort& port_;
@@ -232,9 +232,8 @@ class PipelineFinder {
 
 }  // namespace
 
-BlockPipeline BlockPipeline::after(Scatter& scatter, const NodeBase& source, bool is_tail, const std::string& module,
-                                   TaskPort& port) {
-  return PipelineFinder(source, is_tail, module, port).find(scatter);
+BlockPipeline BlockPipeline::after(Scatter& scatter, bool is_tail, const std::string& module, TaskPort& port) {
+  return PipelineFinder(is_tail, module, port).find(scatter);
 }
 
 bool BlockPipeline::can_grow() const {
@@ -249,6 +248,9 @@ bool feeds_only(NodeBase& node, NodeBase& next) {
 }
 
 bool SentTable::describe(TaskPort& port, std::string& out) {
+  auto& access = dynamic_cast<StateAccess&>(*this);
+  access.share();
+  const std::scoped_lock lock(access);
   if (std::string rows; !std::exchange(is_tried_, true) && encode_table(description_, rows)) {
     const std::string name = proto_values::unique_name();
     encode(name, description_);

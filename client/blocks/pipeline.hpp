@@ -37,10 +37,9 @@ struct BlockPipeline {
     mutable std::size_t slow_elements = 0;  // on the thread that counts the step
   };
 
-  // `module` is that of the block's task. Call it on the thread of the source. Returns no steps if blocks are of no use.
+  // `module` is that of the block's task. Returns no steps if blocks are of no use.
   // Throws std::runtime_error for code in a module without a build-id.
-  static BlockPipeline after(Scatter& scatter, const NodeBase& source, bool is_tail, const std::string& module,
-                             TaskPort& port);
+  static BlockPipeline after(Scatter& scatter, bool is_tail, const std::string& module, TaskPort& port);
 
   // Whether one of `open_tables` has finished, so that another pipeline would do more.
   bool can_grow() const;

@@ -119,8 +119,8 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   };
 
   Work find_work() const {
-    Work work{std::make_shared<const BlockPipeline>(
-        BlockPipeline::after(scatter_, source_, setup_.tail, block_.module, *port_))};
+    Work work{
+        std::make_shared<const BlockPipeline>(BlockPipeline::after(scatter_, setup_.tail, block_.module, *port_))};
     BlockPlan plan;
     encode_code(reinterpret_cast<const void*>(setup_.setup_from), plan.parser);
     setup_.describe(plan.parser);

@@ -71,7 +71,7 @@ class [[gnu::visibility("hidden")]] ItemsOf final : public BlockFunction {
   void encode(const Value& result, std::string& out) const override { penstock::encode(result.get<Item>(), out); }
 };
 
-// The node of look_up() on a distributed stream. Use it on the node's thread.
+// The node of look_up() on a distributed stream. The thread of the file source uses it, which may not be the node's.
 class SentTable {
  public:
   static constexpr std::size_t kMostBytes = std::size_t{256} << 20;

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "penstock/detail/sources/record_batch.hpp"
 #include "penstock/detail/state/storable.hpp"
 #include "penstock/task.hpp"
 
@@ -14,13 +15,12 @@ namespace penstock::detail {
 struct BlockStage {
   struct Input;
   struct Output;
-  using Fresh = void* (*)(Value& record);
   using Encode = void (*)(const Value& record, std::string& out);
 
   static std::shared_ptr<const void> bind(std::string_view constants, std::string& error);
   static void prepare(const void* bound);
   static void decode(Decoder& input, Value& value);
-  static void run(const void* bound, Value& value, Fresh fresh, Encode encode_record);
+  static void run(const void* bound, Value& value, RecordBatch& batch, Encode encode_record);
   static void encode(const Value& value, std::string& output);
   // For the stage that stands for the next function. It tells the dashboard what that function has done.
   static void tally(Value& value);
@@ -38,9 +38,8 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   // The later stages of the plan have no constants.
   static void call(const void* bound, Value& value) {
     if (bound == nullptr) return tally(value);
-    run(
-        bound, value, [](Value& record) -> void* { return &record.emplace<T>(); },
-        [](const Value& record, std::string& out) { penstock::encode(record.get<T>(), out); });
+    RecordBatchOf<T> batch;
+    run(bound, value, batch, [](const Value& record, std::string& out) { penstock::encode(record.get<T>(), out); });
   }
 };
 

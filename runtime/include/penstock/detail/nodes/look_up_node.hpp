@@ -2,6 +2,7 @@
 #pragma once
 
 #include <any>
+#include <atomic>
 #include <cstddef>
 #include <optional>
 #include <type_traits>
@@ -93,9 +94,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   }
 
  protected:
-  bool has_final_table() const {
-    return this->template port<1>().is_over() && load_.is_loaded() && waiting_.size() == 0;
-  }
+  // Whether no row can change any more, and no element waits. Thread-safe.
+  bool has_final_table() const { return has_final_table_; }
   const Key& key_of_element() const { return key_; }
   const LatestRows<K, Row>& latest_rows() const { return rows_; }
 
@@ -144,6 +144,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
       this->renew_watermark(delivery);
     }
     load_.set_elements_wait(waiting_.size() > 0);
+    has_final_table_ = this->template port<1>().is_over() && load_.is_loaded() && waiting_.size() == 0;
     if (waiting_.size() == 0 && this->template port<0>().is_over() && !std::exchange(has_ended_, true)) {
       this->end_down(delivery);
       rows_.release_tokens();
@@ -172,6 +173,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   EventNanos passed_ = kUntimed;
   TableLoad load_;
   bool has_ended_ = false;
+  std::atomic<bool> has_final_table_{false};
 };
 
 }  // namespace penstock::detail
