@@ -93,6 +93,7 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   shown.held = from.held();
   shown.ready = from.ready();
   shown.has_failed = from.has_failed();
+  shown.slow_path = std::move(*from.mutable_slow_path());
   if (from.has_lag()) node.lag = {from.lag().amount(), from.lag().is_in_bytes()};
   if (from.has_event_time()) {
     const auto& time = from.event_time();

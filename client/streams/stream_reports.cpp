@@ -50,6 +50,7 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   to.set_held(from.held);
   to.set_ready(from.ready);
   to.set_has_failed(from.has_failed);
+  to.set_slow_path(shortened(from.slow_path));
   if (from.lag) {
     to.mutable_lag()->set_amount(from.lag->amount);
     to.mutable_lag()->set_is_in_bytes(from.lag->is_in_bytes);

@@ -175,31 +175,7 @@ StreamVerdict piles_up(const StreamSnapshot& stream, const BusyNode& other) {
                         : "other tasks. Start more workers.")};
 }
 
-}  // namespace
-
-std::string cause_of_loss(const StreamSnapshot& stream) {
-  const StreamLoss& loss = *stream.loss;
-  const StreamNode& node = *std::ranges::find(stream.nodes, loss.node, &StreamNode::id);
-  const std::string of_all = " of " + counted(loss.elements, "element");
-  if (loss.dropped > loss.failed) {
-    return in_quotes(node.name) + " has dropped " + std::to_string(loss.dropped) + of_all +
-           " as late. In event_time(), raise max_delay, set any_order for unsorted input, or set max_ahead to reject "
-           "wrong times";
-  }
-  return std::to_string(loss.failed) + of_all + " have failed in " +
-         (node.kind == "gather" ? "the tasks before " : "") + in_quotes(node.name) +
-         (node.errors.empty() ? "" : ". The last error was " + in_quotes(node.errors.back().text));
-}
-
-StreamVerdict verdict_on_loss(const StreamSnapshot& stream) {
-  const StreamLoss& loss = *stream.loss;
-  const bool drops = loss.dropped > loss.failed;
-  return {drops ? State::kDropsElements : State::kElementsFail, loss.node,
-          drops ? "drops late elements" : "many elements fail",
-          stream.name + " loses " + percent(loss.share) + " of its elements: " + cause_of_loss(stream) + "."};
-}
-
-StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
+StreamVerdict find_holdup(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamInFlight& in_flight = stream.in_flight;
   if (const StreamNode* const failed = busiest(stream, [](const StreamNode& node) { return node.has_failed; })) {
     return source_failed(stream, *failed);
@@ -234,6 +210,39 @@ StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
     return {State::kIdle, slowest, "idle", "No element has entered " + stream.name + " in the last seconds."};
   }
   return {State::kKeepsUp, slowest, "keeps up", stream.name + " keeps up with its source."};
+}
+
+}  // namespace
+
+std::string cause_of_loss(const StreamSnapshot& stream) {
+  const StreamLoss& loss = *stream.loss;
+  const StreamNode& node = *std::ranges::find(stream.nodes, loss.node, &StreamNode::id);
+  const std::string of_all = " of " + counted(loss.elements, "element");
+  if (loss.dropped > loss.failed) {
+    return in_quotes(node.name) + " has dropped " + std::to_string(loss.dropped) + of_all +
+           " as late. In event_time(), raise max_delay, set any_order for unsorted input, or set max_ahead to reject "
+           "wrong times";
+  }
+  return std::to_string(loss.failed) + of_all + " have failed in " +
+         (node.kind == "gather" ? "the tasks before " : "") + in_quotes(node.name) +
+         (node.errors.empty() ? "" : ". The last error was " + in_quotes(node.errors.back().text));
+}
+
+StreamVerdict verdict_on_loss(const StreamSnapshot& stream) {
+  const StreamLoss& loss = *stream.loss;
+  const bool drops = loss.dropped > loss.failed;
+  return {drops ? State::kDropsElements : State::kElementsFail, loss.node,
+          drops ? "drops late elements" : "many elements fail",
+          stream.name + " loses " + percent(loss.share) + " of its elements: " + cause_of_loss(stream) + "."};
+}
+
+StreamVerdict diagnose(const StreamSnapshot& stream, const BusyNode& other) {
+  StreamVerdict verdict = find_holdup(stream, other);
+  const StreamNode* const slow = busiest(stream, [](const StreamNode& node) { return !node.slow_path.empty(); });
+  if (slow == nullptr) return verdict;
+  verdict.text += " It has a slow path: " + shortened(slow->slow_path, 500) + ".";
+  if (verdict.state == State::kKeepsUp) verdict = {verdict.state, slow->id, "has a slow path", verdict.text};
+  return verdict;
 }
 
 bool is_stuck(Duration run, Duration usual) {

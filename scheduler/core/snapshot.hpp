@@ -288,7 +288,8 @@ struct StreamNode {
   std::vector<std::pair<std::string, StageSnapshot>> workers;  // by worker
   Obstacle obstacle;
   std::optional<StreamTime> event_time = {};
-  bool has_failed = false;  // of a source: an error has stopped it
+  bool has_failed = false;     // of a source: an error has stopped it
+  std::string slow_path = {};  // why it gains little from workers, without a full stop
 };
 
 struct StreamEdge {

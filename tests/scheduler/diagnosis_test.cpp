@@ -39,6 +39,16 @@ TEST(Diagnosis, AStreamKeepsUp) {
   EXPECT_FALSE(verdict.is_held_up());
 }
 
+TEST(Diagnosis, EachVerdictNamesASlowPath) {
+  StreamSnapshot stream = calm_stream();
+  stream.nodes[2].slow_path = "'store' gets each element. Move it";
+  EXPECT_EQ(diagnose(stream).words, "has a slow path");
+  EXPECT_FALSE(diagnose(stream).is_held_up());
+  stream.nodes[0].busy = 1;
+  EXPECT_EQ(diagnose(stream).words, "waits for check");
+  EXPECT_TRUE(diagnose(stream).text.ends_with(". It has a slow path: 'store' gets each element. Move it."));
+}
+
 TEST(Diagnosis, APartitionHoldsTheWatermarkBack) {
   StreamSnapshot stream = calm_stream();
   stream.nodes[0].kind = "event_time";
