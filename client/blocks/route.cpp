@@ -140,7 +140,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   void grow() {
     try {
       if (Work more = find_work(); shape_ == shape_version() && !more.pipeline->steps.empty()) work_ = std::move(more);
-    } catch (const std::runtime_error&) {  // the client goes on looking the rows up
+    } catch (const std::runtime_error&) {  // the client keeps looking the rows up
       return;
     }
   }
