@@ -1,8 +1,12 @@
 // on_workers PATH: prints a line for each row and each bad row, and then the number of rows that the client has read itself.
 // on_workers PATH LINE: writes the lines to out.txt with persist(), and kills itself at this one.
+// on_workers PATH copy BYTES: copies the rows to files with persist(), and is killed when a file reaches this size.
+#include <sys/resource.h>
+
 #include <atomic>
 #include <csignal>
 #include <iostream>
+#include <penstock/formats.hpp>
 #include <penstock/parquet.hpp>
 #include <penstock/penstock.hpp>
 #include <penstock/persist.hpp>
@@ -20,12 +24,33 @@ struct Row {
 
 std::string text_of(const Row& row) { return row.shop + std::to_string(row.id); }
 
+// Parquet refuses one row.
+Row with_fault(Row row) {
+  if (row.id == 123'456) row.shop = "\xFF";
+  return row;
+}
+
+int copy(const penstock::Source<Row>& rows, const penstock::Client& client, rlim_t bytes) {
+  client.wait_for_workers(2);  // they must not inherit the limit
+  const rlimit size{bytes, bytes};
+  const rlimit no_core{};
+  if (::setrlimit(RLIMIT_FSIZE, &size) != 0 || ::setrlimit(RLIMIT_CORE, &no_core) != 0) return 2;
+  const auto results = rows.scatter(client).map(with_fault).gather();
+  results.pipe(penstock::to_csv("out.csv")).named("csv");
+  results.pipe(penstock::to_jsonl("out.jsonl.gz", penstock::rolled())).named("gzip");
+  results.pipe(penstock::to_parquet("out.parquet", {.row_group_rows = 5000}))
+      .named("parquet")
+      .on_error(penstock::ErrorPolicy::skip());
+  rows.persist("state.db", {.every = std::chrono::milliseconds{10}});
+  return penstock::run(rows);
+}
+
 }  // namespace parquet_workers
 
 int main(int argc, char** argv) {
   using namespace parquet_workers;
   // Before init(), so that workers have it too. Otherwise the client's share would depend on the speed of the machine.
-  if (argc <= 2) penstock::detail::block_sizes().longest_task = std::chrono::hours{1};
+  if (argc != 3) penstock::detail::block_sizes().longest_task = std::chrono::hours{1};
   penstock::init();
   penstock::detail::block_sizes().suit_all_streams = true;
   const auto client = penstock::Client::local({.workers = 2, .dashboard = false});
@@ -33,6 +58,7 @@ int main(int argc, char** argv) {
   const penstock::Stream<penstock::Failure> failures;
   failures.sink([](const penstock::Failure& failure) { std::cout << "bad: " + failure.message() + "\n"; });
   rows.on_error(penstock::ErrorPolicy::dead_letter(failures));
+  if (argc > 3) return copy(rows, client, std::stoul(argv[3]));
   const auto lines = rows.scatter(client).map(text_of).gather();
   if (argc > 2) {
     const auto survives = [&](const std::string& text) { return text != argv[2] || std::raise(SIGKILL) != 0; };

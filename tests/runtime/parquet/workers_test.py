@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.parquet as pq
-from parquet_case import ParquetCase, run
+from parquet_case import SQL, ParquetCase, run
 
 ROWS = 200_000
 
@@ -38,6 +38,15 @@ class Workers(ParquetCase):
             self.assertEqual(done.returncode, -signal.SIGKILL, done.stderr)
         self.assertEqual(run("in", "none").returncode, 0)
         self.expect_rows(Path("out.txt").read_text().split(), [f"a{n}" for n in range(ROWS)])
+
+    def test_workers_encode_each_row_once_although_the_client_is_killed(self):
+        pq.write_table(pa.table({"number": range(ROWS)}), self.path, row_group_size=20_000)
+        for size, status in (700_000, -signal.SIGXFSZ), (1_400_000, -signal.SIGXFSZ), (2**40, 0):
+            done = run("in", "copy", size)
+            self.assertEqual(done.returncode, status, done.stderr)
+        for path, refused in ("out.csv", None), ("out.jsonl.gz", None), ("out.parquet", 123_456):
+            self.expect_rows(SQL.sql(f"select id from '{path}'").fetchall(), [(n,) for n in range(ROWS) if n != refused])
+        self.assertFalse(pq.read_metadata("out.parquet").row_group(0).column(0).has_offset_index, "no worker has made a row group")
 
     def test_a_damaged_row_group_stops_the_stream(self):
         pq.write_table(pa.table({"number": range(ROWS)}), self.path, row_group_size=5000, compression="none", write_page_checksum=True)
