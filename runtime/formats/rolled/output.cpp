@@ -85,7 +85,7 @@ class Output final : public RolledOutput, CommittingSink {
 
   void dismantle() override {
     if (driver_.has_joined()) return;
-    is_cancelled_ = is_persisted_;
+    is_cancelled_ = is_persisted_.load();
     driver_.join();
     if (!is_persisted_) {
       publish_the_rest();
@@ -318,11 +318,11 @@ class Output final : public RolledOutput, CommittingSink {
   std::deque<std::pair<std::uint64_t, Token>> tokens_;  // each waits for this save
   std::vector<Delivery> emits_;
   std::vector<Delivery> ends_;
-  std::optional<Flight> flight_;          // makes drain() wait for complete files
-  std::optional<bool> has_finite_input_;  // known from the first row on
-  bool is_persisted_ = false;
-  bool gets_all_rows_again_ = false;  // in the next run, because all of them follow the last snapshot
-  bool has_flushed_ = false;          // rows have come after the last cut, in this run or the last
+  std::optional<Flight> flight_;           // makes drain() wait for complete files
+  std::optional<bool> has_finite_input_;   // known from the first row on
+  std::atomic<bool> is_persisted_{false};  // describe_encoder() reads it on another thread
+  bool gets_all_rows_again_ = false;       // in the next run, because all of them follow the last snapshot
+  bool has_flushed_ = false;               // rows have come after the last cut, in this run or the last
   bool has_ended_ = false;
   std::atomic<bool> is_cancelled_{false};
   std::optional<DiskWork> work_;  // the thread writes its results
