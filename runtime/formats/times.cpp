@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstdlib>
 #include <limits>
 #include <optional>
 #include <span>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/time/civil_time.h"
@@ -338,6 +338,48 @@ Refusal read_formatted(std::string_view text, const Shape& shape, void* to, cons
   return store_time(WideInteger{split.tv_sec} * kSecond + split.tv_nsec, shape, to);
 }
 
+// Returns the end of the text, which has at most 40 bytes.
+char* print_time(const Shape& shape, const void* from, char* to) {
+  const auto append = [&to](const char* before, std::int64_t number, std::size_t width) {
+    if (*before != '\0') *to++ = *before;
+    std::size_t digits = 1;
+    for (std::int64_t rest = number; rest >= 10; rest /= 10) ++digits;
+    char* const first = std::exchange(to, to + std::max(digits, width));
+    for (char* digit = to; digit != first; number /= 10) *--digit = static_cast<char>('0' + number % 10);
+  };
+  const auto append_date = [&](std::int64_t year, int month, int day) {
+    append(year < 0 ? "-" : "", std::abs(year), 4);
+    append("-", month, 2);
+    append("-", day, 2);
+    return to;
+  };
+  if (shape.kind == Shape::Kind::kDate) {
+    const auto& date = *static_cast<const std::chrono::year_month_day*>(from);
+    return append_date(static_cast<int>(date.year()), static_cast<int>(static_cast<unsigned>(date.month())),
+                       static_cast<int>(static_cast<unsigned>(date.day())));
+  }
+  using Limits = std::numeric_limits<std::int64_t>;
+  const WideInteger time = load_integer(shape, from) * shape.count;
+  const WideInteger seconds = floor_divide(time, kSecond);
+  const auto limited = static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
+  const std::int64_t of_day = (limited % 86'400 + 86'400) % 86'400;
+  // Consecutive times are mostly on one day.
+  thread_local std::pair<std::int64_t, absl::CivilDay> last{0, absl::CivilDay(kEpoch)};
+  if (const std::int64_t day = limited / 86'400 - (limited % 86'400 < 0 ? 1 : 0); day != last.first)
+    last = {day, absl::CivilDay(kEpoch) + day};
+  append_date(last.second.year(), last.second.month(), last.second.day());
+  if (has_only_days(shape)) return to;
+  append("T", of_day / 3600, 2);
+  append(":", of_day / 60 % 60, 2);
+  append(":", of_day % 60, 2);
+  auto fraction = static_cast<int>(time - seconds * kSecond);
+  std::size_t digits = 9;
+  for (; digits > 0 && fraction % 1000 == 0; digits -= 3) fraction /= 1000;
+  if (digits > 0) append(".", fraction, digits);
+  *to++ = 'Z';
+  return to;
+}
+
 }  // namespace
 
 Refusal local_to_utc(std::int64_t& seconds, const absl::TimeZone& zone, bool has_clock) {
@@ -369,47 +411,8 @@ Refusal read_time(std::string_view text, const Shape& shape, void* to, const Spe
 }
 
 void write_time(const Shape& shape, const void* from, std::string& out) {
-  const auto append = [&out](const char* before, std::int64_t number, std::size_t width) {
-    if (*before != '\0') out += *before;
-    if (width == 2 && number < 100) {
-      out += static_cast<char>('0' + number / 10);
-      out += static_cast<char>('0' + number % 10);
-      return;
-    }
-    std::array<char, 20> text{};
-    const auto size = static_cast<std::size_t>(std::to_chars(text.begin(), text.end(), number).ptr - text.data());
-    for (; width > size; --width) out += '0';
-    out.append(text.data(), size);
-  };
-  const auto append_date = [&](std::int64_t year, int month, int day) {
-    append(year < 0 ? "-" : "", std::abs(year), 4);
-    append("-", month, 2);
-    append("-", day, 2);
-  };
-  if (shape.kind == Shape::Kind::kDate) {
-    const auto& date = *static_cast<const std::chrono::year_month_day*>(from);
-    return append_date(static_cast<int>(date.year()), static_cast<int>(static_cast<unsigned>(date.month())),
-                       static_cast<int>(static_cast<unsigned>(date.day())));
-  }
-  using Limits = std::numeric_limits<std::int64_t>;
-  const WideInteger time = load_integer(shape, from) * shape.count;
-  const WideInteger seconds = floor_divide(time, kSecond);
-  const auto limited = static_cast<std::int64_t>(std::clamp<WideInteger>(seconds, Limits::min(), Limits::max()));
-  const std::int64_t of_day = (limited % 86'400 + 86'400) % 86'400;
-  // Consecutive times are mostly on one day.
-  thread_local std::pair<std::int64_t, absl::CivilDay> last{0, absl::CivilDay(kEpoch)};
-  if (const std::int64_t day = limited / 86'400 - (limited % 86'400 < 0 ? 1 : 0); day != last.first)
-    last = {day, absl::CivilDay(kEpoch) + day};
-  append_date(last.second.year(), last.second.month(), last.second.day());
-  if (has_only_days(shape)) return;
-  append("T", of_day / 3600, 2);
-  append(":", of_day / 60 % 60, 2);
-  append(":", of_day % 60, 2);
-  auto fraction = static_cast<int>(time - seconds * kSecond);
-  std::size_t digits = 9;
-  for (; digits > 0 && fraction % 1000 == 0; digits -= 3) fraction /= 1000;
-  if (digits > 0) append(".", fraction, digits);
-  out += 'Z';
+  std::array<char, 64> text{};
+  out.append(text.data(), static_cast<std::size_t>(print_time(shape, from, text.data()) - text.data()));
 }
 
 }  // namespace penstock::detail

@@ -103,7 +103,11 @@ ColumnBuilder::ColumnBuilder(const RowLayout& layout, const ToParquetOptions& op
   }
   if (layout_.type == RowLayout::Type::kStruct) return take_struct(bytes);
   ++length_;
-  layout_.width != 0 ? move_spooled(bytes, layout_.width, values_) : take_items(bytes);
+  if (layout_.width != 0) return move_spooled(bytes, layout_.width, values_);
+  std::uint32_t count = 0;
+  std::memcpy(&count, take_spooled(bytes, sizeof count), sizeof count);
+  parts_.empty() ? move_spooled(bytes, count, values_) : take_items(bytes, count);
+  add_offset();
 }
 
 void ColumnBuilder::take_struct(std::string_view& bytes) {
@@ -111,15 +115,8 @@ void ColumnBuilder::take_struct(std::string_view& bytes) {
   for (ColumnBuilder& part : parts_) part.take_value(bytes);
 }
 
-void ColumnBuilder::take_items(std::string_view& bytes) {
-  std::uint32_t count = 0;
-  std::memcpy(&count, take_spooled(bytes, sizeof count), sizeof count);
-  if (parts_.empty()) {
-    move_spooled(bytes, count, values_);
-  } else {
-    for (; count > 0; --count) parts_[0].take_value(bytes);
-  }
-  add_offset();
+void ColumnBuilder::take_items(std::string_view& bytes, std::uint32_t count) {
+  for (; count > 0; --count) parts_[0].take_value(bytes);
 }
 
 // The members of a null struct need a value too, which nobody reads.

@@ -33,7 +33,7 @@ class ColumnBuilder {
 
  private:
   void take_value(std::string_view& bytes);
-  void take_items(std::string_view& bytes);
+  void take_items(std::string_view& bytes, std::uint32_t count);
   void add_null();
   void add_offset();
 
