@@ -60,6 +60,11 @@ if(TARGET penstock::parquet)
   target_link_libraries(parquet_bench PRIVATE penstock::parquet)
 endif()
 
+if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock::parquet AND TARGET penstock::persist)
+  penstock_program(jobs_bench jobs/main.cpp)
+  target_link_libraries(jobs_bench PRIVATE penstock::penstock penstock::parquet penstock::persist)
+endif()
+
 penstock_program(idle_bench idle_bench.cpp)
 target_link_libraries(idle_bench PRIVATE penstock_runtime)
 

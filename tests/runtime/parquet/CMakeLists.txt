@@ -27,6 +27,13 @@ if(PENSTOCK_BUILD_CLUSTER)
   penstock_test_program(any_order_job any_order.cpp)
   target_link_libraries(any_order_job PRIVATE penstock::penstock penstock::parquet penstock::persist)
   penstock_parquet_test(any_order any_order_job)
+
+  penstock_test_program(jobs_answers ../../bench/jobs/main.cpp)
+  target_link_libraries(jobs_answers PRIVATE penstock::penstock penstock::parquet penstock::persist)
+  add_test(NAME jobs_answers COMMAND ${PENSTOCK_ARROW_PYTHON} -B ${PROJECT_SOURCE_DIR}/tests/bench/jobs/measure.py
+                                     $<TARGET_FILE:jobs_answers> --check --scale 0.05)
+  set_tests_properties(jobs_answers PROPERTIES LABELS integration TIMEOUT 300 PROCESSORS 2)
+  penstock_sanitized_test(jobs_answers)
 endif()
 
 foreach(libraries "arrow;formats" "formats;arrow")
