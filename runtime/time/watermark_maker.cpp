@@ -175,7 +175,8 @@ void WatermarkMaker::move_watermark(EventNanos newest, Delivery& delivery) {
   watermark_.store(watermark, std::memory_order_relaxed);
   before_end_ = watermark;
   if (led_shape_ != shape_version()) lead_silent_inputs();
-  pass_down(Mark::watermark(watermark), delivery);
+  if (outlet_ == nullptr) outlet_ = &dynamic_cast<OutletBase&>(*this);  // pass_down() would cast for each watermark
+  outlet_->downstreams().pass(Mark::watermark(watermark), delivery, *outlet_);
 }
 
 void WatermarkMaker::ended() {

@@ -47,7 +47,9 @@ TEST_F(Buffers, SortedRunsKeepTheOrderOfAMultimap) {
 
 TEST_F(Buffers, AnIntervalJoinEmitsAllPairsInTheOrderOfTimeAndArrival) {
   std::mt19937 random(2);
-  const std::vector<Event> all = events::random_events(random, 1500);
+  std::vector<Event> all = events::random_events(random, 4500);
+  for (std::size_t i = 1500; i < all.size(); ++i)  // keys that come and go, with few elements
+    all[i].key = std::to_string(i < 3000 ? i / 20 + random() % 3 + i % 2 * 1000 : random() % 100);
   std::vector<std::pair<int, int>> pairs, expected;
   with_time(source, 40)
       .interval_join(with_time(other, 40), -200s, 9s)

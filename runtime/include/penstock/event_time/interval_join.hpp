@@ -64,7 +64,8 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     const EventNanos last = time_plus(time, kSide == 0 ? this->setup_.upper : -this->setup_.lower);
     std::vector<Match> matches;
     std::size_t count = 0;
-    std::get<1 - kSide>(buffers_).each(key, first, last, [&](const auto& other, Stamp stamp) {
+    auto& owner = *by_key_.try_emplace(std::move(key)).first;
+    std::get<1 - kSide>(buffers_).each(owner, first, last, [&](const auto& other, Stamp stamp) {
       if (count == 0) matches.swap(spare_);
       stamp.add({delivery.token(), time});
       if constexpr (kSide == 0) {
@@ -73,7 +74,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
         set_match(matches, count++, other, value).stamp = std::move(stamp);
       }
     });
-    std::get<kSide>(buffers_).add(std::move(key), std::forward<T>(value), time, delivery.token());
+    std::get<kSide>(buffers_).add(owner, std::forward<T>(value), time, delivery.token());
     if (count == 0) return;
     for (std::size_t i = 0; i < count; ++i) {
       const WithStamp own(delivery, std::move(matches[i].stamp));
@@ -121,7 +122,9 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
     return matches.emplace_back(left, right);
   }
 
-  std::tuple<JoinBuffer<K, A>, JoinBuffer<K, B>> buffers_;
+  JoinKeys<K> by_key_;
+  std::pair<JoinBuffer<K, A>, JoinBuffer<K, B>> buffers_{std::piecewise_construct, std::forward_as_tuple(by_key_, 0U),
+                                                         std::forward_as_tuple(by_key_, 1U)};
   std::vector<Match> spare_;
   PassingKeys passing_;
 };

@@ -1,7 +1,9 @@
 // The elements of one input of interval_join(), by key and time.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 
 #include "penstock/detail/nodes/keyed.hpp"
@@ -11,17 +13,33 @@
 
 namespace penstock::detail {
 
+// The elements of one key and input, by time and then by arrival. A few of them form a linked list, which needs no allocation.
+struct JoinChain {
+  static constexpr std::uint32_t kMostLinked = 4;
+
+  SlabId first = kNoSlabId;
+  std::uint32_t size = 0;
+  Owned<SortedRuns<TimedId>> many;  // replaces the list
+};
+
+// Both inputs share this table, so an element needs one lookup.
+template <class K>
+using JoinKeys = KeyMap<K, std::array<JoinChain, 2>>;
+
 template <class K, class T>
 class JoinBuffer {
  public:
+  using Owner = std::pair<const K, std::array<JoinChain, 2>>;
+
+  JoinBuffer(JoinKeys<K>& keys, std::size_t side) : keys_(keys), side_(side) {}
+
   std::size_t size() const { return by_time_.size(); }
 
-  void add(K key, T&& value, EventNanos time, const Token& token) {
-    Owner& owner = *by_key_.try_emplace(std::move(key)).first;
-    const SlabId id = items_.emplace(rows_, time, &owner, token, std::move(value));
+  void add(Owner& owner, T&& value, EventNanos time, const Token& token) {
+    const SlabId id = items_.emplace(rows_, time, &owner, kNoSlabId, token, std::move(value));
     try {
       by_time_.insert({time, id});
-      owner.second.insert({time, id});
+      link(owner.second[side_], {time, id});
     } catch (...) {  // no memory; if it is in by_time_, it only waits to be dropped
       items_[id].leave();
       items_[id].change().owner = nullptr;
@@ -31,31 +49,21 @@ class JoinBuffer {
 
   // Calls visit(value, stamp) for the times from `first` to `last`.
   template <class Visit>
-  void each(const K& key, EventNanos first, EventNanos last, Visit visit) const {
-    const auto found = by_key_.find(key);
-    if (found == by_key_.end()) return;
-    found->second.each_from([first](const TimedId& entry) { return entry.time < first; },
-                            [&](const TimedId& entry) {
-                              if (entry.time > last) return false;
-                              const Item& item = *items_[entry.id];
-                              visit(item.value, Stamp(item.token, entry.time));
-                              return true;
-                            });
+  void each(const Owner& owner, EventNanos first, EventNanos last, Visit visit) const {
+    const JoinChain& chain = owner.second[side_];
+    const auto goes_on = [&](const Item& item) {
+      if (item.time > last) return false;
+      if (item.time >= first) visit(item.value, Stamp(item.token, item.time));
+      return true;
+    };
+    for (SlabId id = chain.first; id != kNoSlabId && goes_on(*items_[id]);) id = items_[id]->next;
+    if (!chain.many) return;
+    chain.many->each_from([first](const TimedId& entry) { return entry.time < first; },
+                          [&](const TimedId& entry) { return goes_on(*items_[entry.id]); });
   }
 
-  // The oldest element of all is also the oldest one of its key.
   void drop_before(EventNanos time) {
-    while (!by_time_.empty() && by_time_.front().time < time) {
-      const SlabId id = by_time_.front().id;
-      prefetch_next();
-      by_time_.pop_front();
-      if (Owner* const owner = items_[id]->owner) {
-        owner->second.pop_front();
-        if (owner->second.empty()) by_key_.erase(by_key_.find(owner->first));
-      }
-      items_[id].leave();
-      items_.erase(id);  // last, because the callback of its token may emit
-    }
+    while (!by_time_.empty() && by_time_.front().time < time) drop_oldest();
   }
 
   void saves(SavedState& saved, const SavedValues<K>& keys) {
@@ -66,21 +74,53 @@ class JoinBuffer {
       saved.numbers(item.time);
     };
     rows_.saves(saved, size(), write, [&] {
-      K key = keys.read();
+      Owner& owner = *keys_.try_emplace(keys.read()).first;
       T value = values.read();
-      add(std::move(key), std::move(value), static_cast<EventNanos>(saved.number(0)), {});
+      add(owner, std::move(value), static_cast<EventNanos>(saved.number(0)), {});
     });
   }
 
  private:
-  using Owner = std::pair<const K, SortedRuns<TimedId>>;
   struct Item {
     EventNanos time;
     Owner* owner;
+    mutable SlabId next;  // in its chain; it is not saved
     Token token;
     T value;
   };
   using Row = typename SavedTable<Item>::Row;
+
+  void link(JoinChain& chain, TimedId entry) {
+    if (!chain.many && chain.size == JoinChain::kMostLinked) [[unlikely]] {
+      Owned<SortedRuns<TimedId>> many(new SortedRuns<TimedId>());
+      for (SlabId id = chain.first; id != kNoSlabId; id = items_[id]->next) many->insert({items_[id]->time, id});
+      chain.many = std::move(many);
+      chain.first = kNoSlabId;
+    }
+    if (chain.many) {
+      chain.many->insert(entry);
+    } else {
+      SlabId* place = &chain.first;
+      while (*place != kNoSlabId && items_[*place]->time <= entry.time) place = &items_[*place]->next;
+      items_[entry.id]->next = std::exchange(*place, entry.id);
+    }
+    ++chain.size;
+  }
+
+  // The oldest element of all is also the oldest one of its key.
+  void drop_oldest() {
+    const SlabId id = by_time_.front().id;
+    prefetch_next();
+    by_time_.pop_front();
+    Row& row = items_[id];
+    if (Owner* const owner = row->owner) {
+      JoinChain& chain = owner->second[side_];
+      chain.many ? chain.many->pop_front() : static_cast<void>(chain.first = row->next);
+      if (--chain.size == 0 && owner->second[1 - side_].size == 0) keys_.erase(keys_.find(owner->first));
+    }
+    row.leave();
+    items_.erase(id);  // last, because the callback of its token may emit
+  }
 
   // Old elements have left the caches. Each step needs the memory of the one before.
   void prefetch_next() const {
@@ -90,13 +130,14 @@ class JoinBuffer {
     if (later.owner != nullptr) prefetch(*later.owner);
     if constexpr (FlatKey<K>) {
       const Owner* const owner = items_[by_time_.near_front(4).id]->owner;
-      if (owner != nullptr && owner->second.size() == 1) by_key_.prefetch(owner->first);
+      if (owner != nullptr && owner->second[side_].size == 1) keys_.prefetch(owner->first);
     }
   }
 
+  JoinKeys<K>& keys_;
+  const std::size_t side_;
   SavedTable<Item> rows_;
   Slabs<Row> items_;
-  KeyMap<K, SortedRuns<TimedId>> by_key_;
   SortedRuns<TimedId> by_time_;
 };
 

@@ -106,6 +106,8 @@ class WatermarkMaker : public NodeBase {
   TimePoint next_look_;
   TimePoint next_partition_check_;
   Loop::Timer timer_;
+
+  OutletBase* outlet_ = nullptr;  // this node, from its first watermark on
 };
 
 }  // namespace penstock::detail
