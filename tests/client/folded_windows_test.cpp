@@ -1,5 +1,6 @@
 // Windows in event time between scatter() and gather() give exactly what the local ones give.
 #include <bit>
+#include <cmath>
 #include <cstdint>
 #include <functional>
 #include <tuple>
@@ -79,8 +80,10 @@ template <class Windows>
 void write_windows(const Windows& windows, const Job& job, const Write& write) {
   if (job.figures == Figures::kExact) {
     write_results(
-        windows.aggregate_all(of_window.count(), of_window.sum(&Sale::id), of_window.count_distinct(&Sale::note)), job,
-        write);
+        windows.aggregate_all(of_window.count(), of_window.sum(&Sale::id), of_window.count_distinct(&Sale::note),
+                              of_window.mean(&Sale::price),
+                              of_window.sum([](const Sale& sale) { return std::ldexp(sale.price, sale.id % 7 * 30); })),
+        job, write);
   } else if (job.figures == Figures::kRounded) {
     write_results(windows.aggregate_all(of_window.mean(&Sale::price), of_window.variance(&Sale::price)), job, write);
   } else {
@@ -157,6 +160,12 @@ TEST_F(FoldedWindows, RandomJobsGiveTheRowsRevisionsAndLateElementsOfALocalStrea
     style.rows = 5000;
     compare(write(random_file(style, dice)), style.is_csv, random_job(dice));
   }
+}
+
+TEST_F(FoldedWindows, ThousandsOfKeysInAWindowGiveTheRowsOfALocalStream) {
+  const std::string path = write(random_file({.rows = 12'000, .shops = 5000, .step = 10}, dice));
+  for (const Kind kind : {Kind::kTumbling, Kind::kSession})
+    compare(path, false, {.kind = kind, .size = Millis(50'000)});
 }
 
 TEST_F(FoldedWindows, NoMoreWindowsAreOpenThanInALocalStream) {

@@ -134,15 +134,26 @@ class FoldingClockNode final : public EventTimeNode<T, F>, public FoldingClock {
 
 // ---- windows
 
-// A worker sends this after the key of each group.
+// A worker sends this after the key of each group. Totals have many groups and mostly no times, so these are optional.
 struct GroupHead {
-  EventNanos oldest;
-  EventNanos newest;
-  std::uint64_t elements;
+  void write(std::string& out) const {
+    const std::uint64_t words[] = {elements * 2 + (newest != kUntimed ? 1 : 0), static_cast<std::uint64_t>(oldest),
+                                   static_cast<std::uint64_t>(newest)};
+    out.append(reinterpret_cast<const char*>(words), newest != kUntimed ? sizeof words : sizeof words[0]);
+  }
+  bool read(Decoder& in) {
+    if (!in.read(elements) || (elements % 2 != 0 && !(in.read(oldest) && in.read(newest)))) return false;
+    elements /= 2;
+    return true;
+  }
+
+  EventNanos oldest = kUntimed;
+  EventNanos newest = kUntimed;
+  std::uint64_t elements = 0;
 };
 
-// The order in which floating-point numbers are added changes the last digits. So the worker then only lists the inputs of
-// each key, and the client adds them.
+// The last digits of a variance, or of a custom aggregate with floating-point numbers, depend on how the elements are grouped.
+// So the worker then only lists the inputs of each key, and the client combines them.
 template <class F>
 bool folds_exactly() {
   static const bool is_exact = !may_be_rounded(signature_of<typename F::Calculated>());
@@ -169,69 +180,71 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
     checked_key(key);
     const auto input = fold_.get().input(element, time);
     try {
-      Group& group = group_for(key, time, place);
-      if (!is_exact_) {
-        penstock::encode(fold_.get().first(input), group.listed);
-      } else if (group.state) {
-        fold_.get().add(*group.state, input);
-      } else {
-        group.state.emplace(fold_.get().first(input));
-      }
+      if (lane_ == nullptr || lane_->number != place.lane) [[unlikely]]
+        lane_ = &lanes_[place.lane];
+      const auto found = lane_->last_groups.find(key);
+      Group* const group = found != lane_->last_groups.end() ? &found->second : nullptr;
+      if (group == nullptr || time < group->from || time >= group->to) [[unlikely]]
+        return begin(key, {order_.size(), place.from, place.to, {time, time, 1}, fold_.get().first(input)});
+      group->to = std::max(group->to, place.to);
+      group->head = {std::min(group->head.oldest, time), std::max(group->head.newest, time), group->head.elements + 1};
+      if (is_exact_) [[likely]]
+        return fold_.get().add(group->state, input);
+      penstock::encode(fold_.get().first(input), listed_[group->position]);
     } catch (...) {
       throw Spoiled();
     }
   }
 
-  std::size_t size() const override { return groups_.size(); }
+  std::size_t size() const override { return order_.size(); }
 
   void move_to(std::string& out) override {
-    for (const Group& group : groups_) {
-      penstock::encode(*group.key, out);
-      const GroupHead head{group.oldest, group.newest, group.elements};
-      out.append(reinterpret_cast<const char*>(&head), sizeof head);
-      group.state ? penstock::encode(*group.state, out) : static_cast<void>(out += group.listed);
+    for (const void* const address : order_) {
+      const auto& [key, group] = *static_cast<const Entry*>(address);
+      penstock::encode(key, out);
+      group.head.write(out);
+      penstock::encode(group.state, out);
+      if (!is_exact_) out += listed_[group.position];
     }
-    groups_.clear();
+    order_.clear();
+    listed_.clear();
+    replaced_ = {};
     lanes_.clear();
     lane_ = nullptr;
   }
 
  private:
   struct Group {
-    const K* key;
+    std::size_t position;  // in order_ and listed_
     EventNanos from;
     EventNanos to;
-    EventNanos oldest;
-    EventNanos newest;
-    std::uint64_t elements = 0;
-    std::optional<typename F::State> state = {};
-    std::string listed = {};
+    GroupHead head;
+    typename F::State state;
   };
+  using Entry = std::pair<const K, Group>;
   struct Lane : NumberedValue {
-    KeyMap<K, std::size_t> last_groups;
+    KeyMap<K, Group> last_groups;
   };
 
-  Group& group_for(const K& key, EventNanos time, const Place& place) {
-    if (lane_ == nullptr || lane_->number != place.lane) lane_ = &lanes_[place.lane];
-    const auto [last, is_new] = lane_->last_groups.try_emplace(key);
-    if (is_new || time < groups_[last->second].from || time >= groups_[last->second].to) {
-      last->second = groups_.size();
-      groups_.push_back({&last->first, place.from, place.to, time, time});
+  [[gnu::noinline]] void begin(const K& key, Group&& group) {
+    auto& groups = lane_->last_groups;
+    if (const auto last = groups.find(key); last != groups.end()) {
+      const std::size_t position = last->second.position;
+      order_[position] = &replaced_[replaced_.emplace(std::move(*last))];
+      groups.erase(last);
     }
-    Group& group = groups_[last->second];
-    group.to = std::max(group.to, place.to);
-    group.oldest = std::min(group.oldest, time);
-    group.newest = std::max(group.newest, time);
-    ++group.elements;
-    return group;
+    order_.push_back(&*groups.try_emplace(key, std::move(group)).first);
+    if (!is_exact_) listed_.emplace_back();
   }
 
   const bool is_exact_ = folds_exactly<F>();
   Kept<Key> key_;
   Kept<F> fold_;
-  std::vector<Group> groups_;
   NumberedList<Lane> lanes_;
   Lane* lane_ = nullptr;
+  Slabs<Entry> replaced_;
+  std::vector<void*> order_;         // all entries, by their first elements
+  std::vector<std::string> listed_;  // unless it is exact: the encoded inputs after the first one
 };
 
 // Node is a GridNode, a SessionNode or a TotalNode.
@@ -275,19 +288,20 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
   bool merge_from(Decoder& in, Delivery& delivery) override {
     if constexpr (can_fold()) {
       const bool is_exact = folds_exactly<F>();
-      while (in.left() > 0) {
-        K key{};
-        GroupHead head{};
-        if (!in.read(key) || !in.bytes(&head, sizeof head)) return false;
-        const auto [oldest, newest, elements] = head;
-        for (std::uint64_t left = is_exact ? 1 : elements; left > 0; --left) {
-          typename F::State state{};
-          if (!in.read(state)) return false;
-          try {
-            this->merge({key, state, oldest, newest, is_exact ? elements : 1}, delivery);
-          } catch (...) {
-            for (std::uint64_t failed = is_exact ? elements : 1; failed > 0; --failed)
-              this->handle_error(std::current_exception(), delivery);
+      std::vector<Arrived> batch;
+      for (const std::size_t most = is_exact ? kBatch : 1; in.left() > 0; batch.clear()) {
+        batch.reserve(most);
+        while (in.left() > 0 && batch.size() < most) {
+          Arrived& next = batch.emplace_back();
+          if (!in.read(next.key) || !next.head.read(in) || !in.read(next.state)) return false;
+        }
+        prefetch_windows(batch);
+        for (const Arrived& group : batch) {
+          merge_state(group, group.state, is_exact ? group.head.elements : 1, delivery);
+          for (std::uint64_t listed = 1; !is_exact && listed < group.head.elements; ++listed) {
+            typename F::State state{};
+            if (!in.read(state)) return false;
+            merge_state(group, state, 1, delivery);
           }
         }
       }
@@ -296,6 +310,32 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
   }
 
  private:
+  static constexpr std::size_t kBatch = 16;
+  struct Arrived {
+    K key;
+    GroupHead head;
+    typename F::State state;
+  };
+
+  // Each key comes only once in a part, so its window is rarely in a cache.
+  void prefetch_windows([[maybe_unused]] const std::vector<Arrived>& batch) const {
+    if constexpr (kIsPlainKey<K> && FlatKey<K>) {
+      constexpr std::size_t kFitsInCache = 2000;
+      const auto* const table = this->likely_table();
+      if (table == nullptr || table->size() <= kFitsInCache) return;
+      for (const Arrived& group : batch) table->prefetch(group.key);
+      for (const Arrived& group : batch) table->prefetch_entry(group.key);
+    }
+  }
+
+  void merge_state(const Arrived& group, const typename F::State& state, std::uint64_t elements, Delivery& delivery) {
+    try {
+      this->merge({group.key, state, group.head.oldest, group.head.newest, elements}, delivery);
+    } catch (...) {
+      for (; elements > 0; --elements) this->handle_error(std::current_exception(), delivery);
+    }
+  }
+
   const Bounds bounds_;
   const M measure_;
 };

@@ -71,6 +71,11 @@ class FlatTable {
   bool contains(const K& key) const { return find(key) != end(); }
 
   void prefetch(const K& key) const { index_.prefetch(hash_of_key(key)); }
+  // The second step, which needs the memory of the first.
+  void prefetch_entry(const K& key) const {
+    const SlabId id = index_.find(hash_of_key(key), [](SlabId /*id*/) { return true; });
+    if (id != kNoSlabId) detail::prefetch(entries_[id]);
+  }
 
   void erase(iterator entry) {
     index_.erase(hash_of_key(key_of(*entry)), entry.id_);

@@ -114,8 +114,8 @@ class KeyHasher {
   [[gnu::always_inline]] void add(const std::string& text) {
     if (text.size() > ShortText::kMostBytes) return add_bits(std::hash<std::string>()(text));
     const ShortText words(text);
-    add_bits(words.first);
-    add_bits(words.second);
+    const auto product = static_cast<__uint128_t>(state_ ^ words.first) * (words.second ^ 0x9E3779B97F4A7C15);
+    state_ = static_cast<std::uint64_t>(product) ^ static_cast<std::uint64_t>(product >> 64U);
   }
 
   template <class T>

@@ -48,6 +48,9 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (has_windows) return add(folded.key, folded, folded.oldest, delivery);
     if (aim_.is_late) this->late_.drop(folded.elements, folded.newest, this->figures_.watermark());
   }
+  const auto* likely_table() const {
+    return aim_.pane != nullptr && this->figures_.watermark() < aim_.until ? &aim_.pane->windows : nullptr;
+  }
 
   // Queues merge watermarks, so a large step must give the same results as several small ones.
   void close_until(EventNanos watermark, Delivery& delivery) {

@@ -44,6 +44,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     this->late_.count_input(folded.elements);
     keep_open(add(folded.key, folded, folded.oldest, folded.newest, delivery));
   }
+  const auto* likely_table() const { return &keys_; }
 
   void close_until(EventNanos watermark, Delivery& delivery) {
     std::vector<Session*> order;

@@ -45,6 +45,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     add(detail::invoke(this->key_, std::as_const(value)), this->fold_.input(value, delivery.event_time()), delivery);
   }
   void merge(const typename Base::Folded& folded, Delivery& delivery) { add(folded.key, folded, delivery); }
+  const auto* likely_table() const { return totals_.get(); }
 
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
   void change_timing(Timing& timing) const override { remove_times(timing); }

@@ -40,7 +40,8 @@ struct Partial {
   std::uint64_t elements;
 };
 
-// F is a Fold. Derived has receive(), merge(partial, delivery) and close_until(watermark, delivery).
+// F is a Fold. Derived has receive(), merge(partial, delivery) and close_until(watermark, delivery). For prefetching, its
+// likely_table() returns the table in which merge() will probably look for the next key, or null.
 template <class Derived, class T, class Key, class F, class Result = WindowResultOf<T, Key, F>>
 class EventWindowNode : public Operator<Derived, T, Result> {
  public:
