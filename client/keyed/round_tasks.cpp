@@ -20,6 +20,8 @@ constexpr std::size_t kMostBytesOfRound = std::size_t{32} << 20;
 // A shorter task would not be worth its messages.
 constexpr std::int64_t kLeastNanosOfKeyTask = 500'000;
 constexpr std::size_t kKeyTasksPerThread = 2;
+// An estimate for an element with a small state.
+constexpr std::int64_t kNanosToSendACall = 200;
 constexpr std::int64_t kNotableNanosOfStates = 200'000'000;
 
 PlanPtr plan_of_key_calls(const Client& client, const StageSpec& spec, const NodeBase& node) {
@@ -251,12 +253,12 @@ void RoundTasks::keep_timers_in_limit() {
 
 // The client encodes and decodes each state too, and moving a byte takes about a nanosecond.
 void RoundTasks::judge_costs() {
-  const std::int64_t nanos = 2 * costs_.state_nanos + costs_.state_bytes;
+  const std::int64_t nanos = 2 * costs_.state_nanos + costs_.state_bytes + kNanosToSendACall * costs_.calls;
   if (std::max(nanos, costs_.call_nanos) < kNotableNanosOfStates) return;
   if (nanos <= std::exchange(costs_, {}).call_nanos) return;
   note_slow_path(node_,
-                 "spends more time on sending its states to the workers than on its functions. Make the states "
-                 "smaller, or call gather() before it");
+                 "spends more time on sending its states and elements to the workers than on its functions. Call "
+                 "gather() before it, or make the states smaller");
 }
 
 // ---- replaying
