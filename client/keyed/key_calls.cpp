@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <vector>
 
 #include "client/keyed/round_bytes.hpp"
 #include "penstock/detail/keyed_rounds.hpp"
@@ -26,7 +27,10 @@ class ScriptWriter final : public KeyRecorder {
 
   void run() {
     const std::int64_t nanos = nanos_taken_by([this] {
-      while (!in_.empty()) run_key();
+      const RoundReader keys(in_.text());
+      group_elements();
+      in_ = keys;
+      for (std::size_t i = 0; !in_.empty(); ++i) run_key(i < chains_.size() ? chains_[i] : Chain());
     });
     costs_.call_nanos = nanos - costs_.state_nanos;
     append_plain(out_, costs_);
@@ -35,7 +39,29 @@ class ScriptWriter final : public KeyRecorder {
  private:
   using Kind = KeyEffect::Kind;
 
-  void run_key() {
+  struct Element {
+    ElementHead head;
+    std::string_view bytes;
+    std::size_t next_of_key = 0;
+  };
+  struct Chain {
+    std::size_t size = 0;
+    std::size_t first = 0;
+    std::size_t last = 0;
+  };
+
+  void group_elements() {
+    while (!in_.empty()) {
+      const std::size_t key = in_.plain<std::uint32_t>();
+      if (key >= chains_.size()) chains_.resize(key + 1);
+      Chain& chain = chains_[key];
+      (chain.size++ == 0 ? chain.first : elements_[chain.last].next_of_key) = elements_.size();
+      chain.last = elements_.size();
+      elements_.push_back({in_.plain<ElementHead>(), in_.text()});
+    }
+  }
+
+  void run_key(const Chain& chain) {
     const std::string_view key = in_.text();
     const std::string_view state = in_.text();
     const auto with_state = [&](absl::FunctionRef<void()> action) {
@@ -46,24 +72,23 @@ class ScriptWriter final : public KeyRecorder {
     with_state([&] { calls_.load(key, state); });
     head_ = in_.plain<KeyHead>();
     own_.timers.clear();
-    for (std::uint32_t i = 0; i < head_.due_timers; ++i) own_.timers.insert({in_.plain<EventNanos>(), 0, &own_});
+    for (std::uint64_t i = 0; i < head_.due_timers; ++i) own_.timers.insert({in_.plain<EventNanos>(), 0, &own_});
     const std::size_t timers_before = most_timers_ = head_.later_timers + head_.due_timers;
     calls_of_key_ = calls_before_state_ = 0;
-    texts_.text_of([this](std::string& /*out*/) { make_calls(); });
+    texts_.text_of([&](std::string& /*out*/) { make_calls(chain); });
     with_state([this] { texts_.text_of([this](std::string& out) { calls_.save(out); }); });
     append_plain(out_, KeyTail{calls_before_state_, static_cast<std::uint32_t>(most_timers_ - timers_before)});
     costs_.calls += calls_of_key_;
   }
 
-  void make_calls() {
-    script_limit_ = out_.size() + round_.script_bytes * (head_.elements + 1);
-    for (std::uint32_t i = 0; i < head_.elements; ++i) {
-      const auto [time, until] = in_.plain<ElementHead>();
-      const std::string_view element = in_.text();
+  void make_calls(const Chain& chain) {
+    script_limit_ = out_.size() + round_.script_bytes * (chain.size + 1);
+    for (std::size_t i = 0, at = chain.first; i < chain.size; ++i, at = elements_[at].next_of_key) {
+      const auto [time, until] = elements_[at].head;
       fire_timers(until);
-      if (out_.size() > script_limit_) continue;
+      if (out_.size() > script_limit_) return;
       if (round_.expire_after > 0 && until - std::exchange(head_.used, until) >= round_.expire_after) forget();
-      call({*this, own_, element, time, time < until, false});
+      call({*this, own_, elements_[at].bytes, time, time < until, false});
     }
     fire_timers(round_.until);
   }
@@ -97,9 +122,15 @@ class ScriptWriter final : public KeyRecorder {
     calls_before_state_ = calls_of_key_;
     drop_timers();
   }
-  void drop_timers() {
+  // Returns whether the client has any of them.
+  bool drop_timers() {
+    bool has_old = std::exchange(head_.later_timers, 0) > 0;
+    own_.timers.each([&](const Timer& timer) {
+      has_old = has_old || timer.number == 0;
+      if (timer.number != 0) out_[timer.number] = kCancelledTimer;
+    });
     own_.timers.clear();
-    head_.later_timers = 0;
+    return has_old;
   }
   void add(Kind kind) { out_ += static_cast<char>(kind); }
 
@@ -110,11 +141,10 @@ class ScriptWriter final : public KeyRecorder {
     texts_.text(result_);
   }
   void cancel(Own& /*own*/) override {
-    drop_timers();
-    add(Kind::kCancel);
+    if (drop_timers()) add(Kind::kCancel);
   }
   void set_new(Own& /*own*/, EventNanos time) override {
-    own_.timers.insert({time, 0, &own_});
+    own_.timers.insert({time, out_.size(), &own_});
     most_timers_ = std::max<std::size_t>(most_timers_, head_.later_timers + own_.timers.size());
     add(Kind::kTimer);
     append_plain(out_, time);
@@ -125,12 +155,14 @@ class ScriptWriter final : public KeyRecorder {
   const RoundHead round_;
   std::string& out_;
   KeyedBatchWriter texts_;
+  std::vector<Element> elements_;
+  std::vector<Chain> chains_;
   std::string result_;
   RoundCosts costs_{};
 
   // Of the present key:
   KeyHead head_{};
-  Own own_;
+  Own own_;  // the number of a timer is its position in out_, or 0 if it came from the client
   std::size_t most_timers_ = 0;
   std::size_t script_limit_ = 0;
   std::uint32_t calls_of_key_ = 0;

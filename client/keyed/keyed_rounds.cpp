@@ -53,7 +53,7 @@ class KeyedRounds::Queue {
   }
   ~Queue() {
     const auto has_element = &StepBatch::Step::has_element;
-    const auto left = std::ranges::count_if(std::span(present_.steps).subspan(step_), has_element) +
+    const auto left = std::ranges::count_if(std::span(present_.steps).subspan(present_.done_steps), has_element) +
                       std::ranges::count_if(next_.steps, has_element);
     if (left > 0 && node_.saving() == nullptr)
       client::log().warn("stream destroyed with elements in flight: {}. Call drain() first to wait for them", left);
@@ -72,22 +72,21 @@ class KeyedRounds::Queue {
   }
 
   void add_step(KeyedElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
-    const auto index = static_cast<std::uint32_t>(next_.steps.size());
+    const std::size_t first_byte = next_.elements.size();
     const ElementHead head{element.stamp.time, element.until};
-    StepBatch::Step& step = add({std::move(element), true, 0, next_.elements.size()});
+    StepBatch::Step& step = add({std::move(element), true});
     if (encode == nullptr) return;
     try {
       append_plain(next_.elements, head);
       KeyNumber number = 0;
       KeyedBatchWriter(next_.elements).text_of([&](std::string& out) { number = (*encode)(out); });
-      StepBatch::Key& key = next_.key(number);
-      (key.elements++ == 0 ? key.first_step : next_.steps[key.last_step].next_of_key) = index;
-      key.last_step = index;
+      if (number >= next_.elements_left.size()) next_.elements_left.resize(number + 1);
+      ++next_.elements_left[number];
       step.element.key = number;
-      step.bytes = next_.elements.size() - step.first_byte;
     } catch (...) {
       step.element.error = std::current_exception();
     }
+    step.bytes = next_.elements.size() - first_byte;
     // A late element may set timers that are due at once.
     if (timers_ != nullptr && head.time < head.until) add({{{}, head.until}});
   }
@@ -139,13 +138,16 @@ class KeyedRounds::Queue {
   // Returns false if there is nothing to do.
   bool turn_batch() {
     if (!present_.steps.empty()) fit_size();
-    step_ = element_ = 0;
+    present_.done_steps = present_.done_bytes = element_ = 0;
     present_.steps.clear();
+    present_.steps.reserve(most_steps_ + 1);
     present_.keys.clear();
+    present_.elements_left.clear();
     present_.elements.clear();
     present_.until = kUntimed;
     admit_waiting();
     std::swap(present_, next_);
+    present_.keys.resize(present_.elements_left.size());
     typed_.turn_batch();
     began_ = std::chrono::steady_clock::now();
     admit_waiting();
@@ -168,21 +170,33 @@ class KeyedRounds::Queue {
 
   // While the node is busy, exactly one handler is going to call this.
   void pump() {
-    if (step_ == present_.steps.size() && !turn_batch()) {
+    if (present_.done_steps == present_.steps.size() && !turn_batch()) {
       const std::optional<Flight> last = std::exchange(flight_, std::nullopt);
       return typed_.on_idle();
     }
     WriteBurst burst(node_.loop());
     bool continues = true;
-    for (int turn = 0; continues && turn < kStepsInTurn && step_ < present_.steps.size(); ++turn)
+    for (int turn = 0; continues && turn < kStepsInTurn && present_.done_steps < present_.steps.size(); ++turn)
       continues = take_step();
     if (std::exception_ptr error = burst.end()) node_.graph()->report(std::move(error));
     if (continues) pump_later();
   }
 
+  [[gnu::always_inline]] void prefetch_keys() const {
+    constexpr std::size_t kAhead = 6;
+    if (present_.done_steps + 2 * kAhead >= present_.steps.size()) return;
+    if (const KeyNumber far = present_.steps[present_.done_steps + 2 * kAhead].element.key; far != kNoKeyNumber)
+      __builtin_prefetch(&present_.keys[far].script);
+    if (const KeyNumber near = present_.steps[present_.done_steps + kAhead].element.key; near != kNoKeyNumber) {
+      __builtin_prefetch(present_.keys[near].script.data());
+      __builtin_prefetch(present_.keys[near].slot);
+    }
+  }
+
   // These return false if the node waits for a round or a delivery.
   bool take_step() {
-    StepBatch::Step& step = present_.steps[step_];
+    prefetch_keys();
+    StepBatch::Step& step = present_.steps[present_.done_steps];
     const EventNanos until = step.element.until;
     if (timers_ != nullptr && timers_->size() > 0 && timers_->all().front().time <= until) {
       const KeyNumber key = typed_.key_of_timer(*timers_->all().front().own);
@@ -190,7 +204,7 @@ class KeyedRounds::Queue {
       return deliver_call(key, {}, [&](Delivery& delivery) { typed_.run_timer(until, delivery); });
     }
     if (step.has_element) return take_element(step);
-    ++step_;
+    ++present_.done_steps;
     const Mark watermark = Mark::watermark(step.element.stamp.time);
     return watermark.time == kUntimed || deliver_call(kNoKeyNumber, {}, [&](Delivery& delivery) {
              outlet_.downstreams().pass(watermark, delivery, outlet_);
@@ -201,12 +215,16 @@ class KeyedRounds::Queue {
     KeyedElement& element = step.element;
     if (element.key != kNoKeyNumber) {
       if (tasks_.needs_round(element.key) && typed_.has_room(element)) return wait_for_round(element.key);
-      StepBatch::Key& key = present_.keys[element.key];
-      --key.elements;
-      key.first_step = step.next_of_key;
+      --present_.elements_left[element.key];
     }
-    ++step_;
-    return deliver_call(element.key, std::move(element.stamp), [&, index = element_++](Delivery& delivery) {
+    ++present_.done_steps;
+    present_.done_bytes += step.bytes;
+    const std::size_t index = element_++;
+    if (element.key != kNoKeyNumber && tasks_.skip_silent_call(element.key)) {
+      element.stamp = {};
+      return true;
+    }
+    return deliver_call(element.key, std::move(element.stamp), [&](Delivery& delivery) {
       try {
         if (element.error) std::rethrow_exception(element.error);
         typed_.run_element(index, element, delivery);
@@ -243,7 +261,6 @@ class KeyedRounds::Queue {
   StepBatch present_;
   RoundTasks tasks_;
   std::size_t most_steps_;
-  std::size_t step_ = 0;
   std::size_t element_ = 0;
   TimePoint began_;
 };

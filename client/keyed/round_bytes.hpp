@@ -1,9 +1,12 @@
 // The bytes of a task of keyed_process(). Both sides are the same build.
 //
-//   input   a RoundHead, and for each key: its encoding and its state as texts, a KeyHead, the times of its due timers, and its elements
+//   input   a RoundHead, a text with all keys, and the elements of these keys in the order of their calls
 //   output  for each key: its script and its state as texts, and a KeyTail; then a RoundCosts
 //
-// An element is an ElementHead and a text. A script has the kind of each KeyEffect, and its time or text if it has one. The effects of
+// A key is its encoding and its state as texts, a KeyHead, and the times of its due timers. An element is the position of its key in
+// 4 bytes, an ElementHead and a text. The worker groups the elements, which spares the client a cache miss for each.
+//
+// A script has the kind of each KeyEffect, and its time or text if it has one. The effects of
 // a call end with kReturn or kThrow. A key without a state has an empty text.
 #pragma once
 
@@ -28,8 +31,7 @@ struct RoundHead {
 struct KeyHead {
   std::int64_t used;
   std::uint64_t later_timers;
-  std::uint32_t due_timers;
-  std::uint32_t elements;
+  std::uint64_t due_timers;
 };
 
 struct ElementHead {
@@ -49,6 +51,9 @@ struct RoundCosts {
   std::int64_t state_bytes;  // of these
 };
 
+// Replaces the kind of a timer that the same script cancels before it fires. The client need not set it.
+inline constexpr char kCancelledTimer = 'x';
+
 template <class Plain>
 void append_plain(std::string& out, const Plain& value) {
   static_assert(std::has_unique_object_representations_v<Plain>);
@@ -60,6 +65,7 @@ class RoundReader {
  public:
   explicit RoundReader(std::string_view bytes = {}) : bytes_(bytes) {}
 
+  const char* data() const { return bytes_.data(); }
   bool empty() const { return bytes_.empty(); }
   template <class Plain>
   Plain plain() {

@@ -37,11 +37,17 @@ std::exception_ptr outage_of_key(const NodeBase& node, const std::exception_ptr&
       Unavailable("a state or a result of '" + node.name() + "' cannot travel: " + Failure{error, ""}.text()));
 }
 
+KeyEffect::Kind next_effect_in(RoundReader& script) {
+  for (;; script.plain<EventNanos>()) {
+    if (const char kind = script.plain<char>(); kind != kCancelledTimer) return static_cast<KeyEffect::Kind>(kind);
+  }
+}
+
 // Returns the encoded AccumulateItem if the call has thrown.
 std::string_view replay_call(RoundReader& script, absl::FunctionRef<void(const KeyEffect&)> apply) {
   using Is = KeyEffect::Kind;
   for (;;) {
-    KeyEffect effect{script.plain<Is>()};
+    KeyEffect effect{next_effect_in(script)};
     if (effect.kind == Is::kReturn) return {};
     if (effect.kind == Is::kThrow) return script.text();
     if (effect.kind == Is::kResult) effect.bytes = script.text();
@@ -113,8 +119,8 @@ std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
   } else {
     choose(needed);
   }
-  for (KeyNumber number = 0; number < std::min(batch_.keys.size(), batch_.steps.size()); ++number) {
-    if (batch_.keys[number].elements > 0) choose(number);
+  for (KeyNumber number = 0; number < batch_.elements_left.size(); ++number) {
+    if (batch_.elements_left[number] > 0) choose(number);
   }
   if (timers_ != nullptr) {
     each_timer_until(timers_->all(), batch_.until, kMostStepsInBatch,
@@ -125,18 +131,19 @@ std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
 }
 
 void RoundTasks::submit(std::span<const KeyNumber> keys) {
-  const auto calls_of = [this](KeyNumber number) { return std::max<std::size_t>(batch_.keys[number].elements, 1); };
+  const auto calls_of = [this](KeyNumber number) {
+    return number < batch_.elements_left.size() ? std::max(batch_.elements_left[number], 1U) : 1U;
+  };
   std::size_t calls = 0;
   for (const KeyNumber number : keys) calls += calls_of(number);
   const std::size_t calls_per_task =
       std::max<std::size_t>(1 + (calls - 1) / (kKeyTasksPerThread * threads()), kLeastNanosOfKeyTask / nanos_per_call_);
-  const RoundHead head{batch_.until, expire_after_.count(),
-                       batch_.keys[keys.front()].runs_alone ? 0 : kMostBytesOfRound / (calls + keys.size())};
+  const bool is_alone = batch_.keys[keys.front()].runs_alone;
+  const RoundHead head{batch_.until, expire_after_.count(), is_alone ? 0 : kMostBytesOfRound / (calls + keys.size())};
   for (std::size_t bytes = 0; !keys.empty() && bytes < kMostBytesOfRound;) {
     Task& task = tasks_.emplace_back();
     try {
       std::string input;
-      append_plain(input, head);
       for (calls = 0; !keys.empty() && calls < calls_per_task && input.size() < kAccumulatedBytes;) {
         const KeyNumber number = task.keys.emplace_back(keys.front());
         keys = keys.subspan(1);
@@ -144,22 +151,54 @@ void RoundTasks::submit(std::span<const KeyNumber> keys) {
         write_key(number, input);
       }
       bytes += input.size();
-      task.cell = port_->submit(plan_, std::move(input), Want::kHere);
+      append_plain(task.input, head);
+      KeyedBatchWriter(task.input).text(input);
+    } catch (...) {
+      task.cell = failed_cell(std::current_exception());
+    }
+  }
+  write_elements(is_alone ? 1 : batch_.steps.size() - batch_.done_steps);
+  for (Task& task : tasks_) {
+    try {
+      if (!task.cell) task.cell = port_->submit(plan_, std::move(task.input), Want::kHere);
     } catch (...) {
       task.cell = failed_cell(std::current_exception());
     }
   }
 }
 
+void RoundTasks::write_elements(std::size_t steps) {
+  struct Place {
+    std::uint32_t task = UINT32_MAX;
+    std::uint32_t position = 0;
+  };
+  std::vector<Place> places(batch_.elements_left.size());
+  for (std::uint32_t task = 0; task < tasks_.size(); ++task) {
+    for (std::uint32_t position = 0; position < tasks_[task].keys.size(); ++position) {
+      if (const KeyNumber number = tasks_[task].keys[position]; number < places.size())
+        places[number] = {task, position};
+    }
+  }
+  const char* bytes = batch_.elements.data() + batch_.done_bytes;
+  for (const StepBatch::Step& step : std::span(batch_.steps).subspan(batch_.done_steps, steps)) {
+    if (const Place place = step.element.key < places.size() ? places[step.element.key] : Place();
+        place.task < tasks_.size()) {
+      append_plain(tasks_[place.task].input, place.position);
+      tasks_[place.task].input.append(bytes, step.bytes);
+    }
+    bytes += step.bytes;
+  }
+}
+
 void RoundTasks::write_key(KeyNumber number, std::string& out) {
-  const StepBatch::Key& key = batch_.keys[number];
   key_bytes_.clear();
   state_bytes_.clear();
   const KeyFacts facts = typed_.encode_key(number, key_bytes_, state_bytes_);
+  batch_.keys[number].slot = facts.timers;
   KeyedBatchWriter texts(out);
   texts.text(key_bytes_);
   texts.text(state_bytes_);
-  KeyHead head{facts.used.count(), 0, 0, key.runs_alone ? std::min(key.elements, 1U) : key.elements};
+  KeyHead head{facts.used.count(), 0, 0};
   std::string times;
   if (facts.timers != nullptr) {
     each_timer_until(facts.timers->timers, batch_.until, SIZE_MAX, [&](const KeyTimers::Timer& timer) {
@@ -170,11 +209,6 @@ void RoundTasks::write_key(KeyNumber number, std::string& out) {
   }
   append_plain(out, head);
   out += times;
-  for (std::uint32_t i = 0, at = key.first_step; i < head.elements; ++i) {
-    const StepBatch::Step& step = batch_.steps[at];
-    out.append(batch_.elements, step.first_byte, step.bytes);
-    at = step.next_of_key;
-  }
 }
 
 // ---- receiving
@@ -263,6 +297,16 @@ void RoundTasks::judge_costs() {
 
 // ---- replaying
 
+// Without timers, each call counts as a use of its key.
+bool RoundTasks::skip_silent_call(KeyNumber number) {
+  StepBatch::Key& key = batch_.keys[number];
+  RoundReader rest = key.script;
+  if (timers_ == nullptr || !key.has_state || next_effect_in(rest) != KeyEffect::Kind::kReturn) return false;
+  key.script = rest;
+  if (rest.empty()) drop_script(key);
+  return true;
+}
+
 bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
   StepBatch::Key& key = batch_.keys.at(std::exchange(calling_, kNoKeyNumber));
   if (key.error) std::rethrow_exception(is_outage(key.error) ? key.error : std::exchange(key.error, nullptr));
@@ -270,8 +314,10 @@ bool RoundTasks::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
   std::exception_ptr error;
   try {
     // The last state comes first, so that states_of() is not behind the results.
-    if (!key.state.empty() && key.calls_before_state-- == 0)
-      apply({KeyEffect::Kind::kState, std::exchange(key.state, {})});
+    if (!key.has_state && !key.state.empty() && key.calls_before_state-- == 0) {
+      apply({KeyEffect::Kind::kState, key.state});
+      key.has_state = true;
+    }
     if (const std::string_view failure = replay_call(key.script, apply); !failure.empty())
       error = error_of(value_of<AccumulateItem>(Decoder(failure)), *plan_);
   } catch (...) {
@@ -290,6 +336,7 @@ void RoundTasks::end_call() {
 
 void RoundTasks::drop_script(StepBatch::Key& key) {
   key.script = RoundReader();
+  key.has_state = false;
   if (std::exchange(key.owner, nullptr)) --scripts_;
 }
 

@@ -22,18 +22,15 @@ struct StepBatch {
   struct Step {
     KeyedElement element;  // a step without an element has only `until`, and the watermark to pass on as its time
     bool has_element = false;
-    std::uint32_t next_of_key = 0;
-    std::size_t first_byte = 0;
-    std::size_t bytes = 0;
+    std::size_t bytes = 0;  // in `elements`
   };
   struct Key {
-    std::uint32_t elements = 0;  // that have not run
-    std::uint32_t first_step = 0;
-    std::uint32_t last_step = 0;
     std::uint32_t calls_before_state = 0;
+    bool has_state = false;  // the node has the last state of the script
     bool is_chosen = false;
     bool runs_alone = false;  // its task has failed, so each further call gets its own
     RoundReader script;
+    const void* slot = nullptr;  // only to prefetch it
     std::string_view state;
     CellPtr owner;             // of these two
     std::exception_ptr error;  // of its next call; an outage is that of all its calls
@@ -43,7 +40,10 @@ struct StepBatch {
 
   std::vector<Step> steps;
   std::vector<Key> keys;
+  std::vector<std::uint32_t> elements_left;  // of each key that had any
   std::string elements;
+  std::size_t done_steps = 0;
+  std::size_t done_bytes = 0;
   EventNanos until = kUntimed;
 };
 
@@ -63,6 +63,8 @@ class RoundTasks {
   // Begins a round for this key and others. Calls `then` on the loop when it is over.
   void begin_round(KeyNumber needed, absl::AnyInvocable<void()> then);
 
+  // Skips the next call of the key, and returns true, if the node would not notice it.
+  bool skip_silent_call(KeyNumber number);
   // The node calls replay() between these two, unless it refuses the element.
   void begin_call(KeyNumber number) { calling_ = number; }
   void end_call();
@@ -74,12 +76,14 @@ class RoundTasks {
  private:
   struct Task {
     std::vector<KeyNumber> keys;
+    std::string input;
     CellPtr cell;
   };
 
   std::vector<KeyNumber> choose_keys(KeyNumber needed);
   void submit(std::span<const KeyNumber> keys);
   void write_key(KeyNumber number, std::string& out);
+  void write_elements(std::size_t steps);
   void end_round();
   RoundCosts read_scripts(const Task& task);
   void fail(const Task& task, const std::exception_ptr& error);
