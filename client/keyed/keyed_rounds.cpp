@@ -71,7 +71,7 @@ class KeyedRounds::Queue {
     pump_later();
   }
 
-  void add_step(KeyedElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
+  void add_step(RoundElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
     const std::size_t first_byte = next_.elements.size();
     const ElementHead head{element.stamp.time, element.until};
     StepBatch::Step& step = add({std::move(element), true});
@@ -212,7 +212,7 @@ class KeyedRounds::Queue {
   }
 
   bool take_element(StepBatch::Step& step) {
-    KeyedElement& element = step.element;
+    RoundElement& element = step.element;
     if (element.key != kNoKeyNumber) {
       if (tasks_.needs_round(element.key) && typed_.has_room(element)) return wait_for_round(element.key);
       --present_.elements_left[element.key];
@@ -284,7 +284,7 @@ void KeyedRounds::enter_flush(Delivery& delivery) {
   queue_->enter({Queue::Input::Kind::kFlush, Mark::watermark(kEndOfTime)}, delivery);
 }
 
-void KeyedRounds::add_step(KeyedElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
+void KeyedRounds::add_step(RoundElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode) {
   queue_->add_step(std::move(element), encode);
 }
 

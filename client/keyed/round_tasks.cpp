@@ -194,7 +194,7 @@ void RoundTasks::write_key(KeyNumber number, std::string& out) {
   key_bytes_.clear();
   state_bytes_.clear();
   const KeyFacts facts = typed_.encode_key(number, key_bytes_, state_bytes_);
-  batch_.keys[number].slot = facts.timers;
+  batch_.keys[number].slot = facts.state;
   KeyedBatchWriter texts(out);
   texts.text(key_bytes_);
   texts.text(state_bytes_);

@@ -20,7 +20,7 @@ inline constexpr std::size_t kMostStepsInBatch = 32'768;
 
 struct StepBatch {
   struct Step {
-    KeyedElement element;  // a step without an element has only `until`, and the watermark to pass on as its time
+    RoundElement element;  // a step without an element has only `until`, and the watermark to pass on as its time
     bool has_element = false;
     std::size_t bytes = 0;  // in `elements`
   };

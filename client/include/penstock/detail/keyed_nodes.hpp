@@ -32,7 +32,7 @@ class RoundsOf : public KeyedRounds {
     return value;
   }
   template <class Key>
-  void add_call(T value, KeyedElement element, const Key& key) {
+  void add_call(T value, RoundElement element, const Key& key) {
     const T& stored = next_->values.emplace_back(std::move(value));
     const auto encode = [&](std::string& out) {
       penstock::encode(stored, out);
@@ -41,7 +41,7 @@ class RoundsOf : public KeyedRounds {
     const absl::FunctionRef<KeyNumber(std::string&)> erased = encode;
     add_step(std::move(element), &erased);
   }
-  void add_without_call(T value, KeyedElement element) {
+  void add_without_call(T value, RoundElement element) {
     next_->values.push_back(std::move(value));
     add_step(std::move(element), nullptr);
   }
@@ -147,14 +147,14 @@ class RemoteStepNode final : RoundsLink,
     const auto* const slot = this->slots_.find(this->key_at(number));
     if (slot == nullptr) return {};
     penstock::encode(slot->state, state);
-    return {.used = slot->used};
+    return {.state = slot, .used = slot->used};
   }
-  bool has_room(const KeyedElement& element) override {
+  bool has_room(const RoundElement& element) override {
     const StateAccess::Change change(*this);
     this->drop_idle(Duration(element.until));
     return this->slots_.size() < this->max_keys_ || this->slots_.find(this->key_at(element.key)) != nullptr;
   }
-  void run_element(std::size_t index, const KeyedElement& element, Delivery& delivery) override {
+  void run_element(std::size_t index, const RoundElement& element, Delivery& delivery) override {
     this->process(this->value_at(index), Duration(element.until), delivery);
   }
 
@@ -225,7 +225,7 @@ class RemoteTimedNode final : RoundsLink,
       return this->add_without_call(std::move(item.value),
                                     {.stamp = std::move(stamp), .error = std::current_exception()});
     }
-    KeyedElement late{{std::move(stamp.token), stamp.time}, this->figures_.watermark()};
+    RoundElement late{{std::move(stamp.token), stamp.time}, this->figures_.watermark()};
     if (!this->processes_late_) return this->add_without_call(std::move(item.value), std::move(late));
     this->add_call(std::move(item.value), std::move(late), this->key_);
   }
@@ -245,12 +245,12 @@ class RemoteTimedNode final : RoundsLink,
     if (found == this->slots_.end()) return {};
     penstock::encode(found->first, key);
     penstock::encode(found->second->state, state);
-    return {.timers = &*found->second};
+    return {.state = &found->second, .timers = &*found->second};
   }
-  bool has_room(const KeyedElement& element) override {
+  bool has_room(const RoundElement& element) override {
     return this->slots_.size() < this->max_keys_ || this->slots_.contains(this->key_at(element.key));
   }
-  void run_element(std::size_t index, const KeyedElement& element, Delivery& delivery) override {
+  void run_element(std::size_t index, const RoundElement& element, Delivery& delivery) override {
     const T& value = this->value_at(index);
     if (element.key != kNoKeyNumber) return this->process(value, delivery.event_time() < element.until, delivery);
     this->late_.template take<T>(std::move(this->value_at(index)), element.until, delivery);

@@ -37,7 +37,7 @@ struct KeyEffect {
   EventNanos time = 0;
 };
 
-struct KeyedElement {
+struct RoundElement {
   Stamp stamp;
   EventNanos until = kUntimed;   // the timers up to this time fire first; without timers, the clock of KeyExpiry
   KeyNumber key = kNoKeyNumber;  // none if no function gets it
@@ -45,6 +45,7 @@ struct KeyedElement {
 };
 
 struct KeyFacts {
+  const void* state = nullptr;  // only to prefetch it
   const TimerKeeper::Own* timers = nullptr;
   Duration used{};
 };
@@ -75,7 +76,7 @@ class KeyedRounds {
   void enter(Mark mark, Delivery& delivery);
   void enter_flush(Delivery& delivery);
   // Adds a step to the next batch. `encode` is null unless a function gets the element. It also returns the key.
-  void add_step(KeyedElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode);
+  void add_step(RoundElement element, const absl::FunctionRef<KeyNumber(std::string&)>* encode);
   bool is_busy() const;
   NodeBase::Holdup holdup_of_rounds() const;
 
@@ -99,8 +100,8 @@ class KeyedRounds {
   // Appends nothing if the key has no state.
   virtual KeyFacts encode_key(KeyNumber number, std::string& key, std::string& state) = 0;
   // Whether max_keys lets the element reach the function.
-  virtual bool has_room(const KeyedElement& element) = 0;
-  virtual void run_element(std::size_t index, const KeyedElement& element, Delivery& delivery) = 0;
+  virtual bool has_room(const RoundElement& element) = 0;
+  virtual void run_element(std::size_t index, const RoundElement& element, Delivery& delivery) = 0;
   virtual std::any failed_element(std::size_t index) = 0;
   virtual void run_timer(EventNanos /*until*/, Delivery& /*delivery*/) {}
   virtual void on_idle() {}
