@@ -1,5 +1,6 @@
 // jobs_bench JOB local|workers [persist]: runs a job of jobs.hpp, and prints its seconds and its peak KiB as JSON.
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -84,7 +85,13 @@ int measure(const std::string& name, bool has_workers, bool persists) {
   double busiest = 0;
   for (const auto& [thread, seconds] : after) busiest = std::max(busiest, seconds - before[thread]);
   std::printf(R"({"wall": %f, "cpu": %f, "busiest": %f, "peak": %ld, )", wall.count(), cpu, busiest, own_peak_kib());
+  if (has_workers) client.close();
   return status;
+}
+
+// The cluster may end on another thread, and getrusage() counts only the children that it has collected.
+void wait_for_children() {
+  for (siginfo_t child{}; waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) std::this_thread::sleep_for(1ms);
 }
 
 }  // namespace
@@ -98,6 +105,7 @@ int main(int count, char** arguments) {
     return 2;
   }
   const int status = measure(words[0], words[1] == "workers", persists);
+  wait_for_children();
   std::printf("\"workers_cpu\": %f, \"worker_peak\": %ld}\n", cpu_seconds(RUSAGE_CHILDREN),
               usage_of(RUSAGE_CHILDREN).ru_maxrss);
   return status;

@@ -80,6 +80,8 @@ class Job:
         if done.returncode:
             sys.exit(f"{self.name} {way} has failed with the status {done.returncode}")
         figures = json.loads(done.stdout)
+        if "workers" in way and not figures["workers_cpu"]:
+            sys.exit(f"{self.name} {way} has not measured its workers")
         figures["cpu"] += figures.pop("workers_cpu")
         return self.finish(way, figures)
 
