@@ -11,9 +11,13 @@
 
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/error.hpp"
+#include "runtime/sources/blocks/block.hpp"
 
 namespace penstock::detail::rolling {
 namespace {
+
+// Rows of this size get the memory for a whole block. Each doubling would touch new pages, and unused ones cost nothing.
+constexpr std::size_t kBytesOfLargeRun = std::size_t{256} << 10;
 
 struct RunSettings {
   std::string pattern;
@@ -24,7 +28,7 @@ struct RunSettings {
   std::uint64_t max_bytes = 0;
 };
 
-// Comes before each row until it is packed.
+// Comes before each row until it is packed, unless all rows go to one file.
 struct RowHead {
   std::uint32_t file = 0;
   std::uint32_t size = 0;
@@ -36,7 +40,7 @@ class RunEncoder {
     const auto made = std::make_shared<RunEncoder>();
     if (!made->read(in)) return {};
     return {[made](const void* row, std::string& rows) { made->add(row, rows); },
-            [made](std::string_view rows, std::size_t /*count*/, std::string& out) { made->pack(rows, out); }};
+            [made](std::string_view rows, std::size_t count, std::string& out) { made->pack(rows, count, out); }};
   }
 
  private:
@@ -54,6 +58,7 @@ class RunEncoder {
       member.add = reinterpret_cast<decltype(member.add)>(const_cast<void*>(decode_code(in)));
       if (member.add == nullptr || !in.read(member.offset)) return false;
     }
+    has_limits_ = settings_.max_rows != SIZE_MAX || settings_.max_bytes < RollOptions().max_bytes;
     format_ = SinkEncoder::read(in);
     if (members_.empty()) {
       files_.emplace_back();
@@ -65,6 +70,9 @@ class RunEncoder {
   }
 
   void add(const void* row, std::string& rows) {
+    if (rows.size() >= kBytesOfLargeRun && rows.capacity() < kMostResultBytesOfBlock)
+      rows.reserve(kMostResultBytesOfBlock);
+    if (!pattern_ && !has_limits_) return format_.add(row, rows);
     RowHead head{pattern_ ? file_of(row) : 0};
     const std::size_t begin = rows.append(sizeof head, '\0').size();
     format_.add(row, rows);
@@ -85,7 +93,8 @@ class RunEncoder {
     return by_keys[label_.keys] = static_cast<std::uint32_t>(files_.size() - 1);
   }
 
-  void pack(std::string_view rows, std::string& out) {
+  void pack(std::string_view rows, std::size_t count, std::string& out) {
+    if (!pattern_ && !has_limits_) return write_run(files_.front(), count, {}, rows, out);
     std::vector<File*> used;
     if (files_.size() == 1) files_.front().rows.reserve(rows.size());
     for (RowHead head; !rows.empty(); rows.remove_prefix(sizeof head + head.size)) {
@@ -95,25 +104,28 @@ class RunEncoder {
       append_bytes(head.size, file.sizes);
       file.rows += rows.substr(sizeof head, head.size);
     }
-    for (File* const file : used) write_run(*file, out);
+    for (File* const file : used) {
+      const std::string sizes = std::exchange(file->sizes, {});
+      write_run(*file, sizes.size() / sizeof(RowHead::size), sizes, std::exchange(file->rows, {}), out);
+    }
   }
 
-  void write_run(File& file, std::string& out) const {
-    std::string sizes = std::exchange(file.sizes, {});
-    std::string rows = std::exchange(file.rows, {});
-    const std::uint64_t count = sizes.size() / sizeof(RowHead::size);
+  void write_run(const File& file, std::uint64_t count, std::string_view sizes, std::string_view rows,
+                 std::string& out) const {
     const std::uint64_t bytes = rows.size();
     std::string packed;
     if (count <= settings_.max_rows && bytes <= settings_.max_bytes) format_.pack(rows, count, packed);
-    if (!packed.empty() && settings_.max_rows == SIZE_MAX && settings_.max_bytes >= RollOptions().max_bytes) {
-      sizes.clear();
-      rows.clear();
-    }
+    if (!packed.empty() && !has_limits_) sizes = rows = {};
     const auto write = [&out](const auto&... value) { (penstock::encode(value, out), ...); };
-    write(file.label.seconds, file.label.keys, file.period, count, bytes, packed, sizes, rows);
+    write(file.label.seconds, file.label.keys, file.period, count, bytes, packed);
+    for (const std::string_view text : {sizes, rows}) {
+      encode_length(text.size(), out);
+      out += text;
+    }
   }
 
   RunSettings settings_;
+  bool has_limits_ = false;  // below the defaults, so that files end at the exact row
   std::vector<LabelMember> members_;
   SinkEncoder format_;
   std::optional<PathPattern> pattern_;  // only if rows have a time or keys

@@ -23,9 +23,8 @@ struct RowRun {
   std::uint64_t count = 0;
   std::uint64_t bytes = 0;  // before compression
   std::string_view packed;  // for FileEncoder::add_packed(), or empty
-  // These are empty if the rows are packed, unless the user's limits may end the file among them.
-  std::string_view sizes;
-  std::string_view rows;
+  std::string_view sizes;   // of each row. Without them, the run cannot be divided at a limit of the file.
+  std::string_view rows;    // empty if they are packed and have no sizes
 };
 
 // Describes a SinkEncoder whose results are runs. Returns false if only the client can find the files of the rows.

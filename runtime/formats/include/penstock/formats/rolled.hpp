@@ -53,7 +53,7 @@ namespace penstock {
 // Options of rolled_by() and rolled(). They may change between runs, except the time zone.
 struct RollOptions {
   // Completes a file when its rows have reached this size before compression. From 1 GiB on, the rows of one block that a
-  // worker has compressed may exceed it. Default: 1 GiB.
+  // worker has encoded may exceed it. Default: 1 GiB.
   Size max_bytes = std::size_t{1} << 30;
   // Completes a file when it has this number of rows. Default: 0, which means unlimited.
   Size max_rows = 0;

@@ -38,7 +38,7 @@ using AppendText = void (*)(const void* element, std::string& out);
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out);
 SinkEncoder encoder_of_lines(std::function<void(const void*, std::string&)> append, std::string end_of_line);
 
-// A sink's node inherits from it. Call its functions on the node's loop.
+// A sink's node inherits from it. write_encoded() runs on the node's loop. One other thread may call the others meanwhile.
 class EncodingSink {
  public:
   // Returns false if the sink needs the elements themselves. Throws std::runtime_error for code in a module without a build-id.
