@@ -32,24 +32,27 @@ struct BlockStage::Output {
   BlockReport report;
   std::string results;
   std::vector<StepRunner::Work> work;  // of each function
+  std::chrono::nanoseconds time{};
   std::size_t tallied = 1;
 };
 
 namespace {
 
 // The source reads the rest of a block that exceeds these.
-constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::milliseconds{500};
+constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::seconds{1};
 constexpr std::size_t kMostUnusedBytes = std::size_t{2} << 20;  // less than a parser looks ahead
 constexpr std::uint64_t kRecordsBetweenClocks = 8;
 // A block should take many times as long as the client needs to merge its results.
-constexpr std::chrono::nanoseconds kWorkForPartial = std::chrono::microseconds{4};
+constexpr std::chrono::nanoseconds kWorkForPartial = std::chrono::microseconds{24};
 
-// It is much quicker than steady_clock.
-std::chrono::nanoseconds coarse_time() {
+std::chrono::nanoseconds time_of_clock(clockid_t clock) {
   timespec now{};
-  ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  ::clock_gettime(clock, &now);
   return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
 }
+
+// It is much quicker than steady_clock.
+std::chrono::nanoseconds coarse_time() { return time_of_clock(CLOCK_MONOTONIC_COARSE); }
 
 // Makes a file in memory of the first bytes, and removes them. Returns null if that fails.
 std::shared_ptr<FollowedFile> take_sent_file(const Split& split, std::string_view& bytes) {
@@ -84,7 +87,10 @@ class BlockRun {
     } catch (const BlockFolder::Spoiled&) {
       output_.results.resize(results_before_);
     }
-    output_.report.nanoseconds = std::chrono::nanoseconds(std::chrono::steady_clock::now() - begin_).count();
+    output_.time = std::chrono::steady_clock::now() - begin_;
+    // Smaller blocks would only add work to a busy machine. But they must still end in time.
+    const std::chrono::nanoseconds cpu = time_of_clock(CLOCK_THREAD_CPUTIME_ID) - cpu_before_;
+    output_.report.nanoseconds = (parser_ ? std::max(cpu, output_.time / 3) : output_.time).count();
     output_.report.unpacked_bytes = std::max(steps_.bytes(), output_.results.size());
     output_.report.wanted_nanoseconds =
         std::ranges::any_of(bound_.plan.steps, &SentStep::wants_large_blocks)
@@ -273,6 +279,7 @@ class BlockRun {
   BlockStage::Output& output_;
   StepRunner steps_;
   std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
+  const std::chrono::nanoseconds cpu_before_ = time_of_clock(CLOCK_THREAD_CPUTIME_ID);
   std::chrono::nanoseconds deadline_ = coarse_time() + kLongestBlock;
   std::shared_ptr<FileSetup> setup_;
   std::string path_;
@@ -330,11 +337,10 @@ void BlockStage::decode(Decoder& input, Value& value) {
 void BlockStage::run(const void* bound, Value& value, RecordBatch& batch, Encode encode_record) {
   Output output;
   BlockRun(*static_cast<const BoundBlock*>(bound), batch, encode_record, output).run(value.get<Input>());
-  std::chrono::nanoseconds left(output.report.nanoseconds);
+  std::chrono::nanoseconds left = output.time;
   for (std::size_t i = 1; i < output.work.size(); ++i)
     left -= output.work[i].time = std::min(output.work[i].time, left);
-  if (!output.work.empty())
-    tell_meter(output.work[0].calls, left - std::chrono::nanoseconds(output.report.nanoseconds));
+  if (!output.work.empty()) tell_meter(output.work[0].calls, left - output.time);
   value.emplace<Output>(std::move(output));
 }
 

@@ -51,6 +51,8 @@ void StepRunner::link(Step& step, const Step* maker, EpochMaker* epochs, const B
     step.branches = next != &step + 1;
     link(*next, maker, epochs, plan);
   }
+  const bool passes = step.kind == StepKind::kPass || step.kind == StepKind::kGate || step.kind == StepKind::kQueue;
+  step.entry = passes && !step.branches && &step + 1 < step.end ? (&step + 1)->entry : &step;
 }
 
 // ---- functions ----------------------------------------------------------------------------------
@@ -60,7 +62,7 @@ bool StepRunner::add(Value& record) {
   has_folded_ = false;
   bool is_done = true;
   try {
-    visit(steps_.data(), &record, false);
+    visit(steps_.front().entry, &record, false);
     fold_pending();
   } catch (const BlockFolder::Spoiled&) {
     throw;
@@ -77,7 +79,7 @@ bool StepRunner::add(Value& record) {
 }
 
 void StepRunner::visit(Step* step, Value* value, bool is_shared) {
-  for (; step->kind != StepKind::kFold; ++step) {
+  for (; step->kind != StepKind::kFold; step = (step + 1)->entry) {
     if (std::exchange(step->record, records_) != records_) {
       step->elements_before = step->elements;
       step->bytes_before = step->bytes.size();
@@ -105,7 +107,13 @@ void StepRunner::visit(Step* step, Value* value, bool is_shared) {
 }
 
 void StepRunner::visit_after(Step& step, Value& value, bool is_shared) {
-  for (Step* next = &step + 1; next < step.end; next = next->end) visit(next, &value, is_shared || step.branches);
+  for (Step* next = &step + 1; next < step.end; next = next->end) {
+    if (next->entry->kind == StepKind::kFold) {
+      pending_.push_back({next->entry, &value});
+    } else {
+      visit(next->entry, &value, is_shared || step.branches);
+    }
+  }
 }
 
 // Returns the result. A type need not be copyable, so its encoding makes the copy.
@@ -170,7 +178,7 @@ void StepRunner::take_back() {
   if (has_folded_) throw BlockFolder::Spoiled();
   for (Step& step : steps_) {
     if (step.record != records_) continue;
-    step.elements = std::max(step.elements_before, step.written);
+    step.elements = step.elements_before;
     if (!step.epochs) step.bytes.resize(step.bytes_before);
   }
 }
@@ -228,7 +236,9 @@ void StepRunner::write_sections(Step* first, const Step* end, std::string& out) 
   for (Step* step = first; step < end; step = step->epochs ? step->end : step + 1) {
     if (has_stage(step->kind)) continue;
     if (step->epochs) end_epoch(*step);
-    SectionHead head{.elements = step->elements - std::exchange(step->written, step->elements)};
+    // An epoch may have counted a record that was then taken back.
+    SectionHead head{.elements = std::max(step->entry->elements, step->written) - step->written};
+    step->written += head.elements;
     const std::size_t begin = out.append(sizeof head, '\0').size();
     if (step->folder) {
       head.partials = step->folder->size();

@@ -53,6 +53,7 @@ class StepRunner {
     bool moves_argument = false;
     bool branches = false;
     Step* end = nullptr;
+    Step* entry = nullptr;        // itself, or a later step if it only passes its elements on to that one
     const Step* maker = nullptr;  // of its input; null for the record
     const BoundPlan::Step* stage = nullptr;
     Owned<BlockFunction> function;

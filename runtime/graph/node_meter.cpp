@@ -18,12 +18,7 @@ std::int64_t clock_ns(NodeMeter::Clock::time_point time) {
 
 constinit thread_local NodeRun* NodeRun::current = nullptr;
 
-NodeRun::NodeRun(NodeMeter& meter)
-    : meter_(meter),
-      outer_(std::exchange(current, this)),
-      weight_(outer_ != nullptr ? outer_->weight_ : meter.next_weight()) {
-  NodeMeter::add(meter.taken_, 1);
-  if (weight_ == 0) return;
+void NodeRun::begin_timing() {
   begin_ = NodeMeter::Clock::now();
   if (outer_ != nullptr) {
     outer_->meter_.running_.store(outer_->own_begin() - clock_ns(begin_), std::memory_order_relaxed);
@@ -33,9 +28,7 @@ NodeRun::NodeRun(NodeMeter& meter)
 
 std::int64_t NodeRun::own_begin() const { return clock_ns(begin_) + static_cast<std::int64_t>(behind_ns_); }
 
-NodeRun::~NodeRun() {
-  current = outer_;
-  if (weight_ == 0) return;
+void NodeRun::end_timing() {
   const auto ns = static_cast<std::uint64_t>(std::chrono::nanoseconds(NodeMeter::Clock::now() - begin_).count());
   meter_.running_.store(0, std::memory_order_relaxed);
   if (outer_ != nullptr) {

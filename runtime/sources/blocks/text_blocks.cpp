@@ -6,8 +6,10 @@
 namespace penstock::detail {
 namespace {
 
-constexpr std::chrono::nanoseconds kBlockTime = std::chrono::milliseconds{10};
-constexpr std::chrono::nanoseconds kLongBlockTime = std::chrono::milliseconds{80};
+constexpr std::chrono::nanoseconds kBlockTime = std::chrono::milliseconds{30};
+constexpr std::chrono::nanoseconds kLongBlockTime = std::chrono::milliseconds{160};
+constexpr std::size_t kUsualResultBytes = std::size_t{512} << 10;
+constexpr std::uint64_t kBytesForFewResults = 64;             // of the file, for each byte of results
 constexpr std::size_t kSearchedBytes = std::size_t{8} << 10;  // for the end of a block that is not read
 // A part that the source must read costs about as much as so many records.
 constexpr std::uint64_t kRecordsPerPart = 16;
@@ -149,12 +151,15 @@ void TextBlocks::review(Block& block) {
   if (bytes == 0) return;
   if (bytes > block.size / 2 && block.setbacks == setbacks_) last_pause_ = 0;
   const std::int64_t time = std::clamp(report.wanted_nanoseconds, kBlockTime.count(), kLongBlockTime.count());
+  const bool is_long = time > kBlockTime.count();
+  const double most_results = is_long ? kMostResultBytesOfBlock / 2.0 : kUsualResultBytes;
   const double load =
       std::max(static_cast<double>(std::max<std::int64_t>(report.nanoseconds, 1)) / static_cast<double>(time),
-               2 * static_cast<double>(report.unpacked_bytes) / kMostResultBytesOfBlock);
+               static_cast<double>(report.unpacked_bytes) / most_results);
   const double fitting = static_cast<double>(bytes) / load;
   const std::size_t least = block_sizes().least;
-  const std::size_t most = block_sizes().most * (time > kBlockTime.count() ? 4 : 1);
+  const bool needs_little_memory = block.file && results * kBytesForFewResults < bytes;
+  const std::size_t most = block_sizes().most * (is_long || needs_little_memory ? 4 : 1);
   block_bytes_ = std::clamp(static_cast<std::size_t>(std::min(fitting, static_cast<double>(most))), least, most);
   const std::uint64_t expected = results * block_bytes_ / bytes;
   result_bytes_ = std::min<std::uint64_t>(expected, kMostResultBytesOfBlock);

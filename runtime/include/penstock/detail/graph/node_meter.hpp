@@ -13,6 +13,7 @@
 #include <exception>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "penstock/detail/mutex.hpp"
@@ -62,6 +63,8 @@ class NodeMeter {
 
   static constexpr std::uint64_t kShortNs = 20'000;  // shorter runs are sampled
   static constexpr std::uint32_t kSampled = 16;      // one of so many
+  static constexpr std::uint64_t kTinyNs = 4000;     // the same for runs of which the clock would take a large part
+  static constexpr std::uint32_t kTinySampled = 61;
 
   static void add(std::atomic<std::uint64_t>& to, std::uint64_t value) {
     to.store(to.load(std::memory_order_relaxed) + value, std::memory_order_relaxed);
@@ -75,7 +78,7 @@ class NodeMeter {
   }
   // After a timed run that began outside of other nodes.
   void plan_next(std::uint64_t ns) {
-    const std::uint32_t next = ns < kShortNs ? kSampled : 1;
+    const std::uint32_t next = ns < kTinyNs ? kTinySampled : ns < kShortNs ? kSampled : 1;
     stands_for_.store(next, std::memory_order_relaxed);
     left_.store(next, std::memory_order_relaxed);
   }
@@ -100,14 +103,25 @@ class NodeMeter {
 // One element in a node, while this object exists. The time in nodes behind it does not count.
 class NodeRun {
  public:
-  explicit NodeRun(NodeMeter& meter);
-  ~NodeRun();
+  explicit NodeRun(NodeMeter& meter)
+      : meter_(meter),
+        outer_(std::exchange(current, this)),
+        weight_(outer_ != nullptr ? outer_->weight_ : meter.next_weight()) {
+    NodeMeter::add(meter.taken_, 1);
+    if (weight_ != 0) begin_timing();
+  }
+  ~NodeRun() {
+    current = outer_;
+    if (weight_ != 0) end_timing();
+  }
   NodeRun(const NodeRun&) = delete;
   NodeRun& operator=(const NodeRun&) = delete;
 
  private:
   static constinit thread_local NodeRun* current;
 
+  void begin_timing();
+  void end_timing();
   // The time of the clock at which this run would have begun without the downstream nodes, in nanoseconds.
   std::int64_t own_begin() const;
 
