@@ -147,6 +147,7 @@ class BlockShapes : public BlockCase {
       errors.watch(sales);
       made_here = keyed_here = 0;
       if (job.has_table) job.shops.start();
+      if (loads_table_first) job.shops.drain();
       sales.start();
       errors.drain(sales);
     }
@@ -185,6 +186,7 @@ class BlockShapes : public BlockCase {
   }
 
   Dice dice{1};
+  bool loads_table_first = true;
   const std::string table = write("shop,name\n0,old\n1,north\n3,east\n0,replaced\n", "shops.csv");
 };
 
@@ -208,6 +210,7 @@ TEST_F(BlockShapes, RandomTreesWriteTheFilesOfALocalStream) {
     use_blocks_of(least, least * dice.one_of<std::size_t>({2, 10}));
     FileStyle style = random_style(dice);
     style.rows = 4000;
+    loads_table_first = seed % 2 == 0;
     const std::string path = write(random_file(style, dice));
     compare(path, style.is_csv, random_tree(dice));
   }
@@ -242,6 +245,7 @@ TEST_F(BlockShapes, SnapshotsHaveTheBlocksThatPassAFinishedTable) {
     job.add(sales.scatter(client), tree);
     const auto state = sales.persist(folder / "state", {.every = std::chrono::hours(1)});
     job.shops.start();
+    job.shops.drain();
     sales.start();
     if (enough > 0) {
       ASSERT_TRUE(becomes_true([&] { return std::filesystem::file_size(folder / "out/n4") > enough; }));
