@@ -308,6 +308,7 @@ void tell_meter(std::size_t calls, std::chrono::nanoseconds longer) {
 
 std::shared_ptr<const void> BlockStage::bind(std::string_view constants, std::string& error) {
   if (constants.empty()) return nullptr;
+  keep_memory_of_blocks();
   auto bound = std::make_shared<BoundBlock>();
   error = decode_error(constants, bound->plan);
   for (const SentStage& sent : bound->plan.stages) {

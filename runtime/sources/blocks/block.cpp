@@ -1,7 +1,9 @@
 #include "runtime/sources/blocks/block.hpp"
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <mutex>
 #include <system_error>
 #include <utility>
 
@@ -18,6 +20,16 @@ const std::string& kernel_of_machine() {
 }
 
 }  // namespace
+
+// glibc returns free memory to the kernel, and each page then costs a fault again. Its threshold for that follows the largest
+// allocation that was freed. Unlike mallopt(), this leaves the program's own settings alone.
+void keep_memory_of_blocks() {
+  static std::once_flag once;
+  std::call_once(once, [] {
+    void* volatile const memory = std::malloc(kMostResultBytesOfBlock / 2);
+    std::free(memory);
+  });
+}
 
 Split Split::before_position(const FollowedFile& file, std::uint64_t offset) {
   return {.path = file.path(),
@@ -48,6 +60,7 @@ std::shared_ptr<FollowedFile> Split::open(const std::string& folder) const {
 }
 
 BlockHead BlockHead::of(std::vector<Split> splits, std::optional<std::string> notes) {
+  keep_memory_of_blocks();
   std::error_code unknown;
   return {std::move(splits), std::move(notes), std::filesystem::current_path(unknown)};
 }

@@ -31,6 +31,9 @@ namespace penstock::detail {
 // A worker then leaves the rest of the block to the source.
 inline constexpr std::size_t kMostResultBytesOfBlock = std::size_t{16} << 20;
 
+// Makes this process reuse the memory of one block for the next. Thread-safe.
+void keep_memory_of_blocks();
+
 // A range of one version of a file. A worker reads it itself, if it sees the same file.
 struct Split {
   static constexpr std::uint64_t kAll = std::numeric_limits<std::uint64_t>::max();
