@@ -40,10 +40,11 @@ class SentSettings {
   bool one(Size& size) { return as<std::size_t>(size); }
   bool one(Interval& interval) { return as<Duration>(interval); }
 
-  bool one(ShapeOf& shape) {
-    if (out_ != nullptr) encode_code(reinterpret_cast<const void*>(shape), *out_);
-    if (in_ != nullptr) shape = reinterpret_cast<ShapeOf>(const_cast<void*>(decode_code(*in_)));
-    return shape != nullptr;
+  template <class Function>
+  bool one(Function*& function) {
+    if (out_ != nullptr) encode_code(reinterpret_cast<const void*>(function), *out_);
+    if (in_ != nullptr) function = reinterpret_cast<Function*>(const_cast<void*>(decode_code(*in_)));
+    return function != nullptr;
   }
 
   bool one(CsvMembers& members) {

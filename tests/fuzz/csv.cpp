@@ -61,7 +61,7 @@ FromCsvOptions options_of(unsigned bits) {
 
 template <class T>
 detail::FileSetup setup_of(const FromCsvOptions& options) {
-  return detail::csv_setup("input", detail::csv_members_of<T, true>(), {}, options);
+  return detail::csv_setup("input", detail::csv_members_of<T, true>(), {}, options, &detail::renew_element<T>);
 }
 
 template <class T>

@@ -155,17 +155,6 @@ std::optional<CsvColumns::Mistake> CsvColumns::read(const CsvRow& row, void* rec
   return std::nullopt;
 }
 
-void CsvColumns::clear_members(void* record) const {
-  for (const Bound& bound : bound_) {
-    void* const member = static_cast<char*>(record) + bound.member->offset;
-    if (bound.optional != nullptr) {
-      bound.optional->clear(member);
-    } else if (bound.shape->kind == Shape::Kind::kString) {
-      static_cast<std::string*>(member)->clear();
-    }
-  }
-}
-
 CsvColumns::Mistake CsvColumns::mistake_of(const Bound& bound, const CsvCell& cell, Refusal why) {
   const std::string text = cell.text.empty() ? "the cell" : quoted_start(cell.plain(dialect_, scratch_));
   const bool is_real = bound.shape->kind == Shape::Kind::kFloat;

@@ -62,8 +62,6 @@ class CsvColumns {
   std::optional<Mistake> check_length(const CsvRow& row) const;
   // For a row of the right length.
   std::optional<Mistake> read(const CsvRow& row, void* record);
-  // Call it if that row was a new header. Otherwise a member that loses its column would keep the name of one.
-  void clear_members(void* record) const;
 
   // Reads one row into each record, up to the first row that needs read() or may be a header. Returns their number.
   std::size_t read_plain(const PlainRows& rows, RecordSpan records);

@@ -334,7 +334,7 @@ class CsvParser final : public FileParser {
   }
 
   // Returns whether the row was a header. Later rows would be misread under the old one.
-  bool take_later_header(bool fails, void* filled = nullptr) {
+  bool take_later_header(bool fails, void* record) {
     using Is = LaterHeader::Kind;
     if (!fails && row_.cells.size() > 1 && !columns_->may_be_header(row_)) return false;
     LaterHeader later = later_header(*settings_, *columns_, row_, fails);
@@ -354,7 +354,7 @@ class CsvParser final : public FileParser {
     if (later.kind != Is::kOther) return later.kind == Is::kSame;
     if (!later.header->columns.is_complete()) refuse_header(later.header->columns, "the header in " + this_line());
     warn_once("order", this_line() + " is a new header with the columns " + later.header->columns.found());
-    if (filled != nullptr) columns_->clear_members(filled);
+    if (record != nullptr) settings_->renew(record);  // it may have cells of this header, or of one before it
     return accept_header(*std::move(later.header));
   }
 
@@ -405,7 +405,7 @@ class CsvParser final : public FileParser {
   Outcome read_record(void* record) {
     auto mistake = columns_->check_length(row_);
     const bool is_broken = mistake || row_.has_text_after_quote;
-    if (is_broken && take_later_header(true)) return Outcome::kSkipped;
+    if (is_broken && take_later_header(true, record)) return Outcome::kSkipped;
     check_comment();
     check_quotes();
     if (mistake)

@@ -15,8 +15,9 @@ std::optional<FileSetup> csv_setup_from(Decoder& in) {
   std::string path;
   CsvMembers members;
   FromCsvOptions options;
-  if (!SentSettings(in).all(path, members, options)) return std::nullopt;
-  return csv_setup(path, std::move(members), {}, options);
+  void (*renew)(void*) = nullptr;
+  if (!SentSettings(in).all(path, members, options, renew)) return std::nullopt;
+  return csv_setup(path, std::move(members), {}, options, renew);
 }
 
 }  // namespace
@@ -43,7 +44,7 @@ std::string division_of(const FromCsvOptions& options) {
 }
 
 FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
-                    const FromCsvOptions& options) {
+                    const FromCsvOptions& options, void (*renew)(void* record)) {
   FileSetup setup{"from_csv", path, {}, options.tail, options.from_end, options.poll_interval, options.loop, true};
   const std::string subject = setup.subject();
   options.skip_rows.at_least(0, subject + ": skip_rows");
@@ -58,7 +59,7 @@ FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMember
   if (std::erase_if(members, is_file_name) > 0 && members.empty())
     throw Error(subject + ": the record needs another member besides that of the option file_name");
   const auto settings =
-      std::make_shared<CsvSettings>(CsvSettings{{subject, path, "column"}, std::move(members), options});
+      std::make_shared<CsvSettings>(CsvSettings{{subject, path, "column"}, std::move(members), options, renew});
   for (const CsvMember& member : settings->members)
     settings->spellings.push_back(has_own_spelling(member) ? Spelling(subject, options, true, member.options) : usual);
   settings->options.loop = {};  // the graph must not keep it alive
@@ -71,7 +72,7 @@ FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMember
   setup.make_parser = [parser_for = setup.parser_for, path] { return parser_for(path); };
   setup.describe = [settings](std::string& out) {
     CsvSettings sent = *settings;
-    SentSettings(out).all(sent.origin.file, sent.members, sent.options);
+    SentSettings(out).all(sent.origin.file, sent.members, sent.options, sent.renew);
   };
   setup.setup_from = &csv_setup_from;
   return setup;

@@ -20,7 +20,8 @@ struct CsvSettings {
   RecordOrigin origin;
   CsvMembers members;  // empty for rows of cells
   FromCsvOptions options;
-  std::vector<Spelling> spellings = {};  // one for each member
+  void (*renew)(void* record) = nullptr;  // as in FileSetup
+  std::vector<Spelling> spellings = {};   // one for each member
   FolderColumns folders = {};
 };
 

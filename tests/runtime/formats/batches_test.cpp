@@ -29,9 +29,14 @@ struct Noted {
   int id = 0;
 };
 
+struct Preset {
+  std::optional<std::string> note = "none";
+  int id = 0;
+};
+
 template <class T>
 detail::FileSetup csv_of(const FromCsvOptions& options = {}) {
-  return detail::csv_setup("input", detail::csv_members_of<T, true>(), {}, options);
+  return detail::csv_setup("input", detail::csv_members_of<T, true>(), {}, options, &detail::renew_element<T>);
 }
 
 // Makes mostly ordinary files. --gtest_shuffle chooses other ones.
@@ -223,6 +228,14 @@ TEST_F(Batches, LeaveNoEarlierValueInAMemberThatLosesItsColumn) {
   EXPECT_THAT(csv<Noted>("note,id,x\na,1,\nb,2,\nc,3,\nid,x,y\n4,,\n5,,\n"),
               ElementsAre(R"({"note":"a","id":1})", R"({"note":"b","id":2})", R"({"note":"c","id":3})",
                           R"({"note":null,"id":4})", R"({"note":null,"id":5})"));
+}
+
+TEST_F(Batches, GiveItsOwnDefaultToAMemberThatLosesItsColumn) {
+  for (const char* const rest : {"id,x,y\n2,,\n3,,\n", "id,x\n2,\n3,\n", "note,id,x\nid,x\n2,\n3,\n"}) {
+    EXPECT_THAT(csv<Preset>(std::string("note,id,x\na,1,\n") + rest),
+                ElementsAre(R"({"note":"a","id":1})", R"({"note":"none","id":2})", R"({"note":"none","id":3})"))
+        << rest;
+  }
 }
 
 }  // namespace penstock::testing::batches

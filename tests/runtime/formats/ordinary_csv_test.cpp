@@ -148,7 +148,7 @@ TEST_F(OrdinaryCsv, TakesMarksForNoValue) {
 
 TEST_F(OrdinaryCsv, TellsSnapshotsOfTheOptionsThatDecideItsRows) {
   const auto division = [](const FromCsvOptions& options) {
-    return detail::csv_setup("file", {}, {}, options).make_parser()->division();
+    return detail::csv_setup("file", {}, {}, options, nullptr).make_parser()->division();
   };
   EXPECT_NE(division({.separator = ';'}), division({}));
   EXPECT_NE(division({.max_record_bytes = 100}), division({}));

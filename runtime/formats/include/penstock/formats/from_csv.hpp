@@ -126,14 +126,15 @@ struct FromCsvOptions {
 namespace detail {
 // Without members, the elements are of type std::vector<std::string>. Throws Error for invalid options.
 FileSetup csv_setup(const std::string& path, CsvMembers members, const CsvMembers& unlisted,
-                    const FromCsvOptions& options);
+                    const FromCsvOptions& options, void (*renew)(void* record));
 }  // namespace detail
 
 // Returns a source that emits the rows of a CSV file. start() opens the file.
 template <class T>
 Source<T> from_csv(const std::string& path, const FromCsvOptions& options = {}) {
   static_assert(!std::is_empty_v<T>, "from_csv() needs a struct with at least one member");
-  return detail::make_file_source<T>(detail::csv_setup(path, detail::csv_members_of<T, true>(), {}, options));
+  return detail::make_file_source<T>(
+      detail::csv_setup(path, detail::csv_members_of<T, true>(), {}, options, &detail::renew_element<T>));
 }
 
 // The same with other names for some members.
@@ -147,7 +148,8 @@ Source<T> from_csv(const std::string& path, std::initializer_list<Column<T>> col
     listed.swap(own);
     for (detail::CsvMember& member : listed) member.is_expected = true;
   }
-  return detail::make_file_source<T>(detail::csv_setup(path, std::move(listed), own, options));
+  return detail::make_file_source<T>(
+      detail::csv_setup(path, std::move(listed), own, options, &detail::renew_element<T>));
 }
 
 }  // namespace penstock

@@ -131,15 +131,18 @@ class FileNode final : public FileSource, public Outlet<T> {
 };
 
 template <class T>
+void renew_element(void* element) {
+  T fresh = T();
+  std::destroy_at(static_cast<T*>(element));
+  std::construct_at(static_cast<T*>(element), std::move(fresh));
+}
+
+template <class T>
 Source<T> make_file_source(FileSetup setup) {
   if (setup.file_name.owner != nullptr && *setup.file_name.owner != typeid(T))
     throw Error(setup.subject() +
                 ": the option file_name is a member of another type. Use a member of the record itself");
-  setup.renew = [](void* element) {
-    T fresh = T();
-    std::destroy_at(static_cast<T*>(element));
-    std::construct_at(static_cast<T*>(element), std::move(fresh));
-  };
+  setup.renew = &renew_element<T>;
   auto context = NodeContext::fresh();
   GraphHold hold(context.graph);
   auto& node = make_node<FileNode<T>>(std::move(context), std::move(setup));
