@@ -66,7 +66,10 @@ bool WriteBurst::takes(TextFile& file, const Loop* loop, bool can_wait) {
 }
 
 bool WriteBurst::add(TextFile& file) {
-  if (LoopTurn::now() - began_ > kLongestBurst && !loop_->has_virtual_time()) {
+  const std::chrono::nanoseconds now = LoopTurn::now();
+  // A line after a pause has little to share, and a slow function may run before the burst ends.
+  const bool follows_pause = now - std::exchange(file.last_line_of_burst_, now) > kLongestBurst;
+  if ((follows_pause || now - began_ > kLongestBurst) && !loop_->has_virtual_time()) {
     write();
     began_ = LoopTurn::now();
     return false;

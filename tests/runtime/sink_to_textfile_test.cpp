@@ -209,6 +209,14 @@ TEST_F(SinkToTextfile, LinesForTwoFilesWaitForTheOutermostBurst) {
   std::filesystem::remove(path + ".other");
 }
 
+TEST_F(SinkToTextfile, ALoneLineDoesNotWaitForTheEndOfItsBurst) {
+  const auto* const loop = default_loop().get();
+  detail::TextFile file(path, true);
+  const detail::WriteBurst burst(loop);
+  file.append("a", "", {}, 0, loop);
+  EXPECT_EQ(text(), "a");
+}
+
 // Pushes the lines as a file source does, and calls `then` before the burst ends.
 void in_burst(const VirtualLoop& loop, const Stream<std::string>& to, const std::vector<std::string>& lines,
               const std::function<void()>& then, const Token& token = {}) {

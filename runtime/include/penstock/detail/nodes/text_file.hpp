@@ -87,6 +87,7 @@ class TextFile {
   std::string unchecked_;  // the lines that were written since the last check
   std::string waiting_;
   bool has_lines_of_burst_ = false;  // then waiting_ is written completely or not at all
+  std::chrono::nanoseconds last_line_of_burst_{};
   std::string write_problem_;
   std::vector<Token> tokens_;  // of the lines in waiting_
   bool has_started_ = false;
