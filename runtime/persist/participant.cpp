@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "penstock/detail/graph/cycles.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/error.hpp"
 #include "runtime/graph/passage.hpp"
@@ -77,7 +78,9 @@ bool Participant::cut_enters(Upstreams& inlet, const NodeBase& from, Mark cut) {
   std::int64_t& last = edge_cuts_[edge_of(inlet, from)];
   if (last == cut.time) return false;  // the same stream is connected twice
   // The results of workers cannot be recorded. No row follows the end of a table, so the node can wait for the cut of its elements.
-  const bool waits = plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over();
+  // In a cycle, that cut may have to come from this node.
+  const bool waits = plan_.node->facts().sends_table && &inlet != plan_.inlets.front() && inlet.is_over() &&
+                     !CycleWatch().is_in_cycle(*plan_.node);
   const bool is_first = !waits && enter(cut.time);
   last = cut.time;
   if (cut.time <= entered_) --open_edges_;

@@ -258,6 +258,19 @@ TEST_F(BlockShapes, SnapshotsHaveTheBlocksThatPassAFinishedTable) {
   EXPECT_LT(keyed_here, 25'000U);
 }
 
+TEST_F(BlockShapes, ASnapshotPassesACycleThatOnlyAFinishedTableFeeds) {
+  const Stream<Sale> again;
+  const Stream<Sale> still_open = Stream<Sale>().named("open");
+  const Stream<ShopName> shops = Stream<ShopName>().named("shops");
+  const auto both = again.scatter(client).look_up(shops).by(counted_shop, &ShopName::shop).named("in a cycle");
+  both.starmap(with_name).gather().connect(again);
+  still_open.look_up(shops).by(counted_shop, &ShopName::shop).named("beside it").sink([](const auto& /*pair*/) {});
+  const auto state = shops.persist(folder / "state", {.every = std::chrono::hours(1)});
+  shops.emit(ShopName{1, "north"});
+  shops.close();
+  EXPECT_NO_THROW(state.save());
+}
+
 TEST_F(BlockShapes, ThePolicyOfGatherAppliesToLookUpAndTheFunctionsBeforeIt) {
   const auto sales = read_sales(write(random_file({.refused = 500}, dice)), false);
   const auto shops = from_csv<ShopName>(table);
