@@ -5,6 +5,7 @@
 #include <random>
 #include <vector>
 
+#include "penstock/event_time.hpp"
 #include "penstock/key_states.hpp"
 #include "tests/runtime/persist/support.hpp"
 
