@@ -63,6 +63,14 @@ class KeyedRounds::Queue {
 
   RoundTasks& tasks() { return tasks_; }
   bool is_busy() const { return flight_.has_value(); }
+  bool drops_calls() const { return drops_calls_; }
+
+  // Thread-safe.
+  void cancel_later() {
+    node_.loop()->post(node_.while_alive([this] {
+      if (typed_.is_unneeded()) tasks_.cancel_round();
+    }));
+  }
 
   void enter(Input input, Delivery& delivery) {
     if (!inputs_.empty() || !admit(input)) inputs_.emplace_back(std::move(input)).held = delivery.hold();
@@ -145,6 +153,7 @@ class KeyedRounds::Queue {
     present_.elements_left.clear();
     present_.elements.clear();
     present_.until = kUntimed;
+    drops_calls_ = false;
     admit_waiting();
     std::swap(present_, next_);
     present_.keys.resize(present_.elements_left.size());
@@ -196,11 +205,12 @@ class KeyedRounds::Queue {
   // These return false if the node waits for a round or a delivery.
   bool take_step() {
     prefetch_keys();
+    drops_calls_ = drops_calls_ || typed_.is_unneeded();
     StepBatch::Step& step = present_.steps[present_.done_steps];
     const EventNanos until = step.element.until;
     if (timers_ != nullptr && timers_->size() > 0 && timers_->all().front().time <= until) {
-      const KeyNumber key = typed_.key_of_timer(*timers_->all().front().own);
-      if (tasks_.needs_round(key)) return wait_for_round(key);
+      const KeyNumber key = drops_calls_ ? kNoKeyNumber : typed_.key_of_timer(*timers_->all().front().own);
+      if (!drops_calls_ && tasks_.needs_round(key)) return wait_for_round(key);
       return deliver_call(key, {}, [&](Delivery& delivery) { typed_.run_timer(until, delivery); });
     }
     if (step.has_element) return take_element(step);
@@ -213,13 +223,18 @@ class KeyedRounds::Queue {
 
   bool take_element(StepBatch::Step& step) {
     RoundElement& element = step.element;
-    if (element.key != kNoKeyNumber) {
+    if (element.key != kNoKeyNumber && !drops_calls_) {
       if (tasks_.needs_round(element.key) && typed_.has_room(element)) return wait_for_round(element.key);
       --present_.elements_left[element.key];
     }
     ++present_.done_steps;
     present_.done_bytes += step.bytes;
     const std::size_t index = element_++;
+    if (drops_calls_ && (element.key != kNoKeyNumber || element.error)) {
+      if (typed_.has_stopped_source()) element.stamp.token.mark_not_done();
+      element.stamp = {};
+      return true;
+    }
     if (element.key != kNoKeyNumber && tasks_.skip_silent_call(element.key)) {
       element.stamp = {};
       return true;
@@ -263,6 +278,7 @@ class KeyedRounds::Queue {
   std::size_t most_steps_;
   std::size_t element_ = 0;
   TimePoint began_;
+  bool drops_calls_ = false;  // for the rest of the present batch, after an early end
 };
 
 KeyedRounds::KeyedRounds(const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,
@@ -288,7 +304,11 @@ void KeyedRounds::add_step(RoundElement element, const absl::FunctionRef<KeyNumb
   queue_->add_step(std::move(element), encode);
 }
 
-bool KeyedRounds::replay(absl::FunctionRef<void(const KeyEffect&)> apply) { return queue_->tasks().replay(apply); }
+bool KeyedRounds::replay(absl::FunctionRef<void(const KeyEffect&)> apply) {
+  return queue_->drops_calls() || queue_->tasks().replay(apply);
+}
+
+void KeyedRounds::cancel_work() { queue_->cancel_later(); }
 
 bool KeyedRounds::is_busy() const { return queue_->is_busy(); }
 

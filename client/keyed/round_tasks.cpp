@@ -106,6 +106,12 @@ void RoundTasks::begin_round(KeyNumber needed, absl::AnyInvocable<void()> then) 
     task.cell->watch([loop = node_.context().domain->shared_loop(), settled] { loop->post(settled); });
 }
 
+void RoundTasks::cancel_round() {
+  for (const Task& task : tasks_) {
+    if (!task.cell->settled()) port_->cancel(task.cell);
+  }
+}
+
 std::vector<KeyNumber> RoundTasks::choose_keys(KeyNumber needed) {
   std::vector<KeyNumber> chosen;
   const auto choose = [&](KeyNumber number) {

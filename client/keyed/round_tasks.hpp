@@ -62,6 +62,7 @@ class RoundTasks {
   bool needs_round(KeyNumber number);
   // Begins a round for this key and others. Calls `then` on the loop when it is over.
   void begin_round(KeyNumber needed, absl::AnyInvocable<void()> then);
+  void cancel_round();
 
   // Skips the next call of the key, and returns true, if the node would not notice it.
   bool skip_silent_call(KeyNumber number);

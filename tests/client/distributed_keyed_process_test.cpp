@@ -341,6 +341,53 @@ TEST_F(KeyedOnWorkers, AnEarlyEndStopsAnEndlessSource) {
   EXPECT_EQ(sums, (std::vector{0, 1, 2}));
 }
 
+TEST_F(KeyedOnWorkers, NoCallFailsAfterAnEarlyEnd) {
+  const auto source = from_iterable(std::views::iota(0, 100));
+  const auto on_element = [](int&, const int& x, Timers& context) {
+    if (x > 3) throw std::runtime_error("an element after the end");
+    context.wake_at(seconds_of(50));
+    context.emit(std::to_string(x));
+  };
+  const auto on_timer = [](int&, Timers&) { throw std::runtime_error("a timer after the end"); };
+  source.scatter(client)
+      .event_time(seconds_of)
+      .keyed_process<std::string>(last_digit, 0, +on_element, +on_timer)
+      .gather()
+      .slice(0, 3)
+      .sink([&](const std::string& text) { note(std::stoi(text)); });
+  EXPECT_EQ(run(source), 0);
+  EXPECT_EQ(sums, (std::vector{0, 1, 2}));
+}
+
+TEST_F(KeyedOnWorkers, APersistedJobContinuesAfterStopAndCtrlC) {
+  Dice dice(1);
+  const std::string path = write(random_file({.rows = 3000, .shops = 30, .disorder = 200}, dice));
+  use_blocks_of(1000, 1000);
+  const Program program{true, {.forgets = 30, .throws = 40, .cancels = 9}, {.max_delay = 100ms}};
+  const auto run_job = [&](const std::string& name, const std::function<void(const Source<Sale>&)>& interrupt) {
+    const std::string out = folder / name;
+    int count = 0;
+    const auto source = read_sales(path, false).named("in");
+    const auto results = program.add_to(source.scatter(client)).on_error(ErrorPolicy::skip());
+    results.sink_to_textfile(out).named("out");
+    results.sink([&](const std::string&) {
+      if (++count == 100 && interrupt) interrupt(source);
+    });
+    const Persistence state = source.persist(out + ".db", {.every = 5ms});
+    const int status = run(source);
+    EXPECT_TRUE(status == 0 || status == 128 + SIGINT);
+    Lines lines;
+    std::ifstream file(out);
+    for (std::string line; std::getline(file, line);) lines.push_back(line);
+    return lines;
+  };
+  run_job("parts", [](const Source<Sale>&) { EXPECT_EQ(std::raise(SIGINT), 0); });
+  run_job("parts", [](const Source<Sale>& source) { source.stop(); });
+  const Lines lines = run_job("parts", nullptr);
+  EXPECT_GT(lines.size(), 500U);
+  EXPECT_EQ(difference(lines, run_job("whole", nullptr)), "");
+}
+
 TEST_F(KeyedOnWorkers, AStateThatCostsMoreThanItsFunctionIsReported) {
   static std::atomic<bool> has_warned;
   has_warned = false;

@@ -10,7 +10,8 @@
 // does too. The order within an unordered container may change when its state travels.
 //
 // Errors: as for the local node. The policy of the next gather() applies, and an exception from a worker arrives as TaskRaised. A call
-// that keeps killing its worker fails with WorkerLost, and leaves the state as it was.
+// that keeps killing its worker fails with WorkerLost, and leaves the state as it was. An early end, as by slice(), cancels the
+// remaining calls. The states may then include calls whose results were not emitted.
 //
 // Thread safety: the functions run on the workers, on several threads at once, and may run more than once for an element. The key
 // function also runs where gather() delivers. So do the other functions while the node may reach max_timers.

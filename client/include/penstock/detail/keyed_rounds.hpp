@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
+#include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/time/key_timers.hpp"
 #include "penstock/task.hpp"
 
@@ -51,7 +52,7 @@ struct KeyFacts {
 };
 
 // A base of the node. Use it on the node's loop.
-class KeyedRounds {
+class KeyedRounds : public Cancellable {
  public:
   KeyedRounds(const KeyedRounds&) = delete;
   KeyedRounds& operator=(const KeyedRounds&) = delete;
@@ -83,6 +84,8 @@ class KeyedRounds {
  private:
   friend class RoundTasks;
   class Queue;
+
+  void cancel_work() final;
 
   // ---- for the next batch
   // Takes the oldest element that has entered.
