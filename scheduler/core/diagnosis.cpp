@@ -55,6 +55,12 @@ StreamVerdict stalled(const StreamSnapshot& stream, const StreamNode& node) {
 }
 
 StreamVerdict waits_for(const StreamSnapshot& stream, const StreamNode& node) {
+  if (node.has_remote_calls) {
+    return {State::kWaitsForNode, node.id, "waits for " + node.name,
+            stream.name + " is limited by " + in_quotes(node.name) +
+                ", whose functions run on workers, one call at a time for each key. Make them faster or the states "
+                "smaller. More workers help only if there are many keys."};
+  }
   return {State::kWaitsForNode, node.id, "waits for " + node.name,
           stream.name + " is limited by " + in_quotes(node.name) + ", which is busy " + percent(node.busy) +
               " of the time on one thread. Make it faster, or run it on workers."};
@@ -108,6 +114,9 @@ StreamVerdict lag_grows(const StreamSnapshot& stream, const SourceLag& lag) {
 // Finished elements wait for the thread that delivers them.
 StreamVerdict waits_for_delivery(const StreamSnapshot& stream, const BusyNode& other) {
   const StreamNode* const after = busiest(stream, [](const StreamNode& node) { return node.after_gather; });
+  const StreamNode* const keyed = busiest(stream, [](const StreamNode& node) { return node.has_remote_calls; });
+  // Such a node is not busy while it waits for its tasks.
+  if (keyed != nullptr && after != nullptr && std::max(after->busy, other.busy) < 0.5) return waits_for(stream, *keyed);
   if (after != nullptr && after->busy >= other.busy) return waits_for(stream, *after);
   return {
       State::kWaitsForNode, 0, "waits for another stream",

@@ -288,8 +288,9 @@ struct StreamNode {
   std::vector<std::pair<std::string, StageSnapshot>> workers;  // by worker
   Obstacle obstacle;
   std::optional<StreamTime> event_time = {};
-  bool has_failed = false;     // of a source: an error has stopped it
-  std::string slow_path = {};  // why it gains little from workers, without a full stop
+  bool has_failed = false;        // of a source: an error has stopped it
+  std::string slow_path = {};     // why it gains little from workers, without a full stop
+  bool has_remote_calls = false;  // of keyed_process(): it is in the client, but its functions run on workers
 };
 
 struct StreamEdge {

@@ -308,6 +308,12 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
       shown.in_flight.running += its_tasks.running;
     } else {
       totals = renew_in_client(node, watched.nodes[node.shown.id]);
+      if (node.shown.kind == "keyed_process") {
+        const NodeTasks its_tasks = tasks(node.shown.id);
+        node.shown.has_remote_calls =
+            its_tasks.waiting + its_tasks.assigned > 0 || client.nodes.contains(node.shown.id);
+        node.shown.obstacle = its_tasks.obstacle;
+      }
     }
     totals.entered = entered_at(node, shown.edges);
     // The client reads the two counters of a node one after the other, so their difference can seem to fall.

@@ -97,6 +97,16 @@ TEST_F(StreamFigures, FollowFromTheTotals) {
   EXPECT_FALSE(stream.nodes[0].after_gather);
 }
 
+TEST_F(StreamFigures, NameAKeyedProcessThatWaitsForItsTasks) {
+  StreamReport slow = after(1);
+  slow.nodes[1].shown.used = 64;
+  slow.nodes[3].shown.ready = 60;
+  slow.nodes.push_back(node(6, "keyed_process", "map"));
+  slow.edges.push_back({4, 6});
+  report({slow}, 1);
+  EXPECT_THAT(shown().verdict.text, ::testing::HasSubstr("'keyed_process', whose functions run on workers"));
+}
+
 TEST_F(StreamFigures, HaveNoPeakWhenReportsArriveTogether) {
   report(1);
   report(2);
