@@ -139,9 +139,13 @@ bool InOrder::deliver_plain_values() {
   const std::size_t most = std::min<std::size_t>(left.size() - 1, kTurn);
   std::size_t done = 0;
   bool goes_on = true;
-  for (Ticket none; goes_on && done < most && !is_unneeded(); ++done) {
+  for (const Ticket none; goes_on && done < most && !is_unneeded(); ++done) {
     const Values one = left.subspan(done, 1);
-    goes_on = one.front().empty() || deliver_one(none, [&](Delivery& d) { emit_values(none, one, run.cell, d); });
+    const auto emit = [&](Delivery& delivery) {
+      const OutcomeDelivery scope(delivery);
+      emit_values(none, one, run.cell, delivery);
+    };
+    goes_on = one.front().empty() || deliver(*this, {}, emit, [this] { pump(); });
   }
   run.ticket.take(done);
   run.first += done;

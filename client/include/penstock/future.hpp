@@ -66,7 +66,7 @@ template <class T>
 T value_of(Decoder&& in) {
   T value{};
   in.read(value);
-  check_decoded(in);
+  if (!in.has_read_all()) check_decoded(in);
   return value;
 }
 // Returns the value of a finished task. Throws its error, or BadArguments.

@@ -67,6 +67,7 @@ class PENSTOCK_EXPORT Decoder {
 
   // Returns the first error. If all bytes were read without one, returns an empty text.
   std::string error() const;
+  bool has_read_all() const { return left_ == 0 && error_.empty(); }
 
  private:
   void skip(std::size_t size) {
