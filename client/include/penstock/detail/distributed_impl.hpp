@@ -179,7 +179,9 @@ DistributedCollected<T> DistributedStream<T>::collect() const {
 namespace detail {
 
 // The key type of scatter(), which has no key function.
-struct NoKey {};
+struct NoKey {
+  const TaskEntry* blocks = nullptr;  // no file feeds an inner scatter, so a program need not compile this task for it
+};
 
 template <class T, class Key>
 class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
@@ -207,7 +209,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
 
  private:
   const TaskEntry* entry_for_blocks() const override {
-    if constexpr (std::is_same_v<Key, NoKey>) return block_entry<T>();
+    if constexpr (std::is_same_v<Key, NoKey>) return key_.blocks;
     return nullptr;
   }
 
@@ -272,7 +274,7 @@ template <class U>
 DistributedStream<U> DistributedStream<T>::continued(const Stream<U>& local) const {
   const auto scatter = [](const detail::GraphHold& hold, detail::OutletBase& outlet, const Client& client,
                           const ScatterOptions& options) {
-    return Stream<U>(hold, static_cast<detail::Outlet<U>*>(&outlet)).scatter(client, options).pin();
+    return Stream<U>(hold, static_cast<detail::Outlet<U>*>(&outlet)).scatter_by(detail::NoKey(), client, options).pin();
   };
   return DistributedStream<U>(this->after_local(local.outlet(), scatter));
 }
@@ -301,7 +303,7 @@ DistributedStream<T> Stream<T>::scatter(const Client& client) const {
 
 template <class T>
 DistributedStream<T> Stream<T>::scatter(const Client& client, ScatterOptions options) const {
-  return scatter_by(detail::NoKey{}, client, options);
+  return scatter_by(detail::NoKey{detail::block_entry<T>()}, client, options);
 }
 
 template <class T>

@@ -288,15 +288,16 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
   bool merge_from(Decoder& in, Delivery& delivery) override {
     if constexpr (can_fold()) {
       const bool is_exact = folds_exactly<F>();
-      std::vector<Arrived> batch;
-      for (const std::size_t most = is_exact ? kBatch : 1; in.left() > 0; batch.clear()) {
-        batch.reserve(most);
-        while (in.left() > 0 && batch.size() < most) {
-          Arrived& next = batch.emplace_back();
+      for (const std::size_t most = is_exact ? kBatch : 1; in.left() > 0;) {
+        Arrived batch[kBatch];
+        std::size_t size = 0;
+        while (in.left() > 0 && size < most) {
+          Arrived& next = batch[size++];
           if (!in.read(next.key) || !next.head.read(in) || !in.read(next.state)) return false;
         }
-        prefetch_windows(batch);
-        for (const Arrived& group : batch) {
+        prefetch_windows(batch, size);
+        for (std::size_t i = 0; i < size; ++i) {
+          const Arrived& group = batch[i];
           merge_state(group, group.state, is_exact ? group.head.elements : 1, delivery);
           for (std::uint64_t listed = 1; !is_exact && listed < group.head.elements; ++listed) {
             typename F::State state{};
@@ -310,25 +311,26 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
   }
 
  private:
-  static constexpr std::size_t kBatch = 16;
   struct Arrived {
-    K key;
+    K key{};
     GroupHead head;
-    typename F::State state;
+    typename F::State state{};
   };
+  static constexpr std::size_t kBatch = sizeof(Arrived) <= 1024 ? 16 : 1;  // they are on the stack
 
   // Each key comes only once in a part, so its window is rarely in a cache.
-  void prefetch_windows([[maybe_unused]] const std::vector<Arrived>& batch) const {
+  void prefetch_windows([[maybe_unused]] const Arrived* batch, [[maybe_unused]] std::size_t size) const {
     if constexpr (kIsPlainKey<K> && FlatKey<K>) {
       constexpr std::size_t kFitsInCache = 2000;
       const auto* const table = this->likely_table();
       if (table == nullptr || table->size() <= kFitsInCache) return;
-      for (const Arrived& group : batch) table->prefetch(group.key);
-      for (const Arrived& group : batch) table->prefetch_entry(group.key);
+      for (std::size_t i = 0; i < size; ++i) table->prefetch(batch[i].key);
+      for (std::size_t i = 0; i < size; ++i) table->prefetch_entry(batch[i].key);
     }
   }
 
-  void merge_state(const Arrived& group, const typename F::State& state, std::uint64_t elements, Delivery& delivery) {
+  [[gnu::noinline]] void merge_state(const Arrived& group, const typename F::State& state, std::uint64_t elements,
+                                     Delivery& delivery) {
     try {
       this->merge({group.key, state, group.head.oldest, group.head.newest, elements}, delivery);
     } catch (...) {

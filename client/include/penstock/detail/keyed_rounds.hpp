@@ -70,7 +70,7 @@ class KeyedRounds : public Cancellable {
   // `timers` is null for the order of arrival.
   KeyedRounds(const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,
               const KeyedProcessOptions& options);
-  ~KeyedRounds();
+  virtual ~KeyedRounds();
 
   // Call it after storing an element for admit().
   void enter(Duration clock, Delivery& delivery);

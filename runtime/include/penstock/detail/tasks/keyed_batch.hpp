@@ -50,10 +50,11 @@ class KeyedBatchWriter {
     const std::uint32_t size = narrowed(out_.size() - before - sizeof size);
     std::memcpy(&out_[before], &size, sizeof size);
   }
-  // For the exception that is being handled.
+  // For the exception that is being handled. As a template, it is compiled only by programs that use it.
+  template <class Item = AccumulateItem>
   void failure() {
     number(0);
-    text_of([](std::string& out) { penstock::encode(AccumulateItem::failed(), out); });
+    text_of([](std::string& out) { penstock::encode(Item::failed(), out); });
   }
 
  private:
