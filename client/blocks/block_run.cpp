@@ -17,6 +17,7 @@
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/task_context.hpp"
+#include "runtime/loop/turn.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 #include "runtime/sources/text/file_parser.hpp"
@@ -45,14 +46,11 @@ constexpr std::uint64_t kRecordsBetweenClocks = 8;
 // A block should take many times as long as the client needs to merge its results.
 constexpr std::chrono::nanoseconds kWorkForPartial = std::chrono::microseconds{24};
 
-std::chrono::nanoseconds time_of_clock(clockid_t clock) {
+std::chrono::nanoseconds cpu_time_of_thread() {
   timespec now{};
-  ::clock_gettime(clock, &now);
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
   return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
 }
-
-// It is much quicker than steady_clock.
-std::chrono::nanoseconds coarse_time() { return time_of_clock(CLOCK_MONOTONIC_COARSE); }
 
 // Makes a file in memory of the first bytes, and removes them. Returns null if that fails.
 std::shared_ptr<FollowedFile> take_sent_file(const Split& split, std::string_view& bytes) {
@@ -89,7 +87,7 @@ class BlockRun {
     }
     output_.time = std::chrono::steady_clock::now() - begin_;
     // Smaller blocks would only add work to a busy machine. But they must still end in time.
-    const std::chrono::nanoseconds cpu = time_of_clock(CLOCK_THREAD_CPUTIME_ID) - cpu_before_;
+    const std::chrono::nanoseconds cpu = cpu_time_of_thread() - cpu_before_;
     output_.report.nanoseconds = (parser_ ? std::max(cpu, output_.time / 3) : output_.time).count();
     output_.report.unpacked_bytes = std::max(steps_.bytes(), output_.results.size());
     output_.report.wanted_nanoseconds =
@@ -103,7 +101,7 @@ class BlockRun {
   enum class Record : std::uint8_t { kNone, kGood, kBad, kUnreadable, kBusy };
 
   bool is_at_limit() const {
-    return (records_ % kRecordsBetweenClocks == 0 && coarse_time() > deadline_) ||
+    return (records_ % kRecordsBetweenClocks == 0 && LoopTurn::now() > deadline_) ||
            steps_.bytes() > kMostResultBytesOfBlock;
   }
 
@@ -127,7 +125,7 @@ class BlockRun {
   }
 
   void read_pieces(const BlockStage::Input& input) {
-    deadline_ = coarse_time() + block_sizes().longest_task;
+    deadline_ = LoopTurn::now() + block_sizes().longest_task;
     output_.report.is_unseen = true;
     std::string_view sent = input.bytes;
     for (const Split& piece : input.head.splits) {
@@ -279,8 +277,8 @@ class BlockRun {
   BlockStage::Output& output_;
   StepRunner steps_;
   std::chrono::steady_clock::time_point begin_ = std::chrono::steady_clock::now();
-  const std::chrono::nanoseconds cpu_before_ = time_of_clock(CLOCK_THREAD_CPUTIME_ID);
-  std::chrono::nanoseconds deadline_ = coarse_time() + kLongestBlock;
+  const std::chrono::nanoseconds cpu_before_ = cpu_time_of_thread();
+  std::chrono::nanoseconds deadline_ = LoopTurn::now() + kLongestBlock;
   std::shared_ptr<FileSetup> setup_;
   std::string path_;
   std::unique_ptr<FileParser> parser_;
@@ -330,8 +328,7 @@ void BlockStage::prepare(const void* bound) {
 
 void BlockStage::decode(Decoder& input, Value& value) {
   auto& block = value.emplace<Input>();
-  std::size_t size = 0;
-  if (input.read(block.head) && input.length(size, 1)) input.take(size, block.bytes);
+  if (input.read(block.head)) input.view(block.bytes);
 }
 
 // The first function also gets the time for parsing and folding.

@@ -24,13 +24,6 @@ constexpr std::size_t kBytesOfSlot = 512;
   throw Unavailable("the results of a block cannot be decoded: " + in.error());
 }
 
-std::string_view read_view(Decoder& in) {
-  std::size_t size = 0;
-  std::string_view bytes;
-  if (!in.length(size, 1) || !in.take(size, bytes)) refuse_results(in);
-  return bytes;
-}
-
 void count_in_meter(NodeBase& node, std::size_t taken, std::size_t emitted) {
   if (node.meter() == nullptr) return;
   if (taken > 0) node.meter()->taken(taken);
@@ -121,7 +114,9 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
       std::vector<std::string_view> values;
       values.reserve(std::min(slots, bytes));
       return guarded(*node, delivery, [&] {
-        while (in.left() > 0) values.push_back(read_view(in));
+        while (in.left() > 0) {
+          if (!in.view(values.emplace_back())) refuse_results(in);
+        }
         dynamic_cast<Inlet<RemoteElement>&>(*node).push(
             BlockResults::run_of(ticket, std::move(values), block_.owner, block_.each), delivery);
       });
@@ -147,8 +142,8 @@ void Parcel::deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, D
   FoldingClock& clock = *step(index).clock;
   for (Decoder in(section(index).content); in.left() > 0;) {
     EpochHead head;
-    if (!in.read(head)) refuse_results(in);
-    const std::string_view elements = read_view(in);
+    std::string_view elements;
+    if (!in.read(head) || !in.view(elements)) refuse_results(in);
     const auto epoch = std::make_shared<const Parcel>(block_, index + 1, step(index).end, in);
     const bool is_plain = clock.accepts(head.newest) && clock.present_watermark() < head.behind_from &&
                           epoch->suits_windows(head.behind_from);

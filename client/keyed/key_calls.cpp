@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/keyed/round_bytes.hpp"
+#include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/keyed_rounds.hpp"
 
 namespace penstock::detail {
@@ -33,7 +34,7 @@ class ScriptWriter final : public KeyRecorder {
       for (std::size_t i = 0; !in_.empty(); ++i) run_key(i < chains_.size() ? chains_[i] : Chain());
     });
     costs_.call_nanos = nanos - costs_.state_nanos;
-    append_plain(out_, costs_);
+    append_bytes(costs_, out_);
   }
 
  private:
@@ -77,7 +78,7 @@ class ScriptWriter final : public KeyRecorder {
     calls_of_key_ = calls_before_state_ = 0;
     texts_.text_of([&](std::string& /*out*/) { make_calls(chain); });
     with_state([this] { texts_.text_of([this](std::string& out) { calls_.save(out); }); });
-    append_plain(out_, KeyTail{calls_before_state_, static_cast<std::uint32_t>(most_timers_ - timers_before)});
+    append_bytes(KeyTail{calls_before_state_, static_cast<std::uint32_t>(most_timers_ - timers_before)}, out_);
     costs_.calls += calls_of_key_;
   }
 
@@ -147,7 +148,7 @@ class ScriptWriter final : public KeyRecorder {
     own_.timers.insert({time, out_.size(), &own_});
     most_timers_ = std::max<std::size_t>(most_timers_, head_.later_timers + own_.timers.size());
     add(Kind::kTimer);
-    append_plain(out_, time);
+    append_bytes(time, out_);
   }
 
   KeyCalls& calls_;

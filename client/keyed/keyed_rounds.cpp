@@ -10,6 +10,7 @@
 #include "client/keyed/round_tasks.hpp"
 #include "client/log.hpp"
 #include "client/streams/scatter_gate.hpp"
+#include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "runtime/nodes/write_burst.hpp"
@@ -85,7 +86,7 @@ class KeyedRounds::Queue {
     StepBatch::Step& step = add({std::move(element), true});
     if (encode == nullptr) return;
     try {
-      append_plain(next_.elements, head);
+      append_bytes(head, next_.elements);
       KeyNumber number = 0;
       KeyedBatchWriter(next_.elements).text_of([&](std::string& out) { number = (*encode)(out); });
       if (number >= next_.elements_left.size()) next_.elements_left.resize(number + 1);

@@ -14,7 +14,6 @@
 #include <cstring>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "penstock/detail/graph/stamp.hpp"
@@ -53,12 +52,6 @@ struct RoundCosts {
 
 // Replaces the kind of a timer that the same script cancels before it fires. The client need not set it.
 inline constexpr char kCancelledTimer = 'x';
-
-template <class Plain>
-void append_plain(std::string& out, const Plain& value) {
-  static_assert(std::has_unique_object_representations_v<Plain>);
-  out.append(reinterpret_cast<const char*>(&value), sizeof value);
-}
 
 // Throws Unavailable if the bytes end too early. KeyedBatchWriter writes the texts.
 class RoundReader {

@@ -8,6 +8,7 @@
 #include "client/streams/outages.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "penstock/client.hpp"
+#include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "runtime/graph/slow_path.hpp"
@@ -157,7 +158,7 @@ void RoundTasks::submit(std::span<const KeyNumber> keys) {
         write_key(number, input);
       }
       bytes += input.size();
-      append_plain(task.input, head);
+      append_bytes(head, task.input);
       KeyedBatchWriter(task.input).text(input);
     } catch (...) {
       task.cell = failed_cell(std::current_exception());
@@ -189,7 +190,7 @@ void RoundTasks::write_elements(std::size_t steps) {
   for (const StepBatch::Step& step : std::span(batch_.steps).subspan(batch_.done_steps, steps)) {
     if (const Place place = step.element.key < places.size() ? places[step.element.key] : Place();
         place.task < tasks_.size()) {
-      append_plain(tasks_[place.task].input, place.position);
+      append_bytes(place.position, tasks_[place.task].input);
       tasks_[place.task].input.append(bytes, step.bytes);
     }
     bytes += step.bytes;
@@ -208,12 +209,12 @@ void RoundTasks::write_key(KeyNumber number, std::string& out) {
   std::string times;
   if (facts.timers != nullptr) {
     each_timer_until(facts.timers->timers, batch_.until, SIZE_MAX, [&](const KeyTimers::Timer& timer) {
-      append_plain(times, timer.time);
+      append_bytes(timer.time, times);
       ++head.due_timers;
     });
     head.later_timers = facts.timers->timers.size() - head.due_timers;
   }
-  append_plain(out, head);
+  append_bytes(head, out);
   out += times;
 }
 

@@ -27,9 +27,7 @@ constexpr std::chrono::milliseconds kHeldResultsThatOvertake{5};
 // Reads a KeyedOutput without copying it.
 bool read_keyed(std::string_view bytes, std::string_view& key, std::string_view& value) {
   Decoder in(bytes);
-  std::size_t size = 0;
-  return in.length(size, 1) && in.take(size, key) && in.length(size, 1) && in.take(size, value) && !value.empty() &&
-         in.left() == 0;
+  return in.view(key) && in.view(value) && !value.empty() && in.left() == 0;
 }
 
 void skip_results(KeyedBatchReader& in, std::size_t elements) {

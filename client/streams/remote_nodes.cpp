@@ -221,7 +221,7 @@ void RemoteFlattenNode::emit_values(const Ticket& ticket, Values values, const C
     Decoder in(values[i]);
     std::size_t count = 0;
     in.length(count, sizeof(std::uint64_t));
-    for (std::size_t size = 0; count > 0 && in.length(size, 1) && in.take(size, items.emplace_back());) --count;
+    while (count > 0 && in.view(items.emplace_back())) --count;
     if (const std::string error = in.error(); !error.empty()) {
       items.resize(elements.size());
       push_items(std::exchange(items, {}), std::exchange(elements, {}), owner, delivery);

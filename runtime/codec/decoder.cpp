@@ -66,9 +66,8 @@ void encode_string(const std::string& text, std::string& out) {
 }
 
 bool decode_string(Decoder& in, std::string& out) {
-  std::size_t size = 0;
   std::string_view bytes;
-  if (!in.length(size, 1) || !in.take(size, bytes)) return false;
+  if (!in.view(bytes)) return false;
   out.assign(bytes);
   return true;
 }

@@ -139,13 +139,9 @@ class RunEncoder {
 
 RowRun RowRun::take_from(std::string_view& bytes) {
   Decoder in(bytes);
-  const auto view = [&in](std::string_view& text) {
-    std::size_t size = 0;
-    return in.length(size, 1) && in.take(size, text);
-  };
   RowRun run;
   if (!in.read(run.label.seconds) || !in.read(run.label.keys) || !in.read(run.period) || !in.read(run.count) ||
-      !in.read(run.bytes) || !view(run.packed) || !view(run.sizes) || !view(run.rows) || run.count == 0 ||
+      !in.read(run.bytes) || !in.view(run.packed) || !in.view(run.sizes) || !in.view(run.rows) || run.count == 0 ||
       run.sizes.size() % sizeof(RowHead::size) != 0)
     throw Unavailable("the rows of a worker cannot be decoded: " + in.error());
   bytes.remove_prefix(bytes.size() - in.left());

@@ -54,6 +54,12 @@ class PENSTOCK_EXPORT Decoder {
     return true;
   }
 
+  // Reads an encoded string without copying it.
+  bool view(std::string_view& out) {
+    std::size_t size = 0;
+    return length(size, 1) && take(size, out);
+  }
+
   // Call it before decoding a value that may contain values of its own type, and leave() afterwards if it returned
   // true.
   bool enter() { return ++depth_ <= kMaxDecodeDepth || too_deep(); }

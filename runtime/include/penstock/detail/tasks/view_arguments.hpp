@@ -81,8 +81,7 @@ struct FirstArgumentFor<F, T, Extra...> : ArgumentFor<std::tuple_element_t<0, ty
 template <class T>
 bool read_argument(Decoder& in, T& out) {
   if constexpr (std::is_same_v<T, std::string_view>) {
-    std::size_t size = 0;
-    return in.length(size, 1) && in.take(size, out);
+    return in.view(out);
   } else if constexpr (requires { out.decode(in); }) {
     return out.decode(in);
   } else {
