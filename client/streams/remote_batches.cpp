@@ -72,7 +72,7 @@ PlanPtr RemoteBatchNode::plan() {
 }
 
 void RemoteBatchNode::pump() {
-  const std::size_t slots = gate_->capacity();  // a batch that needs more would always wait for its timeout
+  const std::size_t slots = gate_->limit().capacity();  // a batch that needs more would always wait for its timeout
   for (int turn = 0; turn < kBatchedInARow; ++turn) {
     auto item = queue_->pop(1);
     if (!item) return;

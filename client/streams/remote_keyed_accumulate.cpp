@@ -421,7 +421,7 @@ WorkerNamePtr RemoteKeyedAccumulateNode::shared(std::string_view name) {
 
 void RemoteKeyedAccumulateNode::look_later() {
   if (std::exchange(is_looking_, true)) return;
-  const Duration patience = gate_->keeps_runs_short() ? kHeldResultsThatOvertake : kHeldResults;
+  const Duration patience = gate_->limit().keeps_runs_short() ? kHeldResultsThatOvertake : kHeldResults;
   port_->remind(std::chrono::steady_clock::now() + patience,
                 [loop = port_->loop(), look = while_alive([this] { look(); })](TimePoint) { loop->post(look); });
 }

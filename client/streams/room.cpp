@@ -27,7 +27,7 @@ void Room::wait(Delivery& delivery) {
   if (is_full()) waiting_.push_back(delivery.hold());
 }
 
-bool Room::is_full() { return made_ > gate_->capacity() || (pacer_ && !pacer_->has_room()); }
+bool Room::is_full() { return made_ > gate_->limit().capacity() || (pacer_ && !pacer_->has_room()); }
 
 void Room::free_slots(std::size_t elements, std::size_t /*bytes*/) {
   gate_->free_admitted(elements);

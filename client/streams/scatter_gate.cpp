@@ -142,11 +142,6 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
     return core_.suits_blocks() && (!pacer_ || pacer_->suits_blocks());
   }
 
-  bool keeps_runs_short() const override {
-    const MutexLock lock(mutex_);
-    return core_.in_flight().keeps_runs_short();
-  }
-
   std::optional<Pacer::Terms> pace() const override {
     const MutexLock lock(mutex_);
     return pacer_ ? std::optional(pacer_->terms()) : std::nullopt;
@@ -160,11 +155,6 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
   client::InFlight limit() const override {
     const MutexLock lock(mutex_);
     return core_.in_flight();
-  }
-
-  std::size_t capacity() const override {
-    const MutexLock lock(mutex_);
-    return core_.in_flight().capacity();
   }
 
   InFlightReport report() override {

@@ -86,7 +86,6 @@ class ScatterGate : public SlotOwner {
   virtual void make_no_runs() = 0;
   // For a gather() whose results may overtake each other.
   virtual void keep_runs_short() = 0;
-  virtual bool keeps_runs_short() const = 0;
   // Sets a fixed limit instead of the adaptive one.
   virtual void set_max_in_flight(std::size_t elements) = 0;
   // Lowers the limit to what one worker can queue, for tasks that only one worker may run.
@@ -100,7 +99,6 @@ class ScatterGate : public SlotOwner {
   virtual std::size_t in_flight() const = 0;
   virtual InFlightReport report() = 0;
   virtual client::InFlight limit() const = 0;
-  virtual std::size_t capacity() const = 0;
   virtual const std::shared_ptr<Loop>& loop() const = 0;
 };
 
