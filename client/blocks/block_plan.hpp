@@ -63,15 +63,4 @@ struct SectionHead {
   std::uint64_t bytes = 0;     // that follow
 };
 
-// Throws Error if the description of a step is invalid.
-template <class Made>
-Owned<Made> made_from(std::string_view description) {
-  Decoder in(description);
-  const auto make = reinterpret_cast<typename Made::Make>(const_cast<void*>(decode_code(in)));
-  Owned<Made> made = make != nullptr ? make(in) : Owned<Made>();
-  if (const std::string error = in.error(); !made || !error.empty())
-    throw Error("a step of a block is invalid: " + error);
-  return made;
-}
-
 }  // namespace penstock::detail

@@ -21,6 +21,7 @@
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/sources/folder/file_reader.hpp"
 #include "runtime/sources/text/file_parser.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
 
@@ -72,7 +73,7 @@ class BlockRun {
   BlockRun(const BoundBlock& bound, RecordBatch& batch, BlockStage::Encode encode_record, BlockStage::Output& output)
       : bound_(bound), batch_(batch), output_(output), steps_(bound.plan, bound.steps, encode_record) {
     Decoder in(bound.plan.parser);
-    const auto make = reinterpret_cast<decltype(FileSetup::setup_from)>(const_cast<void*>(decode_code(in)));
+    const auto make = decode_code_as<decltype(FileSetup::setup_from)>(in);
     std::optional<FileSetup> setup = make != nullptr ? make(in) : std::nullopt;
     if (!setup) throw BadInput("the parser of a block is invalid: " + in.error());
     setup_ = std::make_shared<FileSetup>(*std::move(setup));

@@ -22,6 +22,7 @@
 #include "client/blocks/block_plan.hpp"
 #include "penstock/detail/folding.hpp"
 #include "penstock/detail/time/grid.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
 

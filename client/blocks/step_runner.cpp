@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "penstock/detail/tasks/shared_values.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -44,7 +45,7 @@ void StepRunner::link(Step& step, const Step* maker, EpochMaker* epochs, const B
     step.folder = made_from<BlockFolder>(sent.description);
     if (epochs != nullptr) step.window = epochs->add_window(EpochRules::from(sent.rules));
   } else if (step.kind == StepKind::kSink) {
-    step.sink = SinkEncoder::from(sent.description);
+    step.sink = made_from<SinkEncoder>(sent.description);
   }
   if (step.function || step.stage != nullptr) maker = &step;
   for (Step* next = &step + 1; next < step.end; next = next->end) {

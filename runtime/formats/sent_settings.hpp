@@ -7,6 +7,7 @@
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/formats/from_csv.hpp"
 #include "penstock/formats/from_jsonl.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
 
@@ -43,7 +44,7 @@ class SentSettings {
   template <class Function>
   bool one(Function*& function) {
     if (out_ != nullptr) encode_code(reinterpret_cast<const void*>(function), *out_);
-    if (in_ != nullptr) function = reinterpret_cast<Function*>(const_cast<void*>(decode_code(*in_)));
+    if (in_ != nullptr) function = decode_code_as<Function*>(*in_);
     return function != nullptr;
   }
 

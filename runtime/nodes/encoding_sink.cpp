@@ -5,22 +5,11 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/error.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
 
 void SinkEncoder::describe(Make make, std::string& out) { encode_code(reinterpret_cast<const void*>(make), out); }
-
-SinkEncoder SinkEncoder::read(Decoder& in) {
-  const auto make = reinterpret_cast<Make>(const_cast<void*>(decode_code(in)));
-  SinkEncoder encoder = make != nullptr ? make(in) : SinkEncoder();
-  if (!encoder.add) throw Error("the encoder of a sink is invalid: " + in.error());
-  return encoder;
-}
-
-SinkEncoder SinkEncoder::from(std::string_view description) {
-  Decoder in(description);
-  return read(in);
-}
 
 bool may_retry(const NodeBase& sink) {
   const ErrorPolicy::Retry retry = sink.retry();
@@ -29,7 +18,7 @@ bool may_retry(const NodeBase& sink) {
 
 void describe_lines(AppendText append, const std::string& end_of_line, std::string& out) {
   const auto make = [](Decoder& in) {
-    const auto sent = reinterpret_cast<AppendText>(const_cast<void*>(decode_code(in)));
+    const auto sent = decode_code_as<AppendText>(in);
     std::string end;
     return sent != nullptr && in.read(end) ? encoder_of_lines(sent, std::move(end)) : SinkEncoder();
   };

@@ -12,6 +12,7 @@
 #include "penstock/codec.hpp"
 #include "penstock/detail/formats/rolled_sink.hpp"
 #include "penstock/error.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -138,7 +139,8 @@ SinkEncoder read_compressing_encoder(Decoder& in) {
   std::string path;
   if (!in.read(path)) return {};
   const bool compresses = path.ends_with(".gz") || path.ends_with(".zst");
-  return {SinkEncoder::read(in).add, [path, compresses](std::string_view rows, std::size_t count, std::string& out) {
+  return {made_from<SinkEncoder>(in).add,
+          [path, compresses](std::string_view rows, std::size_t count, std::string& out) {
             if (!compresses || rows.size() < kLeastPackedText || rows.size() > UINT32_MAX) return;
             const auto append = [&out](std::string_view bytes) { out += bytes; };
             const auto encoder = encoder_for_path(path, append, false);

@@ -12,6 +12,7 @@
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/error.hpp"
 #include "runtime/sources/blocks/block.hpp"
+#include "runtime/tasks/described.hpp"
 
 namespace penstock::detail::rolling {
 namespace {
@@ -55,11 +56,11 @@ class RunEncoder {
     if (!in.read(settings_)) return false;
     while (members_.size() < settings_.keys + (settings_.has_time ? 1 : 0)) {
       LabelMember& member = members_.emplace_back();
-      member.add = reinterpret_cast<decltype(member.add)>(const_cast<void*>(decode_code(in)));
+      member.add = decode_code_as<decltype(member.add)>(in);
       if (member.add == nullptr || !in.read(member.offset)) return false;
     }
     has_limits_ = settings_.max_rows != SIZE_MAX || settings_.max_bytes < RollOptions().max_bytes;
-    format_ = SinkEncoder::read(in);
+    format_ = made_from<SinkEncoder>(in);
     if (members_.empty()) {
       files_.emplace_back();
     } else {

@@ -12,6 +12,7 @@
 #include <sstream>
 
 #include "runtime/sources/folder/file_reader.hpp"
+#include "runtime/tasks/described.hpp"
 #include "tests/runtime/parquet/rows.hpp"
 
 namespace parquet_rows {
@@ -143,7 +144,7 @@ int unspool(std::size_t count) {
 int join_packed_rows(const detail::RolledFormat& of_worker, const detail::RolledFormat& format) {
   std::string description;
   of_worker.describe(true, description);
-  const auto worker = detail::SinkEncoder::from(description);
+  const auto worker = detail::made_from<detail::SinkEncoder>(description);
   const auto encoder = format.open([](std::string_view bytes) { std::cout << bytes; });
   std::size_t count = 0;
   for (std::string line, rows; std::getline(std::cin, line);) {

@@ -4,6 +4,7 @@
 #include <random>
 #include <vector>
 
+#include "runtime/tasks/described.hpp"
 #include "tests/runtime/rolled/support.hpp"
 
 namespace penstock::rolled_tests {
@@ -18,7 +19,7 @@ template <class T>
 detail::SinkEncoder encoder_after(const Stream<T>& stream) {
   std::string description;
   EXPECT_TRUE(sink_after(stream).describe_encoder(description));
-  return detail::SinkEncoder::from(description);
+  return detail::made_from<detail::SinkEncoder>(description);
 }
 
 // Returns the size of the encoded rows.

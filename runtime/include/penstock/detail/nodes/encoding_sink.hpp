@@ -17,12 +17,10 @@ class NodeBase;
 
 // The half of a sink that runs on a worker. It keeps no rows between its calls. Not thread-safe.
 struct SinkEncoder {
-  // Takes the result of EncodingSink::describe_encoder(). Throws Error if that is invalid.
-  static SinkEncoder from(std::string_view description);
-  // A description begins with one of these, which reads the rest. Its result is empty if that fails.
+  // A description for made_from() begins with one of these, which reads the rest. Its result is empty if that fails.
   using Make = SinkEncoder (*)(Decoder& in);
   static void describe(Make make, std::string& out);
-  static SinkEncoder read(Decoder& in);
+  explicit operator bool() const { return add != nullptr; }
 
   // Appends one element. If it throws, the caller removes the new bytes, and leaves the element to the client.
   std::function<void(const void* element, std::string& rows)> add;
