@@ -222,6 +222,11 @@ TEST_F(BlockShapes, AnItemThatFailsLeavesTheOtherItemsAndBranchesAlone) {
                         {{Link::kFlatten, Link::kFilter}, {Leaf::kValues, Leaf::kTotal}}}});
 }
 
+TEST(BlockBranches, OnlyAFunctionThatOwnsItsArgumentNeedsACopy) {
+  EXPECT_TRUE(detail::map_stage<Sale>(marked).moves_argument);
+  EXPECT_FALSE(detail::map_stage<Sale>(copies_of).moves_argument);
+}
+
 TEST_F(BlockShapes, ABranchWithoutElementsCountsZero) {
   const auto sales = read_sales(write(random_file({}, dice)), false);
   const auto all = sales.scatter(client);

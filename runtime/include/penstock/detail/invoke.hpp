@@ -144,14 +144,17 @@ consteval bool check_call() {
 template <class F>
 struct ParametersOf {
   using Type = std::tuple<>;
+  using Declared = void();
 };
 template <class R, class... P, bool kNoexcept>
 struct ParametersOf<R (*)(P...) noexcept(kNoexcept)> {
   using Type = std::tuple<std::remove_cvref_t<P>...>;
+  using Declared = void(P...);
 };
 template <class R, class C, class... P, bool kNoexcept>
 struct ParametersOf<R (C::*)(P...) const noexcept(kNoexcept)> {
   using Type = std::tuple<std::remove_cvref_t<P>...>;
+  using Declared = void(P...);
 };
 template <class F>
   requires requires { &F::operator(); }
@@ -160,7 +163,7 @@ struct ParametersOf<F> : ParametersOf<decltype(&F::operator())> {};
 template <class Parameters, class T>
 inline constexpr bool kBeginsWith = false;
 template <class T, class... Others>
-inline constexpr bool kBeginsWith<std::tuple<T, Others...>, T> = true;
+inline constexpr bool kBeginsWith<void(T, Others...), T> = true;
 
 // One call of an F with a T and extra arguments.
 template <class F, class T, class... Extra>
@@ -170,7 +173,7 @@ struct ElementCall {
   using Raw = typename ResultOf<kOk ? kFit : Fit::kNone, F, T, Extra...>::Type;
   using Result = ValueOf<Raw>;
   static constexpr bool prefers_move() {
-    return kFit == Fit::kRvalue || kBeginsWith<typename ParametersOf<F>::Type, T>;
+    return kFit == Fit::kRvalue || kBeginsWith<typename ParametersOf<F>::Declared, T>;
   }
 
   // For workers, which own `value`. Moves from it, unless that could choose another overload.
