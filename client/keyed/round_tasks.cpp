@@ -21,9 +21,6 @@ constexpr std::size_t kMostBytesOfRound = std::size_t{32} << 20;
 // A shorter task would not be worth its messages.
 constexpr std::int64_t kLeastNanosOfKeyTask = 500'000;
 constexpr std::size_t kKeyTasksPerThread = 2;
-// An estimate for an element with a small state.
-constexpr std::int64_t kNanosToSendACall = 200;
-constexpr std::int64_t kNotableNanosOfStates = 200'000'000;
 
 PlanPtr plan_of_key_calls(const Client& client, const StageSpec& spec, const NodeBase& node) {
   auto stage = make_stage(*spec.entry, spec.constants);
@@ -221,26 +218,28 @@ void RoundTasks::write_key(KeyNumber number, std::string& out) {
 // ---- receiving
 
 void RoundTasks::end_round() {
-  const RoundCosts before = costs_;
+  RoundCosts all{};
   const std::size_t timers_before = more_timers_;
   std::int64_t longest = 0;
   for (const Task& task : tasks_) {
     try {
       const RoundCosts costs = read_scripts(task);
       longest = std::max(longest, costs.call_nanos);
-      costs_ = {costs_.calls + costs.calls, costs_.call_nanos + costs.call_nanos,
-                costs_.state_nanos + costs.state_nanos, costs_.state_bytes + costs.state_bytes};
+      all = {all.calls + costs.calls, all.call_nanos + costs.call_nanos, all.state_nanos + costs.state_nanos,
+             all.state_bytes + costs.state_bytes};
     } catch (...) {
       fail(task, node_.saving() != nullptr ? in_persisted_graph(std::current_exception()) : std::current_exception());
     }
   }
   if (timers_ != nullptr && more_timers_ > timers_before) keep_timers_in_limit();
   tasks_.clear();
-  if (costs_.calls > before.calls)
-    nanos_per_call_ =
-        std::max<std::int64_t>((costs_.call_nanos - before.call_nanos) / (costs_.calls - before.calls), 1);
+  if (all.calls > 0) nanos_per_call_ = std::max<std::int64_t>(all.call_nanos / all.calls, 1);
   overhead_ += std::chrono::steady_clock::now() - began_ - std::chrono::nanoseconds(longest);
-  judge_costs();
+  if (travel_.add_round(all.calls, all.state_bytes, Duration(all.state_nanos), Duration(all.call_nanos))) {
+    note_slow_path(node_,
+                   "spends more time on sending its states and elements to the workers than on its functions. Call "
+                   "gather() before it, or make the states smaller");
+  }
   std::exchange(then_, nullptr)();
 }
 
@@ -290,16 +289,6 @@ void RoundTasks::keep_timers_in_limit() {
     }
   }
   note_slow_path(node_, "runs its functions in the client, because it may reach max_timers. Raise max_timers");
-}
-
-// The client encodes and decodes each state too, and moving a byte takes about a nanosecond.
-void RoundTasks::judge_costs() {
-  const std::int64_t nanos = 2 * costs_.state_nanos + costs_.state_bytes + kNanosToSendACall * costs_.calls;
-  if (std::max(nanos, costs_.call_nanos) < kNotableNanosOfStates) return;
-  if (nanos <= std::exchange(costs_, {}).call_nanos) return;
-  note_slow_path(node_,
-                 "spends more time on sending its states and elements to the workers than on its functions. Call "
-                 "gather() before it, or make the states smaller");
 }
 
 // ---- replaying

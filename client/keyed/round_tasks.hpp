@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/core/travel_cost.hpp"
 #include "client/keyed/round_bytes.hpp"
 #include "penstock/detail/keyed_rounds.hpp"
 #include "penstock/detail/task_port.hpp"
@@ -89,7 +90,6 @@ class RoundTasks {
   RoundCosts read_scripts(const Task& task);
   void fail(const Task& task, const std::exception_ptr& error);
   void keep_timers_in_limit();
-  void judge_costs();
   void drop_script(StepBatch::Key& key);
 
   KeyedRounds& typed_;
@@ -117,7 +117,7 @@ class RoundTasks {
   Duration overhead_{};
 
   std::int64_t nanos_per_call_;
-  RoundCosts costs_{};
+  client::TravelCost travel_;
 };
 
 }  // namespace penstock::detail

@@ -50,25 +50,16 @@ bool has_killed_workers(const std::exception_ptr& error) {
   return false;
 }
 
-// The costs are estimates. The run time includes the encoding, which is nearly all of it for frequencies().
-void TravelCost::add(NodeBase& node, const Plan& plan, const Outcome& outcome, std::size_t elements) {
-  constexpr Duration kOfElement = std::chrono::nanoseconds{500};
-  constexpr Duration kOfByte = std::chrono::nanoseconds{3};
-  constexpr Duration kNoticeable = std::chrono::milliseconds{50};
-  elements_ += elements;
-  bytes_ += outcome.size();
-  run_ += outcome.run;
-  const Duration travel = kOfElement * elements_ + kOfByte * bytes_;
-  if (travel < kNoticeable) return;
-  const bool only_counts = plan.stages().front().function.find("detail::CountElement") != std::string::npos;
-  if (only_counts || travel > run_) {
-    note_slow_path(node, "gets " + std::to_string(bytes_ / elements_) +
-                             " bytes back from the workers for each element, which costs more than " +
-                             (only_counts ? "counting. Call gather() before frequencies()"
-                                          : "its function. Call gather() before it") +
-                             ", or use a total such as by(key).count() if only the last result matters");
-  }
-  *this = {};
+// The run time includes the encoding, which is nearly all of it for frequencies().
+void warn_if_travel_dominates(client::TravelCost& cost, NodeBase& node, const Plan& plan, const Outcome& outcome,
+                              std::size_t elements) {
+  const bool only_counts = plan.stages().front().only_counts;
+  if (elements == 0 || !cost.add_task(elements, outcome.size(), only_counts ? Duration::zero() : outcome.run)) return;
+  note_slow_path(node, "gets " + std::to_string(outcome.size() / elements) +
+                           " bytes back from the workers for each element, which costs more than " +
+                           (only_counts ? "counting. Call gather() before frequencies()"
+                                        : "its function. Call gather() before it") +
+                           ", or use a total such as by(key).count() if only the last result matters");
 }
 
 }  // namespace penstock::detail

@@ -5,6 +5,7 @@
 #include <exception>
 #include <string>
 
+#include "client/core/travel_cost.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "penstock/detail/tasks/accumulate_batch.hpp"
@@ -27,16 +28,8 @@ std::exception_ptr of_whole_task(std::exception_ptr error);
 std::exception_ptr error_of(const AccumulateItem& failed, const Plan& plan);
 bool has_killed_workers(const std::exception_ptr& error);
 
-// Warns once if the elements and states of a node cost more to send than its function takes. Not thread-safe.
-class TravelCost {
- public:
-  // Call it for each task that has succeeded.
-  void add(NodeBase& node, const Plan& plan, const Outcome& outcome, std::size_t elements);
-
- private:
-  std::size_t elements_ = 0;
-  std::size_t bytes_ = 0;
-  Duration run_{};
-};
+// Call it for each task that has succeeded.
+void warn_if_travel_dominates(client::TravelCost& cost, NodeBase& node, const Plan& plan, const Outcome& outcome,
+                              std::size_t elements);
 
 }  // namespace penstock::detail

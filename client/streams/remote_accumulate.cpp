@@ -160,7 +160,8 @@ void RemoteAccumulateNode::run_batch() {
                                         const auto done = std::move(task_);
                                         AccumulateOutput output;
                                         auto error = read(done->outcome(), *plan_, count, output);
-                                        if (!error) travel_.add(*this, *plan_, done->outcome(), count);
+                                        if (!error)
+                                          warn_if_travel_dominates(travel_, *this, *plan_, done->outcome(), count);
                                         // The reason may be one lost element that could not be computed again.
                                         if (error && elsewhere && !is_unneeded()) return bring_batch();
                                         if (count > 1 && has_killed_workers(error)) {

@@ -313,7 +313,7 @@ void RemoteKeyedAccumulateNode::finished(const Task& task) {
       elements += share.elements;
       read_share(share, in);
     }
-    travel_.add(*this, *plan_, task.cell->outcome(), elements);
+    warn_if_travel_dominates(travel_, *this, *plan_, task.cell->outcome(), elements);
   }
   if (!runs_.empty()) look_later();
   // After the other results that have arrived, so that their keys can share tasks again.

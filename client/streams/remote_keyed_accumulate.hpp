@@ -144,7 +144,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   std::list<KeyedRun> runs_;
   client::KeyBatching batching_;
   OutageWatch outages_;
-  TravelCost travel_;
+  client::TravelCost travel_;
   std::unordered_map<std::string, WorkerNamePtr, Hash, std::equal_to<>> workers_;  // lets keys share the strings
   bool is_submit_posted_ = false;
   bool is_looking_ = false;

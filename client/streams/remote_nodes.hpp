@@ -129,7 +129,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   CellPtr task_;                             // while it is busy
   bool busy_ = false;
   OutageWatch outages_;
-  TravelCost travel_;
+  client::TravelCost travel_;
 };
 
 // The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes. Elements in

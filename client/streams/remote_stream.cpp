@@ -19,6 +19,7 @@ Stage stage_of(const StageSpec& spec) {
   if (!stage.ok()) throw Error(std::string(stage.status().message()));
   stage->uses = spec.uses;
   stage->moves_argument = spec.moves_argument;
+  stage->only_counts = spec.only_counts;
   return *std::move(stage);
 }
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "client/core/travel_cost.hpp"
+
 namespace penstock::client {
 namespace {
 
@@ -44,6 +46,23 @@ TEST_F(KeysOfATask, AreExpectedToBeLikeEarlierNewKeys) {
   EXPECT_FALSE(batching.is_slow(KeyBatching::kUnknown)) << "one slow key says little about the others";
   for (int i = 0; i < 3; ++i) batching.observe(KeyBatching::kUnknown, std::chrono::seconds(1), 1);
   EXPECT_TRUE(batching.is_slow(KeyBatching::kUnknown));
+}
+
+TEST(CostOfTravel, ACheapKeyedFunctionIsReportedOnceItsTravelIsNoticeable) {
+  constexpr std::chrono::milliseconds kRun{10};
+  TravelCost rounds;
+  EXPECT_FALSE(rounds.add_round(600'000, 0, {}, kRun));
+  EXPECT_TRUE(rounds.add_round(600'000, 0, {}, kRun));
+  TravelCost tasks;
+  EXPECT_FALSE(tasks.add_task(60'000, 0, kRun));
+  EXPECT_TRUE(tasks.add_task(60'000, 0, kRun));
+}
+
+TEST(CostOfTravel, ASlowFunctionIsNotReportedUntilItsStatesGrow) {
+  constexpr std::chrono::seconds kRun{1};
+  TravelCost cost;
+  EXPECT_FALSE(cost.add_round(1'000'000, 0, {}, kRun));
+  EXPECT_TRUE(cost.add_round(1'000'000, 1'000'000'000, {}, kRun));
 }
 
 }  // namespace

@@ -378,6 +378,7 @@ struct StageSpec {
   Uses uses = {};                              // the handles among the extra arguments
   std::string (*saved_signature)() = nullptr;  // of the key or the state, for persist()
   bool moves_argument = false;
+  bool only_counts = false;
 };
 
 template <class... Extra>

@@ -125,9 +125,10 @@ auto DistributedStream<T>::accumulate(const F& function, const More&... more) co
   using Out = detail::accumulate_result_t<Bound, State, T, kReturnsState, Form::kWithState>;
   std::optional<std::string> start;
   if constexpr (Form::kHasStart) start = detail::encoded(*Form::template start<State>(more...));
-  return Accumulated<Out, State>(this->add_accumulate(
-      detail::with_saved_type<State>(detail::accumulate_stage<State, T, kReturnsState, Form::kWithState>(bound)),
-      std::move(start)));
+  detail::StageSpec stage =
+      detail::with_saved_type<State>(detail::accumulate_stage<State, T, kReturnsState, Form::kWithState>(bound));
+  stage.only_counts = std::is_same_v<F, detail::CountElement>;
+  return Accumulated<Out, State>(this->add_accumulate(stage, std::move(start)));
 }
 
 template <class T>

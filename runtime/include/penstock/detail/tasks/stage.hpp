@@ -73,6 +73,7 @@ struct Stage {
   std::uint64_t node = 0;                              // on the client: NodeLife::id() of its node; 0: none
   std::vector<std::shared_ptr<const void>> uses = {};  // on the client: broadcast values that the constants refer to
   bool moves_argument = false;                         // on the client: the function may change its input
+  bool only_counts = false;                            // on the client: it is the stage of frequencies()
 };
 
 // The modules of this process with registered tasks, and an entry for each named task. Loading a library may add more.
