@@ -5,11 +5,13 @@
 
 #include "client/blocks/block_results.hpp"
 #include "client/blocks/epochs.hpp"
+#include "client/blocks/slow_paths.hpp"
 #include "client/core/in_flight.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "penstock/log.hpp"
 #include "runtime/graph/slow_path.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 
@@ -82,9 +84,25 @@ void Parcel::count() const {
   }
 }
 
+// The source drops its blocks when the graph changes, but it cannot take back a parcel.
+void Parcel::warn_of_new_branches(std::size_t index, NodeBase& node) const {
+  if (const std::uint64_t shape = shape_version(); std::exchange(step(index).checked_shape, shape) == shape) return;
+  for (const NodePtr& branch : downstreams_of(node)) {
+    std::size_t next = index + 1;
+    while (next < step(index).end && step(next).node->id() != branch->life()->id()) next = step(next).end;
+    if (next < step(index).end) continue;
+    log(LogLevel::kWarning, "stream",
+        shown_name(*branch) +
+            " misses elements that were in flight when it was connected, because workers had already processed them. "
+            "Call stop() and drain() on the source before you change the graph");
+  }
+}
+
 void Parcel::pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery) const {
   const NodePtr node = step(index).node->pin();
-  for (std::size_t next = index + 1; node && next < step(index).end; next = step(next).end)
+  if (!node) return;
+  warn_of_new_branches(index, *node);
+  for (std::size_t next = index + 1; next < step(index).end; next = step(next).end)
     enter(next, *node, ticket, delivery);
 }
 

@@ -38,6 +38,7 @@ class Parcel : public std::enable_shared_from_this<Parcel> {
   const Section& section(std::size_t index) const { return sections_[index - first_]; }
 
   void count() const;
+  void warn_of_new_branches(std::size_t index, NodeBase& node) const;
   void pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
   void enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const;
   void deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, Delivery& delivery) const;

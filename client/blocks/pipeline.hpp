@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,7 +35,8 @@ struct BlockPipeline {
     // The window that is slow if many elements come here, and the text for note_slow_path().
     Shared<NodeLife> slow_node = {};
     std::string slow_path = {};
-    mutable std::size_t slow_elements = 0;  // on the thread that counts the step
+    mutable std::size_t slow_elements = 0;    // on the thread that counts the step
+    mutable std::uint64_t checked_shape = 0;  // on the thread that passes its parcels on
   };
 
   // `module` is that of the block's task. Returns no steps if blocks are of no use.

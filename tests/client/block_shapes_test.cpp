@@ -3,6 +3,7 @@
 #include <penstock/run.hpp>
 #include <penstock/totals.hpp>
 
+#include "client/blocks/parcel.hpp"
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/block_case.hpp"
 
@@ -286,6 +287,27 @@ TEST_F(BlockShapes, ThePolicyOfGatherAppliesToLookUpAndTheFunctionsBeforeIt) {
   EXPECT_EQ(run(sales, shops), 0);
   EXPECT_GT(failed.values().size(), 5U);
   for (const Failure& failure : failed.values()) EXPECT_EQ(std::any_cast<Sale>(failure.element).note, "refused");
+}
+
+TEST_F(BlockShapes, ANodeThatMissesAParcelGetsOneWarning) {
+  expect_warning({"'added' misses elements"}, [](const auto& /*sales*/) {
+    const Stream<Sale> results;
+    const auto pipeline = std::make_shared<detail::BlockPipeline>();
+    for (const Stream<Sale>& stream : {results, results.map(marked)}) {
+      pipeline->steps.emplace_back().node = stream.pin()->life();
+      pipeline->steps.back().end = 2;
+    }
+    std::string sections;
+    detail::append_bytes(detail::SectionHead{}, sections);
+    detail::append_bytes(detail::SectionHead{.bytes = 1}, sections);
+    Decoder in(sections += 'x');
+    const auto parcel = std::make_shared<detail::Parcel>(detail::Parcel::Block{pipeline, nullptr}, 0, 2, in);
+    detail::Delivery delivery;
+    parcel->send(*results.pin(), delivery);
+    const auto added = results.map(marked).named("added");
+    parcel->send(*results.pin(), delivery);
+    parcel->send(*results.pin(), delivery);
+  });
 }
 
 // ---- slow paths
