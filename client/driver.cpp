@@ -209,6 +209,8 @@ void Driver::tell(const TellWait& action) {
     if (wait_log_.over() && action.any_task) log().warn("tasks no longer wait: workers can run them");
     return;
   }
+  const bool reads_on = !optional_blocks_.unfinished().empty() || !invitations_.unfinished().empty();
+  give_up(optional_blocks_);
   if (!wait_log_.waits(action.reason, Clock::now())) return;
   std::string advice = action.advice;
   if (!options_.has_own_workers) {
@@ -222,7 +224,9 @@ void Driver::tell(const TellWait& action) {
       advice += " (and set PENSTOCK_TOKEN in its environment to this cluster's token)";
     }
   }
-  log().warn("tasks wait: {}. {}", action.reason, advice);
+  if (reads_on) wait_log_.over();  // this wait may end without a worker
+  log().warn("{}tasks wait: {}. {}", reads_on ? "the client parses its files itself while " : "", action.reason,
+             advice);
 }
 
 // ---- the connection -----------------------------------------------------------------------------
@@ -290,6 +294,7 @@ void Driver::received(ClientLink::Inbox& inbox) {
       for (Event& event : events) core.handle(std::move(event), now, out);
     });
   }
+  if (batch.has_cluster() && threads() == 0) give_up(optional_blocks_);
   for (v1::AskedValue& asked : *batch.mutable_asked()) published_.asked(std::move(asked));
 }
 
@@ -305,6 +310,7 @@ void Driver::down() {
     core.handle(Disconnected{}, now, out);
     state_.connection = nullptr;
   });
+  give_up(optional_blocks_);
 }
 
 void Driver::lost(const proto_link::Lost& lost) {

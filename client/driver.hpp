@@ -20,6 +20,7 @@
 #include "client/driver_options.hpp"
 #include "client/fetcher.hpp"
 #include "client/handles.hpp"
+#include "client/optional_tasks.hpp"
 #include "client/own_build.hpp"
 #include "client/own_program.hpp"
 #include "client/plans.hpp"
@@ -70,6 +71,7 @@ class Driver final : public detail::TaskPort,
   std::shared_ptr<void> expect_task(std::size_t bytes) override;
   detail::CellPtr submit_again(const detail::FailedTask& task, TimePoint deadline) override;
   void cancel(const detail::CellPtr& cell) override;
+  void make_optional(const detail::CellPtr& cell, bool is_invitation) override;
   unsigned threads() const override { return cluster_.threads; }
   std::size_t tasks_of(const std::vector<std::uint64_t>& nodes) const override;
   const std::shared_ptr<Loop>& loop() const override { return options_.loop; }
@@ -146,6 +148,7 @@ class Driver final : public detail::TaskPort,
   void settle(Settle&& action);
   void read(const ReadValue& action);
   void tell(const TellWait& action);
+  void give_up(const OptionalTasks& tasks);
 
   detail::PlanPtr call_plan(const CallPlans::Call& call);
   void linger(std::shared_ptr<const RegisteredPlan> plan, bool was_idle);
@@ -180,6 +183,8 @@ class Driver final : public detail::TaskPort,
   Expected expected_;
   ChangeSignal changes_;
   Reminders reminders_;
+  OptionalTasks optional_blocks_;
+  OptionalTasks invitations_;
   CallPlans call_plans_;
   std::atomic<std::uint32_t> last_plan_{0};
   Published published_{*this};

@@ -170,6 +170,15 @@ void Driver::cancel(const detail::CellPtr& cell) {
   cell->settle({"", make_task_error({TaskErrorKind::kCancelled, "", "the task was cancelled", "", "", 0}), {}});
 }
 
+void Driver::make_optional(const detail::CellPtr& cell, bool is_invitation) {
+  (is_invitation ? invitations_ : optional_blocks_).add(cell);
+  if (threads() == 0) give_up(optional_blocks_);
+}
+
+void Driver::give_up(const OptionalTasks& tasks) {
+  for (const detail::CellPtr& cell : tasks.unfinished()) handle(TaskCancelled{TaskId{cell->id}, cell.get()});
+}
+
 // ---- runs ---------------------------------------------------------------------------------------
 
 detail::CellPtr Driver::submit_run(const detail::PlanPtr& plan, const detail::Run& inputs, detail::Want want) {
@@ -272,6 +281,7 @@ void Driver::wait_for_room(TimePoint deadline) {
 }
 
 void Driver::wait_until_settled() {
+  give_up(invitations_);
   const auto is_done = [this] {
     const detail::MutexLock lock(mutex_);
     return state_.core.is_closed() || state_.core.load().tasks + expected_.tasks == 0;

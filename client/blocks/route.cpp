@@ -1,20 +1,25 @@
 #include "client/blocks/route.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <stdexcept>
 #include <utility>
 #include <vector>
 
 #include "client/blocks/parcel.hpp"
+#include "client/log.hpp"
 #include "client/streams/remote_nodes.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
+#include "penstock/task_error.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 
 namespace penstock::detail {
 namespace {
+
+constexpr std::chrono::seconds kBetweenFailedInvitations{10};
 
 // The plan has a stage for each function, so that the dashboard shows their figures. The first one does all the work.
 std::vector<Stage> stages_of_block(const Stage& block, const BlockPipeline& pipeline, std::string constants) {
@@ -40,6 +45,9 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
         scatter_(scatter),
         block_(std::move(block)),
         work_(find_work()) {}
+  ~Route() override { withdraw(); }
+  Route(const Route&) = delete;
+  Route& operator=(const Route&) = delete;
 
   const BlockPipeline& pipeline() const { return *work_.pipeline; }
   // Whether the nodes still need the same work.
@@ -48,10 +56,16 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     return &source == &source_ && find_work().identity == work_.identity;
   }
 
-  // A stream without a function also works without workers.
-  bool is_suitable() const override {
-    if (pipeline().stages.empty() && port_->threads() == 0) return false;
-    return block_sizes().suit_all_streams || scatter_.gate()->suits_blocks();
+  bool is_suitable() override {
+    if (!block_sizes().suit_all_streams && !scatter_.gate()->suits_blocks()) return false;
+    lacks_workers_ = is_optional() && (lacks_workers_ || port_->threads() == 0);
+    if (lacks_workers_) invite();
+    scatter_.set_lacks_workers(lacks_workers_);
+    return !lacks_workers_;
+  }
+  void withdraw() override {
+    if (const CellPtr cell = std::exchange(invitation_, nullptr))
+      cell->settled() ? log_refusal(*cell) : cancel_all(port_, {cell});
   }
   std::size_t threads() const override { return std::max(port_->threads(), 1U); }
 
@@ -59,8 +73,9 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     if (pipeline().can_grow()) grow();
     if (!work_.plan)
       work_.plan = port_->make_plan(stages_of_block(block_, pipeline(), work_.constants), pipeline().options);
-    return std::make_unique<Task>(shared_from_this(),
-                                  port_->submit(work_.plan, encoded_payload(head, bytes), Want::kHere));
+    CellPtr cell = port_->submit(work_.plan, encoded_payload(head, bytes), Want::kHere);
+    if (is_optional()) port_->make_optional(cell, false);
+    return std::make_unique<Task>(shared_from_this(), std::move(cell));
   }
 
  private:
@@ -85,6 +100,10 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
 
     const BlockReport& report() override {
       if (report_) return *report_;
+      if (cell_->outcome().error && route_->is_optional()) {
+        route_->lacks_workers_ = true;
+        route_->scatter_.set_lacks_workers(true);
+      }
       Decoder in(cell_->outcome().bytes());
       std::size_t size = 0;
       if (cell_->outcome().error || !in.read(report_.emplace()) || !in.length(size, 1) || !in.take(size, results_))
@@ -117,6 +136,38 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     std::string_view results_;  // of the parts that were not pushed
     Duration each_{};
   };
+
+  // A stream without a function also works without workers.
+  bool is_optional() const { return pipeline().stages.empty(); }
+
+  // Uploads and launchers begin only when a task waits. So an empty block waits, and its result shows that workers are ready.
+  void invite() {
+    if (invitation_ && !invitation_->settled()) return;
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (invitation_) {
+      lacks_workers_ = invitation_->outcome().error != nullptr;
+      if (lacks_workers_) next_invitation_ = now + kBetweenFailedInvitations;
+      return withdraw();
+    }
+    if (now < next_invitation_) return;
+    std::vector<Stage> stages = stages_of_block(block_, pipeline(), work_.constants);
+    stages.front().node = 0;  // the stream does not wait for it
+    invitation_ =
+        port_->submit(port_->make_plan(std::move(stages)), encoded_payload(BlockHead(), std::string()), Want::kHere);
+    port_->make_optional(invitation_, true);
+  }
+
+  void log_refusal(const Cell& invitation) {
+    if (!invitation.outcome().error) return;
+    try {
+      std::rethrow_exception(invitation.outcome().error);
+    } catch (const TaskCancelled&) {
+      return;
+    } catch (const std::exception& error) {
+      if (std::exchange(refusal_, error.what()) != error.what())
+        client::log().warn("the client parses its files itself: {}", refusal_);
+    }
+  }
 
   Work find_work() const {
     Work work{
@@ -152,6 +203,10 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
   const Stage block_;
   std::uint64_t shape_ = shape_version();
   Work work_;
+  bool lacks_workers_ = false;  // until an invitation succeeds
+  CellPtr invitation_;
+  TimePoint next_invitation_;
+  std::string refusal_;  // the last one in the log
 };
 
 }  // namespace

@@ -10,6 +10,10 @@ namespace penstock::detail {
 // In quotes. For a node that only transports elements, this is the name of the node that the program has asked for.
 std::string shown_name(NodeBase& node);
 
+inline constexpr const char* kLackOfWorkers =
+    "no worker was ready for this program. Workers take over when they are ready. "
+    "To wait for them, call Client::wait_for_workers() first";
+
 // These return obstacles.
 std::string needs_each_element(NodeBase& node);
 std::string cannot_be_sent(NodeBase& node);

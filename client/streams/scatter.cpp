@@ -117,14 +117,21 @@ std::shared_ptr<BlockRoute> Scatter::block_route(NodeBase& source, const FileSet
   return route;
 }
 
+void Scatter::set_lacks_workers(bool lacks) {
+  lacks_workers_ = lacks;
+  if (lacks) has_lacked_workers_ = true;
+}
+
 // The count may miss an element if several threads emit.
 void Scatter::count_single() {
   const std::size_t singles = singles_.load(std::memory_order_relaxed) + 1;
   const bool is_large = singles >= block_sizes().large_input;
   singles_.store(is_large ? 0 : singles, std::memory_order_relaxed);
-  if (!is_large || records_of_blocks_.exchange(0) > singles || is_inner()) return;
+  if (!is_large) return;
+  const bool has_lacked_workers = has_lacked_workers_.exchange(lacks_workers_);
+  if (records_of_blocks_.exchange(0) > singles || is_inner()) return;
   UniqueLock lock(shape_mutex());
-  const std::string obstacle = obstacle_;
+  const std::string obstacle = obstacle_.empty() && has_lacked_workers ? kLackOfWorkers : obstacle_;
   lock.unlock();
   warn_if_without_blocks(*this, obstacle);
 }

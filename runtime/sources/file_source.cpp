@@ -104,11 +104,16 @@ asio::awaitable<void> FileSource::run_body() {
 }
 
 asio::awaitable<void> FileSource::emit_input() {
+  std::exception_ptr failure;
   try {
     co_await input_->emit();
   } catch (const FileError& error) {
-    std::rethrow_exception(explained(setup_, error));
+    failure = explained(setup_, error);
+  } catch (...) {
+    failure = std::current_exception();
   }
+  if (route_) route_->withdraw();
+  if (failure) std::rethrow_exception(failure);
 }
 
 void FileSource::note_lag() {

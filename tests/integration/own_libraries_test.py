@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Tests Client::from_environment(), and uploads with shared libraries. own_libraries_test.py --build DIR CASE runs a case."""
 
+import gzip
 import os
 import pathlib
 import signal
 import subprocess
 
 import cluster_test
-from cluster_test import SOURCE, free_port, tasks_done
+from cluster_test import SOURCE, free_port, tasks_done, wait_until
+
+ENDLESS = 10_000  # parts for start_sales(), so that the program runs until the test kills it
 
 
 def build_library(path, factor, *options):
@@ -37,6 +40,73 @@ def expect_advice(program, cause):
 def host(cluster, **env):
     return cluster.start("host", [cluster.worker_bin, "--scheduler", cluster.address, "--threads", 1, "--accept-uploads"],
                          {"TMPDIR": cluster.folder.name, **env})
+
+
+def start_sales(cluster, parts, env=None):
+    """Starts examples/sales.cpp, which has no function after scatter(). Each part of its compressed input has 40,001 rows."""
+    folder = pathlib.Path(cluster.folder.name) / "sales"
+    (folder / "in").mkdir(parents=True)
+    part = gzip.compress(b"2026-01-01T10:00:00Z,north,1\n" * 40_001)
+    (folder / "in/all.csv").write_bytes(gzip.compress(b"time,shop,price\n") + part * parts)
+    return cluster.start("sales", ["env", "-C", folder, cluster.build / "examples/example_sales"],
+                         env or {"PENSTOCK_SCHEDULER": cluster.address})
+
+
+def expect_sales_without_workers(cluster, program):
+    """For three parts."""
+    assert program.wait() == 0, program.log()
+    assert ",north,120003" in (pathlib.Path(cluster.folder.name) / "sales/income.csv").read_text()
+    assert "because no worker was ready" in program.log() and "no longer wait" not in program.log(), program.log()
+
+
+def sales_end_without_workers(cluster):
+    cluster.scheduler()
+    expect_sales_without_workers(cluster, start_sales(cluster, 3))
+
+
+def sales_end_with_workers_of_another_program(cluster):
+    cluster.scheduler("--code-timeout", "600")
+    cluster.worker("other")
+    cluster.wait_for_workers(1)
+    expect_sales_without_workers(cluster, start_sales(cluster, 3))
+
+
+def sales_end_after_the_last_worker_is_lost(cluster):
+    cluster.scheduler()
+    worker = cluster.worker("last", app=cluster.build / "examples/example_sales")
+    cluster.wait_for_workers(1)
+    pids = [*worker.children(), worker.pid]
+    try:
+        for pid in pids:
+            os.kill(pid, signal.SIGSTOP)
+        program = start_sales(cluster, 3)
+        wait_until(lambda: cluster.status()["counters"]["submitted"] > 0, "a block")
+    finally:
+        for pid in pids:
+            os.kill(pid, signal.SIGKILL)
+    expect_sales_without_workers(cluster, program)
+
+
+def sales_ask_for_workers_and_use_them(cluster):
+    cluster.scheduler()
+    program = start_sales(cluster, ENDLESS)
+    program.wait_for_log("parses its files itself while tasks wait: no worker is connected")
+    wait_until(lambda: cluster.status()["counters"]["submitted"] == 1, "a single task")
+    host(cluster)
+    cluster.wait_for_done(10)
+    program.kill()
+
+
+def sales_tell_why_their_upload_does_not_run(cluster):
+    system = pathlib.Path(cluster.folder.name) / "system"
+    system.mkdir()
+    scheduler = cluster.scheduler("--code-timeout", "1")
+    host(cluster, LD_LIBRARY_PATH=str(system))
+    scheduler.wait_for_log("accepts programs")
+    (system / "libc.so.6").touch()
+    program = start_sales(cluster, ENDLESS)
+    program.wait_for_log("parses its files itself: .*PENSTOCK_PROJECT=FOLDER deploy/compose.sh up")
+    program.kill()
 
 
 def is_local_only_if_the_environment_names_no_cluster(cluster):

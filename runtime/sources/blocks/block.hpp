@@ -105,8 +105,10 @@ class BlockRoute {
  public:
   virtual ~BlockRoute() = default;
 
-  // Whether the elements are quick and small enough for now.
-  virtual bool is_suitable() const = 0;
+  // Whether the elements are quick and small enough for now. It may ask the cluster for workers.
+  virtual bool is_suitable() = 0;
+  // Withdraws that request, because the source has ended or stopped.
+  virtual void withdraw() = 0;
   virtual std::size_t threads() const = 0;  // of all workers
   virtual std::unique_ptr<BlockTask> submit(const BlockHead& head, const std::string& bytes) = 0;
 };

@@ -54,6 +54,7 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   // Passes the results of a block on, after the elements that have entered. They count as so many slots and bytes.
   void enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery);
   void count_records_of_block(std::size_t records) { records_of_blocks_ += records; }
+  void set_lacks_workers(bool lacks);
 
  protected:
   // For an Origin.
@@ -76,6 +77,8 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   std::string obstacle_ PENSTOCK_GUARDED_BY(shape_mutex());  // why it has no route
   std::atomic<std::size_t> singles_{0};                      // these two count from the last look for a slow path
   std::atomic<std::size_t> records_of_blocks_{0};
+  std::atomic<bool> lacks_workers_{false};
+  std::atomic<bool> has_lacked_workers_{false};  // since that look
   std::atomic<bool> is_inner_{false};
   std::atomic<bool> keeps_elements_{false};
   std::atomic<bool> keeps_pace_{false};

@@ -108,6 +108,9 @@ class TaskPort {
   virtual CellPtr submit_again(const FailedTask& task, TimePoint deadline) = 0;
   // Cancels the task of the cell, which settles with TaskCancelled.
   virtual void cancel(const CellPtr& cell) = 0;
+  // For the task of a block that the client can read itself. It is cancelled when workers are missing.
+  // An invitation waits for workers instead, but Client::close() does not wait for it.
+  virtual void make_optional(const CellPtr&, bool /*is_invitation*/) {}
 
   // Offers a value to the workers while the result exists, without blocking. Returns null if it cannot.
   virtual std::shared_ptr<const void> broadcast(const std::string&, Payload) { return nullptr; }
