@@ -3,7 +3,6 @@
 Runs a project outside of the checkout in both ways of deploy/compose.sh. It shares the layers of deploy_test.sh.
 """
 import collections
-import contextlib
 import csv
 import json
 import os
@@ -21,7 +20,7 @@ from engine import SOURCE, Cluster, run, skip, wait_until  # noqa: E402
 
 # isort: split
 from cluster_test import free_port, tasks_done  # noqa: E402
-from own_libraries_test import expect_advice, expect_product, products  # noqa: E402
+from own_libraries_test import ENDLESS, expect_advice, expect_product, products, start_sales  # noqa: E402
 
 NAME = f"penstock-own-{os.getpid()}"
 USER = os.getuid() or 4321
@@ -85,18 +84,36 @@ def log_in(output):
     return lambda: json.load(browser.open(link[2] + "/api/v1/status", timeout=30))
 
 
-@contextlib.contextmanager
-def killed_worker(status):
-    """Kills a worker during the job that the block starts. Until then the workers are slow, so that the job lasts."""
-    victim, survivor = containers("worker")
-    run(f"docker update --cpu-quota 5000 {victim} {survivor}")
-    before = tasks_done(status())
-    yield
-    wait_until(lambda: tasks_done(status()) > before + 2, "the first results")
+def kills_in_time(status, has_ended, victim, survivor, before):
+    """Kills a worker after the first results of a job. Returns whether the other one has delivered more results."""
+    wait_until(lambda: tasks_done(status()) > before + 2 or has_ended(), "the first results", 120)
+    if has_ended():
+        return False
     run(f"docker kill {victim}")
-    before = tasks_done(status())
+    done = tasks_done(status())
+    was_running = not has_ended()
     run(f"docker update --cpu-quota -1 {survivor}")
-    wait_until(lambda: tasks_done(status()) > before, "results after the kill")
+    wait_until(has_ended, "the end of the job", 300)
+    return was_running and tasks_done(status()) > done
+
+
+def killed_worker(status, shop, start):
+    """Kills a worker during a job. `start` starts that, and returns a function that says whether it has ended well.
+
+    The workers are slow until the kill, so that the job lasts. If it still ends too early, a larger one follows.
+    """
+    victim, survivor = containers("worker")
+    for repeats in 300, 1200, 4800:
+        shop.sell(f"large-{repeats}", 40, repeats)
+        wait_until(lambda: len(status()["workers"]) == 2, "two workers", 120)
+        run(f"docker update --cpu-quota 5000 {victim} {survivor}")
+        before = tasks_done(status())
+        was_in_time = kills_in_time(status, start(), victim, survivor, before)
+        shop.check()
+        if was_in_time:
+            return
+        run(f"docker start {victim} && docker update --cpu-quota -1 {victim} {survivor}")
+    raise AssertionError(f"no job had results before and after a kill: {status()['counters']}")
 
 
 def from_the_host(cluster):
@@ -108,15 +125,26 @@ def from_the_host(cluster):
     env = {"PENSTOCK_ACCESS": str(access)}
     sales = ["env", "-C", shop.path, cluster.build / "examples/example_sales"]
 
-    shop.sell("first", 2, 1)
-    program = cluster.start("sales", sales, env)
-    assert program.wait() == 0, program.log()
-    shop.check()
-    shop.sell("second", 40, 300)
-    with killed_worker(status):
+    def start():
         program = cluster.start("sales", sales, env)
-    assert program.wait(120) == 0, program.log()
+
+        def has_ended():
+            code = program.process.poll()
+            assert not code, program.log()
+            return code == 0
+        return has_ended
+
+    shop.sell("first", 2, 1)
+    wait_until(start(), "the end of the first job")
     shop.check()
+    # A job may end before its upload runs. This one cannot, and its workers stay for five minutes.
+    endless = start_sales(cluster, ENDLESS, env)
+    try:
+        wait_until(lambda: len(status()["workers"]) == 2 and tasks_done(status()) > 5, "results of the upload", 180)
+    finally:
+        endless.kill()
+        print(endless.log())
+    killed_worker(status, shop, start)
 
     unfit = products(cluster, 5, env, "-luv")
     for factor in 3, 4:
@@ -129,6 +157,18 @@ def end_of_program():
     inspect = f"docker inspect {containers('program')[0]} -f "
     wait_until(lambda: run(inspect + "{{.State.Status}}") == "exited", "the end of the program", 120)
     return tuple(map(int, run(inspect + "'{{.State.ExitCode}} {{.RestartCount}}'").split()))
+
+
+def start_container():
+    program, = containers("program")
+    run(f"docker start {program}")
+
+    def has_ended():
+        if run(f"docker inspect {program} -f " + "{{.State.Status}}") != "exited":
+            return False
+        assert end_of_program() == (0, 0)
+        return True
+    return has_ended
 
 
 def in_containers(_):
@@ -152,11 +192,7 @@ def in_containers(_):
     compose("up", PENSTOCK_PROGRAM="sales")
     assert end_of_program() == (0, 0)
     shop.check()
-    shop.sell("third", 40, 300)
-    with killed_worker(log_in(compose("dashboard"))):
-        run(f"docker start {containers('program')[0]}")
-    assert end_of_program() == (0, 0)
-    shop.check()
+    killed_worker(log_in(compose("dashboard")), shop, start_container)
 
     library = shop.path / "factor.cpp"
     library.write_text(library.read_text().replace("FACTOR", "FACTOR + 1"))
