@@ -216,8 +216,10 @@ void RemoteKeyedAccumulateNode::pass_on(Ticket ticket, CellPtr cell, std::size_t
 RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::use(std::string_view key) {
   const Change change(*this);
   const auto found = keys_.find(key);
-  while (found == keys_.end() && keys_.size() >= max_keys_ && !idle_.empty())
+  while (found == keys_.end() && keys_.size() >= max_keys_ && !idle_.empty()) {
+    warn_of_evicted_key(*this, max_keys_);
     keys_.erase(keys_.find(*(*idle_.extract(idle_.begin()).value().second)->bytes));
+  }
   Row& row = found != keys_.end() ? found->second : add_key(std::string(key), start_);
   Key& used = row.change();
   if (used.unfinished++ == 0) {

@@ -83,6 +83,15 @@ bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error
   return false;
 }
 
+void warn_of_evicted_key(const NodeBase& node, std::size_t max_keys) {
+  // has() spares each further eviction an atomic write.
+  if (node.life()->has(NodeLife::kEvictsKeys) || !node.life()->tells_first(NodeLife::kEvictsKeys)) return;
+  log(LogLevel::kWarning, "stream",
+      "'" + node.name() + "' has reached max_keys = " + std::to_string(max_keys) +
+          ", and evicts the least recently used keys. If such a key comes again, its results lack its earlier "
+          "elements. Raise max_keys to prevent that");
+}
+
 void prepare_for_no_memory() {
   static const bool is_installed = [] {
     earlier_terminate = std::set_terminate(explain_and_terminate);

@@ -12,6 +12,7 @@
 #include "tests/client/becomes_true.hpp"
 #include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
+#include "tests/support/logged_problems.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock {
@@ -40,6 +41,7 @@ TEST_F(RunningValues, KeyedAccumulateHasAStateForEachKeyAndKeepsTheOrder) {
 }
 
 TEST_F(RunningValues, KeyedAccumulateEvictsKeysBeyondTheLimit) {
+  const LoggedProblems log;
   auto out =
       scattered.keyed_accumulate([](int x) { return x; }, [](int count, int) { return count + 1; }, 0, {.max_keys = 2})
           .gather()
@@ -50,6 +52,7 @@ TEST_F(RunningValues, KeyedAccumulateEvictsKeysBeyondTheLimit) {
   }
   EXPECT_THAT(out.values(),
               ElementsAre(std::pair(1, 1), std::pair(2, 1), std::pair(2, 2), std::pair(3, 1), std::pair(1, 1)));
+  EXPECT_THAT(log.text, ::testing::HasSubstr("has reached max_keys = 2"));
 }
 
 TEST_F(RunningValues, AccumulateChangesItsStateInPlace) {

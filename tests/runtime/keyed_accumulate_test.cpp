@@ -1,6 +1,7 @@
 #include <map>
 
 #include "tests/runtime/stream_support.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -114,6 +115,18 @@ TEST(KeyedAccumulate, ForgetsTheKeyThatWasNotUsedForTheLongestTime) {
   for (const char* shop : {"a", "b", "a", "c", "a", "b"}) source.emit({shop, 1});
   EXPECT_THAT(out.values(), ElementsAre(std::pair("a", 1), std::pair("b", 1), std::pair("a", 2), std::pair("c", 1),
                                         std::pair("a", 3), std::pair("b", 1)));
+}
+
+TEST(KeyedAccumulate, WarnsOfItsFirstEviction) {
+  LoggedProblems log;
+  Stream<Sale> source;
+  const auto out = source.keyed_accumulate(&Sale::shop, add_sale, 0, {.max_keys = 2}).named("sums").sink_to_vector();
+  for (const char* shop : {"a", "b", "a"}) source.emit({shop, 1});
+  EXPECT_EQ(log.text, "");
+  source.emit({"c", 1});
+  EXPECT_THAT(std::exchange(log.text, ""), ::testing::HasSubstr("'sums' has reached max_keys = 2"));
+  source.emit({"d", 1});
+  EXPECT_EQ(log.text, "");
 }
 
 TEST(KeyedAccumulate, RefusesALimitOfZeroKeys) {

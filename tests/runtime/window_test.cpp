@@ -2,6 +2,7 @@
 #include <map>
 
 #include "tests/runtime/stream_support.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -134,6 +135,21 @@ TEST_F(WindowOverTime, HoldsAtMostItsLimit) {
   for (int x = 1; x <= 5; ++x) source.emit(x);
   emit_at(10s, 6);
   EXPECT_THAT(out.values(), ElementsAre("1", "12", "123", "234", "345", "6"));
+}
+
+TEST_F(WindowOverTime, WarnsOnceOfEachLimit) {
+  LoggedProblems log;
+  const auto out = source.window(10s, {.limit = 2}).by(std::identity(), {.max_keys = 1}).count().sink_to_vector();
+  source.emit(1);
+  emit_at(10s, 2);
+  source.emit(2);
+  EXPECT_EQ(log.text, "");
+  source.emit(2);
+  EXPECT_THAT(log.text, ::testing::HasSubstr("has reached limit = 2"));
+  source.emit(3);
+  EXPECT_THAT(std::exchange(log.text, ""), ::testing::HasSubstr("has reached max_keys = 1"));
+  for (const int key : {3, 3, 4}) source.emit(key);
+  EXPECT_EQ(log.text, "");
 }
 
 TEST_F(WindowOverTime, AgreesWithACountOfTheSameElements) {

@@ -15,6 +15,7 @@
 #include "penstock/persist.hpp"
 #include "penstock/runtime.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock::persist_tests {
 
@@ -48,24 +49,7 @@ auto afresh(const Call& call) {
   return call();
 }
 
-// Collects the warnings and errors of the log while it exists. Read it when no other thread logs.
-class LoggedProblems {
- public:
-  LoggedProblems() {
-    set_log_handler([this](LogLevel level, std::string_view line) {
-      const std::lock_guard lock(mutex_);
-      if (level != LogLevel::kInfo) text.append(line).append("\n");
-    });
-  }
-  ~LoggedProblems() { set_log_handler(nullptr); }
-  LoggedProblems(const LoggedProblems&) = delete;
-  LoggedProblems& operator=(const LoggedProblems&) = delete;
-
-  std::string text;
-
- private:
-  std::mutex mutex_;
-};
+using penstock::LoggedProblems;
 
 // The working folder of the process, while it exists.
 class InFolder : public TempFolder {

@@ -15,6 +15,7 @@
 // - start: the first state of each key.
 // - options.max_keys: the number of keys to remember. If there is one more, the least recently used key is evicted. If
 //   that key occurs again, it begins with `start`. At least 1. Default: unlimited if there are no options, else 65,536.
+//   The first eviction logs a warning.
 // - returns_state, with_state, args...: as in accumulate.hpp. The second part of the pair is then the value that
 //   accumulate() would emit.
 //
@@ -101,7 +102,10 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
   RunningState<Item>& item_of(const Key& key) {
     auto& item = items_.use(
         key, [&] { return RunningState<Item>(Item(key, start_)); }, needs_order(*this, max_keys_));
-    while (emitting_ == 0 && items_.size() > max_keys_) items_.drop_oldest();
+    while (emitting_ == 0 && items_.size() > max_keys_) {
+      warn_of_evicted_key(*this, max_keys_);
+      items_.drop_oldest();
+    }
     return item;
   }
 
@@ -152,7 +156,10 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
     const Change change(*this);
     State& state = states_.use(
         key, [&] { return start_; }, needs_order(*this, max_keys_));
-    while (states_.size() > max_keys_) states_.drop_oldest();
+    while (states_.size() > max_keys_) {
+      warn_of_evicted_key(*this, max_keys_);
+      states_.drop_oldest();
+    }
     auto out = Step::run(function_, state, value);
     return Emitted(std::move(key), std::move(out));
   }

@@ -26,11 +26,11 @@
 // - n: the number of elements in the window. At least 1.
 // - interval: the age at which elements leave the window. More than 0.
 // - options.limit: the largest number of elements in a window over time. If there are more, the oldest leave early. At
-//   least 1. Default: 1,000,000.
+//   least 1. Default: 1,000,000. The first element that leaves early causes a warning.
 // - options.loop: the event loop whose time counts. Default: the graph's loop or, if it has none, default_loop().
 // - key: a function of the element, or a pointer to a member. Its result needs std::hash and ==, or <.
 // - options.max_keys, of by(): the number of keys that have a window. If there is one more, the least recently used
-//   window is evicted. At least 1. Default: 65,536.
+//   window is evicted. At least 1. Default: 65,536. The first eviction logs a warning.
 //
 // Errors: throws Error if n, the interval or a limit is 0 or negative, or if q is not between 0 and 1. If a projection,
 // a key function or an aggregate throws, the node's error policy handles the exception (failure.hpp), and the element

@@ -106,6 +106,7 @@ class NodeLife : public Counted {
   // The same for other messages.
   static constexpr std::uint16_t kSkipsInShortage = 512;
   static constexpr std::uint16_t kIsUnflushed = 1024;
+  static constexpr std::uint16_t kEvictsKeys = 2048;
   bool tells_first(std::uint16_t message) const { return (notes_.fetch_or(message) & message) == 0; }
 
   // Why the end of a stream is not that of its input: see input_end.hpp.
@@ -156,6 +157,9 @@ class NodeLife : public Counted {
 
 // Throws DestroyedError if the node was destroyed.
 void check_not_destroyed(const NodeLife& life);
+
+// Call it before max_keys evicts a key. Only the first call for a node logs.
+void warn_of_evicted_key(const NodeBase& node, std::size_t max_keys);
 
 // Calls a member function of a node: method<&MyNode::pump>(this). It compiles faster than a lambda, because all of them
 // have one type.

@@ -16,12 +16,17 @@
 
 namespace penstock::detail {
 
+class NodeBase;
+
 extern template class Fifo<TimePoint>;
 
 struct WindowBounds {
   std::size_t elements;
   std::optional<Duration> interval = {};
+  mutable bool has_warned = false;
 
+  // Call it before an element leaves a window over time early. Only the first call logs.
+  void warn_of_limit(const NodeBase& node) const;
   void saves(SavedState& saved) const;
 };
 
@@ -59,9 +64,11 @@ class SlidingAggregate {
 
   // Adds an element and returns the aggregate of the window. If the aggregate throws, the element is not added.
   // Elements that expired are removed in any case.
-  Result add(const A& aggregate, const WindowBounds& bounds, const V& value, TimePoint now, TokensOfStep& tokens) {
+  Result add(const NodeBase& node, const A& aggregate, const WindowBounds& bounds, const V& value, TimePoint now,
+             TokensOfStep& tokens) {
     if (bounds.interval) {
       drop_until(now - *bounds.interval, aggregate, tokens);
+      if (summary_.size() == bounds.elements) bounds.warn_of_limit(node);
       times_.make_room();
     }
     Result result = summary_.append(aggregate, value, summary_.size() == bounds.elements);

@@ -33,8 +33,8 @@ class OneWindow {
   const WindowBounds& bounds() const { return bounds_; }
 
   // `now` is ignored without an interval.
-  Out add(const T& value, TimePoint now, TokensOfStep& tokens) {
-    return window_.add(aggregate_, bounds_, detail::invoke(projection_, value), now, tokens);
+  Out add(const NodeBase& node, const T& value, TimePoint now, TokensOfStep& tokens) {
+    return window_.add(node, aggregate_, bounds_, detail::invoke(projection_, value), now, tokens);
   }
 
   // Both require an interval. The first returns when the oldest element with a token arrived, or an earlier time. The
@@ -81,13 +81,16 @@ class WindowOfEachKey {
 
   const WindowBounds& bounds() const { return bounds_; }
 
-  Out add(const T& value, TimePoint now, TokensOfStep& tokens) {
+  Out add(const NodeBase& node, const T& value, TimePoint now, TokensOfStep& tokens) {
     Key key = detail::invoke(key_, value);
     const V projected = detail::invoke(projection_, value);
     if (bounds_.interval) drop_empty(now - *bounds_.interval, tokens);
     Window& window = windows_.use(key, [] { return Window(); });
-    while (windows_.size() > max_keys_) drop_oldest(tokens);
-    Result result = window.elements.add(aggregate_, bounds_, projected, now, tokens);
+    while (windows_.size() > max_keys_) {
+      warn_of_evicted_key(node, max_keys_);
+      drop_oldest(tokens);
+    }
+    Result result = window.elements.add(node, aggregate_, bounds_, projected, now, tokens);
     if (bounds_.interval) note_time(window);
     return {std::move(key), std::move(result)};
   }
@@ -197,7 +200,7 @@ class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
   void receive(U&& value, Delivery& delivery) noexcept {
     TokensOfStep tokens{.left = {}, .result = delivery.token()};
     call_user(
-        *this, delivery, [&]() -> Out { return windows_.add(std::as_const(value), now(), tokens); },
+        *this, delivery, [&]() -> Out { return windows_.add(*this, std::as_const(value), now(), tokens); },
         [&](Out&& out) {
           if (!tokens.result) return this->push_down(std::move(out), delivery);
           const WithToken all(delivery, std::move(tokens.result));
