@@ -1,6 +1,7 @@
 #include "penstock/detail/nodes/table_load.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <utility>
 #include <vector>
@@ -132,18 +133,47 @@ void TableLoad::on_sources_changed() {
   run_on_behalf_of_nobody(join_, [this](Delivery& delivery) { calls_.changed(join_, delivery); });
 }
 
-void TableLoad::log_stale_rows() {
-  const auto warn = [this](const std::string& text) {
-    if (table_sources_->warnings.insert(text).second)
-      log(LogLevel::kWarning, "stream", "'" + join_.name() + "' " + text);
+void TableLoad::warn_once(const std::string& text) {
+  if (table_sources_->warnings.insert(text).second) log(LogLevel::kWarning, "stream", "'" + join_.name() + "' " + text);
+}
+
+// A live source of the table that was stopped and has not ended, or null.
+const TableLoad::Source* TableLoad::stopped_source() {
+  if (join_.loop() == nullptr || inputs_[1]->is_over()) return nullptr;
+  for (const Source& source : sources_of(1)) {
+    const bool is_live = source.pace && source.pace->kind() == SourcePace::Kind::kLive;
+    if (is_live && source.pace->run() == SourcePace::Run::kStopped && !source.life->refuses()) return &source;
+  }
+  return nullptr;
+}
+
+// A program that ends stops its sources one after the other, and then delivers the elements in flight. That needs no warning.
+void TableLoad::log_stopped_source() {
+  constexpr std::chrono::seconds kTimeToStopAll{1};
+  const auto may_emit = [](const Source& source) {
+    return source.pace ? source.pace->run() == SourcePace::Run::kRunning : !source.life->refuses();
   };
+  if (std::ranges::none_of(sources_of(0), may_emit) || join_.loop()->now() - kTimeToStopAll < stopped_since_) return;
+  stopped_since_.reset();
+  if (const Source* const source = stopped_source()) {
+    warn_once("goes on with the rows that it has, although '" + source->life->name() +
+              "' was stopped. Start that source again, or close() it if the table is final");
+  }
+}
+
+void TableLoad::log_stale_rows() {
+  if (stopped_source() == nullptr) {
+    stopped_since_.reset();
+  } else if (!stopped_since_) {
+    stopped_since_ = join_.loop()->now();
+  }
   for (const TableSource& source : sources().all) {
     if (!source.pace) continue;
     if (source.pace->run() == SourcePace::Run::kFailed)
-      warn("goes on with the rows that it has, although '" + source.name + "' has failed");
+      warn_once("goes on with the rows that it has, although '" + source.name + "' has failed");
     if (!source.obstacle.empty() && !keeps_missing_rows_ && source.pace->table()) {
-      warn("keeps the rows that are deleted from '" + source.name + "', because '" + source.obstacle +
-           "' between them has a state. Remove that node, or set keep_missing_rows");
+      warn_once("keeps the rows that are deleted from '" + source.name + "', because '" + source.obstacle +
+                "' between them has a state. Remove that node, or set keep_missing_rows");
     }
   }
 }

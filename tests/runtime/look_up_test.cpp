@@ -217,6 +217,26 @@ TEST_F(LookUpRows, LogsATableThatNobodyStarts) {
   EXPECT_THAT(logged, ::testing::HasSubstr("wait for its table, but 'devices' is not running"));
 }
 
+TEST_F(LookUpRows, WarnsOfElementsThatArriveLongAfterTheTableWasStopped) {
+  const auto load = [](Emitter<std::string> out) -> asio::awaitable<void> {
+    co_await out.emit("1a");
+    out.set_caught_up(true);
+    co_await out.pause(std::chrono::hours(1));
+  };
+  const auto table = from_coroutine<std::string>(load, {.loop = loop});
+  join(numbers, table.named("devices"));
+  table.start();
+  loop.advance(1s);
+  table.stop();
+  loop.run_pending();
+  numbers.emit(1);
+  loop.advance(1s);
+  EXPECT_EQ(logged, "");
+  numbers.emit(11);
+  EXPECT_THAT(logged, ::testing::HasSubstr("although 'devices' was stopped"));
+  EXPECT_THAT(seen, ElementsAre("1:1a", "11:1a"));
+}
+
 TEST_F(LookUpRows, HasLimits) {
   join(numbers, rows, {.max_rows = 1});
   rows.emit("1a");

@@ -43,6 +43,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
       if (!load_.is_loaded() || waiting_.size() > 0) [[unlikely]] {
         if (must_wait(delivery)) return wait(K(key), std::forward<U>(value), delivery);
       }
+      load_.before_look_up();
       emit(key, std::forward<U>(value), delivery);
     } else {
       K key = detail::invoke(row_key_, std::as_const(value));

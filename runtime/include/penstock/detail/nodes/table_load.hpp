@@ -41,6 +41,11 @@ class TableLoad final : public JoinPause {
   State state_for_reader();
   // For the elements, if it is broken.
   std::exception_ptr error() const;
+  // Call it for each element that need not wait.
+  void before_look_up() {
+    if (stopped_since_) [[unlikely]]
+      log_stopped_source();
+  }
   // Call it for each row that arrives.
   RowOrigin origin_of(const Delivery& delivery);
   using JoinPause::watch_sources;
@@ -63,6 +68,9 @@ class TableLoad final : public JoinPause {
   void apply(const TableSweep& sweep);
   void log_idle_source();
   void log_stale_rows();
+  const Source* stopped_source();
+  void log_stopped_source();
+  void warn_once(const std::string& text);
 
   const std::size_t max_rows_;
   const std::size_t max_waiting_;
@@ -78,6 +86,7 @@ class TableLoad final : public JoinPause {
   std::string broken_source_;
   enum class Probing : std::uint8_t { kIdle, kSending, kSent } probe_ = Probing::kIdle;
   std::optional<Loop::Timer> log_timer_;
+  std::optional<TimePoint> stopped_since_;  // of stopped_source()
 };
 
 // Keeps the times and watermarks of the table away from look_up().
