@@ -66,6 +66,7 @@ struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
 struct Graph::Errors {
   std::exception_ptr first;
   bool first_is_logged = false;
+  std::uint64_t count = 0;
   ErrorHandler handler;
   std::vector<std::pair<const void*, Waiter>> waiters;
   std::optional<ErrorLog> log;  // from the first unhandled error on
@@ -142,6 +143,7 @@ void Graph::join(Graph& other) {
     all.first_is_logged = errors->first_is_logged;
   }
   if (!all.log) all.log = errors->log;
+  all.count += errors->count;
   all.winding_down += errors->winding_down;
   all.watchers.insert(all.watchers.end(), errors->watchers.begin(), errors->watchers.end());
   if (!all.handler) all.handler = std::move(errors->handler);
@@ -237,6 +239,7 @@ void Graph::report(std::exception_ptr error) {
   {
     const MutexLock lock(shape_mutex());
     Errors& errors = this->errors();
+    ++errors.count;
     handler = errors.handler;
     if (!handler && logs) remark = (errors.log ? *errors.log : errors.log.emplace()).admit(ErrorLog::Clock::now());
     if (!errors.first) {
@@ -301,6 +304,12 @@ std::exception_ptr Graph::take_error() {
   const MutexLock lock(shape_mutex());
   const auto& errors = root().errors_;
   return errors ? std::exchange(errors->first, nullptr) : nullptr;
+}
+
+std::uint64_t Graph::take_error_count() {
+  const MutexLock lock(shape_mutex());
+  const auto& errors = root().errors_;
+  return errors ? std::exchange(errors->count, 0) : 0;
 }
 
 void Graph::end_drain(const void* key) {

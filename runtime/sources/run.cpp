@@ -5,6 +5,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <csignal>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -81,6 +82,7 @@ class Runner {
   int run() {
     prepare_for_no_memory();
     set_interrupted(false);
+    take_error_count();
     const Interrupts interrupts([this](int signal) { interrupt(signal); });
     for (const Start& source : sources_) {
       source.node->graph()->watch_for(Graph::Change::kSources, bell_);
@@ -97,12 +99,18 @@ class Runner {
     for (const Start& source : sources_) {
       if (source.node->saving() != nullptr) source.node->saving()->graph().amend_before_exit();
     }
-    if (error_) return fail(1, "the stream has failed: " + Failure{error_, ""}.message() + advice_on_correction());
-    for (const Start& source : sources_) {
-      if (source.control->has_failed()) return fail(1, "'" + source.handle.name() + "' has failed before its end");
+    const bool ends_early = signal_ != 0 && cut_short != sources_.end();
+    if (ends_early && !cut_short->control->has_failed())
+      log(LogLevel::kWarning, "run", "a signal has stopped '" + cut_short->handle.name() + "' before its end");
+    if (error_) {
+      const std::uint64_t count = take_error_count();
+      const std::string of_all = count > 1 ? " (one of " + std::to_string(count) + " errors)" : "";
+      return fail("the stream has failed: " + Failure{error_, ""}.message() + of_all + advice_on_correction());
     }
-    if (signal_ == 0 || cut_short == sources_.end()) return 0;
-    return fail(128 + signal_, "a signal has stopped '" + cut_short->handle.name() + "' before its end");
+    for (const Start& source : sources_) {
+      if (source.control->has_failed()) return fail("'" + source.handle.name() + "' has failed before its end");
+    }
+    return ends_early ? 128 + signal_ : 0;
   }
 
  private:
@@ -137,9 +145,15 @@ class Runner {
     return source.control->is_finite() && !source.node->life()->refuses() &&
            outlet_of(source).downstreams().anybody_listens();
   }
-  static int fail(int code, const std::string& why) {
-    log(code == 1 ? LogLevel::kError : LogLevel::kWarning, "run", why);
-    return code;
+  static int fail(const std::string& why) {
+    log(LogLevel::kError, "run", why);
+    return 1;
+  }
+
+  std::uint64_t take_error_count() {
+    std::uint64_t count = 0;
+    for (const Start& source : sources_) count += source.node->graph()->take_error_count();
+    return count;
   }
 
   void interrupt(int signal) {

@@ -3,6 +3,7 @@
 
 #include "tests/runtime/stream_support.hpp"
 #include "tests/runtime/temp_folder.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -75,6 +76,19 @@ TEST_F(RunTest, ReturnsOneAfterAnErrorThatNoPolicyHasHandled) {
 
   const auto missing = from_textfile(folder / "missing").on_error(ErrorPolicy::skip());
   EXPECT_EQ(run(missing), 1);
+}
+
+TEST_F(RunTest, LogsTheNumberOfErrorsAndASignalAfterThem) {
+  const LoggedProblems log;
+  const LoopThread thread;
+  const auto numbers = from_iterable(std::views::iota(0L), {.loop = thread});
+  numbers.named("in").sink([](long x) {
+    if (x < 12) throw std::runtime_error("bad");
+    if (x == 12) std::raise(SIGINT);
+  });
+  EXPECT_EQ(run(numbers), 1);
+  EXPECT_THAT(log.text, ::testing::HasSubstr("a signal has stopped 'in' before its end"));
+  EXPECT_THAT(log.text, ::testing::HasSubstr("bad (one of 12 errors)"));
 }
 
 TEST_F(RunTest, ClosesDeadLetterStreamsAndEndsWhenNobodyListens) {

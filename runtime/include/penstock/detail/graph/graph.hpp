@@ -153,6 +153,8 @@ class Graph : public Counted {
   void set_error_handler(ErrorHandler handler);
   // Returns the first error since the last drain() or close(), or null.
   std::exception_ptr take_error();
+  // Returns the number of errors that report() has got since the last call. Exact only while the graph has a watcher.
+  std::uint64_t take_error_count();
 
   // Calls waiter(error) when nothing is in flight. `error` is the first error since the last drain(), or null. Calls it
   // immediately if nothing is in flight, or if check_after_fork() throws. If `loop` is not null and ends first, the
