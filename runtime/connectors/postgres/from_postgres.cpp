@@ -73,7 +73,7 @@ class QueryReader final : public detail::PostgresReader {
         node_(node),
         loop_(node.context().domain->shared_loop()),
         warn_(node.name()),
-        outages_(query_, *source_->reach),
+        outages_(node.name(), query_, *source_->reach),
         cursor_(query_, row, [this] { return is_cancelled_.load(); }) {
     if (!only_refreshes()) adopt_progress();
   }

@@ -42,7 +42,8 @@ TEST_F(FromPostgres, ContinuesAfterAnOutageAndARestart) {
     EXPECT_EQ(copy_ids({.position = position}, disturb), 0) << log.text;
     expect_each_id_once(5000);
   }
-  EXPECT_THAT(log.text, HasSubstr("it reads again"));
+  EXPECT_THAT(log.text, HasSubstr("'in' waits for the end of an outage"));
+  EXPECT_THAT(log.text, HasSubstr("'in' reads again"));
 }
 
 TEST_F(FromPostgres, ReadsOnlyNewRowsAfterItsPosition) {

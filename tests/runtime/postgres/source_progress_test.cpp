@@ -81,6 +81,13 @@ TEST_F(SourceProgress, WarnsOfATableThatMayBeAnotherOne) {
   }
 }
 
+TEST_F(SourceProgress, SaysThatANewTypeOfAColumnMayHaveChangedItsRows) {
+  read();
+  change("alter table t alter name type char(20);" + insert(3, "new"));
+  EXPECT_EQ(read(), from_to(101, 103));
+  EXPECT_THAT(log.text, HasSubstr("only changed the type of another column"));
+}
+
 TEST_F(SourceProgress, TellsACopyOfTheDatabaseFromAnotherOne) {
   for (const char* position : {"id", ""}) {
     const persist_tests::InFolder own;

@@ -22,12 +22,12 @@ bool may_be_rebuilt(const Error& error) {
 }  // namespace
 
 Duration SourceOutages::failed(const Error& error, TimePoint now) {
-  std::string text = "it waits for the end of an outage: ";
+  std::string text = "waits for the end of an outage: ";
   if (!error.is_outage()) {
     if (!missing_since_) missing_since_ = now;
     if (!has_succeeded_ || !may_be_rebuilt(error) || now - *missing_since_ >= kLongestRebuild)
       throw Unavailable(error.what());
-    text = "it tries its query again for " + std::to_string(kLongestRebuild.count()) + " s: ";
+    text = "tries its query again for " + std::to_string(kLongestRebuild.count()) + " s: ";
   }
   text += error.what();
   if (is_timeout(error)) {
@@ -37,7 +37,7 @@ Duration SourceOutages::failed(const Error& error, TimePoint now) {
   }
   if (!last_notice_ || now - *last_notice_ >= kBetweenOutageNotices) {
     last_notice_ = now;
-    detail::notice(options_, "from_postgres", text);
+    detail::notice(options_, "from_postgres", subject_ + text);
   }
   reach_.set_in_outage(true);
   return backoff_.next();
@@ -48,7 +48,7 @@ void SourceOutages::succeeded() {
   missing_since_.reset();
   backoff_.connected();
   reach_.set_in_outage(false);
-  if (std::exchange(last_notice_, std::nullopt)) detail::notice(options_, "from_postgres", "it reads again");
+  if (std::exchange(last_notice_, std::nullopt)) detail::notice(options_, "from_postgres", subject_ + "reads again");
 }
 
 }  // namespace penstock::postgres

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "runtime/connectors/postgres/source/query.hpp"
 #include "runtime/state/reach.hpp"
@@ -10,8 +11,8 @@ namespace penstock::postgres {
 
 class SourceOutages {
  public:
-  SourceOutages(const Query& query, detail::Reach& reach)
-      : options_(query.options.reconnect), reach_(reach), backoff_(options_) {}
+  SourceOutages(const std::string& name, const Query& query, detail::Reach& reach)
+      : subject_("'" + name + "' "), options_(query.options.reconnect), reach_(reach), backoff_(options_) {}
   ~SourceOutages() { reach_.set_in_outage(false); }
   SourceOutages(const SourceOutages&) = delete;
   SourceOutages& operator=(const SourceOutages&) = delete;
@@ -22,6 +23,7 @@ class SourceOutages {
   void succeeded();
 
  private:
+  const std::string subject_;
   const ReconnectOptions& options_;
   detail::Reach& reach_;
   detail::Backoff backoff_;

@@ -193,7 +193,8 @@ void PositionFilter::warn_of_changes(const EqualPositions::Outcome& equal) {
   if (looks_replaced()) {
     warn_(Warning::kReplaced, "continues after " + position_text() +
                                   ", but the rows up to there are not those that it has read. If the table was "
-                                  "emptied, restored or replaced, it skips the new rows up to that position. " +
+                                  "emptied, restored or replaced, it skips the new rows up to that position. If you "
+                                  "have only changed the type of another column, ignore this warning. " +
                                   warn_.how_to_read_again());
   } else if (late_ > 0) {
     warn_(Warning::kLate,
