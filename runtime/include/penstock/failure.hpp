@@ -10,7 +10,8 @@
 // A failed element never stops its node: the other elements continue in every case.
 //
 // skip() and dead_letter() apply only if the element itself is at fault. They raise an outage, such as Unavailable
-// (error.hpp), CodeNotAvailable or NoWorker, and the element does not count as done (token.hpp).
+// (error.hpp), CodeNotAvailable or NoWorker, and the element does not count as done (token.hpp). There are two
+// exceptions: without persist(), they also apply to a reached limit such as max_windows, and to std::bad_alloc.
 //
 // Errors: retry() throws Error if `times` or `pause` is negative. A source has nothing to retry, so its on_error()
 // throws Error for retry() and wait_out().

@@ -42,7 +42,8 @@ class Source : public Stream<T> {
   }
 
   // Stops before the next element. from_mqtt(), from_tcp() and from_websocket() still deliver the elements that they
-  // have received. Does not wait: call drain() for that. Any thread.
+  // have received. With persist(), a coroutine may go on to its next position(): see emitter.hpp. Does not wait: call
+  // drain() for that. Any thread.
   void stop() const {
     const auto node = this->pin();
     control_->stop_source();

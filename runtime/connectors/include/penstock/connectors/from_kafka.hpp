@@ -1,4 +1,4 @@
-// from_kafka(topics, options): emits the messages of Kafka topics, as a member of a consumer group.
+// from_kafka(topics, options): emits the messages of Kafka topics, by default as a member of a consumer group.
 //
 //   partition 0   -a1----a2-----a3--
 //   partition 1   ---b1-----b2------
@@ -147,8 +147,8 @@ struct KafkaSourceOptions {
   Shard shard = {};
 };
 
-// Returns a source that emits the messages of Kafka topics, as a member of a consumer group. Throws Error for invalid
-// options.
+// Returns a source that emits the messages of Kafka topics. It joins its consumer group, unless it has persist() or a
+// shard, or feeds only tables of look_up(). Throws Error for invalid options.
 Source<KafkaMessage> from_kafka(std::vector<std::string> topics, KafkaSourceOptions options);
 
 // The same in batches: each element is a vector of 1 to max_batch messages. Messages of one partition are in order. The
