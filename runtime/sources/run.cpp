@@ -83,10 +83,11 @@ class Runner {
     prepare_for_no_memory();
     set_interrupted(false);
     take_error_count();
+    std::uint64_t errors = 0;  // start() of a source without a loop throws its first error, and reports only the others
     const Interrupts interrupts([this](int signal) { interrupt(signal); });
     for (const Start& source : sources_) {
       source.node->graph()->watch_for(Graph::Change::kSources, bell_);
-      if (signal_ == 0) attempt([&] { source.control->start_source(); });
+      if (signal_ == 0 && !attempt([&] { source.control->start_source(); })) ++errors;
     }
     wait_for_sources();
     for (const Start& source : sources_) source.control->stop_source();
@@ -103,8 +104,8 @@ class Runner {
     if (ends_early && !cut_short->control->has_failed())
       log(LogLevel::kWarning, "run", "a signal has stopped '" + cut_short->handle.name() + "' before its end");
     if (error_) {
-      const std::uint64_t count = take_error_count();
-      const std::string of_all = count > 1 ? " (one of " + std::to_string(count) + " errors)" : "";
+      errors += take_error_count();
+      const std::string of_all = errors > 1 ? " (one of " + std::to_string(errors) + " errors)" : "";
       return fail("the stream has failed: " + Failure{error_, ""}.message() + of_all + advice_on_correction());
     }
     for (const Start& source : sources_) {
@@ -265,11 +266,14 @@ class Runner {
     });
   }
 
-  void attempt(absl::FunctionRef<void()> action) {
+  // Returns false if the action has thrown.
+  bool attempt(absl::FunctionRef<void()> action) {
     try {
       action();
+      return true;
     } catch (...) {
       if (!error_) error_ = std::current_exception();
+      return false;
     }
   }
 

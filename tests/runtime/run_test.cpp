@@ -89,6 +89,11 @@ TEST_F(RunTest, LogsTheNumberOfErrorsAndASignalAfterThem) {
   EXPECT_EQ(run(numbers), 1);
   EXPECT_THAT(log.text, ::testing::HasSubstr("a signal has stopped 'in' before its end"));
   EXPECT_THAT(log.text, ::testing::HasSubstr("bad (one of 12 errors)"));
+
+  const auto without_loop = from_iterable({1, 2, 3});
+  without_loop.sink([](int) { throw std::runtime_error("bad"); });
+  EXPECT_EQ(run(without_loop), 1);
+  EXPECT_THAT(log.text, ::testing::HasSubstr("bad (one of 3 errors)"));
 }
 
 TEST_F(RunTest, ClosesDeadLetterStreamsAndEndsWhenNobodyListens) {
