@@ -189,12 +189,15 @@ StreamVerdict find_holdup(const StreamSnapshot& stream, const BusyNode& other) {
   if (const StreamNode* const failed = busiest(stream, [](const StreamNode& node) { return node.has_failed; })) {
     return source_failed(stream, *failed);
   }
+  // Without a function, the client does the work while no worker can.
+  const auto is_function = [](const StreamNode& node) { return node.on_workers || node.has_remote_calls; };
+  const bool flows_alone = stream.gathered > 0 && std::ranges::none_of(stream.nodes, is_function);
   const StreamNode* const hindered = most_hindered(stream);
-  if (hindered != nullptr && hindered->obstacle.kind != Obstacle::Kind::kFewWorkers &&
+  if (!flows_alone && hindered != nullptr && hindered->obstacle.kind != Obstacle::Kind::kFewWorkers &&
       (in_flight.used > 0 || stream.in > 0)) {
     return no_fitting_worker(stream, *hindered);
   }
-  if (in_flight.limit > 0 && in_flight.threads == 0 && in_flight.used > 0) {
+  if (!flows_alone && in_flight.limit > 0 && in_flight.threads == 0 && in_flight.used > 0) {
     return {State::kNoWorkers, 0, "no workers",
             stream.name + " is stopped: no worker is connected. Start penstock-worker."};
   }
@@ -207,7 +210,8 @@ StreamVerdict find_holdup(const StreamSnapshot& stream, const BusyNode& other) {
   // Short tasks have a high limit, so their stream can fall far behind before emit() waits.
   const auto has_queue = [&](const StreamNode& node) { return node.tasks > 2 * in_flight.threads; };
   const bool falls_behind = stream.oldest >= kStandsStill && busiest(stream, has_queue) != nullptr;
-  if (in_flight.limit > 0 && (is_full || stream.blocked > 0.5 || falls_behind)) return piles_up(stream, other);
+  if (in_flight.limit > 0 && (is_full || stream.blocked > 0.5 || falls_behind))
+    return flows_alone && in_flight.threads == 0 ? waits_for_delivery(stream, other) : piles_up(stream, other);
   const StreamNode* const here = busiest(stream, [](const StreamNode& node) { return !node.on_workers; });
   if (here != nullptr && here->busy >= kAtLimit) return waits_for(stream, *here);
   if (const std::optional<SlowInput> input = slow_input_of(stream)) return waits_for_input(stream, *input);

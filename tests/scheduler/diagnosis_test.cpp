@@ -131,6 +131,17 @@ TEST(Diagnosis, ThereAreNoWorkers) {
   EXPECT_EQ(diagnose(stream).state, State::kNoWorkers);
 }
 
+TEST(Diagnosis, AStreamWithoutAFunctionIsNotStoppedWhileItsElementsFlow) {
+  StreamSnapshot stream = calm_stream();
+  stream.nodes[1].on_workers = false;
+  stream.in_flight = {.used = 10, .limit = 100};
+  EXPECT_EQ(diagnose(stream).state, State::kKeepsUp);
+  stream.in_flight.used = 100;
+  EXPECT_EQ(diagnose(stream).words, "waits for store");
+  stream.gathered = 0;
+  EXPECT_EQ(diagnose(stream).state, State::kNoWorkers);
+}
+
 TEST(Diagnosis, ALocalNodeIsAtItsLimit) {
   StreamSnapshot stream = calm_stream();
   stream.nodes[0].busy = 0.95;
