@@ -274,8 +274,8 @@ void Driver::up(const std::shared_ptr<Connection>& connection, const v1::Welcome
 void Driver::received(ClientLink::Inbox& inbox) {
   v1::ClientInbox& batch = inbox.batch;
   if (batch.has_cluster()) {
+    cluster_.threads = batch.cluster().threads();  // first, so that it is known when wait_for_workers() returns
     cluster_.workers = batch.cluster().workers();
-    cluster_.threads = batch.cluster().threads();
     changes_.notify();
   }
   for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
