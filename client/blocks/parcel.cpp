@@ -65,6 +65,50 @@ Parcel::Parcel(Block block, std::size_t first, std::size_t end, Decoder& in)
   }
 }
 
+bool Parcel::claim_sinks() const {
+  const std::vector<Step>& steps = block_.pipeline->steps;
+  const MutexLock lock(shape_mutex());
+  if (std::ranges::any_of(steps, [](const Step& each) { return each.sink != nullptr && each.node->destroyed(); }))
+    return false;
+  for (const Step& each : steps) {
+    if (each.sink != nullptr) note_rows_in_flight(*each.node, weak_from_this());
+  }
+  return true;
+}
+
+// The sink cannot stay until the turn of the parcel, because the queue may wait for a delivery that only dismantle() releases.
+void Parcel::before_dismantle(const NodeBase& sink) const {
+  const auto hold = GraphHold::if_alive(sink.graph());
+  if (!hold) return;
+  Delivery delivery;
+  for (std::size_t i = 0; i < sections_.size(); ++i) {
+    if (step(i).node->id() == sink.life()->id()) write_rows(i, delivery);
+  }
+  std::move(delivery).finish([graph = sink.graph()](std::exception_ptr error) {
+    if (error) graph->report(std::move(error));
+  });
+}
+
+// A sink that the program has removed gets its rows only in place of a new node, which cannot take them.
+// It exists while its section is not over, because of before_dismantle().
+void Parcel::write_rows(std::size_t index, Delivery& delivery) const {
+  if (section(index).bytes == 0 || std::exchange(section(index).is_over, true)) return;
+  std::size_t before = index - 1;
+  while (step(before).end <= index) --before;
+  const NodePtr from = step(before).node->pin();
+  const auto wants_rows = [&](const NodePtr& branch) {
+    return branch.get() == step(index).sink || !has_branch(before, *branch);
+  };
+  if (from && std::ranges::any_of(downstreams_of(*from), wants_rows))
+    write_to_sink(*step(index).sink, *from, section(index).content, delivery);
+}
+
+bool Parcel::has_branch(std::size_t index, const NodeBase& branch) const {
+  std::size_t next = index + 1;
+  while (next < step(index).end && step(next).node->id() != branch.life()->id()) next = step(next).end;
+  return next < step(index).end;
+}
+
 void Parcel::send(NodeBase& source, Delivery& delivery) const {
   count_in_meter(source, 0, section(0).elements);
   count();
@@ -88,12 +132,11 @@ void Parcel::count() const {
 void Parcel::warn_of_new_branches(std::size_t index, NodeBase& node) const {
   if (const std::uint64_t shape = shape_version(); std::exchange(step(index).checked_shape, shape) == shape) return;
   for (const NodePtr& branch : downstreams_of(node)) {
-    std::size_t next = index + 1;
-    while (next < step(index).end && step(next).node->id() != branch->life()->id()) next = step(next).end;
-    if (next < step(index).end) continue;
+    if (has_branch(index, *branch)) continue;
     log(LogLevel::kWarning, "stream",
         shown_name(*branch) +
-            " misses elements that were in flight when it was connected, because workers had already processed them. "
+            " misses elements that were in flight when it was connected, because workers had already processed them "
+            "for the earlier nodes. "
             "Call stop() and drain() on the source before you change the graph");
   }
 }
@@ -108,6 +151,7 @@ void Parcel::pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery
 
 // `ticket` has the slots of the last gate.
 void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const {
+  if (step(index).kind == StepKind::kSink) return write_rows(index, delivery);
   std::size_t slots = 0;
   std::size_t bytes = 0;
   for (std::size_t i = index; i < step(index).end; ++i) {
@@ -144,8 +188,6 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
     case StepKind::kFold:
       if (!step(index).windows->merge_from(in, delivery)) refuse_results(in);
       return;
-    case StepKind::kSink:
-      return write_to_sink(*node, from, section(index).content, delivery);
     case StepKind::kTable:
       // The cut of the table may have passed before the table had ended, and nothing records a parcel.
       if (from.saving() != nullptr)

@@ -10,11 +10,12 @@
 #include <vector>
 
 #include "client/blocks/pipeline.hpp"
+#include "runtime/graph/rows_in_flight.hpp"
 
 namespace penstock::detail {
 
 // Its functions throw Unavailable if the results cannot be decoded.
-class Parcel : public std::enable_shared_from_this<Parcel> {
+class Parcel final : public RowsInFlight, public std::enable_shared_from_this<Parcel> {
  public:
   struct Block {
     std::shared_ptr<const BlockPipeline> pipeline;
@@ -25,19 +26,26 @@ class Parcel : public std::enable_shared_from_this<Parcel> {
   // Reads the sections of the steps from `first` to before `end`.
   Parcel(Block block, std::size_t first, std::size_t end, Decoder& in);
 
-  // For the parcel of a part. Call it on the thread of the source.
+  // These two are for the parcel of a part. Call them in this order, on the thread of the source.
+  // Returns false if one of its sinks was destroyed. Then it must not be sent.
+  bool claim_sinks() const;
   void send(NodeBase& source, Delivery& delivery) const;
+
+  void before_dismantle(const NodeBase& sink) const override;
 
  private:
   using Step = BlockPipeline::Step;
   struct Section : SectionHead {
     std::string_view content;
+    mutable bool is_over = false;  // of a sink, on its loop: the rows were written or dropped
   };
 
   const Step& step(std::size_t index) const { return block_.pipeline->steps[index]; }
   const Section& section(std::size_t index) const { return sections_[index - first_]; }
 
   void count() const;
+  bool has_branch(std::size_t index, const NodeBase& branch) const;
+  void write_rows(std::size_t index, Delivery& delivery) const;
   void warn_of_new_branches(std::size_t index, NodeBase& node) const;
   void pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery) const;
   void enter(std::size_t index, NodeBase& from, const Ticket& ticket, Delivery& delivery) const;

@@ -137,6 +137,7 @@ class PipelineFinder {
     if (auto* const sink = dynamic_cast<EncodingSink*>(&node);
         sink != nullptr && !before.clock && sink->describe_encoder(step.description)) {
       step.kind = StepKind::kSink;
+      step.sink = &node;
       step.wants_large_blocks = sink->wants_large_blocks();
       return true;
     }

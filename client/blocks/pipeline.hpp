@@ -26,6 +26,7 @@ struct BlockPipeline {
     // These are valid while the node is.
     FoldingClock* clock = nullptr;
     FoldingWindows* windows = nullptr;
+    NodeBase* sink = nullptr;
 
     bool has_elements = false;  // of a clock: see epochs.hpp
     std::size_t windows_per_element = 1;

@@ -105,9 +105,8 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
         route_->scatter_.set_lacks_workers(true);
       }
       Decoder in(cell_->outcome().bytes());
-      std::size_t size = 0;
-      if (cell_->outcome().error || !in.read(report_.emplace()) || !in.length(size, 1) || !in.take(size, results_))
-        return report_.emplace();
+      if (cell_->outcome().error || !in.read(report_.emplace()) || !in.view(results_)) return report_.emplace();
+      std::size_t size = results_.size();
       std::uint64_t records = 1;
       for (const BlockReport::Part& part : report_->parts) {
         if (part.result_bytes > size) return report_.emplace();
@@ -118,14 +117,23 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
       return *report_;
     }
 
-    void push(std::size_t index, Delivery& delivery) override {
+    bool claim(std::size_t index) override {
       const BlockReport::Part& part = report().parts.at(index);
       const std::string_view results = results_.substr(0, part.result_bytes);
       results_.remove_prefix(results.size());
-      route_->scatter_.count_records_of_block(part.records);
       Decoder in(results);
-      std::make_shared<const Parcel>(Parcel::Block{pipeline_, cell_, each_}, 0, pipeline_->steps.size(), in)
-          ->send(route_->source_, delivery);
+      try {
+        claimed_ =
+            std::make_shared<const Parcel>(Parcel::Block{pipeline_, cell_, each_}, 0, pipeline_->steps.size(), in);
+      } catch (const Unavailable&) {  // like a report that cannot be decoded
+        return false;
+      }
+      return claimed_->claim_sinks();
+    }
+
+    void push(std::size_t index, Delivery& delivery) override {
+      route_->scatter_.count_records_of_block(report().parts.at(index).records);
+      std::exchange(claimed_, nullptr)->send(route_->source_, delivery);
     }
 
    private:
@@ -133,7 +141,8 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     const std::shared_ptr<const BlockPipeline> pipeline_ = route_->work_.pipeline;
     const CellPtr cell_;
     std::optional<BlockReport> report_;
-    std::string_view results_;  // of the parts that were not pushed
+    std::string_view results_;  // of the parts that were not claimed
+    std::shared_ptr<const Parcel> claimed_;
     Duration each_{};
   };
 

@@ -4,6 +4,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "runtime/graph/abandoned_tokens.hpp"
+#include "runtime/graph/rows_in_flight.hpp"
 #include "runtime/process_locks.hpp"
 
 namespace penstock::detail {
@@ -12,7 +13,27 @@ namespace {
 thread_local std::vector<NodePtr> retired;
 thread_local std::vector<NodePtr> dead;  // nodes of destroyed graphs
 
+struct RowsOfSink {
+  std::uint64_t sink;
+  std::weak_ptr<const RowsInFlight> rows;
+};
+
+std::vector<RowsOfSink>& rows_of_sinks() PENSTOCK_REQUIRES(shape_mutex()) {
+  static auto* all = new std::vector<RowsOfSink>;
+  return *all;
+}
+
+std::vector<std::shared_ptr<const RowsInFlight>> rows_in_flight_to(const NodeLife& sink) {
+  std::vector<std::shared_ptr<const RowsInFlight>> found;
+  const MutexLock lock(shape_mutex());
+  for (const RowsOfSink& each : rows_of_sinks()) {
+    if (auto rows = each.sink == sink.id() ? each.rows.lock() : nullptr) found.push_back(std::move(rows));
+  }
+  return found;
+}
+
 void cancel_and_dismantle(NodePtr node) {
+  for (const auto& rows : rows_in_flight_to(*node->life())) rows->before_dismantle(*node);
   if (Loop* loop = node->loop(); loop != nullptr && loop->on_loop_thread()) {
     node->life()->cancel_timers(*loop);
   }
@@ -96,6 +117,15 @@ void InlineEmit::free_retired() {
   current.any_retired = false;
   free_in_order(std::exchange(dead, {}));
   for (auto& node : std::exchange(retired, {})) retire(std::move(node));
+}
+
+void note_rows_in_flight(const NodeLife& sink, std::weak_ptr<const RowsInFlight> rows) {
+  std::vector<RowsOfSink>& all = rows_of_sinks();
+  if (all.size() == all.capacity()) {
+    std::erase_if(all, [](const RowsOfSink& each) { return each.rows.expired(); });
+    all.reserve(2 * all.size());
+  }
+  all.push_back({sink.id(), std::move(rows)});
 }
 
 void retire(NodePtr node) {

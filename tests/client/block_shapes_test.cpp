@@ -289,6 +289,88 @@ TEST_F(BlockShapes, ThePolicyOfGatherAppliesToLookUpAndTheFunctionsBeforeIt) {
   for (const Failure& failure : failed.values()) EXPECT_EQ(std::any_cast<Sale>(failure.element).note, "refused");
 }
 
+// The record that fails needs a task of its own, so the rows after it wait in flight.
+class RemovedFileSink : public BlockCase {
+ protected:
+  static constexpr int kRows = 16'000;
+  static constexpr int kRefused = 12'000;
+
+  void remove_in_mid_run(bool destroys, bool is_replaced) const {
+    for (const char* name : {"old", "new", "kept"}) std::filesystem::remove(folder / name);
+    Dice dice(1);
+    const auto sales = read_sales(write(random_file({.rows = kRows}, dice)), false);
+    const auto id_of = [](const Sale& sale) {
+      return sale.id != kRefused ? sale.id : throw std::runtime_error("refused");
+    };
+    const Stream<Failure> failures;
+    const auto ids = sales.scatter(client).map(id_of).gather().on_error(ErrorPolicy::dead_letter(failures));
+    ids.sink_to_textfile(folder / "kept");
+    const auto old = ids.sink_to_textfile(folder / "old");
+    failures.sink([&](const Failure& /*failure*/) {
+      if (is_replaced) ids.sink_to_textfile(folder / "new");
+      destroys ? old.destroy() : ids.disconnect(old);
+    });
+    sales.start();
+    sales.drain();
+    expect_ids_before(kRows, {"kept"});
+  }
+
+  void expect_ids_before(int end, std::initializer_list<const char*> names) const {
+    std::vector<int> ids;
+    for (const char* name : names) {
+      std::ifstream file(folder / name);
+      for (int id = 0; file >> id;) ids.push_back(id);
+    }
+    std::ranges::sort(ids);
+    std::vector<int> expected;
+    for (int id = 0; id < end; ++id) {
+      if (id != kRefused) expected.push_back(id);
+    }
+    EXPECT_TRUE(ids == expected) << ids.size() << " rows, and " << expected.size() << " were expected";
+  }
+};
+
+TEST_F(RemovedFileSink, EachRowReachesItOrItsSuccessorOnce) {
+  for (const bool destroys : {true, false}) {
+    SCOPED_TRACE(destroys ? "destroy()" : "disconnect()");
+    remove_in_mid_run(destroys, true);
+    expect_ids_before(kRows, {"old", "new"});
+  }
+}
+
+TEST_F(RemovedFileSink, GetsNoMoreRowsIfItHasNoSuccessor) {
+  for (const bool destroys : {true, false}) {
+    SCOPED_TRACE(destroys ? "destroy()" : "disconnect()");
+    remove_in_mid_run(destroys, false);
+    expect_ids_before(kRefused, {"old"});
+  }
+}
+
+TEST_F(RemovedFileSink, TakesTheRowsOfAWaitingParcelBeforeItCloses) {
+  const Stream<int> ids;
+  const auto old = ids.sink_to_textfile(folder / "old");
+  const auto pipeline = std::make_shared<detail::BlockPipeline>();
+  pipeline->steps.resize(2);
+  pipeline->steps[0].node = ids.pin()->life();
+  pipeline->steps[1].sink = detail::downstreams_of(*ids.pin()).front().get();
+  pipeline->steps[1].node = pipeline->steps[1].sink->life();
+  pipeline->steps[1].kind = detail::StepKind::kSink;
+  pipeline->steps[0].end = pipeline->steps[1].end = 2;
+  std::string sections;
+  detail::append_bytes(detail::SectionHead{}, sections);
+  detail::append_bytes(detail::SectionHead{.bytes = 4}, sections);
+  Decoder in(sections += "0\n1\n");
+  const auto parcel = std::make_shared<detail::Parcel>(detail::Parcel::Block{pipeline, nullptr}, 0, 2, in);
+  ASSERT_TRUE(parcel->claim_sinks());
+  ids.sink_to_textfile(folder / "new");
+  old.destroy();
+  expect_ids_before(2, {"old"});
+  detail::Delivery delivery;
+  parcel->send(*ids.pin(), delivery);
+  expect_ids_before(2, {"old", "new"});
+  EXPECT_FALSE(parcel->claim_sinks());
+}
+
 TEST_F(BlockShapes, ANodeThatMissesAParcelGetsOneWarning) {
   expect_warning({"'added' misses elements"}, [](const auto& /*sales*/) {
     const Stream<Sale> results;

@@ -97,7 +97,10 @@ class BlockTask {
   virtual void when_ready(absl::AnyInvocable<void()> then) = 0;
   // These require is_ready().
   virtual const BlockReport& report() = 0;
-  // Passes the results of a part on, after the elements that the source has emitted. Parts must be pushed in order.
+  // Call it for the done parts in order, before the source moves past each. After true, push() must follow.
+  // After false the task is useless, for example because another thread has just destroyed a sink.
+  virtual bool claim(std::size_t part) = 0;
+  // Passes the results of that part on, after the elements that the source has emitted.
   virtual void push(std::size_t part, Delivery& delivery) = 0;
 };
 

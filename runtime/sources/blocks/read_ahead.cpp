@@ -26,6 +26,11 @@ const BlockReport::Part* ReadAhead::Task::take_part(std::uint64_t end) {
   return taken_ < std::min<std::uint64_t>(end, parts.size()) ? &parts[taken_++] : nullptr;
 }
 
+bool ReadAhead::Task::claim() {
+  if (!work_->claim(taken_ - 1)) drop();
+  return work_ != nullptr;
+}
+
 std::shared_ptr<BlockRoute> ReadAhead::free_route() {
   std::shared_ptr<BlockRoute> route = setup_.find_route ? setup_.find_route() : nullptr;
   if (!route || !route->is_suitable()) return nullptr;

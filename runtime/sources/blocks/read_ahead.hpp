@@ -57,7 +57,8 @@ class ReadAhead {
     const BlockReport& report() const;
     // Returns the next of its first `end` parts, or null.
     const BlockReport::Part* take_part(std::uint64_t end = Split::kAll);
-    // Of the part that was taken last, which must be done.
+    // These two are for the part that was taken last, which must be done. If BlockTask::claim() fails, it drops the task.
+    bool claim();
     Found results() const { return {Found::Kind::kResults, work_.get(), taken_ - 1}; }
 
    private:

@@ -121,7 +121,7 @@ std::optional<Found> TextBlocks::use(Block& block) {
     if (is_within && !part->is_done) {
       block.own_until += part->bytes;
     } else if (const auto start = is_within ? parser_.block_start() : std::nullopt;
-               start && start->notes == block.notes) {
+               start && start->notes == block.notes && block.task->claim()) {
       parser_.pass_over(part->bytes, part->lines);
       block.own_until = block.used += part->bytes;
       return block.task->results();

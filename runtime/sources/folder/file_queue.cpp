@@ -143,6 +143,7 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
   const std::vector<BlockReport::Piece>& reached = batch.report().pieces;
   const BlockReport::Piece done = piece.index < reached.size() ? reached[piece.index] : BlockReport::Piece();
   if (const BlockReport::Part* const part = batch.take_part(done.end_of_parts)) {
+    if (part->is_done && !batch.claim()) return Found{Found::Kind::kBusy};
     piece.from += part->records;
     if (!part->is_done) return std::nullopt;
     records = piece.from;
