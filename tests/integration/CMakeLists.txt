@@ -112,7 +112,15 @@ foreach(case
   penstock_cluster_test(${case} integration own_libraries_test.py)
 endforeach()
 if(TARGET example_sales)
-  penstock_cluster_test(keeps_a_new_state_in_the_folder_of_the_environment thorough own_libraries_test.py)
+  foreach(case
+      keeps_a_new_state_in_the_folder_of_the_environment
+      sales_end_without_workers
+      sales_end_with_workers_of_another_program
+      sales_end_after_the_last_worker_is_lost
+      sales_ask_for_workers_and_use_them
+      sales_tell_why_their_upload_does_not_run)
+    penstock_cluster_test(${case} thorough own_libraries_test.py)
+  endforeach()
 endif()
 foreach(case
     is_reached_without_the_proxy_for_the_web
