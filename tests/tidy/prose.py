@@ -55,8 +55,9 @@ EXEMPT = ("tests/tidy/", "scheduler/dashboard/pages/")
 
 def all_files():
     """Returns all files that are checked. Does not ask git, because sources may also come from an archive."""
-    names = [path.relative_to(ROOT).as_posix() for path in sorted(ROOT.rglob("*")) if path.suffix in SUFFIXES]
-    return [ROOT / name for name in names if not name.startswith(("build", ".", *EXEMPT))]
+    paths = [path for top in ROOT.iterdir() if not top.name.startswith(("build", ".")) for path in (top, *top.rglob("*"))]
+    names = [path.relative_to(ROOT).as_posix() for path in sorted(paths) if path.suffix in SUFFIXES]
+    return [ROOT / name for name in names if not name.startswith(EXEMPT)]
 
 
 def texts(path):
@@ -86,7 +87,7 @@ def texts_of_source(path):
     for line in SPLIT_STRING.sub("\f", path.read_text(errors="replace")).split("\n"):
         number += 1 + line.count("\f")
         found = COMMENT.match(line)
-        if path.suffix == ".py" and line.count('"""') == 1 or quoted:  # a docstring
+        if line.count('"""') == 1 and path.suffix == ".py" or quoted:  # a docstring
             quoted ^= '"""' in line
             yield number, line.replace('"""', "").strip(), False
         elif found:
