@@ -23,7 +23,9 @@ import tools
 
 CONFIG = Path(__file__).resolve().with_name("clang-tidy.yaml")
 OPTIONAL = "examples/embed"  # it needs a library that Debian does not have
+ALLOCATOR = "libmimalloc.so.2"  # for speed; the loader ignores it if it is missing
 MAX_JOBS = 8  # each needs up to 2 GB of memory
+MAX_LENGTH = 0x800000  # of a string, as in bugprone-string-constructor
 MAX_UNUSED = 200  # results of other units stay, because a run may check only some files
 FINDING = re.compile(r"^(?:(.+?):\d+:\d+: )?(warning|error): .*(?:\n(?!(?:.+?:\d+:\d+: )?(?:warning|error): ).*)*", re.M)
 
@@ -49,9 +51,18 @@ class Unit:
 
 
 @functools.cache
+def included_names(file: Path) -> list[str]:
+    return re.findall(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', file.read_text(errors="replace"), re.M)
+
+
+@functools.cache
+def locate(folder: Path, name: str) -> Path | None:
+    return path.resolve() if (path := folder / name).is_file() else None
+
+
+@functools.cache
 def includes(file: Path, folders: tuple[Path, ...]) -> list[Path]:
-    names = re.findall(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', file.read_text(errors="replace"), re.M)
-    return [path.resolve() for name in names for folder in (file.parent, *folders) if (path := folder / name).is_file()]
+    return [path for name in included_names(file) for folder in (file.parent, *folders) if (path := locate(folder, name))]
 
 
 def flags_of(command: str) -> list[str]:
@@ -121,6 +132,16 @@ def prepare(unit: Unit, folder: Path) -> list[str]:
     return [str(main), "--", *flags]
 
 
+def is_usual_length(finding: str) -> bool:
+    """A query cannot compare numbers, so custom-string-constructor reports every literal length."""
+    place = re.match(r"(.+?):(\d+):(\d+): warning: suspiciously large length", finding)
+    if not place:
+        return False
+    text = Path(place[1]).read_bytes().splitlines()[int(place[2]) - 1][int(place[3]) - 1:]
+    number = re.match(rb"0x[\da-f]+|[1-9]\d*", text.replace(b"'", b""), re.I)
+    return not number or int(number[0], 0) <= MAX_LENGTH
+
+
 def check_unit(tool: str, root: Path, folder: Path, unit: Unit) -> list[str]:
     if (folder / "passed").exists():
         return []
@@ -128,13 +149,15 @@ def check_unit(tool: str, root: Path, folder: Path, unit: Unit) -> list[str]:
     folder.mkdir(parents=True)
     files = unit.sources + unit.headers
     start = time.monotonic()
-    result = subprocess.run([tool, "--quiet", f"--config-file={CONFIG}", *prepare(unit, folder)],
+    command = [tool, "--quiet", "--experimental-custom-checks", f"--config-file={CONFIG}", *prepare(unit, folder)]
+    result = subprocess.run(command, env=os.environ | {"LD_PRELOAD": ALLOCATOR},
                             capture_output=True, text=True, errors="replace", check=False)
     print(f"{time.monotonic() - start:5.1f} s: {files[0].relative_to(root)} and {len(files) - 1} more", flush=True)
     output = re.sub(rf"{re.escape(str(folder))}/(\d+)\.cpp", lambda copy: str(unit.headers[int(copy[1])]), result.stdout)
     must_not_compile = files[0].is_relative_to(root / "tests/compile_fail")
     findings = [found[0].rstrip() for found in FINDING.finditer(output)
-                if (not must_not_compile if found[2] == "error" else found[1] and Path(found[1]).resolve() in files)]
+                if (not must_not_compile if found[2] == "error" else found[1] and Path(found[1]).resolve() in files)
+                and not is_usual_length(found[0])]
     if not findings and result.returncode != 0 and not (must_not_compile and result.returncode == 1):
         findings = [f"{files[0]}: clang-tidy failed with status {result.returncode}\n{result.stderr}"]
     if not findings:

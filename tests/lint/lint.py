@@ -54,7 +54,7 @@ def tsc(tool: str, root: Path, build: Path, files: list[Path]) -> list[str]:
 
 # The name of each check: its function, program and language, and whether it checks tests too.
 CHECKS = {
-    "clang_tidy": (clang_tidy.check, "clang-tidy-16", "cpp", True),
+    "clang_tidy": (clang_tidy.check, "clang-tidy-22", "cpp", True),
     "ruff": (ruff, "ruff", "python", True),
     "shellcheck": (shellcheck, "shellcheck", "shell", True),
     "eslint": (eslint, "eslint", "javascript", True),

@@ -95,6 +95,14 @@ class Lint(unittest.TestCase):
         self.write("tests/compile_fail/broken.cpp", "int f() { return g(); }\n")
         self.expect("clang_tidy", 0)
 
+    def test_wrong_lengths_of_strings_are_found(self):
+        wrong = ["'x', 5", "0, 'x'", "-4, 'x'", "9'000'000, 'x'", "text, 0", "text, -1", "text, 0x1000000", '"ab", 9']
+        cases = list(enumerate([*wrong, "900'000, 'x'", "text, 3"], start=2))
+        lines = [f"void f{line}(const char* text) {{ std::string a({arguments}); }}\n" for line, arguments in cases]
+        self.write("a.hpp", "#include <string>\n" + "".join(lines))
+        output = self.expect("clang_tidy", 1, "string-constructor")
+        self.assertEqual([arguments for line, arguments in cases if f"a.hpp:{line}:" in output], wrong)
+
     def test_a_unit_is_checked_again_only_after_a_change(self):
         self.write("a.cpp", "#include <outer.hpp>\n")
         self.write("b.cpp", "#include <old.hpp>\nint share() { return TOTAL / kParts; }\n")
