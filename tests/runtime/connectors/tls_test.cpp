@@ -392,7 +392,7 @@ TEST_F(TlsSources, LogTenRefusalsInAMinuteAndNoHealthChecks) {
 
 TEST_F(TlsSources, WithoutTlsTheyEmitBinaryDataThatOnlyResemblesIt) {
   auto server = run_tcp({});
-  const std::string data("\x16\3\1\0\5\1\0\0\7\3\3", 11);
+  const std::string data(std::string_view("\x16\3\1\0\5\1\0\0\7\3\3", 11));
   TcpClient(server.port).send(data + "\n");
   EXPECT_EQ(server.elements->next(), data);
 }

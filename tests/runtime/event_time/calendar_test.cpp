@@ -157,7 +157,8 @@ TEST_F(CalendarWindow, TakesOnlyNamesOfTheDatabaseAsItsZone) {
   for (const std::string name : {"Europe/Berln", "Europe", "localtime", "Asia/../Europe/Berlin", "+01:00",
                                  "/usr/share/zoneinfo/Europe/Berlin", "file:Europe/Berlin"})
     EXPECT_THAT(refusal(24h, 24h, {.zone = name}), HasSubstr("the time zone \"" + name + "\" is unknown"));
-  EXPECT_THAT(refusal(24h, 24h, {.zone = std::string("Europe/Berlin\0\n", 15)}), HasSubstr("Berlin\\u0000\\n\" is"));
+  EXPECT_THAT(refusal(24h, 24h, {.zone = std::string(std::string_view("Europe/Berlin\0\n", 15))}),
+              HasSubstr("Berlin\\u0000\\n\" is"));
   EXPECT_THAT(error_of([] { return ZoneName(std::string(65, 'x')); }), HasSubstr("is too long: it has 65 bytes"));
   EXPECT_THAT(error_of([] { return ZoneName(static_cast<const char*>(nullptr)); }), HasSubstr("is a null pointer"));
 }

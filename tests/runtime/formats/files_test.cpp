@@ -111,7 +111,7 @@ TEST_F(Files, MayBeStandardInput) {
     sink.drain();
     EXPECT_EQ(count, is_csv ? 2 : 3);
   }
-  dup2(before, STDIN_FILENO);
+  dup2(before, STDIN_FILENO);  // NOLINT(clang-analyzer-unix.StdCLibraryFunctions): with -1, it only fails
   close(before);
 }
 

@@ -77,7 +77,7 @@ TEST_F(ToPostgres, WritesAndReadsEveryKindOfValueAndQuotesNames) {
   const std::vector<Everything> rows{
       {1,
        "'); drop table items; --\t\\N\r\n\\.\n\"é",
-       std::string("\0\\\xff", 3),
+       std::string(std::string_view("\0\\\xff", 3)),
        std::nullopt,
        0.1,
        1.234,

@@ -129,6 +129,7 @@ class FlatMap : public FlatTable<K, std::pair<const K, V>> {
   template <class Key, class... Parts>
     requires std::same_as<std::remove_cvref_t<Key>, K>
   auto try_emplace(Key&& key, Parts&&... parts) {
+    // NOLINTNEXTLINE(bugprone-use-after-move): the tuple holds a reference, and the key moves after the search
     return this->find_or_add(key, std::piecewise_construct, std::forward_as_tuple(std::forward<Key>(key)),
                              std::forward_as_tuple(std::forward<Parts>(parts)...));
   }
