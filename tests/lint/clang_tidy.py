@@ -23,7 +23,6 @@ import tools
 
 CONFIG = Path(__file__).resolve().with_name("clang-tidy.yaml")
 OPTIONAL = "examples/embed"  # it needs a library that Debian does not have
-ALLOCATOR = "libmimalloc.so.2"  # for speed; the loader ignores it if it is missing
 MAX_JOBS = 8  # each needs up to 2 GB of memory
 MAX_LENGTH = 0x800000  # of a string, as in bugprone-string-constructor
 MAX_UNUSED = 200  # results of other units stay, because a run may check only some files
@@ -150,7 +149,7 @@ def check_unit(tool: str, root: Path, folder: Path, unit: Unit) -> list[str]:
     files = unit.sources + unit.headers
     start = time.monotonic()
     command = [tool, "--quiet", "--experimental-custom-checks", f"--config-file={CONFIG}", *prepare(unit, folder)]
-    result = subprocess.run(command, env=os.environ | {"LD_PRELOAD": ALLOCATOR},
+    result = subprocess.run(command, env=os.environ | {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"},  # as in test.sh
                             capture_output=True, text=True, errors="replace", check=False)
     print(f"{time.monotonic() - start:5.1f} s: {files[0].relative_to(root)} and {len(files) - 1} more", flush=True)
     output = re.sub(rf"{re.escape(str(folder))}/(\d+)\.cpp", lambda copy: str(unit.headers[int(copy[1])]), result.stdout)
