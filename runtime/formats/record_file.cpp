@@ -45,7 +45,7 @@ std::string start_of(const RecordFile::Setup& setup, const std::string& path) {
 
 }  // namespace
 
-RecordFile::RecordFile(Setup setup, bool has_finite_input) : setup_(std::move(setup)) {
+RecordFile::RecordFile(const Setup& setup, bool has_finite_input) : setup_(setup) {
   const std::string kind = setup_.kind;
   setup_.buffer_bytes.at_least(0, kind + "(): buffer_bytes");
   if (setup_.path.ends_with(".gz") || setup_.path.ends_with(".zst")) {
@@ -53,11 +53,13 @@ RecordFile::RecordFile(Setup setup, bool has_finite_input) : setup_(std::move(se
                 "'. Only output with rolled_by() or rolled() is compressed. Without persist(), you can write to \"-\", "
                 "and pipe the output into gzip or zstd");
   }
-  file_ = setup_.path == "-" ? std::make_unique<TextFile>(setup_.kind)
-                             : std::make_unique<TextFile>(setup_.path, setup_.truncate, setup_.kind, has_finite_input);
+  file_.reset(setup_.path == "-" ? new TextFile(setup_.kind)
+                                 : new TextFile(setup_.path, setup_.truncate, setup_.kind, has_finite_input));
   if (!setup_.truncate && !is_asked_to_start_afresh()) start_of(setup_, setup_.path);  // checks the header
   file_->start_with([copy = setup_](const std::string& path) { return start_of(copy, path); });
 }
+
+RecordFile::~RecordFile() = default;
 
 void RecordFile::saves(SavedState& saved) {
   if (!setup_.header.empty()) saved.setting("header", setup_.header);

@@ -113,6 +113,8 @@ NodeHandle& NodeHandle::operator=(const NodeHandle&) = default;
 NodeHandle& NodeHandle::operator=(NodeHandle&&) noexcept = default;
 NodeHandle::~NodeHandle() = default;
 
+void NodeHandle::apply_name(std::string&& name) const { life()->set_name(std::move(name)); }
+
 void NodeHandle::wait_inline(const char* call, const char* instead, detail::Delivery delivery) const {
   delivery.run_rounds();
   if (delivery.immediate()) {

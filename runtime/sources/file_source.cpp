@@ -54,7 +54,14 @@ struct FileSource::Unread {
   std::any record;
 };
 
-FileSource::FileSource(const NodeContext& context, FileSetup setup)
+void FileSetup::check_record_type(const std::type_info& type) const {
+  if (file_name.owner != nullptr && *file_name.owner != type)
+    throw Error(subject() + ": the option file_name is a member of another type. Use a member of the record itself");
+}
+
+std::string FileSetup::subject_of(const std::string& file) const { return std::string(kind) + "('" + file + "')"; }
+
+FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
     : CoroutineNode(context, setup.kind, {setup.loop, !setup.tail && !setup.watch}), setup_(std::move(setup)) {
   if (setup_.make_parser) setup_.make_parser();  // checks its options
   FolderInput::check_options(setup_);

@@ -137,6 +137,12 @@ void SavedRows::put_before(SavedRow& row) {
 
 }  // namespace detail
 
+void detail::SavedRows::saves_with(SavedState& saved, std::size_t size, const Calls& calls, EqualKeys equal) {
+  const auto write = [&](SavedRow& row) { calls.call_write(calls.write, row); };
+  const auto read = [&] { calls.call_read(calls.read); };
+  saved.rows(*this, size, write, read, equal);
+}
+
 void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
                       absl::FunctionRef<void()> read, detail::EqualKeys equal) {
   constexpr std::uint64_t kGroup = std::uint64_t{1} << detail::RowChange::kIdBits;

@@ -175,6 +175,12 @@ void SavedState::setting(std::string_view name, std::string_view text) {
     detail::add_slot(work_, {.signature = std::string(name).append(" = ").append(text), .is_setting = true});
 }
 
+void SavedState::setting(std::string_view name, std::int64_t number) { setting(name, std::to_string(number)); }
+
+void SavedState::added_setting(std::string_view name, std::int64_t number) {
+  added_setting(name, std::to_string(number));
+}
+
 void SavedState::added_setting(std::string_view name, std::string_view text) {
   setting(name, text);
   if (work_.is_describing()) work_.form.slots.back().may_be_missing = true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "runtime/time/calendar.hpp"
 
@@ -96,6 +97,20 @@ void Grid::saves(SavedState& saved) const {
   saved.setting("offset in ns", options.offset.count());
 }
 
+std::vector<std::size_t> order_of_times(const std::vector<EventNanos>& times) {
+  if (std::is_sorted(times.begin(), times.end())) return {};
+  std::vector<std::pair<EventNanos, std::size_t>> sorted;
+  sorted.reserve(times.size());
+  for (const EventNanos time : times) sorted.emplace_back(time, sorted.size());
+  std::sort(sorted.begin(), sorted.end());
+  std::vector<std::size_t> order;
+  order.reserve(sorted.size());
+  for (const auto& [time, index] : sorted) order.push_back(index);
+  return order;
+}
+
+WindowList window_list(std::size_t size) { return WindowList(size); }
+WindowList take_windows(WindowList& list) { return std::exchange(list, {}); }
 void append_window(WindowList& list, void* window) { list.push_back(window); }
 void erase_window(WindowList& list, void* window) { std::erase(list, window); }
 

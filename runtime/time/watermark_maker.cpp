@@ -42,17 +42,17 @@ WatermarkMaker::WatermarkMaker(const NodeContext& context, const EventTimeOption
       sees_all_(options.idle_after.has_value()) {
   if (options.idle_after) need_loop({});
   if (!options.any_order) return;
-  backlog_ = std::make_unique<BacklogWait>(*this, facts_->awaits_backlog,
-                                           [this](EventNanos newest, bool is_over, Delivery& delivery) {
-                                             may_wait_ = !is_over;
-                                             move_watermark(newest, delivery);
-                                           });
+  backlog_.reset(
+      new BacklogWait(*this, facts_->awaits_backlog, [this](EventNanos newest, bool is_over, Delivery& delivery) {
+        may_wait_ = !is_over;
+        move_watermark(newest, delivery);
+      }));
 }
 
 WatermarkMaker::~WatermarkMaker() = default;
 
 void WatermarkMaker::find_partitions() {
-  own_partitions_ = PartitionTimes::before(*this);
+  own_partitions_.reset(PartitionTimes::before(*this).release());
   partitions_ = own_partitions_.get();
   if (own_partitions_) sees_all_ = true;
 }

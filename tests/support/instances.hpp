@@ -5,16 +5,19 @@
 #include <gmock/gmock.h>
 
 #include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_future.hpp>
 #include <deque>
 #include <filesystem>
 #include <future>
 #include <map>
+#include <memory>
 #include <penstock/runtime.hpp>
 #include <random>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace penstock_instances {
@@ -70,6 +73,28 @@ inline void use_elements(std::string& text, int& number, long& wide, std::size_t
   use_element(wide);
   use_element(size);
   use_element(real);
+}
+
+inline asio::awaitable<int> use_result(int number) { co_return number; }
+inline asio::awaitable<void> use_no_result(int /*number*/) { co_return; }
+
+inline void use_nodes(const penstock::Stream<int>& numbers, const penstock::Stream<std::string>& texts,
+                      penstock::Interval time) {
+  numbers.map(use_result).map_async(use_result).sink(use_no_result);
+  static_cast<void>(numbers.buffer(1).delay(time).rate_limit(time).debounce(time).throttle(time).slice(1).named(""));
+  static_cast<void>(numbers.partition(1).flatten().timed_window(time).sink_to_vector());
+  static_cast<void>(texts.partition(1).sink_to_vector());
+  texts.rate_limit(time).slice(1).sink_to_textfile("");
+  numbers.async_emit(1, asio::detached);
+  numbers.close();
+}
+
+inline void use_numbers(const std::vector<int>& numbers, std::vector<std::tuple<int, int>>& pairs) {
+  EXPECT_THAT(numbers, ::testing::ElementsAre(1, 2));
+  EXPECT_THAT(numbers, ::testing::SizeIs(1));
+  pairs.push_back(pairs.front());
+  use_value(pairs);
+  static_cast<void>(std::make_shared<int>(1));
 }
 
 inline void use_texts(std::string& text, std::istream& in, std::mt19937& random, std::mt19937_64& wide_random) {

@@ -415,13 +415,13 @@ class DistributedStream : public detail::NotOnFutures<T> {
   // ---- for the library ----
   // Also tells the workers the name, unlike with_name().
   template <class Self>
-  static Self& with_node_name(Self& self, std::string name) {
+  static Self& with_node_name(Self& self, std::string&& name) {
     self.pin()->set_name(std::move(name));
     return self;
   }
   explicit DistributedStream(detail::RemoteStream stream) : Base(std::move(stream)) {}
   DistributedStream(detail::RemoteStream stream, Stream<T> source)
-      : Base(std::move(stream)), source_(std::move(source)) {}
+      : Base(std::move(stream)), source_(new Local(std::move(source))) {}
 
   using detail::RemoteStream::pin;
   using detail::RemoteStream::used_client;
@@ -453,7 +453,11 @@ class DistributedStream : public detail::NotOnFutures<T> {
   template <class Join, class... Others>
   auto joined(detail::JoinErrors errors, const Join& join, const Others&... others) const;
 
-  std::optional<Stream<T>> source_;
+  struct Local : detail::Counted {
+    explicit Local(Stream<T>&& given) : stream(std::move(given)) {}
+    const Stream<T> stream;
+  };
+  detail::Shared<Local> source_;  // compiles faster than an optional
 };
 
 }  // namespace penstock

@@ -132,7 +132,7 @@ class ConversionPlanner {
 
   void plan_nested(const detail::Shape& shape, const ColumnType& type, Conversion& to) {
     if (type.family == Family::kArray && is_list(shape)) return plan_array(shape, type, to);
-    if (type.family == Family::kComposite && shape.members != nullptr) return plan_composite(shape, type, to);
+    if (type.family == Family::kComposite && shape.first_member != nullptr) return plan_composite(shape, type, to);
     to.form = Form::kJson;
     if (takes_any_cell(type)) return require(type.family != Family::kBytes || !is_list(shape));
     const bool is_object = shape.kind == Is::kStruct || shape.kind == Is::kMap;

@@ -72,7 +72,7 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
   };
   if (shape.each != nullptr) return shape.each(value, write_item);
   for (std::size_t i = 0; i < static_cast<std::size_t>(shape.count); ++i) write_item(nullptr, bytes + i * shape.size);
-  if (shape.members == nullptr) return;
+  if (shape.first_member == nullptr) return;
   for (const MemberShape& member : shape.members()) {
     if (!member.name.empty()) {
       (out += '"').append(member.name) += '"';

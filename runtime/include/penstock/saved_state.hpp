@@ -111,10 +111,10 @@ class SavedState {
   std::size_t encoded_type(std::string signature);
   // An argument of the node that gives the state its meaning. It must not change between runs.
   void setting(std::string_view name, std::string_view text);
-  void setting(std::string_view name, std::int64_t number) { setting(name, std::to_string(number)); }
+  void setting(std::string_view name, std::int64_t number);
   // The same for a setting that earlier releases did not save. A file that lacks it gets it, so declare it always.
   void added_setting(std::string_view name, std::string_view text);
-  void added_setting(std::string_view name, std::int64_t number) { added_setting(name, std::to_string(number)); }
+  void added_setting(std::string_view name, std::int64_t number);
 
   template <class... Integer>
   void numbers(Integer&... each) {

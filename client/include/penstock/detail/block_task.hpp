@@ -27,6 +27,11 @@ struct BlockStage {
 };
 
 template <class T>
+[[gnu::noinline, gnu::visibility("hidden")]] void encode_record(const Value& record, std::string& out) {
+  penstock::encode(record.get<T>(), out);
+}
+
+template <class T>
 struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, BlockStage {
   using Argument = BlockStage;
   using Result = BlockStage;
@@ -39,7 +44,7 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   static void call(const void* bound, Value& value) {
     if (bound == nullptr) return tally(value);
     RecordBatchOf<T> batch;
-    run(bound, value, batch, [](const Value& record, std::string& out) { penstock::encode(record.get<T>(), out); });
+    run(bound, value, batch, &encode_record<T>);
   }
 };
 

@@ -36,7 +36,7 @@ const Stream<T>& DistributedStream<T>::source() const {
         "this DistributedStream is not a source: emit() into the local stream before scatter(), or make the "
         "DistributedStream with a client");
   }
-  return *source_;
+  return source_->stream;
 }
 
 template <class T>
@@ -232,13 +232,15 @@ class GatherNode : public Gather, public Outlet<T> {
   }
 
   void emit(const Ticket& ticket, const Cell* cell, std::string_view bytes, Delivery& delivery) {
-    std::optional<T> value;
+    ResultPlace<T> place;
     try {
-      value.emplace(value_of<T>(cell != nullptr ? decoder_of(cell->outcome()) : Decoder(bytes)));
+      ::new (static_cast<void*>(std::addressof(place)))
+          T(value_of<T>(cell != nullptr ? decoder_of(cell->outcome()) : Decoder(bytes)));
     } catch (...) {
       return fail(ticket, delivery);
     }
-    this->push_down(std::move(*value), delivery);
+    const typename ResultPlace<T>::Filled until_the_end{place};
+    this->push_down(std::move(place.result), delivery);
   }
 };
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "penstock/aggregates.hpp"
+#include "penstock/detail/block_task.hpp"
 #include "penstock/detail/folding.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/keyed.hpp"
@@ -44,13 +45,12 @@ struct SentParts {
   static constexpr bool can_travel() { return (Sent<Part>::can_travel() && ...); }
   static void encode_parts(std::string& out, const Part&... part) { (Sent<Part>::encode(part, out), ...); }
   static bool decode(Decoder& in, Kept<Whole>& out) {
-    std::tuple<Kept<Part>...> parts;
-    const auto read = [&](Kept<Part>&... part) {
+    const auto read = [&](Kept<Part>&&... part) {
       if (!(Sent<Part>::decode(in, part) && ...)) return false;
       out.emplace(Whole{part.get()...});
       return true;
     };
-    return detail::apply(read, parts);
+    return read(Kept<Part>()...);
   }
 };
 template <class A, class P>
@@ -90,7 +90,7 @@ class [[gnu::visibility("hidden")]] ClockOf final : public BlockClock {
   EventNanos time_of(const Value& element) const override {
     return nanos_of(detail::invoke(function_.get(), element.get<T>()));
   }
-  void encode(const Value& element, std::string& out) const override { penstock::encode(element.get<T>(), out); }
+  void encode(const Value& element, std::string& out) const override { encode_record<T>(element, out); }
 
  private:
   Kept<F> function_;

@@ -144,7 +144,7 @@ class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer
       detail::invoke(on_element, this->state(), element, context);
     }
     for (const auto& result : due.all())
-      call.recorder.add_result([&result](std::string& out) { penstock::encode(result.first, out); });
+      call.recorder.add_result([&result](std::string& out) { penstock::encode(result.value, out); });
     return context.forgets_;
   }
 

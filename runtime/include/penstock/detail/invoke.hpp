@@ -21,8 +21,15 @@ concept Invocable = requires(F&& function, Args&&... args) {
 } || (std::is_member_pointer_v<std::remove_cvref_t<F>> && std::is_invocable_v<F, Args...>);
 
 template <class F, class... Args>
+inline constexpr bool kReadsField = false;
+template <class Field, class T>
+inline constexpr bool kReadsField<Field T::*, const T&> = !std::is_function_v<Field>;
+
+template <class F, class... Args>
 [[gnu::always_inline]] constexpr decltype(auto) invoke(F&& function, Args&&... args) {
-  if constexpr (std::is_member_pointer_v<std::remove_cvref_t<F>>)
+  if constexpr (kReadsField<std::remove_cvref_t<F>, Args...>)
+    return ((args, ...).*function);
+  else if constexpr (std::is_member_pointer_v<std::remove_cvref_t<F>>)
     return std::invoke(function, static_cast<Args&&>(args)...);
   else
     return static_cast<F&&>(function)(static_cast<Args&&>(args)...);

@@ -40,7 +40,7 @@ class Shared {
     return *this;
   }
   ~Shared() {
-    if (object_ != nullptr && object_->owners_.fetch_sub(1, std::memory_order_acq_rel) == 1) delete object_;
+    if (object_ != nullptr && object_->owners_.fetch_sub(1, std::memory_order_acq_rel) == 1) destroy(object_);
   }
 
   // These two transfer ownership to and from a plain pointer, for use with std::atomic.
@@ -57,6 +57,8 @@ class Shared {
   explicit operator bool() const { return object_ != nullptr; }
 
  private:
+  [[gnu::noinline]] static void destroy(T* object) noexcept { delete object; }
+
   T* object_ = nullptr;
 };
 

@@ -170,8 +170,8 @@ class NodeHandle {
   // Implement named() and on_error(). They return a reference only for a variable, because a handle is often a
   // temporary.
   template <class Self>
-  static Self& with_name(Self& self, std::string name) {
-    self.life()->set_name(std::move(name));
+  static Self& with_name(Self& self, std::string&& name) {
+    self.apply_name(std::move(name));
     return self;
   }
   template <class Self>
@@ -185,6 +185,7 @@ class NodeHandle {
 
  private:
   void apply(ErrorPolicy policy) const;
+  void apply_name(std::string&& name) const;
 
   detail::Shared<detail::NodeLife> life_;
 

@@ -86,7 +86,7 @@ template <class T, bool kAll>
 CsvMembers csv_members_of() {
   CsvMembers members;
   if constexpr (shape_kind<T>() == Shape::Kind::kStruct) {
-    const auto shapes = shape_of<T, ShapeUse::kDescribe>().members();
+    const MemberShape* const shapes = shape_of<T, ShapeUse::kDescribe>().first_member();
     const auto add = [&]<std::size_t kIndex, class M>() {
       if constexpr (kAll) static_cast<void>(check_cell<M>());
       if constexpr (kIsCell<M>) add_csv_member(members, shapes[kIndex], &shape_of<M, ShapeUse::kRead>, kAll);

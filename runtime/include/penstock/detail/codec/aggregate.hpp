@@ -116,6 +116,14 @@ consteval bool takes_after() {
 #undef PENSTOCK_AFTER
 }
 
+// Names the result of std::tie() without instantiating it.
+struct TupleTypeOf {
+  template <class... Field>
+  constexpr std::type_identity<std::tuple<Field&...>> operator()(Field&... /*fields*/) const {
+    return {};
+  }
+};
+
 // clang 14 refuses local names in a requirement, and g++ 12 gives static ones the same symbol.
 #ifdef __clang__
 #define PENSTOCK_NAMES_STORAGE static
@@ -127,10 +135,10 @@ consteval bool takes_after() {
 template <class T>
 auto has_addressable_fields([[maybe_unused]] T& t) {
   constexpr std::size_t kCount = field_count<T>();
-#define PENSTOCK_CAN_TIE(n)                                                  \
-  if constexpr (kCount == n) {                                               \
-    [[maybe_unused]] PENSTOCK_NAMES_STORAGE auto& [PENSTOCK_NAMES_##n] = t;  \
-    return std::bool_constant<requires { std::tie(PENSTOCK_NAMES_##n); }>(); \
+#define PENSTOCK_CAN_TIE(n)                                                       \
+  if constexpr (kCount == n) {                                                    \
+    [[maybe_unused]] PENSTOCK_NAMES_STORAGE auto& [PENSTOCK_NAMES_##n] = t;       \
+    return std::bool_constant<requires { TupleTypeOf()(PENSTOCK_NAMES_##n); }>(); \
   } else  // NOLINT(readability/braces)
   PENSTOCK_EACH_COUNT(PENSTOCK_CAN_TIE) { return std::false_type(); }
 #undef PENSTOCK_CAN_TIE
@@ -148,19 +156,27 @@ struct AnyBaseOf {
 template <class T>
 concept HasBase = requires { T{AnyBaseOf<T>{}}; };
 
+// Returns visit(fields...). It compiles faster than tie_fields().
+template <class T, class Visit>
+[[gnu::always_inline]] constexpr auto visit_fields(T& t, const Visit& visit) {
+  constexpr std::size_t kCount = field_count<std::remove_const_t<T>>();
+  static_assert(kCount <= kMaxFields);
+#define PENSTOCK_VISIT(n)             \
+  if constexpr (kCount == n) {        \
+    auto& [PENSTOCK_NAMES_##n] = t;   \
+    return visit(PENSTOCK_NAMES_##n); \
+  } else  // NOLINT(readability/braces)
+  PENSTOCK_EACH_COUNT(PENSTOCK_VISIT) { return visit(); }
+#undef PENSTOCK_VISIT
+}
+
 // Returns a tuple of references to the fields of `t`.
 template <class T>
 constexpr auto tie_fields(T& t) {
-  constexpr std::size_t kCount = field_count<std::remove_const_t<T>>();
-  static_assert(kCount <= kMaxFields);
-#define PENSTOCK_TIE(n)                  \
-  if constexpr (kCount == n) {           \
-    auto& [PENSTOCK_NAMES_##n] = t;      \
-    return std::tie(PENSTOCK_NAMES_##n); \
-  } else  // NOLINT(readability/braces)
-  PENSTOCK_EACH_COUNT(PENSTOCK_TIE) { return std::tuple<>(); }
-#undef PENSTOCK_TIE
+  return detail::visit_fields(t, [](auto&... fields) { return std::tie(fields...); });
 }
+template <class T>
+using TiedFields = typename decltype(detail::visit_fields(std::declval<T&>(), TupleTypeOf()))::type;
 
 #undef PENSTOCK_BRACES_1
 #undef PENSTOCK_BRACES_2

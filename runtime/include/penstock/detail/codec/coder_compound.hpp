@@ -13,13 +13,14 @@
 
 namespace penstock::detail {
 
-template <class T>
-auto fields_of(T& value) {
+template <class T, class Visit>
+[[gnu::always_inline]] inline auto visit_encoded_fields(T& value, const Visit& visit) {
   using Plain = std::remove_const_t<T>;
   if constexpr (HasFields<Plain>) {
-    return Plain::penstock_fields(value);
+    auto fields = Plain::penstock_fields(value);
+    return detail::apply(visit, fields);
   } else {
-    return tie_fields(value);
+    return detail::visit_fields(value, visit);
   }
 }
 
@@ -34,21 +35,31 @@ struct PartsOf<std::pair<First, Second>> {
   using Type = Types<First, Second>;
 };
 
+template <class T>
+struct EncodedFields : PartsOf<TiedFields<T>> {};
+template <HasFields T>
+struct EncodedFields<T> : PartsOf<std::remove_cvref_t<decltype(T::penstock_fields(std::declval<T&>()))>> {};
+
 template <class... Ts>
 consteval std::size_t sum_of_min_sizes(Types<Ts...>) {
   return (std::size_t{0} + ... + Coder<Ts>::kMinSize);
 }
 
-template <class Tuple>
-void encode_each(const Tuple& values, std::string& out) {
-  detail::apply([&](const auto&... value) { (Coder<std::remove_cvref_t<decltype(value)>>::encode(value, out), ...); },
-                values);
-}
+struct EncodeEach {
+  template <class... Ts>
+  void operator()(const Ts&... values) const {
+    (Coder<std::remove_cv_t<Ts>>::encode(values, out), ...);
+  }
+  std::string& out;
+};
 
-template <class Tuple>
-bool decode_each(Decoder& in, Tuple&& values) {
-  return detail::apply([&](auto&... value) { return (in.read(value) && ...); }, values);
-}
+struct DecodeEach {
+  template <class... Ts>
+  bool operator()(Ts&... values) const {
+    return (in.read(values) && ...);
+  }
+  Decoder& in;
+};
 
 template <class... Ts>
 void sign_each(Signature& out, [[maybe_unused]] std::string_view separator, Types<Ts...>) {
@@ -57,20 +68,20 @@ void sign_each(Signature& out, [[maybe_unused]] std::string_view separator, Type
 
 template <class T>
 struct Coder<T, Kind::kFields> {
-  using Parts = typename PartsOf<decltype(fields_of(std::declval<T&>()))>::Type;
+  using Parts = typename EncodedFields<T>::Type;
   static constexpr std::size_t kSum = sum_of_min_sizes(Parts{});
   static constexpr std::size_t kMinSize = kSum == 0 ? 1 : kSum;
 
   static void encode(const T& value, std::string& out) {
     if constexpr (kSum == 0) out.push_back('\0');
-    encode_each(fields_of(value), out);
+    detail::visit_encoded_fields(value, EncodeEach{out});
   }
   static bool decode(Decoder& in, T& out) {
     if constexpr (kSum == 0) {
       std::monostate nothing;
       return in.read(nothing);
     } else {
-      return decode_each(in, fields_of(out));
+      return detail::visit_encoded_fields(out, DecodeEach{in});
     }
   }
   static void sign(Signature& out) {
@@ -90,14 +101,14 @@ struct Coder<T, Kind::kTuple> {
 
   static void encode(const T& value, std::string& out) {
     if constexpr (kSum == 0) out.push_back('\0');
-    encode_each(value, out);
+    detail::apply(EncodeEach{out}, value);
   }
   static bool decode(Decoder& in, T& out) {
     if constexpr (kSum == 0) {
       std::monostate nothing;
       return in.read(nothing);
     } else {
-      return decode_each(in, out);
+      return detail::apply(DecodeEach{in}, out);
     }
   }
   static void sign(Signature& out) {

@@ -236,7 +236,8 @@ class Receiver<Derived, T, Passing::kRegister> : public Inlet<T> {
   }
 
  protected:
-  ~Receiver() = default;
+  [[gnu::always_inline]] Receiver() = default;
+  [[gnu::always_inline]] ~Receiver() = default;
 };
 
 template <class Derived, class T>
@@ -250,7 +251,8 @@ class Receiver<Derived, T, Passing::kReference> : public Inlet<T> {
   }
 
  protected:
-  ~Receiver() = default;
+  [[gnu::always_inline]] Receiver() = default;
+  [[gnu::always_inline]] ~Receiver() = default;
 };
 
 template <class Derived, class T>
@@ -261,7 +263,8 @@ class Receiver<Derived, T, Passing::kMove> : public Inlet<T> {
   }
 
  protected:
-  ~Receiver() = default;
+  [[gnu::always_inline]] Receiver() = default;
+  [[gnu::always_inline]] ~Receiver() = default;
 };
 
 }  // namespace penstock::detail

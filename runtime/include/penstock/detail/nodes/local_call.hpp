@@ -35,7 +35,7 @@ T keep(U&& value) {
 
 // `value` is a const T& or T&&. It is copied or moved only if the function needs an rvalue.
 template <class F, class U>
-decltype(auto) call_with(const F& function, U&& value) {
+[[gnu::always_inline]] inline decltype(auto) call_with(const F& function, U&& value) {
   using T = std::remove_cvref_t<U>;
   if constexpr (!ElementCall<F, T>::kOk) {
     return typename ElementCall<F, T>::Raw();  // the error was reported already

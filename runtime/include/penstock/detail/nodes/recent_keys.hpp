@@ -69,8 +69,9 @@ class RecentKeys {
 
   // Saves the keys that were used since the last snapshot, which are the most recent ones, with write(value). Or loads
   // all keys: read(key) must use() the key.
-  void saves(SavedState& saved, const SavedValues<Key>& keys, absl::FunctionRef<void(Value&)> write,
-             absl::FunctionRef<void(const Key&)> read, EqualKeys equal = EqualKeys::kRefuse) {
+  template <class Write, class Read>
+  void saves(SavedState& saved, const SavedValues<Key>& keys, const Write& write, const Read& read,
+             EqualKeys equal = EqualKeys::kRefuse) {
     rows_.reorder();
     for (Slot* slot = newest_; slot != nullptr && slot->row.has_changed(); slot = slot->older)
       rows_.put_before(slot->row);

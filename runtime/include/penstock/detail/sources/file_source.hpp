@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <typeinfo>
 #include <utility>
 
 #include "penstock/detail/sources/coroutine_source.hpp"
@@ -58,15 +59,18 @@ struct FileSetup {
     if constexpr (requires { options.file_name; }) file_name = options.file_name;
   }
 
+  // Throws Error if file_name belongs to another type.
+  void check_record_type(const std::type_info& type) const;
+
   // The start of error messages, such as "from_csv('a.csv')".
   std::string subject() const { return subject_of(path); }
-  std::string subject_of(const std::string& file) const { return std::string(kind) + "('" + file + "')"; }
+  std::string subject_of(const std::string& file) const;
 };
 
 class FileSource : public CoroutineNode {
  public:
   // Throws Error for invalid options.
-  FileSource(const NodeContext& context, FileSetup setup);
+  FileSource(const NodeContext& context, FileSetup&& setup);
   ~FileSource() override;
 
   void start_source() override;
@@ -139,9 +143,7 @@ void renew_element(void* element) {
 
 template <class T>
 Source<T> make_file_source(FileSetup setup) {
-  if (setup.file_name.owner != nullptr && *setup.file_name.owner != typeid(T))
-    throw Error(setup.subject() +
-                ": the option file_name is a member of another type. Use a member of the record itself");
+  setup.check_record_type(typeid(T));
   setup.renew = &renew_element<T>;
   auto context = NodeContext::fresh();
   GraphHold hold(context.graph);

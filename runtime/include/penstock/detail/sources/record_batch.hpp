@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 namespace penstock::detail {
 
@@ -69,21 +70,24 @@ template <class T>
 class RecordBatchOf final : public RecordBatch {
  public:
   RecordBatchOf() : RecordBatch(sizeof(T)) {}
+  RecordBatchOf(const RecordBatchOf&) = delete;
+  RecordBatchOf& operator=(const RecordBatchOf&) = delete;
+  ~RecordBatchOf() override { delete[] array_; }
 
  private:
   void* renew(std::size_t count, [[maybe_unused]] bool reuses) override {
     if constexpr (std::is_nothrow_move_assignable_v<T> && (std::is_aggregate_v<T> || std::is_same_v<T, std::string>)) {
       if (reuses) {
-        T* const first = array_.get();
+        T* const first = array_;
         for (std::size_t i = 0; i < count; ++i) first[i] = T();
         return first;
       }
     }
-    array_.reset(new T[count]());
-    return array_.get();
+    delete[] std::exchange(array_, new T[count]());
+    return array_;
   }
 
-  std::unique_ptr<T[]> array_;
+  T* array_ = nullptr;  // owned; see owned.hpp for the cost of std::unique_ptr
 };
 
 // The fast way to read records. Its user calls next() of the same object if peek() finds none.

@@ -1,6 +1,7 @@
 // The part of SavedTable that does not depend on the type of its values.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "penstock/detail/owned.hpp"
@@ -31,6 +32,16 @@ class SavedRows {
   // for all changed rows, from the last to the first.
   void reorder();
   void put_before(SavedRow& row);
+
+ protected:
+  // Compiles faster than two FunctionRefs.
+  struct Calls {
+    const void* write;
+    void (*call_write)(const void* write, SavedRow& row);
+    const void* read;
+    void (*call_read)(const void* read);
+  };
+  void saves_with(SavedState& saved, std::size_t size, const Calls& calls, EqualKeys equal);
 
  private:
   friend class penstock::SavedState;

@@ -42,10 +42,20 @@ class SavedTable : public SavedRows {
 
   // Saves the changed rows with write(), or calls read() for each row of the file. read() must create one Row, unless it has
   // one with that key. `size` is the number of rows that the node has.
-  void saves(SavedState& saved, std::size_t size, absl::FunctionRef<void(V&)> write, absl::FunctionRef<void()> read,
+  template <class Write, class Read>
+  void saves(SavedState& saved, std::size_t size, const Write& write, const Read& read,
              EqualKeys equal = EqualKeys::kRefuse) {
-    saved.rows(
-        *this, size, [write](SavedRow& row) { write(static_cast<Row&>(row).value_); }, read, equal);
+    saves_with(saved, size, {&write, &call_write<Write>, &read, &call_read<Read>}, equal);
+  }
+
+ private:
+  template <class Write>
+  static void call_write(const void* write, SavedRow& row) {
+    (*static_cast<const Write*>(write))(static_cast<Row&>(row).value_);
+  }
+  template <class Read>
+  static void call_read(const void* read) {
+    (*static_cast<const Read*>(read))();
   }
 };
 

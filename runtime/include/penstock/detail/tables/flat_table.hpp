@@ -84,8 +84,14 @@ class FlatTable {
   void clear() { *this = FlatTable(); }
 
  protected:
+  // Compiles faster than a std::pair.
+  struct Found {
+    iterator first;
+    bool second;  // whether the entry is new
+  };
+
   template <class... Parts>
-  std::pair<iterator, bool> find_or_add(const K& key, Parts&&... parts) {
+  Found find_or_add(const K& key, Parts&&... parts) {
     const std::uint32_t hash = hash_of_key(key);
     const SlabId known = id_of(key, hash);
     if (known != kNoSlabId) return {{entries_, known}, false};
@@ -121,6 +127,13 @@ class FlatTable {
   Slabs<Entry> entries_;
 };
 
+// Initialises a V with the result of make(), without moving it.
+template <class V, class Make>
+struct MadeInPlace {
+  operator V() const { return make(); }  // NOLINT(google-explicit-constructor)
+  Make& make;
+};
+
 template <class K, class V>
 class FlatMap : public FlatTable<K, std::pair<const K, V>> {
  public:
@@ -129,9 +142,16 @@ class FlatMap : public FlatTable<K, std::pair<const K, V>> {
   template <class Key, class... Parts>
     requires std::same_as<std::remove_cvref_t<Key>, K>
   auto try_emplace(Key&& key, Parts&&... parts) {
-    // NOLINTNEXTLINE(bugprone-use-after-move): the tuple holds a reference, and the key moves after the search
-    return this->find_or_add(key, std::piecewise_construct, std::forward_as_tuple(std::forward<Key>(key)),
-                             std::forward_as_tuple(std::forward<Parts>(parts)...));
+    // Tuples of the parts would take long to compile.
+    if constexpr (sizeof...(Parts) == 0) {
+      return this->find_or_add(key, std::piecewise_construct, std::forward_as_tuple(std::forward<Key>(key)),
+                               std::tuple<>());
+    } else if constexpr (sizeof...(Parts) == 1) {
+      return this->find_or_add(key, std::forward<Key>(key), std::forward<Parts>(parts)...);
+    } else {
+      const auto make = [&] { return V(std::forward<Parts>(parts)...); };
+      return this->find_or_add(key, std::forward<Key>(key), MadeInPlace<V, decltype(make)>{make});
+    }
   }
 };
 

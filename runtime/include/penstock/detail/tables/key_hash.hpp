@@ -75,7 +75,7 @@ consteval Insight insight_into() {
   } else if constexpr (PlainStruct<T>) {
     return []<class... Field>(std::tuple<Field&...>*) {
       return std::min({Insight::kParts, insight_into<Field, kDepth - 1>()...});
-    }(static_cast<decltype(tie_fields(std::declval<T&>()))*>(nullptr));
+    }(static_cast<TiedFields<T>*>(nullptr));
   } else {
     return Insight::kNone;
   }
@@ -127,8 +127,9 @@ class KeyHasher {
     } else if constexpr (std::is_floating_point_v<T>) {
       add_bits(std::bit_cast<std::uint64_t>(static_cast<double>(part)));
     } else if constexpr (std::is_same_v<T, std::chrono::year_month_day>) {
-      add(std::tuple(static_cast<int>(part.year()), static_cast<unsigned>(part.month()),
-                     static_cast<unsigned>(part.day())));
+      add(static_cast<int>(part.year()));
+      add(static_cast<unsigned>(part.month()));
+      add(static_cast<unsigned>(part.day()));
     } else if constexpr (kIsDuration<T>) {
       add(part.count());
     } else if constexpr (kIs<T, std::chrono::time_point>) {

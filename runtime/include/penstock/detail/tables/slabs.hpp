@@ -92,7 +92,7 @@ class Slabs : public SlabPool {
     return *this;
   }
   [[gnu::noinline]] ~Slabs() {
-    for (SlabId id = next(0); id != kNoSlabId; id = next(id + 1)) std::destroy_at(address(id));
+    for (SlabId id = next(0); id != kNoSlabId; id = next(id + 1)) address(id)->~T();
   }
 
   T& operator[](SlabId id) const { return *address(id); }
@@ -112,7 +112,7 @@ class Slabs : public SlabPool {
 
   void erase(SlabId id) {
     slabs_[id / kWidth].live &= ~bit(id);
-    std::destroy_at(address(id));
+    address(id)->~T();
     give_back(id);
   }
 

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/owned.hpp"
+
 namespace penstock::detail {
 
 // Equal entries are in the order of their insertion. A single entry needs no allocation.
@@ -149,7 +151,7 @@ class SortedRuns {
 
   [[gnu::noinline]] void split(Run* run) {
     if (!many_) {
-      auto runs = std::make_unique<Runs>();
+      Owned<Runs> runs(new Runs());
       runs->items.reserve(4);
       run = &runs->items.emplace_back(std::exchange(run_, {}));
       many_ = std::move(runs);
@@ -173,7 +175,7 @@ class SortedRuns {
   // The entries are in one of these. No run is empty.
   Entry only_ = {};
   mutable Run run_;
-  std::unique_ptr<Runs> many_;
+  Owned<Runs> many_;
   std::size_t size_ = 0;
 };
 

@@ -50,7 +50,8 @@ class ByEventTime {
     return items_[id].take();
   }
 
-  void saves(SavedState& saved, absl::FunctionRef<void(const Item&)> write, absl::FunctionRef<Item()> read) {
+  template <class Write, class Read>
+  void saves(SavedState& saved, const Write& write, const Read& read) {
     const auto write_entry = [&](Timed<Item>& entry) {
       saved.numbers(entry.time);
       write(entry.item);

@@ -21,6 +21,7 @@
 #include "penstock/detail/codec/codec_kind.hpp"
 #include "penstock/detail/graph/stamp.hpp"
 #include "penstock/detail/nodes/aggregate_name.hpp"
+#include "penstock/detail/time/grid.hpp"
 #include "penstock/nodes/window.hpp"
 
 namespace penstock::detail {
@@ -226,14 +227,11 @@ struct Fold<T, CollectAll, kMerges> {
     copy_to_end(older.times, newer.times);
   }
   Result result(State& state, bool last) const {
-    if (std::ranges::is_sorted(state.times)) return last ? std::move(state.elements) : Result(state.elements);
-    std::vector<std::pair<EventNanos, std::size_t>> order;
-    order.reserve(state.times.size());
-    for (const EventNanos time : state.times) order.emplace_back(time, order.size());
-    std::ranges::sort(order);
+    const std::vector<std::size_t> order = order_of_times(state.times);
+    if (order.empty()) return last ? std::move(state.elements) : Result(state.elements);
     Result sorted;
     sorted.reserve(order.size());
-    for (const auto& [time, index] : order) sorted.push_back(state.elements.at(index));  // may be from a file
+    for (const std::size_t index : order) sorted.push_back(state.elements.at(index));  // may be from a file
     return sorted;
   }
   static std::string name() { return "collect"; }

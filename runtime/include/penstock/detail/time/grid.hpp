@@ -59,8 +59,13 @@ class Grid {
 
 // The addresses of windows. They have no type, so that all nodes share this code.
 using WindowList = std::vector<void*>;
+WindowList window_list(std::size_t size);
+WindowList take_windows(WindowList& list);
 void append_window(WindowList& list, void* window);
 void erase_window(WindowList& list, void* window);
+
+// Returns the indexes in the order of their times, or none if the times are sorted already.
+std::vector<std::size_t> order_of_times(const std::vector<EventNanos>& times);
 
 // The errors of windows whose aggregate has thrown. Such a window has no result.
 class FailedWindows {

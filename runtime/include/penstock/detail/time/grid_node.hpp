@@ -78,7 +78,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
           Pane& pane = pane_of(static_cast<std::int64_t>(saved.number(0)));
           saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
           const K key = windows.keys.read();
-          if (!pane.windows.contains(key)) open(pane, key, windows.read());
+          if (!has_window(pane, key)) open(pane, key, windows.read());
         });
     slices_.saves(saved, grid_, windows);
     this->end_saving(saved);
@@ -210,11 +210,12 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     if (this->figures_.open() + missing <= grid_.options.max_windows) return;
     for (Pane* pane = panes_.from(numbers.first); pane != nullptr && pane->number <= numbers.last;
          pane = panes_.after(pane))
-      missing -= pane->windows.contains(key) ? 1 : 0;
+      missing -= has_window(*pane, key) ? 1 : 0;
     this->require_room(missing);
   }
 
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): it moves the window
+  [[gnu::noinline]] static bool has_window(const Pane& pane, const K& key) { return pane.windows.contains(key); }
+
   Window& open(Pane& pane, const K& key, Window window) {
     Entry& entry = *pane.windows.try_emplace(key, rows_, std::move(window), pane.number).first;
     this->figures_.set_open(this->figures_.open() + 1);
@@ -255,7 +256,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   [[gnu::noinline]] void push_all(DueResults<Out>& due, Delivery& delivery) { due.push(*this, delivery); }
 
-  void emit_until(EventNanos watermark, Delivery& delivery) {
+  [[gnu::noinline]] void emit_until(EventNanos watermark, Delivery& delivery) {
     for (Pane* pane = panes_.from(next_); pane != nullptr && pane->end <= watermark; pane = panes_.from(next_)) {
       next_ = pane->number + 1;
       if (!pane->is_emitted) emit(*pane, delivery);
@@ -270,7 +271,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     FailedWindows failures;
     take_slices(pane, failures);
     slices_.drop_until(pane.number);
-    WindowList order(pane.windows.size());
+    WindowList order = window_list(pane.windows.size());
     void** next = order.data();
     for (auto& window : pane.windows) *next++ = &window;
     if (this->is_dropped(pane.end)) {
@@ -293,7 +294,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     aim_ = earlier_aim_ = {};
     DueResults<Out> due;
     for (Pane* pane = panes_.from(next_); pane != nullptr; pane = panes_.after(pane)) {
-      WindowList order = std::exchange(pane->unreported, {});
+      WindowList order = take_windows(pane->unreported);
       for (void* const window : order) entry_at(window).second.change().window.is_reported = 1;
       add_results({*this, delivery, &due}, *pane, order, delivery);
     }

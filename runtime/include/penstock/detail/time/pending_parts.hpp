@@ -35,7 +35,7 @@ consteval bool is_exact_value() {
   } else if constexpr (PlainStruct<T>) {
     return []<class... Field>(std::tuple<Field&...>*) {
       return (is_exact_value<Field, kDepth - 1>() && ...);
-    }(static_cast<decltype(tie_fields(std::declval<T&>()))*>(nullptr));
+    }(static_cast<TiedFields<T>*>(nullptr));
   } else {
     return insight_into<T>() == Insight::kFull;
   }

@@ -80,7 +80,12 @@ class DueResults {
   }
 
  private:
-  std::vector<std::pair<Out, Stamp>> all_;
+  struct Due {
+    Due(Out&& its_value, Stamp&& its_stamp) : value(std::move(its_value)), stamp(std::move(its_stamp)) {}
+    Out value;
+    Stamp stamp;
+  };
+  std::vector<Due> all_;
 };
 
 }  // namespace detail

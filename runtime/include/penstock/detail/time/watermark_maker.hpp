@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/detail/time/nanos.hpp"
 
 namespace penstock::detail {
@@ -74,15 +75,15 @@ class WatermarkMaker : public NodeBase {
 
   const EventTimeOptions options_;
   const std::shared_ptr<ClockFacts> facts_;
-  std::unique_ptr<BacklogWait> backlog_;  // with any_order
-  bool may_wait_ = options_.any_order;    // for a backlog
-  EventNanos followed_ = kUntimed;        // the time that the watermark follows
-  std::atomic<bool> sees_all_{false};     // advance() also needs the elements that are not the newest
+  Owned<BacklogWait> backlog_;          // with any_order
+  bool may_wait_ = options_.any_order;  // for a backlog
+  EventNanos followed_ = kUntimed;      // the time that the watermark follows
+  std::atomic<bool> sees_all_{false};   // advance() also needs the elements that are not the newest
   EventNanos newest_ = kUntimed;
   EventNanos checked_until_ = kUntimed;
   std::atomic<EventNanos> watermark_{kUntimed};
   EventNanos before_end_ = kUntimed;
-  std::unique_ptr<PartitionTimes> own_partitions_;
+  Owned<PartitionTimes> own_partitions_;
   std::atomic<PartitionTimes*> partitions_{nullptr};  // elements may pass while it is set
   bool has_warned_ = false;
   bool has_warned_of_partitions_ = false;

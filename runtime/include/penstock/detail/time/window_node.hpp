@@ -66,7 +66,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     Upstreams::mark_now(mark, delivery);
     if (mark.is_cut()) report_errors_of_parts(delivery);
   }
-  void flush(Delivery& delivery) {
+  [[gnu::noinline]] void flush(Delivery& delivery) {
     on_watermark(kEndOfTime, delivery);
     late_.finish();
   }

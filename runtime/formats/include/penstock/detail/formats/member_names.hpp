@@ -36,9 +36,22 @@ struct MemberAddress {
   const M* member;
 };
 
+// Returns the address of the field that follows those with these indexes.
+template <class Indexes>
+struct AddressAfter;
+template <std::size_t... kIndex>
+struct AddressAfter<std::index_sequence<kIndex...>> {
+  template <class M>
+  static constexpr M* pick(std::enable_if_t<kIndex + 1 != 0, const volatile void*>... /*earlier*/, M* field,
+                           const auto*... /*later*/) {
+    return field;
+  }
+  constexpr auto* operator()(auto&... fields) const { return pick(std::addressof(fields)...); }
+};
+
 template <class T, std::size_t kIndex>
 constexpr auto member_address() {
-  const auto* const member = std::addressof(std::get<kIndex>(tie_fields(kSampleOf<T>.value)));
+  const auto* const member = detail::visit_fields(kSampleOf<T>.value, AddressAfter<std::make_index_sequence<kIndex>>());
   return MemberAddress<std::remove_cvref_t<decltype(*member)>>{member};
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "penstock/detail/nodes/text_file.hpp"
+#include "penstock/detail/owned.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock::detail {
@@ -30,7 +31,8 @@ class RecordFile {
   };
 
   // Throws Error if the file cannot be opened, or has another header.
-  explicit RecordFile(Setup setup, bool has_finite_input = false);
+  explicit RecordFile(const Setup& setup, bool has_finite_input = false);
+  ~RecordFile();
 
   // These throw Unavailable.
   void write(const void* record, const Token& token, const Loop* loop);
@@ -47,16 +49,16 @@ class RecordFile {
 
  private:
   const Setup setup_;
-  std::unique_ptr<TextFile> file_;
+  Owned<TextFile> file_;
   std::string line_;
 };
 
 template <class T>
 class RecordSink : public Operator<RecordSink<T>, T, Nothing>, public EncodingSink {
  public:
-  RecordSink(NodeContext context, RecordFile::Setup setup, NodeBase& upstream)
+  RecordSink(NodeContext context, const RecordFile::Setup& setup, NodeBase& upstream)
       : Operator<RecordSink, T, Nothing>(std::move(context), setup.kind, kConsumingNode),
-        file_(std::move(setup), has_finite_input(upstream)) {
+        file_(setup, has_finite_input(upstream)) {
     declare_output(*this, file_.path());
     file_.set_sink(*this);
   }

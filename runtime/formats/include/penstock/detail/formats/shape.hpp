@@ -16,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "penstock/detail/formats/enum_names.hpp"
 #include "penstock/detail/formats/member_names.hpp"
+#include "penstock/detail/invoke.hpp"
 
 namespace penstock {
 template <class V>
@@ -60,12 +61,19 @@ struct Shape {
   using Fill = absl::FunctionRef<void(void* key, void* item)>;
   using Visit = absl::FunctionRef<void(const void* key, const void* item)>;
 
+  // A template, because a std::span takes long to compile and only the library needs it.
+  template <class Member = const MemberShape>
+  std::span<Member> members() const {
+    return {first_member(), member_count};
+  }
+
   Kind kind = Kind::kOther;
   std::size_t size = 0;    // in bytes: of a number, of the ticks of a time, or of an item of an array
   std::int64_t count = 0;  // the nanoseconds of a tick, or the items of an array
   ShapeOf item = nullptr;
   ShapeOf key = nullptr;
-  std::span<const MemberShape> (*members)() = nullptr;
+  const MemberShape* (*first_member)() = nullptr;
+  std::size_t member_count = 0;
   // For optionals, lists and maps.
   void (*clear)(void* all) = nullptr;
   void (*add)(void* all, Fill fill) = nullptr;
@@ -140,16 +148,16 @@ inline constexpr bool kIsCell = shape_kind<T>() < Shape::Kind::kOptional;
 template <class T>
 inline constexpr bool kIsCell<std::optional<T>> = shape_kind<T>() < Shape::Kind::kOptional;
 
-template <class T>
-constexpr auto tie_members(const T& value) {
+template <class T, class Visit>
+auto visit_members(const T& value, const Visit& visit) {
   if constexpr (shape_kind<T>() == Shape::Kind::kTuple) {
-    return std::apply([](const auto&... members) { return std::tie(members...); }, value);
+    return detail::apply(visit, value);
   } else {
-    return tie_fields(value);
+    return detail::visit_fields(value, visit);
   }
 }
 template <class T>
-using MembersOf = decltype(tie_members(std::declval<const T&>()));
+using MembersOf = typename decltype(detail::visit_members(std::declval<const T&>(), TupleTypeOf()))::type;
 template <class T, std::size_t kIndex>
 using MemberOf = std::remove_cvref_t<std::tuple_element_t<kIndex, MembersOf<T>>>;
 
@@ -164,13 +172,15 @@ std::string_view name_of_member() {
 
 // Only the addresses of the sample are used, so it is not constructed.
 template <class T, ShapeUse kUse, std::size_t... kIndex>
-std::span<const MemberShape> members_of() {
+const MemberShape* members_of() {
   alignas(T) static char sample[sizeof(T)];
-  [[maybe_unused]] const auto members = tie_members(*reinterpret_cast<const T*>(sample));
-  static const std::array<MemberShape, sizeof...(kIndex)> kMembers{
-      MemberShape{name_of_member<T, kIndex>(), &shape_of<MemberOf<T, kIndex>, kUse>,
-                  reinterpret_cast<const char*>(std::addressof(std::get<kIndex>(members))) - sample}...};
-  return kMembers;
+  using Members = std::array<MemberShape, sizeof...(kIndex)>;
+  static const Members kMembers =
+      detail::visit_members(*reinterpret_cast<const T*>(sample), [](const MemberOf<T, kIndex>&... members) {
+        return Members{MemberShape{name_of_member<T, kIndex>(), &shape_of<MemberOf<T, kIndex>, kUse>,
+                                   reinterpret_cast<const char*>(std::addressof(members)) - sample}...};
+      });
+  return kMembers.data();
 }
 
 template <class T>
@@ -237,7 +247,8 @@ consteval Shape make_shape() {
     }
   } else if constexpr (kKind == Is::kStruct || kKind == Is::kTuple) {
     shape.is_window = kIs<T, WindowResult> || kIs<T, KeyedWindowResult>;
-    shape.members = []<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
+    shape.member_count = std::tuple_size_v<MembersOf<T>>;
+    shape.first_member = []<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
       return &members_of<T, kUse, kIndex...>;
     }(std::make_index_sequence<std::tuple_size_v<MembersOf<T>>>());
   } else if constexpr (kKind == Is::kJson) {
