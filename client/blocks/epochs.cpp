@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "penstock/detail/folding_nodes.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
 #include "penstock/detail/time/watermark_maker.hpp"
 
@@ -31,6 +32,29 @@ struct SentRules {
 };
 
 }  // namespace
+
+BlockFolder::BlockFolder() = default;
+BlockFolder::~BlockFolder() = default;
+
+void BlockFolder::add_entry(void* entry, bool is_exact) {
+  order_.push_back(entry);
+  if (!is_exact) listed_.emplace_back();
+}
+
+void BlockFolder::append_listed(std::size_t position, std::string& out) const { out += listed_[position]; }
+
+void BlockFolder::clear_entries() {
+  order_.clear();
+  listed_.clear();
+}
+
+void GroupHead::write(std::string& out) const {
+  const std::uint64_t words[] = {elements * 2 + (newest != kUntimed ? 1 : 0), static_cast<std::uint64_t>(oldest),
+                                 static_cast<std::uint64_t>(newest)};
+  out.append(reinterpret_cast<const char*>(words), newest != kUntimed ? sizeof words : sizeof words[0]);
+}
+
+bool is_never_rounded(std::string (*signature)()) { return !may_be_rounded(signature()); }
 
 bool may_be_rounded(std::string_view signature) {
   const auto has = [signature](std::string_view part) { return signature.find(part) != std::string_view::npos; };

@@ -53,6 +53,8 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
   client.port()->watch(graph());
 }
 
+Scatter::~Scatter() = default;
+
 void Scatter::pass_open_run() {
   if (!cluster_stayed_in_parent()) gate_->flush();
 }

@@ -61,6 +61,11 @@ RecordFile::RecordFile(const Setup& setup, bool has_finite_input) : setup_(setup
 
 RecordFile::~RecordFile() = default;
 
+void RecordFile::end(NodeBase& sink, Delivery& delivery) {
+  call_user(
+      sink, delivery, [&] { file_->end(sink); }, [] {});
+}
+
 void RecordFile::saves(SavedState& saved) {
   if (!setup_.header.empty()) saved.setting("header", setup_.header);
   file_->saves(saved);

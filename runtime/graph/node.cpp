@@ -59,6 +59,23 @@ NodeMeter& NodeBase::need_meter() {
   return *meter();
 }
 
+void NodeBase::start() {}
+void NodeBase::dismantle() {}
+const char* NodeBase::why_no_retry() const { return nullptr; }
+std::vector<NodePtr> NodeBase::hidden_nodes() { return {}; }
+void NodeBase::wants_elements() {}
+NodeBase::Holdup NodeBase::holdup() const { return {}; }
+bool NodeBase::refuse_vain_waits() { return false; }
+std::size_t NodeBase::unflushed_elements() const { return 0; }
+void NodeBase::flush_in_cycle(Delivery&) {}
+bool NodeBase::has_final_flush() const { return false; }
+void NodeBase::hold_until_emitted(Delivery&) {}
+void NodeBase::change_timing(Timing&) const {}
+void NodeBase::report(NodeReport&) const {}
+void NodeBase::on_restored(Delivery&) {}
+void NodeBase::before_exit(Delivery&) {}
+void NodeBase::set_name(std::string name) { life_->set_name(std::move(name)); }
+
 std::vector<Upstreams*> NodeBase::inlets() {
   if (auto* inlet = dynamic_cast<Upstreams*>(this)) return {inlet};
   return {};

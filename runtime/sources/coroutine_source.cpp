@@ -228,6 +228,23 @@ void CoroutineNode::note_end_of_backlog() {
   if (!finite_ && !is_behind_.value_or(false) && pace_->catch_up()) graph()->announce(Graph::Change::kSources);
 }
 
+NodeBase::Holdup CoroutineNode::holdup() const {
+  return {.why = nullptr, .from_outside = has_coroutine() && !delivering_};
+}
+void CoroutineNode::stop_source() { stop(true); }
+void CoroutineNode::stop_unheard() { stop(false); }
+bool CoroutineNode::is_running() const { return wanted_ || *is_ending_; }
+bool CoroutineNode::is_finite() const { return finite_; }
+bool CoroutineNode::has_failed() const { return has_failed_; }
+std::shared_ptr<SourcePace> CoroutineNode::pace() const { return pace_; }
+const SourceProgress* CoroutineNode::progress() const { return &progress_; }
+std::shared_ptr<Partitions> CoroutineNode::partitions() const { return partitions_; }
+bool CoroutineNode::may_emit() const { return has_coroutine(); }
+bool CoroutineNode::has_nothing_to_give() const {
+  return has_coroutine() && (partitions_ || !(emitting_ || is_behind_.value_or(false)));
+}
+bool CoroutineNode::knows_its_backlog() const { return has_coroutine() && (partitions_ || is_behind_.has_value()); }
+
 void CoroutineNode::start_source() {
   refuse_own_output(*this);
   if (on_start_) on_start_();

@@ -73,6 +73,8 @@ FileSource::FileSource(const NodeContext& context, FileSetup&& setup)
 
 FileSource::~FileSource() = default;
 
+void FileSource::interrupt_reading() { interrupt(Flight(graph())); }
+
 // It decides as late as possible, because the program may create the file or folder after the source.
 FileInput& FileSource::input() {
   std::call_once(chosen_, [this] {

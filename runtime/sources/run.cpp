@@ -285,6 +285,10 @@ class Runner {
   const std::shared_ptr<RunBell> bell_ = std::make_shared<RunBell>();
 };
 
+int run_sources(std::initializer_list<NodeHandle> nodes, const RunOptions& options) {
+  return run_sources(std::vector<NodeHandle>(nodes), options);
+}
+
 int run_sources(const std::vector<NodeHandle>& nodes, const RunOptions& options) {
   Runner runner(nodes);
   return options.progress ? runner.run_with_progress() : runner.run();

@@ -453,6 +453,8 @@ class DistributedStream : public detail::NotOnFutures<T> {
   template <class Join, class... Others>
   auto joined(detail::JoinErrors errors, const Join& join, const Others&... others) const;
 
+  Stream<T> gather_from_workers(GatherOptions options) const;
+
   struct Local : detail::Counted {
     explicit Local(Stream<T>&& given) : stream(std::move(given)) {}
     const Stream<T> stream;

@@ -36,6 +36,7 @@
 #pragma once
 
 #include <concepts>
+#include <initializer_list>
 #include <vector>
 
 #include "penstock/detail/stream_class.hpp"
@@ -57,6 +58,7 @@ struct FirstOfRun {
 };
 
 int run_sources(const std::vector<NodeHandle>& nodes, const RunOptions& options = {});
+int run_sources(std::initializer_list<NodeHandle> nodes, const RunOptions& options = {});  // compiles faster
 
 }  // namespace detail
 

@@ -27,8 +27,8 @@ struct BlockStage {
 };
 
 template <class T>
-[[gnu::noinline, gnu::visibility("hidden")]] void encode_record(const Value& record, std::string& out) {
-  penstock::encode(record.get<T>(), out);
+[[gnu::noinline, gnu::visibility("hidden")]] void encode_out_of_line(const T& value, std::string& out) {
+  penstock::encode(value, out);
 }
 
 template <class T>
@@ -36,7 +36,7 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   using Argument = BlockStage;
   using Result = BlockStage;
 
-  static std::string function(std::string_view /*constants*/) { return "block"; }
+  [[gnu::cold]] static std::string function(std::string_view /*constants*/) { return "block"; }
   static std::string signature() {
     return Signature::of([](Signature& out) { out.text("block").add<T>(); });
   }
@@ -44,7 +44,8 @@ struct [[gnu::visibility("hidden")]] BlockTaskOf : Registered<BlockTaskOf<T>>, B
   static void call(const void* bound, Value& value) {
     if (bound == nullptr) return tally(value);
     RecordBatchOf<T> batch;
-    run(bound, value, batch, &encode_record<T>);
+    run(bound, value, batch,
+        [](const Value& record, std::string& out) { detail::encode_out_of_line(record.get<T>(), out); });
   }
 };
 

@@ -192,7 +192,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
   ~ScatterNode() override { pass_open_run(); }
   NodeBase& node() override { return *this; }
 
-  void receive(const T& value, Delivery& delivery) {
+  [[gnu::noinline]] void receive(const T& value, Delivery& delivery) {
     check_cluster();
     Origin origin;
     if constexpr (!std::is_same_v<Key, NoKey>) {
@@ -203,7 +203,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
       if (keeps_elements()) [[unlikely]]
         origin.element = kept(std::any(std::in_place_type<T>, value));
     }
-    enter([&value](std::string& bytes) { encode(value, bytes); }, std::move(origin), delivery);
+    enter([&value](std::string& bytes) { detail::encode_out_of_line(value, bytes); }, std::move(origin), delivery);
   }
 
   void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
@@ -231,7 +231,7 @@ class GatherNode : public Gather, public Outlet<T> {
     emit(ticket, nullptr, values.front(), delivery);
   }
 
-  void emit(const Ticket& ticket, const Cell* cell, std::string_view bytes, Delivery& delivery) {
+  [[gnu::noinline]] void emit(const Ticket& ticket, const Cell* cell, std::string_view bytes, Delivery& delivery) {
     ResultPlace<T> place;
     try {
       ::new (static_cast<void*>(std::addressof(place)))
@@ -267,7 +267,7 @@ template <class T>
 Stream<T> DistributedStream<T>::in_client() const {
   if (detail::OutletBase* const local = this->local_outlet())
     return Stream<T>(this->hold_, static_cast<detail::Outlet<T>*>(local));
-  Stream<T> gathered = gather();
+  Stream<T> gathered = gather_from_workers({});
   static_cast<detail::Gather&>(*gathered.pin()).set_inner();
   return gathered;
 }
@@ -288,6 +288,11 @@ Stream<T> DistributedStream<T>::gather(GatherOptions options) const {
     const Stream<T> here(this->hold_, static_cast<detail::Outlet<T>*>(local));
     return here.handle(here.template attach<detail::PassingGather<T>>());
   }
+  return gather_from_workers(options);
+}
+
+template <class T>
+Stream<T> DistributedStream<T>::gather_from_workers(GatherOptions options) const {
   auto& gathered = detail::make_node<detail::GatherNode<T>>(this->local_context(), this->port(), options.order);
   this->connect_to(gathered);
   if (options.order != Order::kArrival) gathered.keep_runs_short();

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/owned.hpp"
@@ -50,12 +51,21 @@ class BlockFolder {
   // The aggregate has thrown, and may have changed a partial result.
   struct Spoiled {};
 
-  virtual ~BlockFolder() = default;
+  BlockFolder();
+  virtual ~BlockFolder();
   // Throws Spoiled, or else nothing has changed.
   virtual void add(const Value& element, EventNanos time, const Place& place) = 0;
-  virtual std::size_t size() const = 0;
+  std::size_t size() const { return order_.size(); }
   // Encodes the partial results in the order of their first elements, and forgets them.
   virtual void move_to(std::string& out) = 0;
+
+ protected:
+  void add_entry(void* entry, bool is_exact);
+  void append_listed(std::size_t position, std::string& out) const;
+  void clear_entries();
+
+  std::vector<void*> order_;         // all entries, by their first elements
+  std::vector<std::string> listed_;  // unless it is exact: the encoded inputs after the first one
 };
 
 // ---- in the client
@@ -106,5 +116,6 @@ class FoldingWindows {
 
 // Whether values with this signature may contain floating-point numbers.
 bool may_be_rounded(std::string_view signature);
+bool is_never_rounded(std::string (*signature)());
 
 }  // namespace penstock::detail

@@ -90,7 +90,9 @@ class [[gnu::visibility("hidden")]] ClockOf final : public BlockClock {
   EventNanos time_of(const Value& element) const override {
     return nanos_of(detail::invoke(function_.get(), element.get<T>()));
   }
-  void encode(const Value& element, std::string& out) const override { encode_record<T>(element, out); }
+  void encode(const Value& element, std::string& out) const override {
+    detail::encode_out_of_line(element.get<T>(), out);
+  }
 
  private:
   Kept<F> function_;
@@ -136,11 +138,7 @@ class FoldingClockNode final : public EventTimeNode<T, F>, public FoldingClock {
 
 // A worker sends this after the key of each group. Totals have many groups and mostly no times, so these are optional.
 struct GroupHead {
-  void write(std::string& out) const {
-    const std::uint64_t words[] = {elements * 2 + (newest != kUntimed ? 1 : 0), static_cast<std::uint64_t>(oldest),
-                                   static_cast<std::uint64_t>(newest)};
-    out.append(reinterpret_cast<const char*>(words), newest != kUntimed ? sizeof words : sizeof words[0]);
-  }
+  void write(std::string& out) const;
   bool read(Decoder& in) {
     if (!in.read(elements) || (elements % 2 != 0 && !(in.read(oldest) && in.read(newest)))) return false;
     elements /= 2;
@@ -156,7 +154,7 @@ struct GroupHead {
 // So the worker then only lists the inputs of each key, and the client combines them.
 template <class F>
 bool folds_exactly() {
-  static const bool is_exact = !may_be_rounded(signature_of<typename F::Calculated>());
+  static const bool is_exact = is_never_rounded(&signature_of<typename F::Calculated>);
   return is_exact;
 }
 
@@ -185,7 +183,7 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
       const auto found = lane_->last_groups.find(key);
       Group* const group = found != lane_->last_groups.end() ? &found->second : nullptr;
       if (group == nullptr || time < group->from || time >= group->to) [[unlikely]]
-        return begin(key, {order_.size(), place.from, place.to, {time, time, 1}, fold_.get().first(input)});
+        return begin(key, found, {order_.size(), place.from, place.to, {time, time, 1}, fold_.get().first(input)});
       group->to = std::max(group->to, place.to);
       group->head = {std::min(group->head.oldest, time), std::max(group->head.newest, time), group->head.elements + 1};
       if (is_exact_) [[likely]]
@@ -196,18 +194,15 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
     }
   }
 
-  std::size_t size() const override { return order_.size(); }
-
   void move_to(std::string& out) override {
     for (const void* const address : order_) {
       const auto& [key, group] = *static_cast<const Entry*>(address);
       penstock::encode(key, out);
       group.head.write(out);
       penstock::encode(group.state, out);
-      if (!is_exact_) out += listed_[group.position];
+      if (!is_exact_) append_listed(group.position, out);
     }
-    order_.clear();
-    listed_.clear();
+    clear_entries();
     replaced_ = {};
     lanes_.clear();
     lane_ = nullptr;
@@ -226,15 +221,14 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
     KeyMap<K, Group> last_groups;
   };
 
-  [[gnu::noinline]] void begin(const K& key, Group&& group) {
+  [[gnu::noinline]] void begin(const K& key, auto last, Group&& group) {
     auto& groups = lane_->last_groups;
-    if (const auto last = groups.find(key); last != groups.end()) {
+    if (last != groups.end()) {
       const std::size_t position = last->second.position;
       order_[position] = &replaced_[replaced_.emplace(std::move(*last))];
       groups.erase(last);
     }
-    order_.push_back(&*groups.try_emplace(key, std::move(group)).first);
-    if (!is_exact_) listed_.emplace_back();
+    add_entry(&*groups.try_emplace(key, std::move(group)).first, is_exact_);
   }
 
   const bool is_exact_ = folds_exactly<F>();
@@ -243,8 +237,6 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
   NumberedList<Lane> lanes_;
   Lane* lane_ = nullptr;
   Slabs<Entry> replaced_;
-  std::vector<void*> order_;         // all entries, by their first elements
-  std::vector<std::string> listed_;  // unless it is exact: the encoded inputs after the first one
 };
 
 // Node is a GridNode, a SessionNode or a TotalNode.

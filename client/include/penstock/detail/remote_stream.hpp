@@ -36,6 +36,7 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
  public:
   static NodeContext context_for(const Client& client, const Shared<Graph>& graph);
   Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options);
+  ~Scatter() override;
   Holdup holdup() const override;
   void report(NodeReport& report) const override;
 

@@ -51,42 +51,42 @@ class NodeBase {
   NodeBase& operator=(const NodeBase&) = delete;
 
   // Called once, after the node was added to its graph. Starts timers, for example.
-  virtual void start() {}
+  virtual void start();
 
   // Called on the node's thread after the node was destroyed, normally just before the destructor. A coroutine that
   // still runs may have pinned the node; then the destructor runs later. Must release everything that waits in the
   // node.
-  virtual void dismantle() {}
+  virtual void dismantle();
 
   // Returns null if ErrorPolicy::retry() is possible. Otherwise returns the reason, which follows the node's name in
   // the error.
-  virtual const char* why_no_retry() const { return nullptr; }
+  virtual const char* why_no_retry() const;
 
   // Nodes whose errors belong to this one. on_error() sets their policy too.
-  virtual std::vector<NodePtr> hidden_nodes() { return {}; }
+  virtual std::vector<NodePtr> hidden_nodes();
 
   // Called when a dead-letter stream is connected, for nodes that normally do not see the elements.
-  virtual void wants_elements() {}
+  virtual void wants_elements();
   // Why elements, and therefore emits, are waiting in this node. Call it on the node's thread.
   struct Holdup {
     const char* why = nullptr;  // follows the node's name in a message; null: nothing waits
     bool from_outside = false;  // something outside the graph, such as a coroutine or the cluster, may end the wait
   };
-  virtual Holdup holdup() const { return {}; }
+  virtual Holdup holdup() const;
   // Called when waiting emits would wait forever, because no element can arrive at the other inputs. Makes them fail.
   // Returns false if none wait.
-  virtual bool refuse_vain_waits() { return false; }
+  virtual bool refuse_vain_waits();
 
   // The number of elements or open windows that only further elements or the end of the stream release. If it is not 0 when
   // the stream has ended, that is an error. Call it on the node's thread.
-  virtual std::size_t unflushed_elements() const { return 0; }
+  virtual std::size_t unflushed_elements() const;
   bool awaits_flush() const { return unflushed_elements() > 0 && !life_->has(NodeLife::kWithholdsResults); }
   // Emits these elements although the stream has not ended, because they may come back through a cycle.
-  virtual void flush_in_cycle(Delivery&) {}
+  virtual void flush_in_cycle(Delivery&);
   // Whether all elements that come after such a flush are late.
-  virtual bool has_final_flush() const { return false; }
+  virtual bool has_final_flush() const;
   // For a node with an incomplete batch: makes the delivery wait until that has left.
-  virtual void hold_until_emitted(Delivery&) {}
+  virtual void hold_until_emitted(Delivery&);
 
   // Called when the smallest watermark of the inputs has advanced, and sometimes again with the same one. Returns the
   // watermark to pass on: an earlier one if the node holds elements back, or kUntimed.
@@ -98,16 +98,16 @@ class NodeBase {
   }
   void renew_watermark(Delivery& delivery);
   // For nodes whose output has other times than their input. Called with shape_mutex(), on any thread.
-  virtual void change_timing(Timing&) const {}
+  virtual void change_timing(Timing&) const;
 
   // Adds the figures that only the node knows to a report for the dashboard. Called with shape_mutex(), on any thread.
-  virtual void report(NodeReport&) const {}
+  virtual void report(NodeReport&) const;
   // Says what persist() saves: see saved_state.hpp. It is called when the node passes a cut on.
   virtual void saves(SavedState& saved);
   // Called on the node's thread, after all nodes were loaded from a snapshot and before their first element.
-  virtual void on_restored(Delivery&) {}
+  virtual void on_restored(Delivery&);
   // Called on the node's thread when a signal ends run(), after the last snapshot. run() waits for the delivery.
-  virtual void before_exit(Delivery&) {}
+  virtual void before_exit(Delivery&);
   // Null unless the graph is persisted.
   Saving* saving() const { return saving_.load(std::memory_order_acquire); }
   // Takes ownership.
@@ -136,7 +136,7 @@ class NodeBase {
 
   // The name and the policy may change while elements pass.
   std::string name() const { return life_->name(); }
-  virtual void set_name(std::string name) { life_->set_name(std::move(name)); }
+  virtual void set_name(std::string name);
   void set_dead_letter(Inlet<Failure>* inlet);
   void set_error_kind(ErrorPolicy::Kind kind) { life_->set_error_kind(kind); }
   // Throws Error if the node cannot retry. A pause needs a loop, so a graph without one gets the default loop.

@@ -103,7 +103,8 @@ template <class R>
 struct penstock::Codec<penstock::detail::ExactSum<R>> {
   static void encode(const detail::ExactSum<R>& sum, std::string& out) { sum.encode(out); }
   static bool decode(Decoder& in, detail::ExactSum<R>& sum) { return sum.decode(in); }
-  static std::string signature() { return sizeof(R) == sizeof(double) ? "{f8;f8;}" : "{f16;f16;}"; }
+  static constexpr const char* kSignature = sizeof(R) == sizeof(double) ? "{f8;f8;}" : "{f16;f16;}";
+  static std::string signature() { return kSignature; }
 };
 
 // State files know a sum as a struct, so its signature lacks the prefix of other codecs.
@@ -111,5 +112,5 @@ template <class R>
 struct penstock::detail::Coder<penstock::detail::ExactSum<R>, penstock::detail::Kind::kUser> : Codec<ExactSum<R>> {
   using Parts = Types<>;
   static constexpr std::size_t kMinSize = 2 * sizeof(R);
-  static void sign(Signature& out) { out.text(Codec<ExactSum<R>>::signature()); }
+  static void sign(Signature& out) { out.text(Codec<ExactSum<R>>::kSignature); }
 };

@@ -73,4 +73,10 @@ void call_key(NodeBase& node, Delivery& delivery, const Key& key, const T& eleme
   }
 }
 
+// For searches that not every element needs. They share their code, which compiles faster.
+template <class Map, class K>
+[[gnu::noinline]] auto find_out_of_line(Map& map, const K& key) {
+  return map.find(key);
+}
+
 }  // namespace penstock::detail

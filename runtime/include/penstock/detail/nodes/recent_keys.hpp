@@ -80,7 +80,7 @@ class RecentKeys {
       write(entry.value);
     };
     rows_.saves(
-        saved, size(), write_entry, [&] { read(keys.read()); }, equal);
+        saved, size(), write_entry, [&] { read(static_cast<const Key&>(keys.read())); }, equal);
   }
 
  private:

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "penstock/detail/graph/timing.hpp"
+#include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/nodes/join_pause.hpp"
 #include "penstock/detail/nodes/row_origin.hpp"
 #include "penstock/nodes/options.hpp"
@@ -89,6 +89,8 @@ class TableLoad final : public JoinPause {
   std::optional<TimePoint> stopped_since_;  // of stopped_source()
 };
 
+void set_untimed(Timing& timing);
+
 // Keeps the times and watermarks of the table away from look_up().
 template <class Row>
 class TableNode : public Operator<TableNode<Row>, Row, Row> {
@@ -102,7 +104,7 @@ class TableNode : public Operator<TableNode<Row>, Row, Row> {
     this->push_down(std::forward<U>(row), delivery);
   }
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
-  void change_timing(Timing& timing) const override { timing = {.some_untimed = true}; }
+  void change_timing(Timing& timing) const override { set_untimed(timing); }
 };
 
 }  // namespace penstock::detail

@@ -55,25 +55,23 @@ class CoroutineNode : public NodeBase, public SourceControl {
   CoroutineNode(NodeContext context, const char* kind, const Options& options);
   ~CoroutineNode() override;
 
-  Holdup holdup() const override { return {.why = nullptr, .from_outside = has_coroutine() && !delivering_}; }
+  Holdup holdup() const override;
   void start_source() override;
-  void stop_source() override { stop(true); }
-  void stop_unheard() override { stop(false); }
-  bool is_running() const override { return wanted_ || *is_ending_; }
-  bool is_finite() const override { return finite_; }
+  void stop_source() override;
+  void stop_unheard() override;
+  bool is_running() const override;
+  bool is_finite() const override;
   PresentInput present_input() override;
-  bool has_failed() const override { return has_failed_; }
-  std::shared_ptr<SourcePace> pace() const override { return pace_; }
-  const SourceProgress* progress() const override { return &progress_; }
-  std::shared_ptr<Partitions> partitions() const override { return partitions_; }
+  bool has_failed() const override;
+  std::shared_ptr<SourcePace> pace() const override;
+  const SourceProgress* progress() const override;
+  std::shared_ptr<Partitions> partitions() const override;
   bool ends_later(Delivery& delivery) override;
   void dismantle() override;
-  bool may_emit() const override { return has_coroutine(); }
+  bool may_emit() const override;
   // A source with partitions answers for each of them instead.
-  bool has_nothing_to_give() const override {
-    return has_coroutine() && (partitions_ || !(emitting_ || is_behind_.value_or(false)));
-  }
-  bool knows_its_backlog() const override { return has_coroutine() && (partitions_ || is_behind_.has_value()); }
+  bool has_nothing_to_give() const override;
+  bool knows_its_backlog() const override;
   // For a source that emits nothing although input may be waiting: its server is away, or it skips to its position.
   void set_is_behind(bool is_behind);
   void saves(SavedState& saved) override;

@@ -86,6 +86,9 @@ class FileSource : public CoroutineNode {
     if (!std::exchange(shows_progress_, true)) note_lag();
   }
 
+ protected:
+  void interrupt_reading();
+
  private:
   class Turn;
   struct Unread;
@@ -129,7 +132,7 @@ class FileNode final : public FileSource, public Outlet<T> {
     this->push_down(std::move(*static_cast<T*>(element)), delivery);
   }
   OutletBase& outlet() override { return *this; }
-  void on_close() override { interrupt(Flight(graph())); }
+  void on_close() override { interrupt_reading(); }
 
   RecordBatchOf<T> batch_;
 };

@@ -92,7 +92,7 @@ class Slabs : public SlabPool {
     return *this;
   }
   [[gnu::noinline]] ~Slabs() {
-    for (SlabId id = next(0); id != kNoSlabId; id = next(id + 1)) address(id)->~T();
+    for (SlabId id = 0; (id = next(id)) != kNoSlabId; ++id) address(id)->~T();
   }
 
   T& operator[](SlabId id) const { return *address(id); }

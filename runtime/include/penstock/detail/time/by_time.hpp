@@ -54,7 +54,7 @@ class ByEventTime {
   void saves(SavedState& saved, const Write& write, const Read& read) {
     const auto write_entry = [&](Timed<Item>& entry) {
       saved.numbers(entry.time);
-      write(entry.item);
+      write(std::as_const(entry.item));
     };
     rows_.saves(saved, size(), write_entry, [&] {
       const auto time = static_cast<EventNanos>(saved.number(0));

@@ -155,7 +155,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   template <class Piece>
   Window& add_to_pane(Pane& pane, const K& key, const Piece& piece, const Delivery& delivery) {
-    if (const auto found = pane.windows.find(checked_key(key)); found != pane.windows.end()) [[likely]] {
+    if (const auto found = find_for<Piece>(pane.windows, key); found != pane.windows.end()) [[likely]] {
       Window& window = found->second.change().window;
       if (window.is_reported != 0) [[unlikely]]
         note_change(pane, *found);
@@ -169,7 +169,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
   // Returns false for the first element of the key.
   template <class Piece>
   bool add_to_slice(typename Slices::Keys& keys, const K& key, const Piece& piece, const Delivery& delivery) {
-    const auto found = keys.find(checked_key(key));
+    const auto found = find_for<Piece>(keys, key);
     if (found == keys.end()) return false;
     auto& content = found->second.change().content;
     content ? this->add_to(*content, piece, delivery.token())
@@ -214,7 +214,18 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     this->require_room(missing);
   }
 
-  [[gnu::noinline]] static bool has_window(const Pane& pane, const K& key) { return pane.windows.contains(key); }
+  static bool has_window(Pane& pane, const K& key) {
+    return detail::find_out_of_line(pane.windows, key) != pane.windows.end();
+  }
+
+  template <class Piece, class Map>
+  [[gnu::always_inline]] static auto find_for(Map& map, const K& key) {
+    if constexpr (std::is_same_v<Piece, typename Base::Folded>) {
+      return detail::find_out_of_line(map, checked_key(key));
+    } else {
+      return map.find(checked_key(key));
+    }
+  }
 
   Window& open(Pane& pane, const K& key, Window window) {
     Entry& entry = *pane.windows.try_emplace(key, rows_, std::move(window), pane.number).first;
@@ -304,7 +315,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
 
   [[gnu::noinline]] void take_slices(Pane& pane, FailedWindows& failures) {
     slices_.each(pane.start, pane.end, [&](const K& key, const Content& later) {
-      const auto found = pane.windows.find(key);
+      const auto found = detail::find_out_of_line(pane.windows, key);
       if (found == pane.windows.end()) return;
       Window& window = found->second.change().window;
       if (window.is_reported != 0) note_change(pane, *found);

@@ -66,8 +66,9 @@ class GridSlices {
         saved, all_.size(), write, [&]() __attribute__((cold)) {
           const Grid::Slice slice = grid.slice_at(static_cast<EventNanos>(saved.number(0)));
           const K key = values.keys.read();
-          if (keys_in(slice).contains(key)) return;
-          Later& later = add(keys_in(slice), key, slice.from);
+          Keys& keys = keys_in(slice);
+          if (detail::find_out_of_line(keys, key) != keys.end()) return;
+          Later& later = add(keys, key, slice.from);
           if (saved.flag(false)) later.content.emplace(Content{values.states.read(), {}});
         });
   }

@@ -40,7 +40,8 @@ class RecordFile {
     file_->append(lines, "", token, setup_.buffer_bytes, loop);
   }
   void flush() { file_->flush(); }
-  void end(NodeBase& sink) { file_->end(sink); }
+  // The policy of the sink applies to an error.
+  void end(NodeBase& sink, Delivery& delivery);
 
   void saves(SavedState& saved);
   void set_sink(NodeBase& sink) { file_->set_sink(sink); }
@@ -75,10 +76,7 @@ class RecordSink : public Operator<RecordSink<T>, T, Nothing>, public EncodingSi
     file_.write_lines(lines, delivery.token(), this->loop());
   }
 
-  void flush(Delivery& delivery) {
-    call_user(
-        *this, delivery, [&] { file_.end(*this); }, [] {});
-  }
+  void flush(Delivery& delivery) { file_.end(*this, delivery); }
 
   void saves(SavedState& saved) override { file_.saves(saved); }
 
