@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "penstock/detail/graph/decoupled.hpp"
-#include "penstock/detail/graph/timing.hpp"
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/sources/source_pace.hpp"
 #include "penstock/detail/state/saving.hpp"
@@ -26,8 +25,6 @@ struct TableLoad::Sources {
   TableSweep applied;
   std::set<std::string> warnings;
 };
-
-void set_untimed(Timing& timing) { timing = {.some_untimed = true}; }
 
 TableLoad::TableLoad(NodeBase& node, Upstreams& elements, Upstreams& rows, const LookUpOptions& options, Calls calls)
     : JoinPause(node, elements, rows),

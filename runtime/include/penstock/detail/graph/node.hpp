@@ -225,6 +225,9 @@ void declare_output(NodeBase& sink, const std::string& path);
 // there.
 void destroy(NodeBase& node);
 
+// For change_timing() of a node whose results have no times.
+void remove_times(Timing& timing);
+
 // Returns false for an outage, a full node and a lack of memory.
 bool is_fault_of_element(const std::exception_ptr& error);
 

@@ -89,8 +89,6 @@ class TableLoad final : public JoinPause {
   std::optional<TimePoint> stopped_since_;  // of stopped_source()
 };
 
-void set_untimed(Timing& timing);
-
 // Keeps the times and watermarks of the table away from look_up().
 template <class Row>
 class TableNode : public Operator<TableNode<Row>, Row, Row> {
@@ -104,7 +102,7 @@ class TableNode : public Operator<TableNode<Row>, Row, Row> {
     this->push_down(std::forward<U>(row), delivery);
   }
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }
-  void change_timing(Timing& timing) const override { set_untimed(timing); }
+  void change_timing(Timing& timing) const override { remove_times(timing); }
 };
 
 }  // namespace penstock::detail

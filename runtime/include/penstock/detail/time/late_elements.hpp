@@ -11,8 +11,6 @@
 
 namespace penstock::detail {
 
-void remove_times(Timing& timing);
-
 // The stream of late elements. It follows the results, so that it is part of the graph and ends with them.
 template <class Result, class T>
 class LateNode : public Operator<LateNode<Result, T>, Result, T> {
