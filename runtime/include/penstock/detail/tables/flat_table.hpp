@@ -142,6 +142,7 @@ class FlatMap : public FlatTable<K, std::pair<const K, V>> {
   template <class Key, class... Parts>
     requires std::same_as<std::remove_cvref_t<Key>, K>
   auto try_emplace(Key&& key, Parts&&... parts) {
+    // NOLINTBEGIN(bugprone-use-after-move): the key moves after the search
     // Tuples of the parts would take long to compile.
     if constexpr (sizeof...(Parts) == 0) {
       return this->find_or_add(key, std::piecewise_construct, std::forward_as_tuple(std::forward<Key>(key)),
@@ -152,6 +153,7 @@ class FlatMap : public FlatTable<K, std::pair<const K, V>> {
       const auto make = [&] { return V(std::forward<Parts>(parts)...); };
       return this->find_or_add(key, std::forward<Key>(key), MadeInPlace<V, decltype(make)>{make});
     }
+    // NOLINTEND(bugprone-use-after-move)
   }
 };
 

@@ -227,6 +227,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     }
   }
 
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it moves the window
   Window& open(Pane& pane, const K& key, Window window) {
     Entry& entry = *pane.windows.try_emplace(key, rows_, std::move(window), pane.number).first;
     this->figures_.set_open(this->figures_.open() + 1);
