@@ -25,7 +25,7 @@ options=("$@")
 configure() {
   cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
     -DPENSTOCK_BUILD_PERSIST=ON -DPENSTOCK_BUILD_POSTGRES=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime" \
-    -DPENSTOCK_BUILD_PARQUET="$parquet" -DPENSTOCK_TEST_CLANG=clang++-16 -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold
+    -DPENSTOCK_BUILD_PARQUET="$parquet" -DPENSTOCK_TEST_CLANG=clang++-16
 }
 selects() { [[ $(ctest --preset dev -N -FA '.*' -L "$1" "${options[@]}" 2>/dev/null) != *'Total Tests: 0'* ]]; }
 

@@ -8,7 +8,7 @@ target_link_libraries(bottlenecks PRIVATE penstock::penstock penstock::dashboard
 target_compile_definitions(bottlenecks PRIVATE PENSTOCK_HAS_PERSIST=$<TARGET_EXISTS:penstock_persist>)
 
 # For values that are too large for a test, start a cluster with two workers and run: large_value HOST:PORT 2500000000
-penstock_test_program(large_value large_value.cpp)
+penstock_program(large_value large_value.cpp)
 target_link_libraries(large_value PRIVATE penstock::penstock penstock_transport)
 # It calls init(), but not Client::local().
 add_test(NAME client_contains_no_scheduler COMMAND ${CMAKE_NM} --demangle $<TARGET_FILE:large_value>)
