@@ -1,6 +1,9 @@
 # Streams, nodes, loops, and the encoding of values and functions. Does not use the network.
 add_library(penstock_runtime_headers INTERFACE)
 target_compile_features(penstock_runtime_headers INTERFACE cxx_std_20)  # also for programs that link it
+# A class of absl::AnyInvocable has another layout without this option, which is the default of GCC, and of Clang from
+# version 19 on. So a program of one compiler would corrupt its heap with the libraries of the other.
+target_compile_options(penstock_runtime_headers INTERFACE $<$<COMPILE_LANG_AND_ID:CXX,Clang>:-fsized-deallocation>)
 target_include_directories(penstock_runtime_headers INTERFACE
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 

@@ -1,6 +1,10 @@
 // Has functions with the same names as in main.cpp, but with different code.
 #include "other.hpp"
 
+#ifndef __cpp_sized_deallocation
+#error "the installed package must turn on sized deallocation: see runtime/CMakeLists.txt"
+#endif
+
 namespace {
 
 int change(int x) { return x + 2; }

@@ -2,7 +2,7 @@
 # Usage: use_clang.sh CLANG GCC OPTION...
 # Runs a command of GCC with clang. CMake has only one compiler for a project, but a launcher for each target.
 set -eu
-command=("$1" -DASIO_HAS_CO_AWAIT -Wno-unknown-warning-option -mno-relax-all -fno-addrsig)
+command=("$1" -DASIO_HAS_CO_AWAIT -fsized-deallocation -Wno-unknown-warning-option -mno-relax-all -fno-addrsig)
 shift 2
 for option in "$@"; do
   case $option in
