@@ -46,6 +46,20 @@ TEST_F(CaughtUp, OnlyWhileTheLeaderConfirmsTheEnd) {
   EXPECT_TRUE(is_caught_up());
 }
 
+TEST_F(CaughtUp, OtherPartitionsWaitForTheLastOffsetOnlyInTheFirstBacklog) {
+  const auto& has_backlog = partitions.pace_of(kFirst)->has_backlog;
+  partitions.confirm({{kFirst, 5}});
+  partitions.note_message(kFirst, 3, false);
+  EXPECT_TRUE(has_backlog);
+  partitions.note_end(kFirst, 5);
+  EXPECT_FALSE(has_backlog);
+  partitions.confirm({{kFirst, 9}});
+  partitions.note_message(kFirst, 6, false);
+  EXPECT_TRUE(has_backlog);
+  partitions.note_message(kFirst, 7, false);
+  EXPECT_FALSE(has_backlog);
+}
+
 TEST_F(CaughtUp, NeverButTheBacklogEndsAtTheFirstConfirmedOffset) {
   partitions.confirm({{kFirst, 5}});
   partitions.note_message(kFirst, 3, false);

@@ -129,8 +129,10 @@ void AssignedPartitions::publish(Assigned& partition) {
   const bool has_read_backlog = !partition.is_held && partition.first_end != kUnknown &&
                                 (is_caught_up || std::max(partition.next, partition.reached) >= partition.first_end);
   if (has_read_backlog && !std::exchange(partition.has_read_backlog, true)) list_->end_backlog(partition.id);
-  // The last offset may be the marker of a transaction.
-  const bool has_more = partition.last_end == kUnknown || partition.next + 1 < partition.last_end;
+  // The last offset may be the marker of a transaction, and a live stream must not wait for the fetch that tells.
+  // The first backlog waits, because the other partitions could emit all of theirs before a last message comes.
+  const std::int64_t markers = partition.has_read_backlog ? 1 : 0;
+  const bool has_more = partition.last_end == kUnknown || partition.next + markers < partition.last_end;
   partition.pace->has_backlog.store(partition.reached == kUnknown && has_more, std::memory_order_relaxed);
 }
 
