@@ -32,7 +32,7 @@ inline std::shared_ptr<detail::Reach> tcp_reach(const std::string& subject, cons
       const int link = ::socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
       const bool works = link >= 0 && ::setsockopt(link, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) == 0 &&
                          ::connect(link, each->ai_addr, each->ai_addrlen) == 0;
-      error = errno == EINPROGRESS ? ETIMEDOUT : errno;
+      if (!works) error = errno == EINPROGRESS ? ETIMEDOUT : errno;
       if (link >= 0) ::close(link);
       if (works) return;
     }

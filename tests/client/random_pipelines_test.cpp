@@ -88,7 +88,7 @@ struct Remote {
     return stream;
   }
   template <class S>
-  static S with(S stream, const TaskOptions& options) {
+  static S with(const S& stream, const TaskOptions& options) {
     return stream.with(options);
   }
 };

@@ -115,9 +115,9 @@ Seeds seeds() {
             seed(kFile,
                  "# comment\n[default]\nflag\nword = 4GiB ; four\r\ntext = \"a \\\"b\\\"\" # c\nset = 1\n"
                  "list = [a, 'b c',\n d]\nlist = e f\ntoken = 'secret'\n"),
-            seed(kFile, std::string("\xFF\xFE"
-                                    "f\0l\0a\0g\0",
-                                    10)),
+            seed(kFile, std::string(std::string_view("\xFF\xFE"
+                                                     "f\0l\0a\0g\0",
+                                                     10))),
             seed(kWorkerLine, "--through\nsrun -n1\n--workers\n2..32\n--load\na.so:b.so\n--\n-x"),
             seed(kValues, "[::1]:8786"),
             seed(kValues, "unix:path"),

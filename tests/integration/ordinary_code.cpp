@@ -71,6 +71,7 @@ int make_hanging_objects() {
 void hang(const Client& client, const Arguments&) { client.submit(make_hanging_objects).get(); }
 
 // Leaves a buffer of C unwritten, and then a thread that holds the lock of a newer file.
+// NOLINTBEGIN(clang-analyzer-unix.Stream): the files must stay open
 int write_and_listen() {
   std::fputs("written\n", std::fopen(file("stdio").c_str(), "w"));
   FILE* const pipe = popen("sleep 200", "r");
@@ -78,6 +79,7 @@ int write_and_listen() {
   for (; ftrylockfile(pipe) == 0; std::this_thread::sleep_for(1ms)) funlockfile(pipe);
   return 0;
 }
+// NOLINTEND(clang-analyzer-unix.Stream)
 
 void keep_listening(const Client& client, const Arguments&) {
   write_files(client, {});
@@ -200,7 +202,9 @@ std::string signal_children(int signal) {
   ends += ", " + end_of(spawned, signal);
   const std::string command = "kill -" + std::to_string(signal) + " $$";
   ends += ", " + in_words(std::system(command.c_str()));
-  return ends + ", " + in_words(pclose(popen(command.c_str(), "r")));
+  FILE* const pipe = popen(command.c_str(), "r");
+  if (pipe == nullptr) return "cannot open a pipe";
+  return ends + ", " + in_words(pclose(pipe));
 }
 
 std::string let_children_exit() {

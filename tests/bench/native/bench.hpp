@@ -54,7 +54,8 @@ inline bool is_slow_worker(Word id) {
   thread_local bool slow = false;
   if (known != id) {
     known = id;
-    const std::string path = std::string(std::getenv("BENCH_TMP")) + "/slow-" + std::to_string(id);
+    const char* const folder = std::getenv("BENCH_TMP");
+    const std::string path = std::string(folder != nullptr ? folder : ".") + "/slow-" + std::to_string(id);
     const int file = open(path.c_str(), O_CREAT | O_EXCL | O_WRONLY, 0600);
     slow = file >= 0;
     if (slow) close(file);

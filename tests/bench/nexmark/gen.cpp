@@ -33,5 +33,5 @@ int main(int count, char** words) {
                    p->extra.c_str(), number(p->time));
     }
   }
-  return std::fflush(nullptr) != 0;
+  return std::fflush(nullptr) != 0;  // NOLINT(clang-analyzer-unix.Stream): the exit closes the files
 }

@@ -102,7 +102,7 @@ TEST_F(ToPostgres, WritesAndReadsEveryKindOfValueAndQuotesNames) {
 }
 
 TEST_F(ToPostgres, FailsEachBadRowAlone) {
-  const std::vector<Item> items{{1, "a"},    {2, "bad"}, {3, "too long"}, {4, {"a\0b", 3}},
+  const std::vector<Item> items{{1, "a"},    {2, "bad"}, {3, "too long"}, {4, std::string{'a', '\0', 'b'}},
                                 {5, "\xff"}, {6, "b"},   {1, "c"}};
   EXPECT_EQ(write(items), "2 3 4 5 1 ");
   EXPECT_EQ(sql("select * from items order by id"), "1,a;6,b");
