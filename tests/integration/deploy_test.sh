@@ -141,6 +141,12 @@ copy_sources() {
     cp -r "$cache/." "$copy" 2>/dev/null || true  # other tests change it meanwhile
   fi
   cp -r "$copy" "$sources/build/cache"
+  # The cache hits only with equal headers, and this machine may have other updates of these packages than the image.
+  if grep -qx "VERSION_CODENAME=$suite" /etc/os-release; then
+    { dpkg -L libc6-dev linux-libc-dev libssl-dev libpq-dev || true; } | sed -n 's|^/\(usr/include/.*\.h\)$|\1|p' |
+      tar -C / -cf "$sources/build/headers.tar" -T -
+    sed -i '/^ARG PRESET/i ADD build/headers.tar /' "$sources/deploy/Dockerfile"
+  fi
   # The locale is part of the cache's keys.
   locale=$(env | sed -nE '/^(LANG|LC_ALL|LC_CTYPE|LC_MESSAGES)=/p' | tr '\n' ' ')
   sed -i "/^RUN cmake/i ENV $locale CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=\"$root/build/cache\"" \
