@@ -147,6 +147,7 @@ penstock_public_library(penstock_runtime
   state/saved_rows.cpp
   state/saved_state.cpp
   state/shard.cpp
+  state/stable_hash.cpp
   state/state_store.cpp
   tables/flat_index.cpp
   tables/key_order.cpp
