@@ -166,6 +166,8 @@ class Driver {
   // Returns whether one thread, or every thread, still runs a task that was reported as failed.
   bool has_lost_a_thread() const;
   bool has_lost_all_threads() const;
+  // Names the last of these tasks by its functions.
+  std::string last_lost_task() const;
 
   // ---- for the threads ----
 
@@ -267,6 +269,7 @@ class Driver {
   bool stopped_ PENSTOCK_GUARDED_BY(mutex_) = false;
   TimePoint next_check_ PENSTOCK_GUARDED_BY(mutex_) = TimePoint::max();
   std::size_t lost_threads_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::string last_lost_task_ PENSTOCK_GUARDED_BY(mutex_);
   std::uint32_t told_abandoned_ PENSTOCK_GUARDED_BY(mutex_) = 0;  // in this session
   StopRequests stop_requests_;
   std::atomic<bool> leaving_{false};

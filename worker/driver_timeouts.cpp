@@ -65,12 +65,18 @@ bool Driver::is_overdue(Slot& slot, TimePoint now, std::vector<std::stop_source>
   slot.due = slot.grace_end = TimePoint::max();
   slot.lost = true;
   ++lost_threads_;
+  last_lost_task_ = slot.job.plan->functions;
   return true;
 }
 
 bool Driver::has_lost_a_thread() const {
   const detail::MutexLock lock(mutex_);
   return lost_threads_ > 0;
+}
+
+std::string Driver::last_lost_task() const {
+  const detail::MutexLock lock(mutex_);
+  return last_lost_task_;
 }
 
 bool Driver::has_lost_all_threads() const {

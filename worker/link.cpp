@@ -9,6 +9,7 @@
 #include "proto/limits.hpp"
 #include "proto/link/channel.hpp"
 #include "proto/own_addresses.hpp"
+#include "proto/printable.hpp"
 #include "worker/log.hpp"
 
 namespace penstock::worker {
@@ -272,14 +273,15 @@ Link::TimePoint Link::tick(TimePoint now) {
 void Link::stuck() {
   if (!options_.identity.supervised && !driver_->has_lost_all_threads()) {
     if (std::exchange(said_stuck_, true)) return;
-    log().warn("a task did not stop after its timeout. {} has one fewer thread until the task returns",
-               options_.identity.name);
+    log().warn("the task '{}' did not stop after its timeout. {} has one fewer thread until the task returns",
+               proto_text::printable(driver_->last_lost_task()), options_.identity.name);
     return;
   }
   if (std::exchange(stuck_, true)) return;
   if (leave_because(LinkEnd::Reason::kStuck)) {
-    log().warn("a task did not stop after its timeout or cancellation. {} exits when its other tasks are done{}",
-               options_.identity.name, options_.identity.supervised ? " and is then restarted" : "");
+    log().warn("the task '{}' did not stop after its timeout or cancellation. {} exits when its other tasks are done{}",
+               proto_text::printable(driver_->last_lost_task()), options_.identity.name,
+               options_.identity.supervised ? " and is then restarted" : "");
   }
   driver_->leave(true);
 }

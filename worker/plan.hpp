@@ -52,6 +52,7 @@ struct RunnablePlan {
   bool fixed_batches = false;  // as in PlanArrived
   // The work of its stages since the last report to the scheduler. Protected by the driver's lock.
   mutable std::vector<detail::StageFigures> figures{};
+  std::string functions = {};  // of all stages, for the log
 };
 
 // The time limit of a TaskSetup, if the plan has a timeout.

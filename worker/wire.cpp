@@ -153,6 +153,8 @@ RunnablePlan decode_plan(const v1::WorkerPlan& from, const Binder& bind) {
   stages.reserve(static_cast<std::size_t>(plan.stages_size()));
   for (v1::Stage& stage : *plan.mutable_stages()) stages.push_back(decode_stage(stage));
   RunnablePlan to{bind(stages), !plan.keeps_nothing() && (!plan.batched() || plan.runs()), stages.back().function};
+  for (const detail::Stage& stage : stages)
+    absl::StrAppend(&to.functions, to.functions.empty() ? "" : ", ", stage.name.empty() ? stage.function : stage.name);
   to.timeout = duration_of(plan.timeout_ns());
   to.grace = duration_of(plan.grace_ns());
   to.priority = plan.priority();

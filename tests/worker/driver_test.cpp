@@ -36,6 +36,7 @@ std::shared_ptr<const RunnablePlan> within_a_second() {
   RunnablePlan plan = *echo();
   plan.timeout = std::chrono::seconds(1);
   plan.grace = std::chrono::seconds(3);
+  plan.functions = "parse, price";
   return std::make_shared<const RunnablePlan>(std::move(plan));
 }
 
@@ -122,6 +123,7 @@ TEST_F(WorkerDriver, AsksATaskToStopAfterItsTimeoutAndFailsItLater) {
   EXPECT_FALSE(driver_->has_lost_a_thread());
   driver_->check_time(late + std::chrono::seconds(3));
   EXPECT_TRUE(driver_->has_lost_a_thread());
+  EXPECT_EQ(driver_->last_lost_task(), "parse, price");
   Outbound out = take();
   ASSERT_EQ(out.done.size(), 1u);
   EXPECT_EQ(std::get<Failure>(out.done[0].result).kind, FailureKind::kTimedOut);

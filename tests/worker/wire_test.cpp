@@ -186,5 +186,13 @@ TEST(Wire, SaysWhenAnInputIsLost) {
   EXPECT_EQ(batch.batch.done(0).failure().text(), "gone");
 }
 
+TEST(Wire, APlanNamesAllOfItsFunctions) {
+  v1::Plan plan = one_stage();
+  v1::Stage& named = *plan.add_stages();
+  named.set_function("g");
+  named.set_name("price");
+  EXPECT_EQ(arrived(plan)->functions, "f, price");
+}
+
 }  // namespace
 }  // namespace penstock::worker
