@@ -40,6 +40,11 @@ bool terminates_for_memory() {
   std::abort();
 }
 
+// has() spares each further eviction an atomic write.
+bool is_first_eviction(const NodeLife& life) {
+  return !life.has(NodeLife::kEvictsKeys) && life.tells_first(NodeLife::kEvictsKeys);
+}
+
 }  // namespace
 
 Cause cause_of(const std::exception_ptr& error) {
@@ -84,12 +89,19 @@ bool ends_as_outage(const NodeBase& node, Cause cause, std::exception_ptr& error
 }
 
 void warn_of_evicted_key(const NodeBase& node, std::size_t max_keys) {
-  // has() spares each further eviction an atomic write.
-  if (node.life()->has(NodeLife::kEvictsKeys) || !node.life()->tells_first(NodeLife::kEvictsKeys)) return;
+  if (!is_first_eviction(*node.life())) return;
   log(LogLevel::kWarning, "stream",
       "'" + node.name() + "' has reached max_keys = " + std::to_string(max_keys) +
           ", and evicts the least recently used keys. If such a key comes again, its results lack its earlier "
           "elements. Raise max_keys to prevent that");
+}
+
+void warn_of_forgotten_key(const NodeBase& node, std::size_t maxsize) {
+  if (!is_first_eviction(*node.life())) return;
+  log(LogLevel::kWarning, "stream",
+      "'" + node.name() + "' has reached maxsize = " + std::to_string(maxsize) +
+          ", and evicts the least recently used keys. If such a key comes again, its duplicate passes. Raise maxsize "
+          "if duplicates can be that far apart");
 }
 
 void prepare_for_no_memory() {

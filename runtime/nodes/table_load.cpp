@@ -137,12 +137,12 @@ void TableLoad::warn_once(const std::string& text) {
   if (table_sources_->warnings.insert(text).second) log(LogLevel::kWarning, "stream", "'" + join_.name() + "' " + text);
 }
 
-// A live source of the table that was stopped and has not ended, or null.
+// A source of the table that was stopped and has not ended, or null.
 const TableLoad::Source* TableLoad::stopped_source() {
   if (join_.loop() == nullptr || inputs_[1]->is_over()) return nullptr;
   for (const Source& source : sources_of(1)) {
-    const bool is_live = source.pace && source.pace->kind() == SourcePace::Kind::kLive;
-    if (is_live && source.pace->run() == SourcePace::Run::kStopped && !source.life->refuses()) return &source;
+    if (!source.pace || source.pace->run() != SourcePace::Run::kStopped || source.life->refuses()) continue;
+    if (source.pace->kind() == SourcePace::Kind::kLive || !source.pace->has_caught_up()) return &source;
   }
   return nullptr;
 }

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <atomic>
 #include <system_error>
 #include <utility>
 
@@ -16,6 +17,11 @@ auto despite_signals(Call call) {
   auto result = call();
   while (result < 0 && errno == EINTR) result = call();
   return result;
+}
+
+void warn_of_unsynced_folder(const DiskError& error, const char* advice) {
+  log(LogLevel::kWarning, "stream",
+      std::string(error.what()) + ". New files in such a folder can disappear after a loss of power. " + advice);
 }
 
 }  // namespace
@@ -122,7 +128,11 @@ void DiskFile::sync() const {
 
 void DiskFile::sync_entries() const {
   if (despite_signals([this] { return ::fsync(file_); }) == 0) return;
-  require(errno == EINVAL || errno == EOPNOTSUPP || errno == ENOSYS || errno == EBADF, "synchronise");
+  const int code = errno;
+  require(code == EINVAL || code == EOPNOTSUPP || code == ENOSYS || code == EBADF, "synchronise");
+  static std::atomic<bool> has_warned{false};
+  if (!has_warned.exchange(true))
+    warn_of_unsynced_folder(DiskError("synchronise", path_, code), "Use a file system that can sync folders");
 }
 
 bool is_deleted(int file) {
@@ -133,7 +143,11 @@ bool is_deleted(int file) {
 void sync_folder(const std::filesystem::path& path) try {
   DiskFile(path.empty() ? "." : path, O_RDONLY | O_DIRECTORY).sync_entries();
 } catch (const DiskError& error) {
-  if (!error.is_denial() && error.code() != ENOENT && error.code() != ESTALE) throw;
+  if (error.code() == ENOENT || error.code() == ESTALE) return;
+  if (!error.is_denial()) throw;
+  static std::atomic<bool> has_warned{false};
+  if (!has_warned.exchange(true))
+    warn_of_unsynced_folder(error, "Let the program read the folder, so that it can sync it");
 }
 
 void sync_folder_of(const std::string& path) { sync_folder(real_path(path).parent_path()); }

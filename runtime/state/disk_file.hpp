@@ -65,7 +65,7 @@ class DiskFile {
   void truncate(std::uint64_t size) const;
   // Linux reports a lost write only once. So after an error, a further sync proves nothing about the same bytes.
   void sync() const;
-  // The same for a folder. It is no error if the file system cannot sync folders.
+  // The same for a folder. If the file system cannot sync folders, the process only warns once.
   void sync_entries() const;
   // A network file system may report a lost write only here.
   void close();
@@ -79,7 +79,8 @@ class DiskFile {
 
 bool is_deleted(int file);
 
-// Makes the entries of a folder durable, or throws DiskError. It skips a folder that is gone, or that the program may not read.
+// Makes the entries of a folder durable, or throws DiskError. It skips a folder that is gone. It also skips those that the
+// program may not read, and warns of the first.
 void sync_folder(const std::filesystem::path& path);
 void sync_folder_of(const std::string& path);
 

@@ -237,6 +237,21 @@ TEST_F(LookUpRows, WarnsOfElementsThatArriveLongAfterTheTableWasStopped) {
   EXPECT_THAT(seen, ElementsAre("1:1a", "11:1a"));
 }
 
+TEST_F(LookUpRows, WarnsOfAFiniteTableThatWasStoppedBeforeItsEnd) {
+  const auto table = slow_table();
+  join(numbers, table.named("devices").rate_limit(1h), {.wait_for_table = false});
+  table.start();
+  loop.run_pending();
+  table.stop();
+  loop.run_pending();
+  numbers.emit(1);
+  loop.advance(1s);
+  EXPECT_EQ(logged, "");
+  numbers.emit(2);
+  EXPECT_THAT(logged, ::testing::HasSubstr("although 'devices' was stopped"));
+  EXPECT_THAT(seen, ElementsAre("1:1a", "2:"));
+}
+
 TEST_F(LookUpRows, HasLimits) {
   join(numbers, rows, {.max_rows = 1});
   rows.emit("1a");

@@ -1,6 +1,7 @@
 #include <limits>
 
 #include "tests/runtime/stream_support.hpp"
+#include "tests/support/logged_problems.hpp"
 
 namespace penstock {
 namespace {
@@ -44,6 +45,18 @@ TEST(Unique, ForgetsTheLeastRecentKey) {
   auto out = source.unique({.maxsize = 2}).sink_to_vector();
   for (int x : {1, 2, 1, 3, 1, 2}) source.emit(x);  // 3 displaces 2, because 1 was used more recently
   EXPECT_THAT(out.values(), ElementsAre(1, 2, 3, 2));
+}
+
+TEST(Unique, WarnsOfItsFirstEvictionUnlessItOnlyDropsRepetitions) {
+  LoggedProblems log;
+  Stream<int> source;
+  auto out = source.unique({.maxsize = 1}).unique({.maxsize = 2}).named("seen").sink_to_vector();
+  for (int x : {1, 2, 1}) source.emit(x);
+  EXPECT_EQ(log.text, "");
+  source.emit(3);
+  EXPECT_THAT(std::exchange(log.text, ""), ::testing::HasSubstr("'seen' has reached maxsize = 2"));
+  source.emit(4);
+  EXPECT_EQ(log.text, "");
 }
 
 TEST(Unique, OfOneDropsRepetitions) {

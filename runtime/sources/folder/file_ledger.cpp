@@ -105,8 +105,19 @@ void FileLedger::note_absence(File file) {
   const std::string name = departures_.emplace_back(file.name);
   absent_[name] = std::move(file);
   if (departures_.size() <= kMostAbsent) return;
-  absent_.erase(departures_.front());
+  if (const auto oldest = absent_.extract(departures_.front()))
+    newest_forgotten_ = std::max(newest_forgotten_, std::optional(oldest.mapped().version.modified));
   departures_.pop_front();
+}
+
+// The eviction itself needs no warning, because most files never come back.
+void FileLedger::warn_if_maybe_forgotten(const File& file) {
+  if (!newest_forgotten_ || file.version.modified > *newest_forgotten_ || std::exchange(has_warned_of_age_, true))
+    return;
+  log(LogLevel::kWarning, "stream",
+      subject_of(file.name) + ": this old file is read as a new one. The source remembers only the last " +
+          std::to_string(kMostAbsent) +
+          " files that have left the folder. If it was here before those, its records come twice");
 }
 
 // A file that was on another file system has a new inode, but its old time.
@@ -230,6 +241,7 @@ FileLedger::Row* FileLedger::begin(const std::string& name, const FollowedFile& 
   File now = known != nullptr ? *known : File{.name = name};
   const bool is_wanted = known == nullptr || has_news(now, file);
   now.version = file.status();
+  if (known == nullptr) warn_if_maybe_forgotten(now);
   if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // it is not saved
   now.sample = sample_of_ends(file, now.version.size);
   if (is_wanted) {

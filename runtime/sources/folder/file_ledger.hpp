@@ -75,6 +75,7 @@ class FileLedger {
   void add_second_names(SeenFiles& seen);
   void follow_departures(const SeenFiles& seen);
   void note_absence(File file);
+  void warn_if_maybe_forgotten(const File& file);
   void follow_return(const std::string& name, const FileStamp& version);
   void follow_replaced(const SeenFiles& seen);
   bool was_renamed_to(const File& known, const std::string& name) const;
@@ -96,6 +97,8 @@ class FileLedger {
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
   std::uint64_t begun_ = 0;                                                // files, in all runs
   std::uint64_t folder_ = 0;                                               // its inode, when it last had files
+  std::optional<decltype(FileStamp::modified)> newest_forgotten_;          // of the files that absent_ has evicted
+  bool has_warned_of_age_ = false;
   bool has_loaded_ = false;
   bool is_added_up_ = false;  // a finite job keeps the records of earlier runs in totals or open windows
   std::shared_ptr<UnsavedFiles> unsaved_;

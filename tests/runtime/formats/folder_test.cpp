@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "runtime/sources/folder/file_ledger.hpp"
 #include "runtime/sources/folder/file_pattern.hpp"
 #include "tests/runtime/formats/formats_case.hpp"
 
@@ -169,6 +170,25 @@ TEST_F(ManyFiles, AWatchReadsNoFileAgainThatComesBackOrGetsASecondName) {
     shell(command);
     EXPECT_EQ(after(10s), "2 ") << command;
   }
+}
+
+TEST_F(ManyFiles, AWatchWarnsOfAFileThatItMayHaveForgotten) {
+  constexpr std::size_t kOthers = detail::FileLedger::kMostAbsent;
+  put("in/a", "1\n");
+  shell("touch -d yesterday in/a");
+  for (std::size_t i = 0; i < kOthers; ++i) folder.write("in/b" + std::to_string(i), "2\n");
+  const auto source = start("in", {.watch = true});
+  ASSERT_EQ(after(10s).size(), 2 * (kOthers + 1));
+  for (const char* const command : {"mv in/a a", "rm in/b*"}) {
+    shell(command);
+    EXPECT_EQ(after(10s), "") << command;
+  }
+  put("in/c", "3\n");
+  EXPECT_EQ(after(10s), "3 ");
+  EXPECT_THAT(logged, ::testing::Not(HasSubstr("this old file")));
+  shell("mv a in");
+  EXPECT_EQ(after(10s), "1 ");
+  EXPECT_THAT(logged, HasSubstr("in/a'): this old file is read as a new one"));
 }
 
 TEST_F(ManyFiles, ANewFileWithTheInodeAndContentOfADeletedOneIsRead) {

@@ -1,6 +1,7 @@
 // Single system calls fail under datasets and text files, in virtual time.
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 
@@ -44,7 +45,8 @@ struct DiskErrors : persist_tests::PersistCase {
   const Stream<Row> in{loop};
 };
 
-TEST_F(DiskErrors, AFolderThatCannotOrMayNotBeSyncedIsNoError) {
+// Each warning comes once in a process, so no other test of this program may cause it.
+TEST_F(DiskErrors, AFolderThatCannotOrMayNotBeSyncedOnlyCausesAWarning) {
   for (const int reason : {EINVAL, EOPNOTSUPP, EACCES}) {
     const persist_tests::InFolder own;
     fail_syncs_of("", reason);
@@ -52,7 +54,9 @@ TEST_F(DiskErrors, AFolderThatCannotOrMayNotBeSyncedIsNoError) {
     write_text();
     EXPECT_EQ(published(), (Files{{"00/a.csv", "1\n"}, {"text", "1\n"}}));
   }
-  EXPECT_EQ(log.text, "");
+  EXPECT_THAT(log.text, HasSubstr("loss of power. Use a file system that can sync folders"));
+  EXPECT_THAT(log.text, HasSubstr("loss of power. Let the program read the folder"));
+  EXPECT_EQ(std::ranges::count(log.text, '\n'), 2) << log.text;
 }
 
 TEST_F(DiskErrors, NoSnapshotReliesOnAFolderWhoseSyncHasFailed) {

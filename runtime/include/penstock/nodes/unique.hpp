@@ -10,7 +10,7 @@
 //   element itself.
 // - options.maxsize: the number of keys to remember. If there is one more, the node forgets the key that has not
 //   occurred for the longest time, and passes the next element with it. At least 1. Default: unlimited, so memory grows
-//   with every new key.
+//   with every new key. The first eviction logs a warning, except with 1, which is the way to drop only repetitions.
 //
 // Errors: throws Error if maxsize is 0 or negative. If key throws, the node's error policy handles the exception
 // (failure.hpp), and the element is left out. The same applies to a key that is not equal to itself, such as NaN.
@@ -60,7 +60,10 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
       is_new = true;
       return Nothing{};
     });
-    while (known_.size() > maxsize_) known_.drop_oldest();
+    while (known_.size() > maxsize_) {
+      if (maxsize_ > 1) warn_of_forgotten_key(*this, maxsize_);
+      known_.drop_oldest();
+    }
     return is_new;
   }
 

@@ -160,6 +160,8 @@ void check_not_destroyed(const NodeLife& life);
 
 // Call it before max_keys evicts a key. Only the first call for a node logs.
 void warn_of_evicted_key(const NodeBase& node, std::size_t max_keys);
+// The same for unique().
+void warn_of_forgotten_key(const NodeBase& node, std::size_t maxsize);
 
 // Calls a member function of a node: method<&MyNode::pump>(this). It compiles faster than a lambda, because all of them
 // have one type.
