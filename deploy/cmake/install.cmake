@@ -63,8 +63,9 @@ configure_package_config_file(
   ${PROJECT_SOURCE_DIR}/deploy/cmake/penstock-config.cmake.in
   ${PROJECT_BINARY_DIR}/penstock-config.cmake
   INSTALL_DESTINATION ${package_dir})
+# Released programs keep working, also before version 1.0.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/penstock-config-version.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/penstock-config.cmake
               ${PROJECT_BINARY_DIR}/penstock-config-version.cmake
         DESTINATION ${package_dir} COMPONENT dev)

@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
+include(versions.cmake)
 find_package(penstock ${PENSTOCK_VERSION} REQUIRED)
 # Uses the precompiled header. install_test.sh also builds the README's first program, which does not.
 add_executable(precompiled_consumer main.cpp)
