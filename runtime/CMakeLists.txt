@@ -20,6 +20,14 @@ penstock_public_library(penstock_runtime
   utf8.cpp
   codec/decoder.cpp
   codec/payload.cpp
+  exchange/exchange.cpp
+  exchange/exchange_node.cpp
+  exchange/incoming_mail.cpp
+  exchange/letter.cpp
+  exchange/outgoing_mail.cpp
+  exchange/quiet_clock.cpp
+  exchange/receiving.cpp
+  exchange/sending.cpp
   graph/async_call.cpp
   graph/attempts.cpp
   graph/backlog.cpp

@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
@@ -71,7 +72,8 @@ std::exception_ptr find_unflushed(Graph& graph) {
 void log_unflushed(const std::vector<NodePtr>& nodes) {
   if (std::ranges::none_of(nodes, stores_elements)) return;
   const auto continues_in_next_run = [](const NodePtr& node) {
-    return node->saving() != nullptr && node->inlets().empty() && !has_passed_end(*node);
+    return node->saving() != nullptr && (node->inlets().empty() || exchange_of(*node) != nullptr) &&
+           !has_passed_end(*node);
   };
   if (std::ranges::any_of(nodes, continues_in_next_run)) return;
   for (const NodePtr& node : beyond_the_end(nodes, is_any_input)) {

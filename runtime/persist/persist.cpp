@@ -10,6 +10,7 @@
 #include "penstock/error.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/persist/copies/exchanges.hpp"
 #include "runtime/persist/copies/server.hpp"
 #include "runtime/persist/copies/shards.hpp"
 #include "runtime/persist/file_roles.hpp"
@@ -80,10 +81,12 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     }
     match_spellings(survey, stored);
     const FreshStart fresh_start(subject, file);
+    check_exchanges_continue(subject, survey, stored, options, fresh_start.is_wanted());
     if (!fresh_start.is_wanted()) check_journals(subject, file, survey, stored, options);
     Restoration restoration(subject, survey, options, std::move(stored), fresh_start.is_wanted());
     if (fresh_start.is_wanted()) fresh_start.remove_output(survey, restoration.stored());
     restoration.load();
+    open_exchanges(survey, *store, options);
     const auto first = restoration.accept();
     FileHeader header = restoration.header();
     header.shard = shard;

@@ -10,6 +10,7 @@
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "penstock/persist_options.hpp"
+#include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/walk.hpp"
 #include "runtime/persist/copies/server.hpp"
@@ -89,6 +90,9 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
   {
     const MutexLock own(self->mutex_);
     self->open_.insert(self->roots_.begin(), self->roots_.end());
+    for (std::size_t i = 0; i < plans.size(); ++i) {
+      if (exchange_of(*plans[i].node) != nullptr) self->open_.insert(i);
+    }
   }
   {
     const MutexLock lock(shape_mutex());
@@ -254,7 +258,8 @@ void Snapshots::set_awaits_input(std::size_t node, bool awaits) {
 
 void Snapshots::input_ends(std::size_t node, Delivery* delivery) {
   const NodePlan& plan = plans_[node];
-  const bool flushes = (plan.is_root || plan.node->facts().has_table) && flushes_with_its_end(*plan.node);
+  const bool may_end_last = plan.is_root || plan.node->facts().has_table || exchange_of(*plan.node) != nullptr;
+  const bool flushes = may_end_last && flushes_with_its_end(*plan.node);
   {
     const MutexLock lock(mutex_);
     const bool was_awaited = open_.erase(node) > 0 || plan.is_root;

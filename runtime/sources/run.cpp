@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
+#include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/table_paths.hpp"
 #include "runtime/graph/unflushed.hpp"
@@ -96,6 +97,9 @@ class Runner {
     note_unread_input();
     close_all(sources_);
     close_all(streams_);
+    // A signal also ends the wait for the other shards.
+    const bool leaves_shards = signal_ != 0 && std::ranges::any_of(sources_, awaits_shards);
+    if (leaves_shards && !is_saved_) save_all();
     for (const Start& source : sources_) account_for_the_rest(source);
     for (const Start& source : sources_) {
       if (source.node->saving() != nullptr) source.node->saving()->graph().amend_before_exit();
@@ -111,7 +115,8 @@ class Runner {
     for (const Start& source : sources_) {
       if (source.control->has_failed()) return fail("'" + source.handle.name() + "' has failed before its end");
     }
-    return ends_early ? 128 + signal_ : 0;
+    const auto is_finite = [](const Start& source) { return source.control->is_finite(); };
+    return ends_early || (leaves_shards && std::ranges::all_of(sources_, is_finite)) ? 128 + signal_ : 0;
   }
 
  private:
@@ -146,6 +151,8 @@ class Runner {
     return source.control->is_finite() && !source.node->life()->refuses() &&
            outlet_of(source).downstreams().anybody_listens();
   }
+  static bool awaits_shards(const Start& start) { return awaits_other_shards(*start.node->graph()); }
+
   static int fail(const std::string& why) {
     log(LogLevel::kError, "run", why);
     return 1;
@@ -244,7 +251,7 @@ class Runner {
       return &*other.node->graph() == &*start.node->graph() && !other.node->life()->refuses();
     };
     return is_saved_ && start.node->saving() != nullptr &&
-           (std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open));
+           (std::ranges::any_of(sources_, is_open) || std::ranges::any_of(streams_, is_open) || awaits_shards(start));
   }
 
   void close_all(std::vector<Start> starts) {

@@ -44,13 +44,12 @@ void KeySamples::compare(std::size_t other_shard, std::string_view its_text) {
     const std::string other = "shard " + std::to_string(other_shard);
     const std::string text =
         "'" + node + "' " +
-        (sample.has_no_key
-             ? "has no key, and gets elements in " + other +
-                   " too, so each shard computes its results from only a part "
-                   "of the input. Unless you combine these parts later, give that node a key, or use one shard"
-             : "has keys that " + other +
-                   " has too, so each shard computes only a part of their results. Unless you "
-                   "combine these parts later, partition the input by the key of that node");
+        (sample.has_no_key ? "has no key, and gets elements in " + other +
+                                 " too, so each shard computes its results from only a part "
+                                 "of the input. Unless you combine these parts later, put exchange() before that node"
+                           : "has keys that " + other +
+                                 " has too, so each shard computes only a part of their results. Unless you "
+                                 "combine these parts later, put exchange(key) with the key of that node before it");
     log(LogLevel::kWarning, "persist", text);
     if (finding_.empty()) finding_ = text;
   }

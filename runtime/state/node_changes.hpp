@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "runtime/state/key_samples.hpp"
+#include "runtime/state/mail.hpp"
 
 namespace penstock::detail {
 
@@ -89,6 +91,7 @@ struct NodeChanges {
   std::uint64_t keys = 0;  // that the node has
   std::string position;    // for people
   KeySample key_sample;    // only with shards
+  std::optional<MailChanges> mail;
 
   // These run on the writer's thread. The first may throw.
   std::function<void()> before_commit;

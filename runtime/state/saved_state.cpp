@@ -66,6 +66,10 @@ void declare_no_key(SavedState& saved) {
   if (saved.work().is_describing()) saved.work().form.has_no_key = true;
 }
 
+bool works_in_another_shard(SavedState& saved) {
+  return saved.work().form.is_only_in_first_shard && saved.shard().index != 0;
+}
+
 void PassingKeys::saves(SavedState& saved) {
   NodeForm& form = saved.work().form;
   const auto slot = std::ranges::find_if(form.slots, &StateSlot::is_key);

@@ -79,6 +79,8 @@ class StateStore {
   std::uint64_t number() const { return number_; }
   // Null if no other copy of the program can take the state away.
   virtual std::shared_ptr<Lease> lease() const { return nullptr; }
+  // Null for a store that shards cannot share. The result may outlive the store.
+  virtual std::unique_ptr<Mailbox> open_mailbox() { return nullptr; }
 
  protected:
   // Throws if the state is gone, or belongs to another copy.
@@ -120,6 +122,7 @@ struct StateClaim {
   std::vector<std::shared_ptr<Reach>> servers = {};
   // Those of the sources that cannot read their elements again. Null for such a source without a server.
   std::vector<std::shared_ptr<Reach>> servers_without_replay = {};
+  bool has_exchange = false;
 };
 
 // penstock::postgres implements it, so that other programs need no libpq. Its functions throw Error.

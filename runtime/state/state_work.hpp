@@ -80,8 +80,10 @@ struct NodeForm {
   std::shared_ptr<Reach> reach;          // of a connector
   // When the first of several shards began. It is set like `shard`, but only until this shard has its first snapshot.
   std::optional<std::chrono::system_clock::time_point> start_of_shards;
-  bool has_no_key = false;          // see declare_no_key()
-  std::shared_ptr<KeySample> keys;  // of this run; null unless the node gets only a share of each input
+  bool is_exchanged = false;            // of a source: its elements reach an exchange between several shards
+  bool is_only_in_first_shard = false;  // its elements come from an exchange without a key
+  bool has_no_key = false;              // see declare_no_key()
+  std::shared_ptr<KeySample> keys;      // of this run; null unless the node gets only a share of each input
 };
 
 struct LoadedRow {

@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
+#include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/table_paths.hpp"
 #include "runtime/graph/walk.hpp"
@@ -25,6 +26,7 @@ Timing timing_of_output(NodeBase& node) {
 // The last snapshot waits for such a source, so it saves the windows of this node after their flush.
 bool ends_before_another_source(NodeBase& node) {
   if (node.saving() == nullptr) return false;
+  if (awaits_other_shards(*node.graph())) return true;
   return std::ranges::any_of(walk_and_pin({&node}, Direction::kBoth, carries_elements), [](const NodePtr& each) {
     return dynamic_cast<SourceControl*>(each.get()) != nullptr && !has_passed_end(*each) && !only_feeds_tables(*each);
   });

@@ -179,6 +179,14 @@ void WatermarkMaker::move_watermark(EventNanos newest, Delivery& delivery) {
   outlet_->downstreams().pass(Mark::watermark(watermark), delivery, *outlet_);
 }
 
+bool WatermarkMaker::is_silent(TimePoint start) const {
+  return options_.idle_after && loop()->now() - std::max(start, last_arrival_) >= *options_.idle_after;
+}
+
+void WatermarkMaker::catch_up(EventNanos other, Delivery& delivery) {
+  move_watermark(time_plus(other, options_.max_delay.count()), delivery);
+}
+
 void WatermarkMaker::ended() {
   watermark_ = kEndOfTime;
   if (is_watching_) loop()->cancel(timer_);

@@ -85,6 +85,19 @@ auto DistributedStream<T>::total() const {
 }
 
 template <class T>
+template <class Key>
+auto DistributedStream<T>::exchange(Key key) const {
+  const Stream<T> local = in_client().exchange(std::move(key));
+  const DistributedStream routed = continued(local);
+  return Exchanged<T, Key, DistributedStream, detail::WithWorkers<T>>(routed, local, {routed});
+}
+
+template <class T>
+auto DistributedStream<T>::exchange() const {
+  return exchange(detail::Unkeyed());
+}
+
+template <class T>
 template <class F, class Door>
 DistributedStream<T> DistributedStream<T>::event_time(F time_of, const EventTimeOptions& options) const {
   using Node = detail::FoldingClockNode<T, F>;

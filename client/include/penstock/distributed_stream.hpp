@@ -293,6 +293,12 @@ class DistributedStream : public detail::NotOnFutures<T> {
   // Computes one aggregate of all elements, and emits it at the end of the stream: total().count(). See totals.hpp.
   auto total() const;
 
+  // Sends each element to the shard of key(x) (a shuffle). See nodes/exchange.hpp.
+  template <class Key = detail::OverloadedFunctionNeedsALambda>
+  auto exchange(Key key) const;
+  // Sends all elements to one shard. See nodes/exchange.hpp.
+  auto exchange() const;
+
   // Gives each element the time time_of(x), and makes watermarks. See distributed_event_time.hpp.
   template <class F = Itself, class Door = detail::TimeDoor<T>>
   DistributedStream event_time(F time_of, const EventTimeOptions& options = {}) const;

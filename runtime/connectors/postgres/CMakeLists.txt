@@ -33,6 +33,7 @@ penstock_connector(postgres
   state/census.cpp
   state/handover.cpp
   state/lock.cpp
+  state/mail.cpp
   state/namesakes.cpp
   state/pages.cpp
   state/session.cpp

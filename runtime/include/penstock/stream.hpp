@@ -39,6 +39,7 @@
 #include "penstock/nodes/concat.hpp"
 #include "penstock/nodes/debounce.hpp"
 #include "penstock/nodes/delay.hpp"
+#include "penstock/nodes/exchange.hpp"
 #include "penstock/nodes/filter.hpp"
 #include "penstock/nodes/flatten.hpp"
 #include "penstock/nodes/frequencies.hpp"

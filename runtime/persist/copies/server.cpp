@@ -12,6 +12,7 @@
 #include "penstock/detail/utf8.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/exchange/exchange.hpp"
 #include "runtime/persist/copies/standby_check.hpp"
 #include "runtime/sources/interrupts.hpp"
 #include "runtime/state/afresh.hpp"
@@ -21,6 +22,8 @@ extern "C" [[gnu::weak]] const penstock::detail::StateServer* penstock_state_ser
 
 namespace penstock::detail {
 namespace {
+
+const StateServer* replaced_state_server = nullptr;
 
 // persist() can neither return without a state nor throw, which would abort most programs. Other threads still run, so
 // static objects must stay.
@@ -47,7 +50,10 @@ bool is_server_address(const std::string& location) {
   return !location.ends_with(".db") && std::ranges::any_of(std::array{"host", "hostaddr", "service"}, has_key);
 }
 
+void replace_state_server(const StateServer* server) { replaced_state_server = server; }
+
 const StateServer& state_server() {
+  if (replaced_state_server != nullptr) return *replaced_state_server;
   if (penstock_state_server != nullptr) return *penstock_state_server();
   throw Error("a state in PostgreSQL needs the library penstock::postgres. Link the program with it");
 }
@@ -91,6 +97,7 @@ std::unique_ptr<StateStore> wait_for_state(const std::string& subject, const std
   claim.may_stand_by = !is_asked_to_start_afresh();  // a takeover would drop the state
   claim.is_interrupted = [life = survey.plans.front().node->life()] { return life->is_interrupted(); };
   for (const NodePlan& plan : survey.plans) {
+    if (exchange_of(*plan.node) != nullptr) claim.has_exchange = true;
     if (plan.form.reach) claim.servers.push_back(plan.form.reach);
     if (plan.is_root && !plan.form.has_state) claim.servers_without_replay.push_back(plan.form.reach);
   }

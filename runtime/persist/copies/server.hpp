@@ -17,6 +17,8 @@ namespace penstock::detail {
 // False for a file.
 bool is_server_address(const std::string& location);
 const StateServer& state_server();
+// For simulations. Null brings PostgreSQL back.
+void replace_state_server(const StateServer* server);
 void check_state_name(const std::string& what, const std::string& name);
 // Refuses the nodes that another machine could not continue.
 void check_can_move(const std::string& subject, const Survey& survey, const PersistOptions& options);

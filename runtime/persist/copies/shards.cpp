@@ -9,6 +9,7 @@
 
 #include "penstock/error.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/persist/copies/exchanges.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -149,8 +150,8 @@ std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, 
                 ": the option shards needs a state in PostgreSQL. With state files, give the source of each copy "
                 "{.shard = {index, count}}");
   }
-  const std::string problems =
-      mark_divided_sources(survey, options.undivided) + (fixed ? "" : outputs_of_all_shards(survey));
+  std::string problems = mark_divided_sources(survey, options.undivided) + (fixed ? "" : outputs_of_all_shards(survey));
+  if (problems.empty()) problems = plan_exchanges(survey, fixed ? std::size_t{fixed->count} : shards, is_on_server);
   if (!problems.empty()) throw Error(subject + ": the graph cannot be divided into shards." + problems);
   if (is_on_server) choose_compared_nodes(survey);
   return fixed;

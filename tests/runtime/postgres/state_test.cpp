@@ -134,8 +134,8 @@ TEST_F(StateInPostgres, RefusesDamageAndANewerFormat) {
     EXPECT_THAT(refusal_of([&] { add(db, 1); }), HasSubstr("is damaged")) << damage;
     sql("delete from penstock_states");
   }
-  sql("update penstock_format set version = 2");
-  EXPECT_THAT(refusal_of([&] { add(db, 1); }), HasSubstr("have format 2"));
+  sql("update penstock_format set version = 3");
+  EXPECT_THAT(refusal_of([&] { add(db, 1); }), HasSubstr("have format 3"));
 }
 
 TEST_F(StateInPostgres, IsCopiedFromAFileAndBack) {

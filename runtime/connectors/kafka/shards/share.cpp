@@ -32,6 +32,7 @@ std::vector<std::int32_t> partitions_of(Shard shard, std::int32_t partitions) {
 
 void Share::learn(SavedState& saved) {
   shard_ = saved.shard(shard_);
+  is_exchanged_ = saved.work().form.is_exchanged;
   has_other_shards_ = saved.shard().count > 1;
   if (const auto start = saved.work().form.start_of_shards)
     start_ = start->time_since_epoch() / std::chrono::milliseconds{1};
@@ -51,12 +52,12 @@ void Share::saves(SavedState& saved) {
 }
 
 std::string Share::check_key(const KafkaMessage& message) {
-  if (is_whole() || has_seen_moved_key_) return "";
+  if (is_whole() || is_exchanged_ || has_seen_moved_key_) return "";
   if (!message.key) {
     if (std::exchange(has_seen_no_key_, true)) return "";
     return place_of_message(message) +
            " has no key, so related messages may be in other shards. If the stream has a state for each key, let the "
-           "producer set that key";
+           "producer set that key, or add exchange(key)";
   }
   const std::size_t hash = std::hash<std::string>()(*message.key) + 31 * std::hash<std::string>()(message.topic);
   seen_.resize(kRememberedKeys);
@@ -67,7 +68,7 @@ std::string Share::check_key(const KafkaMessage& message) {
   has_seen_moved_key_ = true;
   return "the key of " + place_of_message(message) + " was also in partition " + std::to_string(seen.partition) +
          ", so keys do not follow the partitions. Several shards may each compute a part of a key's result. Let all "
-         "producers use the same partitioner";
+         "producers use the same partitioner, or add exchange(key)";
 }
 
 std::string Share::check_size(const std::string& topic, std::int32_t partitions) {
@@ -78,20 +79,20 @@ std::string Share::check_size(const std::string& topic, std::int32_t partitions)
   const std::size_t shards = shard_.count;
   const std::string begin =
       "the topic " + topic + " has " + std::to_string(partitions) + (partitions == 1 ? " partition" : " partitions");
-  if (before != 0 && !keeps_keys_in_shard(before, partitions, shards)) {
+  if (!is_exchanged_ && before != 0 && !keeps_keys_in_shard(before, partitions, shards)) {
     return begin + " instead of " + std::to_string(before) +
            " now, so keys move to shards that lack their state. To avoid that, keep the number a multiple of " +
-           std::to_string(shards);
+           std::to_string(shards) + ", or add exchange(key)";
   }
   if (shard_.index >= partitions) {
     return begin + ", so shard " + std::to_string(std::size_t{shard_.index}) + " of " + std::to_string(shards) +
            " reads none of them. Use at most as many shards as partitions";
   }
   for (const auto& [other, size] : sizes_->of_topic) {
-    if (keeps_keys_in_shard(size, partitions, shards)) continue;
+    if (is_exchanged_ || keeps_keys_in_shard(size, partitions, shards)) continue;
     return begin + ", but " + other + " has " + std::to_string(size) +
            ", so equal keys of both can be in different shards. To join or merge them by key, give them the same "
-           "number";
+           "number, or add exchange(key) to both";
   }
   return "";
 }

@@ -55,6 +55,7 @@ class Share {
   std::shared_ptr<Sizes> sizes_ = std::make_shared<Sizes>();
   std::map<std::string, std::int32_t> last_sizes_;  // also of earlier runs
   std::int64_t start_ = 0;
+  bool is_exchanged_ = false;  // so keys need not follow the partitions
   bool has_other_shards_ = false;
   std::vector<SeenKey> seen_;
   bool has_seen_no_key_ = false;

@@ -35,6 +35,7 @@ class StateLock {
   StateLock(const StateLock&) = delete;
   StateLock& operator=(const StateLock&) = delete;
 
+  const detail::StateClaim& claim() const { return claim_; }
   std::uint64_t id() const { return id_; }
   Shard shard() const { return {shard_, claim_.shards}; }
   const std::shared_ptr<detail::Lease>& lease() const { return lease_; }

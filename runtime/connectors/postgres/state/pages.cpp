@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/codec.hpp"
+#include "runtime/connectors/postgres/state/binary_rows.hpp"
 #include "runtime/state/checksum.hpp"
 
 namespace penstock::postgres {
@@ -45,16 +46,6 @@ void require_sound_pages(bool is_sound, const char* what) {
   if (is_sound) return;
   throw Error(std::string("the state in PostgreSQL is damaged: ") + what +
               ". Delete its row from the table penstock_states, and put a savepoint there with `penstock state copy`");
-}
-
-void add_big_endian(std::string& to, std::uint64_t number, unsigned bytes) {
-  while (bytes-- > 0) to += static_cast<char>(number >> (8 * bytes));
-}
-
-std::uint64_t from_big_endian(std::string_view bytes) {
-  std::uint64_t number = 0;
-  for (const char byte : bytes) number = number << 8U | static_cast<unsigned char>(byte);
-  return number;
 }
 
 std::uint64_t checksum_of_piece(std::uint64_t page, std::uint64_t piece, std::string_view bytes) {
@@ -236,26 +227,18 @@ void StatePages::clear(std::uint64_t number) {
   page.pieces = page.bytes = 0;
 }
 
-// See "Binary Format" under COPY in PostgreSQL's manual.
 void StatePages::append(StateSession& session, std::uint64_t number, std::string_view content) {
-  constexpr std::string_view kCopyHeader("PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0", 19);
   constexpr unsigned kColumns = 5;
-  const auto add_column = [this](std::uint64_t value, unsigned size) {
-    add_big_endian(rows_, size, 4);
-    add_big_endian(rows_, value, size);
-  };
   Page& page = pages_[number];
   page.bytes += content.size();
   for (std::size_t at = 0; at < content.size(); at += kPagePieceBytes, ++page.pieces) {
     const std::string_view piece = content.substr(at, kPagePieceBytes);
-    if (rows_.empty()) rows_ = kCopyHeader;
-    add_big_endian(rows_, kColumns, 2);
-    add_column(state_, 4);
-    add_column(number, 8);
-    add_column(page.pieces, 8);
-    add_column(checksum_of_piece(number, page.pieces, piece), 8);
-    add_big_endian(rows_, piece.size(), 4);
-    rows_ += piece;
+    begin_binary_row(rows_, kColumns);
+    add_binary_cell(rows_, state_, 4);
+    add_binary_cell(rows_, number, 8);
+    add_binary_cell(rows_, page.pieces, 8);
+    add_binary_cell(rows_, checksum_of_piece(number, page.pieces, piece), 8);
+    add_binary_cell(rows_, piece);
     if (rows_.size() >= kPiecesPerStatement * kPagePieceBytes) flush(session);
   }
 }
@@ -267,7 +250,7 @@ void StatePages::flush(StateSession& session) {
   }
   if (rows_.empty()) return;
   session.copy("COPY penstock_pages (state, page, piece, checksum, bytes) FROM STDIN (FORMAT binary)",
-               std::exchange(rows_, "") + "\377\377");
+               std::exchange(rows_, "") + kEndOfBinaryRows);
 }
 
 }  // namespace penstock::postgres

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "runtime/connectors/postgres/state/lock.hpp"
+#include "runtime/connectors/postgres/state/mail.hpp"
 #include "runtime/connectors/postgres/state/pages.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
 
@@ -25,6 +26,9 @@ class PostgresStore final : public detail::StateStore {
   }
   std::uint64_t size() const override { return pages_.bytes(); }
   std::shared_ptr<detail::Lease> lease() const override { return lock_.lease(); }
+  std::unique_ptr<detail::Mailbox> open_mailbox() override {
+    return postgres::open_mailbox(lock_.claim(), lock_.id(), lease());
+  }
 
  private:
   void check_owned() override {
@@ -37,6 +41,9 @@ class PostgresStore final : public detail::StateStore {
     lock_.commit(number_ + 1, snapshot, [&](StateSession& session) {
       if (!std::exchange(knows_pages_, false)) pages_.read(session);
       pages_.write(session, number_ + 1, header, snapshot, stored);
+      for (const detail::NodeChanges& node : snapshot.nodes) {
+        if (node.mail) write_mail(session, lock_.id(), *node.mail);
+      }
     });
     knows_pages_ = true;
   }

@@ -6,7 +6,7 @@
 namespace penstock::postgres {
 namespace {
 
-constexpr std::uint64_t kFormatOfTables = 1;
+constexpr std::uint64_t kFormatOfTables = 2;  // the newest one
 
 // Compression would take most of the time of a snapshot.
 constexpr const char* kStateTables = R"(
@@ -35,6 +35,28 @@ CREATE TABLE penstock_pages (
   PRIMARY KEY (state, page, piece));
 ALTER TABLE penstock_pages ALTER bytes SET STORAGE EXTERNAL)";
 
+// Both tables of the mail change with each snapshot, and a vacuum that shortens one would lock it.
+constexpr const char* kTablesOfFormat2 = R"(
+CREATE TABLE penstock_exchanges (
+  state integer REFERENCES penstock_states ON DELETE CASCADE,
+  node text,
+  sent bigint[] NOT NULL,
+  taken bigint[] NOT NULL,
+  PRIMARY KEY (state, node)) WITH (vacuum_truncate = false);
+CREATE TABLE penstock_mail (
+  state integer REFERENCES penstock_states ON DELETE CASCADE,
+  node text,
+  target integer,
+  position bigint,
+  bytes bytea NOT NULL,
+  PRIMARY KEY (state, node, target, position)) WITH (vacuum_truncate = false);
+ALTER TABLE penstock_mail ALTER bytes SET STORAGE EXTERNAL;
+UPDATE penstock_format SET version = 2)";
+
+std::uint64_t format_of_tables(StateSession& session) {
+  return number_in_cell(session.ask("SELECT max(version) FROM penstock_format"), 0, 0);
+}
+
 void create_state_tables(StateSession& session) {
   try {
     session.run(kStateTables);
@@ -50,11 +72,20 @@ bool has_state_tables(StateSession& session) {
   const Result found =
       session.ask("SELECT FROM pg_class WHERE relname = 'penstock_format' AND pg_table_is_visible(oid)");
   if (PQntuples(found.get()) == 0) return false;
-  const std::uint64_t format = number_in_cell(session.ask("SELECT max(version) FROM penstock_format"), 0, 0);
-  if (format == kFormatOfTables) return true;
+  const std::uint64_t format = format_of_tables(session);
+  if (format >= 1 && format <= kFormatOfTables) return true;
   throw Error(session.message("the tables have format " + std::to_string(format) +
-                              ", but this program reads only format " + std::to_string(kFormatOfTables) +
+                              ", but this program reads only the formats 1 to " + std::to_string(kFormatOfTables) +
                               ". Use a newer version of Penstock, or another schema"));
+}
+
+void use_format_2(StateSession& session) {
+  if (format_of_tables(session) >= 2) return;
+  try {
+    session.run(kTablesOfFormat2);
+  } catch (const ServerError& error) {
+    throw Error(error.what() + std::string(". Format 2 has more tables, so its first use needs CREATE on the schema"));
+  }
 }
 
 void register_state(StateSession& session, const detail::StateClaim& claim) {
@@ -69,6 +100,7 @@ void register_state(StateSession& session, const detail::StateClaim& claim) {
     throw Error(session.message(
         detail::steps_to_reshard(before, claim.shards, "choose another .name than '" + claim.name + "'")));
   }
+  if (claim.has_exchange) use_format_2(session);
   if (number_in_cell(known, 0, 0) < claim.shards) {
     const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     session.ask(

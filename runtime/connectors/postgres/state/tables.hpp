@@ -25,6 +25,9 @@ inline std::string present_holder() {
 
 // Throws Error if they have an unknown format.
 bool has_state_tables(StateSession& session);
+
+// Adds the tables of format 2, unless they exist. Call it in a transaction that has the lock of register_state().
+void use_format_2(StateSession& session);
 // Creates the tables, and a row for each shard, unless they exist. Throws Error if the number of shards has changed.
 void register_state(StateSession& session, const detail::StateClaim& claim);
 

@@ -42,6 +42,13 @@ struct LagReport {
   bool is_in_bytes = false;  // otherwise in messages
 };
 
+// Of an exchange between several shards.
+struct MailReport {
+  std::uint64_t incoming_bytes = 0;  // that wait for this shard
+  std::uint64_t outgoing_bytes = 0;  // from this shard, that their receivers have not taken
+  std::optional<std::size_t> awaited_shard = {};
+};
+
 struct NodeReport {
   Description::Node node;
   NodeMeter::Figures figures = {};
@@ -54,6 +61,7 @@ struct NodeReport {
   bool is_scatter = false;
   std::optional<TimeReport> time = {};
   std::optional<LagReport> lag = {};
+  std::optional<MailReport> mail = {};
   bool has_failed = false;     // of a source: an error has stopped it
   std::string slow_path = {};  // see note_slow_path()
 };

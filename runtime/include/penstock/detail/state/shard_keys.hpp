@@ -15,6 +15,9 @@ struct KeySample;
 // Says in saves() that the results depend on all elements, unless the node also declares keys.
 void declare_no_key(SavedState& saved);
 
+// Whether an exchange without a key sends all elements for this node to another shard.
+bool works_in_another_shard(SavedState& saved);
+
 // For a node whose keys may come and go between two snapshots.
 class PassingKeys {
  public:

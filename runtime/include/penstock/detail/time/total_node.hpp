@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
 namespace penstock::detail {
@@ -77,7 +78,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
 
   void saves(SavedState& saved) override {
     const auto windows = this->begin_saving(saved);
-    has_emitted_ = saved.flag(has_emitted_);
+    has_emitted_ = saved.flag(has_emitted_) || works_in_another_shard(saved);
     const auto write = [&](Total& total) { windows.write(*total.key, total.window); };
     rows_.saves(saved, totals_->size(), write, [&] {
       const K key = windows.keys.read();

@@ -1,0 +1,157 @@
+#include "runtime/connectors/postgres/state/mail.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/connectors/postgres/state/binary_rows.hpp"
+#include "runtime/state/lease.hpp"
+
+namespace penstock::postgres {
+namespace {
+
+// A statement must be much shorter than takeover_after.
+constexpr std::size_t kMailPerStatement = std::size_t{4} << 20;
+
+// The shard with the id $1 is `own`, and all shards of its stream are `peer`.
+constexpr const char* kOwnAndPeers =
+    "penstock_states own JOIN penstock_states peer ON own.id = $1 AND own.shard >= 0 AND peer.name = own.name AND "
+    "peer.shard BETWEEN 0 AND own.shards - 1 ";
+// The letters of the node $2 to `own`, from the positions $3 to before $4.
+constexpr const char* kLettersBetween =
+    "WHERE m.state = peer.id AND m.node = $2 AND m.target = own.shard AND "
+    "m.position >= ($3::bigint[])[peer.shard + 1] AND m.position < ($4::bigint[])[peer.shard + 1]";
+
+std::string array_of_positions(const std::vector<std::uint64_t>& positions) {
+  std::string text;
+  for (const std::uint64_t position : positions) text += (text.empty() ? "" : ",") + std::to_string(position);
+  return "{" + text + "}";
+}
+
+// Each row has a shard and its two positions. The other shards have sent and taken nothing.
+detail::MailPositions positions_in(const Result& rows, std::size_t shards) {
+  detail::MailPositions all{std::vector<std::uint64_t>(shards), std::vector<std::uint64_t>(shards)};
+  for (int row = 0; row < PQntuples(rows.get()); ++row) {
+    const std::size_t shard = number_in_cell(rows, row, 0);
+    if (shard >= shards) continue;
+    all.sent[shard] = number_in_cell(rows, row, 1);
+    all.taken[shard] = number_in_cell(rows, row, 2);
+  }
+  return all;
+}
+
+void insert_letters(StateSession& session, std::uint64_t state, const detail::MailChanges& mail,
+                    const std::vector<std::uint64_t>& from) {
+  constexpr unsigned kColumns = 5;
+  std::string rows;
+  const auto flush = [&] {
+    session.copy("COPY penstock_mail (state, node, target, position, bytes) FROM STDIN (FORMAT binary)",
+                 std::exchange(rows, "") + kEndOfBinaryRows);
+  };
+  for (const auto& letter : mail.letters) {
+    if (letter->position < from[letter->peer]) continue;
+    begin_binary_row(rows, kColumns);
+    add_binary_cell(rows, state, 4);
+    add_binary_cell(rows, mail.node);
+    add_binary_cell(rows, letter->peer, 4);
+    add_binary_cell(rows, letter->position, 8);
+    add_binary_cell(rows, letter->bytes);
+    if (rows.size() >= kMailPerStatement) flush();
+  }
+  if (!rows.empty()) flush();
+}
+
+Address address_of_mailbox(const detail::StateClaim& claim) {
+  Address address(claim.subject, claim.address);
+  address.needs_primary = true;
+  return address;
+}
+
+class PostgresMailbox final : public detail::Mailbox {
+ public:
+  PostgresMailbox(const detail::StateClaim& claim, std::uint64_t state, std::shared_ptr<detail::Lease> lease)
+      : state_(std::to_string(state)),
+        shards_(claim.shards),
+        lease_(std::move(lease)),
+        session_(
+            address_of_mailbox(claim), [this] { return is_cancelled_.load(); }, [](Duration /*sent*/) {}) {}
+
+  detail::MailPositions look(const std::string& node) override {
+    const Result rows = ask(std::string("SELECT peer.shard, sent[own.shard + 1], taken[own.shard + 1] FROM ") +
+                                kOwnAndPeers + "LEFT JOIN penstock_exchanges ON state = peer.id AND node = $2",
+                            {state_, node}, false);
+    if (PQntuples(rows.get()) == 0) throw Unavailable(session_.message("the state of this shard was replaced"));
+    return positions_in(rows, shards_);
+  }
+
+  std::vector<detail::Letter> fetch(const std::string& node, const std::vector<std::uint64_t>& from,
+                                    const std::vector<std::uint64_t>& to) override {
+    const Result rows = ask(
+        std::string("SELECT peer.shard, m.position, m.bytes FROM penstock_mail m, ") + kOwnAndPeers + kLettersBetween,
+        {state_, node, array_of_positions(from), array_of_positions(to)}, true);
+    std::vector<detail::Letter> letters;
+    letters.reserve(static_cast<std::size_t>(PQntuples(rows.get())));
+    for (int row = 0; row < PQntuples(rows.get()); ++row) {
+      letters.push_back({from_big_endian(cell_of(rows, row, 0)), from_big_endian(cell_of(rows, row, 1)),
+                         std::string(cell_of(rows, row, 2))});
+    }
+    std::ranges::sort(letters, {}, &detail::Letter::position);
+    return letters;
+  }
+
+  void cancel() override { is_cancelled_ = true; }
+
+ private:
+  // To a copy that was replaced, the work of its successor would look like damage. The lock reports that loss itself.
+  void check_lease() const {
+    if (!lease_->is_held()) throw Unavailable(session_.message("this copy may have lost its lock"));
+  }
+
+  Result ask(const std::string& statement, const std::vector<std::string>& parameters, bool wants_binary) try {
+    check_lease();
+    if (session_.socket() < 0) {
+      session_.open();
+      session_.run("SET jit = off");
+    }
+    Result rows = session_.ask(statement, parameters, wants_binary);
+    check_lease();
+    return rows;
+  } catch (const ServerError& error) {  // as for a snapshot
+    throw Unavailable(error.what());
+  }
+
+  const std::string state_;
+  const std::size_t shards_;
+  const std::shared_ptr<detail::Lease> lease_;
+  std::atomic<bool> is_cancelled_{false};
+  StateSession session_;
+};
+
+}  // namespace
+
+void write_mail(StateSession& session, std::uint64_t state, const detail::MailChanges& mail) {
+  const std::string id = std::to_string(state);
+  const std::string taken = array_of_positions(mail.positions.taken);
+  // The query does not see the change of its own WITH clause.
+  const detail::MailPositions before = positions_in(
+      session.ask("WITH changed AS (INSERT INTO penstock_exchanges VALUES ($1, $2, $3, $4) "
+                  "ON CONFLICT (state, node) DO UPDATE SET sent = $3, taken = $4) "
+                  "SELECT i - 1, sent[i], taken[i] FROM penstock_exchanges, generate_subscripts(sent, 1) AS i "
+                  "WHERE state = $1 AND node = $2",
+                  {id, mail.node, array_of_positions(mail.positions.sent), taken}),
+      mail.positions.sent.size());
+  if (before.taken != mail.positions.taken) {
+    session.ask(std::string("DELETE FROM penstock_mail m USING ") + kOwnAndPeers + kLettersBetween,
+                {id, mail.node, array_of_positions(before.taken), taken});
+  }
+  insert_letters(session, state, mail, before.sent);
+}
+
+std::unique_ptr<detail::Mailbox> open_mailbox(const detail::StateClaim& claim, std::uint64_t state,
+                                              std::shared_ptr<detail::Lease> lease) {
+  return std::make_unique<PostgresMailbox>(claim, state, std::move(lease));
+}
+
+}  // namespace penstock::postgres

@@ -1,0 +1,258 @@
+// The life of an Exchange: its start, its snapshots, its waits and its end.
+#include "runtime/exchange/exchange.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/graph/waiter.hpp"
+#include "penstock/log.hpp"
+#include "runtime/graph/graph_sources.hpp"
+#include "runtime/graph/walk.hpp"
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/state_work.hpp"
+
+namespace penstock::detail {
+
+Exchange* exchange_of(const NodeBase& node) {
+  const auto* const found = dynamic_cast<const ExchangeNode*>(&node);
+  return found != nullptr ? found->exchange() : nullptr;
+}
+
+bool awaits_other_shards(Graph& graph) {
+  return std::ranges::any_of(graph.nodes(), [](const NodePtr& node) {
+    const Exchange* const exchange = exchange_of(*node);
+    return exchange != nullptr && !exchange->has_ended();
+  });
+}
+
+Exchange::Exchange(ExchangeNode& node, std::size_t shards)
+    : node_(node),
+      channel_(node.name()),
+      element_signature_(Checksum().add(node.element_signature()).all_bits()),
+      outgoing_(shards),
+      incoming_(shards) {}
+
+void Exchange::fold_for(const NodeBase& window, const std::string& signature) {
+  if (!node_.partials_ || !node_.partials_->are_for(window)) return;
+  partial_signature_ = Checksum().add(window.kind()).add(signature).all_bits();
+  node_.may_fold_ = !node_.partials_->window_needs_elements();
+}
+
+void Exchange::open(std::shared_ptr<MailReader> reader, std::size_t shard, Duration takeover_after) {
+  reader_ = std::move(reader);
+  shard_ = shard;
+  awaits_absent_until_ = node_.loop()->now() + takeover_after;
+  note_positions(reader_->mailbox->look(channel_));
+  survey_graph();
+}
+
+void Exchange::survey_graph() {
+  const auto pace_of_root = [](NodeBase& root) {
+    const auto* const source = dynamic_cast<SourceControl*>(&root);
+    return source != nullptr ? source->pace() : nullptr;
+  };
+  const auto is_no_table = [](const GraphEdge& edge) { return !edge.from.facts().replaces_rows; };
+  const auto is_local = [&](const GraphEdge& edge) {
+    return is_no_table(edge) && (&edge.inlet.node() == &node_ || exchange_of(edge.inlet.node()) == nullptr);
+  };
+  for (const NodePtr& each : node_.graph()->nodes()) {
+    if (Exchange* const other = exchange_of(*each)) all_.push_back(other);
+  }
+  for (const NodePtr& each : walk_and_pin({&node_}, Direction::kUp, is_no_table)) {
+    if (upstreams_of(*each).empty()) roots_.push_back(each.get());
+    if (auto pace = pace_of_root(*each)) paces_.push_back(std::move(pace));
+  }
+  std::ranges::sort(roots_, {}, [](const NodeBase* root) { return root->life()->id(); });
+  for (const NodePtr& each : walk_and_pin({&node_}, Direction::kUp, is_local)) {
+    if (auto pace = pace_of_root(*each)) own_paces_.push_back(std::move(pace));
+    if (Exchange* const other = exchange_of(*each); other != nullptr && other != this)
+      feeders_.emplace_back(other)->feeds_exchange_ = true;
+    auto* const clock = dynamic_cast<WatermarkMaker*>(each.get());
+    if (clock != nullptr && clock->loop() == node_.loop() && !has_finite_input(*clock)) clocks_.emplace_back(*clock);
+  }
+  takes_emits_ = is_fed_by_emit(node_);
+}
+
+GraphSaving& Exchange::snapshots() const { return node_.saving()->graph(); }
+
+bool Exchange::is_draining() const { return false; }
+
+bool Exchange::is_stopping() const { return node_.life()->is_interrupted() || snapshots().is_cut_short(); }
+
+void Exchange::saves(SavedState& saved) {
+  const StateWork& work = saved.work();
+  if (saved.is_saving()) seal_everything();
+  saved.text(channel_);
+  saved.require(saved.number(node_.shards_) == node_.shards_);
+  saved.watermark(node_.watermark_);
+  saved.watermark(passed_);
+  outgoing_.saves(saved);
+  incoming_.saves(saved);
+  if (!saved.is_saving()) return;
+
+  awaits_cut_ = false;
+  work.changes->mail = MailChanges{channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()};
+  work.when_over([this, sent = outgoing_.sent(), is_first = work.cut == 0](OpenSnapshot::Fate fate) {
+    if (fate == OpenSnapshot::Fate::kDurable) outgoing_.note_committed(sent);
+    is_first ? tick() : poll();
+  });
+}
+
+// Nodes without a state have forgotten the watermark.
+void Exchange::on_restored(Delivery& delivery) {
+  if (passed_ != kUntimed) node_.pass_down(Mark::watermark(passed_), delivery);
+}
+
+void Exchange::dismantle() {
+  held_emits_.clear();
+  end_.reset();
+}
+
+void Exchange::tick() {
+  using std::chrono::milliseconds;
+  if (has_ended_) return;
+  const bool is_urgent = end_ || is_full_ || is_draining();
+  const Duration pause =
+      std::clamp<Duration>(snapshots().period() / 10, milliseconds{2}, milliseconds{is_urgent ? 50 : 250});
+  node_.loop()->call_at(node_.loop()->now() + pause, node_.while_alive([this] { tick(); }));
+  poll();
+  let_cut_in();
+  step();
+  if (has_ended_ || is_stopping()) return;
+  watch_wait();
+  if (is_draining()) return;
+  for (QuietClock& clock : clocks_) clock.offer(incoming_.highest_watermark());
+}
+
+void Exchange::step() {
+  if (has_ended_) return;
+  limit_input();
+  if (node_.life()->is_interrupted()) return end_.reset();  // the next run continues
+  if (snapshots().is_cut_short()) {
+    if (has_input_ended_) pass_end();
+    return;
+  }
+  try {
+    // Its elements may end the pause of another input of a join.
+    if (deliver_next()) std::ranges::for_each(all_, &Exchange::step_soon);
+  } catch (...) {
+    return fail(std::current_exception());
+  }
+  if (incoming_.wants_more() && !is_in_outage_) poll();
+  // Senders wait until a snapshot has deleted their mail.
+  if (incoming_.unsaved() >= (incoming_.open_sender() ? limits_.until_snapshot : 1)) ask_for_snapshot();
+  end_if_complete();
+}
+
+void Exchange::step_soon() {
+  if (std::exchange(is_step_posted_, true)) return;
+  node_.loop()->post(node_.while_alive([this] {
+    is_step_posted_ = false;
+    step();
+  }));
+}
+
+void Exchange::ask_for_snapshot() {
+  if (!std::exchange(awaits_cut_, true))
+    node_.loop()->post(node_.while_alive([this] { snapshots().begin_snapshot(); }));
+}
+
+void Exchange::fail(const std::exception_ptr& error) {
+  if (snapshots().is_cut_short()) return;
+  if (node_.meter() != nullptr) node_.meter()->failed(error);
+  node_.graph()->report(error);
+  snapshots().set_cut_short(true);
+  node_.saving()->element_is_lost(error);
+  StoppedSources().stop_all(*node_.graph());
+}
+
+// After a failure, the other shards must wait for the next run of this one.
+void Exchange::input_ends(Delivery& delivery) {
+  if (input_end_of(node_) != InputEnd::kComplete) {
+    has_ended_ = true;
+    limit_input();
+    return node_.pass_down(kEndMark, delivery);
+  }
+  has_input_ended_ = true;
+  end_ = delivery.hold();
+  ask_for_snapshot();
+}
+
+bool Exchange::is_complete() const {
+  if (!has_input_ended_ || awaits_cut_ || is_delivering_ || incoming_.watermark() > passed_) return false;
+  if (incoming_.open_sender() || incoming_.taken()[shard_] < outgoing_.sent()[shard_]) return false;
+  if (outgoing_.slowest_reader()) return false;
+  return !incoming_.has_absent_sender() || node_.loop()->now() >= awaits_absent_until_;
+}
+
+// The branches of one input end together, so that the last snapshot comes before any of them is flushed.
+void Exchange::end_if_complete() {
+  if (!is_complete()) return;
+  std::vector<Exchange*> ending = all_;
+  std::erase_if(ending, [this](const Exchange* other) {
+    return other != this && (other->has_ended_ || feeds_exchange_ || other->feeds_exchange_ || other->roots_ != roots_);
+  });
+  if (!std::ranges::all_of(ending, &Exchange::is_complete)) return;
+  for (Exchange* const each : ending) each->has_ended_ = each->has_left_ = true;
+  for (Exchange* const each : ending) each->node_.saving()->input_ends(end_ ? &*end_ : nullptr);
+  std::ranges::for_each(ending, &Exchange::pass_end);
+}
+
+void Exchange::pass_end() {
+  has_ended_ = true;
+  awaited_shard_ = -1;
+  waiting_bytes_ = unread_bytes_ = 0;
+  limit_input();
+  if (std::optional<Delivery> end = std::exchange(end_, std::nullopt)) return node_.pass_down(kEndMark, *end);
+  run_on_behalf_of_nobody(node_, [this](Delivery& delivery) { node_.pass_down(kEndMark, delivery); });
+}
+
+std::optional<Exchange::Wait> Exchange::find_wait() const {
+  // In a healthy stream, the shards take their snapshots at different times.
+  const Duration usual_lead = std::chrono::seconds{5} + snapshots().period();
+  const std::optional<std::size_t> slowest = incoming_.slowest();
+  if (slowest && time_plus(incoming_.watermark(), usual_lead.count()) < incoming_.highest_watermark())
+    return Wait{*slowest, "whose watermark is behind"};
+  const std::optional<std::size_t> open = incoming_.open_sender();
+  if (has_input_ended_ && open) return Wait{*open, "whose input has not ended"};
+  const std::optional<std::size_t> reader = outgoing_.slowest_reader();
+  if (reader && (is_full_ || has_input_ended_)) return Wait{*reader, "which has not read its mail"};
+  return std::nullopt;
+}
+
+void Exchange::watch_wait() {
+  constexpr std::chrono::minutes kBetweenWarnings{5};
+  const std::optional<Wait> wait = find_wait();
+  waiting_bytes_ = incoming_.waiting();
+  unread_bytes_ = outgoing_.unread();
+  awaited_shard_ = wait ? static_cast<int>(wait->shard) : -1;
+
+  const TimePoint now = node_.loop()->now();
+  const std::uint64_t progress = wait ? peers_.sent[wait->shard] : 0;
+  if (wait != wait_ || progress != progress_of_wait_)
+    next_warning_ = now + patience.until_log.load() + 2 * snapshots().period();
+  wait_ = wait;
+  progress_of_wait_ = progress;
+  if (!wait || now < next_warning_) return;
+  next_warning_ = now + kBetweenWarnings;
+  log(LogLevel::kWarning, "persist",
+      "'" + node_.name() + "' waits for shard " + std::to_string(wait->shard) + ", " + wait->what +
+          ". Check that a copy runs that shard" +
+          (has_input_ended_ ? "" : ". If its input is often silent, set idle_after of event_time()"));
+}
+
+NodeBase::Holdup Exchange::holdup() const {
+  if (!end_ && held_emits_.empty()) return {.from_outside = !has_ended_};
+  return {.why = "waits for the other shards", .from_outside = true};
+}
+
+void Exchange::report(NodeReport& report) const {
+  report.mail = MailReport{waiting_bytes_, unread_bytes_};
+  if (const int shard = awaited_shard_; shard >= 0) report.mail->awaited_shard = shard;
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,166 @@
+// Sends and receives the mail of one exchange in one shard.
+//
+// A cut passes the node at once. Its snapshot commits all mail that was sent before it, and deletes the letters that were delivered
+// before it. So the snapshots of the shards stay independent, and each element counts once, whichever shard dies.
+//
+// - Too much unread mail pauses the sources, and not the elements in flight. So cuts still come, and the shard still reads.
+// - The end of the input waits in the node until all shards have ended, and have taken the elements of this one.
+// - A finite job may run again with more input. A shard that starts then cannot tell whether the others are about to start too, or
+//   whether it only repeats its own end after a crash. So it waits for them for `takeover_after`.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "penstock/blocking_threads.hpp"
+#include "penstock/detail/exchange/exchange_node.hpp"
+#include "penstock/detail/sources/source_pace.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "runtime/exchange/incoming_mail.hpp"
+#include "runtime/exchange/outgoing_mail.hpp"
+#include "runtime/exchange/quiet_clock.hpp"
+
+namespace penstock::detail {
+
+// The exchanges of a graph share one connection, and the thread that uses it.
+struct MailReader {
+  explicit MailReader(std::unique_ptr<Mailbox> its_mailbox) : mailbox(std::move(its_mailbox)) {}
+  ~MailReader() { mailbox->cancel(); }
+  MailReader(const MailReader&) = delete;
+  MailReader& operator=(const MailReader&) = delete;
+
+  const std::shared_ptr<Mailbox> mailbox;
+  const BlockingThreads thread;
+};
+
+// Use it on the loop of its node, which all exchanges of a graph share.
+class Exchange {
+ public:
+  Exchange(ExchangeNode& node, std::size_t shards);
+
+  // ---- for persist(), in this order ----
+
+  // For a node that is the only one after the exchange. `signature` describes its state.
+  void fold_for(const NodeBase& window, const std::string& signature);
+  // After the state was loaded. Throws Error if it does not fit those of the other shards.
+  void open(std::shared_ptr<MailReader> reader, std::size_t shard, Duration takeover_after);
+
+  // ---- for the node ----
+
+  void post(std::size_t target, absl::FunctionRef<void(std::string&)> write);
+  void send_partials();
+  void hold(Delivery& delivery) { held_emits_.push_back(delivery.hold()); }
+  void input_ends(Delivery& delivery);
+  void saves(SavedState& saved);
+  void on_restored(Delivery& delivery);
+  void dismantle();
+  NodeBase::Holdup holdup() const;
+
+  // ---- on any thread ----
+
+  void report(NodeReport& report) const;
+  bool has_ended() const { return has_ended_; }
+
+ private:
+  struct Answer;
+  // The shard that this one waits for.
+  struct Wait {
+    std::size_t shard;
+    const char* what;
+    bool operator==(const Wait&) const = default;
+  };
+
+  // These are in exchange.cpp.
+  void survey_graph();
+  GraphSaving& snapshots() const;
+  bool is_draining() const;
+  bool is_stopping() const;
+  void tick();
+  void step();
+  void step_soon();
+  void ask_for_snapshot();
+  void fail(const std::exception_ptr& error);
+  bool is_complete() const;
+  void end_if_complete();
+  void pass_end();
+  std::optional<Wait> find_wait() const;
+  void watch_wait();
+
+  // These are in sending.cpp.
+  SenderStatus status() const;
+  void seal_everything();
+  void limit_input();
+  void let_cut_in();
+
+  // These are in receiving.cpp.
+  void poll();
+  void take(Answer& answer);
+  void note_positions(MailPositions positions);
+  [[noreturn]] void refuse_channel(std::size_t shard) const;
+  bool may_deliver();
+  bool deliver_next();
+  void deliver_records(const IncomingMail::Reading& reading);
+  void wait_for(Delivery delivery);
+
+  ExchangeNode& node_;
+  const MailLimits limits_ = mail_limits();
+  std::string channel_;  // the first name of the node, because the mail is not renamed with it
+  std::size_t shard_ = 0;
+  const std::uint64_t element_signature_;
+  std::optional<std::uint64_t> partial_signature_;
+
+  std::vector<Exchange*> all_;                          // of the graph
+  std::vector<Exchange*> feeders_;                      // the nearest ones before it
+  std::vector<NodeBase*> roots_;                        // before it, sorted
+  std::vector<std::shared_ptr<SourcePace>> paces_;      // of these
+  std::vector<std::shared_ptr<SourcePace>> own_paces_;  // of those without an exchange in between
+  std::list<QuietClock> clocks_;
+  bool takes_emits_ = false;
+  bool feeds_exchange_ = false;
+
+  OutgoingMail outgoing_;
+  EventNanos folded_since_ = kUntimed;  // the watermark before all partial results that are not sent yet
+  bool writes_partials_ = false;
+  bool is_full_ = false;
+  std::vector<Delivery> held_emits_;
+
+  IncomingMail incoming_;
+  MailPositions peers_;
+  EventNanos passed_ = kUntimed;
+  int full_successors_ = 0;
+  bool has_begun_ = false;
+  bool is_polling_ = false;
+  bool is_in_outage_ = false;
+  bool is_delivering_ = false;
+
+  bool is_step_posted_ = false;
+  bool awaits_cut_ = false;
+  bool has_input_ended_ = false;
+  bool has_left_ = false;
+  std::atomic<bool> has_ended_{false};
+  std::optional<Delivery> end_;
+  TimePoint awaits_absent_until_;
+
+  std::optional<Wait> wait_;
+  std::uint64_t progress_of_wait_ = 0;
+  TimePoint next_warning_;
+  std::atomic<std::uint64_t> waiting_bytes_{0};
+  std::atomic<std::uint64_t> unread_bytes_{0};
+  std::atomic<int> awaited_shard_{-1};
+
+  std::shared_ptr<MailReader> reader_;
+};
+
+// Null unless the node is an exchange between several shards.
+Exchange* exchange_of(const NodeBase& node);
+// Whether the graph has such an exchange that has not ended.
+bool awaits_other_shards(Graph& graph);
+
+}  // namespace penstock::detail

@@ -1,0 +1,80 @@
+#include "penstock/detail/exchange/exchange_node.hpp"
+
+#include <algorithm>
+
+#include "penstock/detail/graph/graph_report.hpp"
+#include "runtime/exchange/exchange.hpp"
+
+namespace penstock::detail {
+
+PartialResults::PartialResults(NodeBase& window, LateElements& late)
+    : window_(window), late_(late), window_id_(window.life()->id()) {}
+
+PartialResults::~PartialResults() = default;
+
+void PartialResults::count(const NodeBase& exchange, const Span& span) const {
+  if (NodeMeter* const meter = exchange.meter()) meter->emitted(span.elements);
+  if (NodeMeter* const meter = window_.meter()) meter->taken(span.elements);
+}
+
+bool PartialResults::drops_as_late(const Span& span, Duration lateness) const {
+  const EventNanos watermark = dynamic_cast<Upstreams&>(window_).input_watermark();
+  if (time_plus(span.oldest, lateness.count()) >= watermark) return false;
+  late_.count_input(span.elements);
+  late_.drop(span.elements, span.oldest, watermark);
+  return true;
+}
+
+ExchangeNode::ExchangeNode(const NodeContext& context, bool has_key)
+    : NodeBase(context, Stateless{"exchange"}, kQueueingNode), has_key_(has_key) {}
+
+ExchangeNode::~ExchangeNode() = default;
+
+Exchange& ExchangeNode::activate(std::size_t shards) {
+  need_loop({});
+  shards_ = shards;
+  Owned<Exchange> made(new Exchange(*this, shards));
+  const MutexLock lock(shape_mutex());  // for report()
+  std::swap(exchange_, made);
+  return *exchange_;
+}
+
+void ExchangeNode::post(std::size_t shard, absl::FunctionRef<void(std::string&)> write) {
+  if (saving() == nullptr) throw Error("'" + name() + "' has no shard, because persist() has not succeeded");
+  exchange_->post(shard, write);
+}
+
+void ExchangeNode::send_partials() { exchange_->send_partials(); }
+
+void ExchangeNode::hold(Delivery& delivery) { exchange_->hold(delivery); }
+
+void ExchangeNode::input_ends(Delivery& delivery) {
+  is_active() && saving() != nullptr ? exchange_->input_ends(delivery) : pass_down(kEndMark, delivery);
+}
+
+// The end is no watermark, because the next run may have more input.
+EventNanos ExchangeNode::on_watermark(EventNanos watermark, Delivery& /*delivery*/) {
+  if (!is_active()) return watermark;
+  if (watermark != kEndOfTime) watermark_ = std::max(watermark_, watermark);
+  return kUntimed;
+}
+
+void ExchangeNode::saves(SavedState& saved) {
+  if (is_active()) exchange_->saves(saved);
+}
+
+void ExchangeNode::on_restored(Delivery& delivery) {
+  if (is_active()) exchange_->on_restored(delivery);
+}
+
+void ExchangeNode::report(NodeReport& report) const {
+  if (is_active()) exchange_->report(report);
+}
+
+NodeBase::Holdup ExchangeNode::holdup() const { return is_active() ? exchange_->holdup() : Holdup(); }
+
+void ExchangeNode::dismantle() {
+  if (is_active()) exchange_->dismantle();
+}
+
+}  // namespace penstock::detail

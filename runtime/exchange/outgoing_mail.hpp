@@ -1,0 +1,60 @@
+// The channels from one shard of an exchange to all shards. It has no clock, thread or node.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "penstock/saved_state.hpp"
+#include "runtime/exchange/letter.hpp"
+
+namespace penstock::detail {
+
+class OutgoingMail {
+ public:
+  explicit OutgoingMail(std::size_t shards) : channels_(shards) {}
+
+  // Those of the next letter.
+  std::string& records(std::size_t target) { return channels_[target].records; }
+  // Makes a letter of the records, if there are any or the status is news.
+  void seal(std::size_t target, const Envelope& envelope);
+  void seal_all(const Envelope& envelope);
+
+  std::vector<std::uint64_t> sent() const;
+  // Each snapshot gets all of them, because the one before it may fail.
+  std::vector<std::shared_ptr<const Letter>> uncommitted() const { return {letters_.begin(), letters_.end()}; }
+  void note_committed(const std::vector<std::uint64_t>& sent);
+  void note_taken(const std::vector<std::uint64_t>& taken);
+
+  // In bytes.
+  std::uint64_t unsaved() const { return unsaved_; }
+  std::uint64_t unread() const;
+  bool is_full() const { return uncommitted_ >= limits_.uncommitted || unread() >= limits_.unread; }
+  // Of the shards that have not taken all records, the one with the most unread mail.
+  std::optional<std::size_t> slowest_reader() const;
+
+  void saves(SavedState& saved);
+
+ private:
+  struct Channel {
+    std::uint64_t unread() const { return sent - taken; }
+
+    std::string records;
+    SenderStatus status;  // in the last letter
+    std::uint64_t sent = 0;
+    std::uint64_t end_of_records = 0;
+    std::uint64_t taken = 0;
+  };
+
+  const MailLimits limits_ = mail_limits();
+  std::vector<Channel> channels_;
+  std::deque<std::shared_ptr<const Letter>> letters_;
+  std::uint64_t uncommitted_ = 0;
+  std::uint64_t unsaved_ = 0;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,67 @@
+#include "runtime/exchange/quiet_clock.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/time/partitions.hpp"
+#include "runtime/graph/walk.hpp"
+
+namespace penstock::detail {
+
+QuietClock::QuietClock(WatermarkMaker& clock) : clock_(clock), start_(clock.loop()->now()) {
+  const auto is_no_table = [](const GraphEdge& edge) { return !edge.from.facts().replaces_rows; };
+  const MutexLock lock(shape_mutex());
+  for (NodeBase* const node : walk_along({&clock}, Direction::kUp, is_no_table)) {
+    if (neighbours_of(*node, Direction::kUp).empty()) roots_.push_back(node->life());
+  }
+}
+
+void QuietClock::offer(EventNanos highest) {
+  if (is_probing_) return;
+  if (!clock_.is_behind(goal_)) {
+    if (!clock_.is_behind(highest)) return;
+    goal_ = highest;
+    inputs_.clear();
+  }
+  is_probing_ = is_quiet_ = true;
+  Probe probe{roots_};
+  probe.visit = [this](NodeBase& root, Delivery& /*delivery*/) { is_quiet_ = has_nothing(root) && is_quiet_; };
+  probe.then = [this] {
+    is_probing_ = is_quiet_;
+    if (is_quiet_) follow();
+  };
+  send_probe(clock_, std::move(probe));
+}
+
+bool QuietClock::has_nothing(NodeBase& root) {
+  if (has_passed_end(root)) return input_end_of(root) == InputEnd::kComplete;
+  const bool is_idle = root.loop() == clock_.loop() && clock_.is_silent(start_);
+  auto* const source = dynamic_cast<SourceControl*>(&root);
+  if (source == nullptr) return is_idle;
+  if (source->is_finite() || !source->is_running()) return false;
+
+  PresentInput& input = inputs_[root.life()->id()];
+  if (!input.is_read) input = source->present_input();
+  if (input.recurs) return input.is_read();
+  if (!source->has_nothing_to_give()) return false;
+  const std::shared_ptr<Partitions> partitions = source->partitions();
+  if (!partitions) return is_idle;
+  const Partitions::ById all = partitions->all();
+  if (all.empty()) return partitions->version() > 0 || is_idle;
+  return is_idle && std::ranges::all_of(all, [](const auto& each) { return each.second.is_caught_up; });
+}
+
+// The last elements of the sources may still be in a queue or on a worker.
+void QuietClock::follow() {
+  Probe probe = probe_to(clock_);
+  probe.then = [this] {
+    is_probing_ = false;
+    run_on_behalf_of_nobody(clock_, [this](Delivery& delivery) { clock_.catch_up(goal_, delivery); });
+    goal_ = kUntimed;
+  };
+  send_probe(clock_, std::move(probe));
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,135 @@
+// The half of an Exchange that receives.
+#include <algorithm>
+#include <utility>
+
+#include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/loop/coroutine.hpp"
+#include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/exchange/exchange.hpp"
+#include "runtime/graph/graph_sources.hpp"
+#include "runtime/graph/shortage.hpp"
+
+namespace penstock::detail {
+
+struct Exchange::Answer {
+  IncomingMail::Wanted wanted;
+  MailPositions positions = {};
+  std::vector<Letter> letters = {};
+};
+
+void Exchange::poll() {
+  if (is_polling_ || has_ended_ || is_stopping()) return;
+  is_polling_ = true;
+  const auto answer = std::make_shared<Answer>(Answer{incoming_.wanted()});
+  const auto ask = [answer, mailbox = reader_->mailbox, channel = channel_] {
+    answer->positions = mailbox->look(channel);
+    auto& [from, to] = answer->wanted;
+    for (std::size_t i = 0; i < to.size(); ++i) to[i] = std::clamp(answer->positions.sent[i], from[i], to[i]);
+    if (from != to) answer->letters = mailbox->fetch(channel, from, to);
+  };
+  const auto then = [this, answer](const std::exception_ptr& error) {
+    is_polling_ = false;
+    if (has_ended_) return;
+    if (!std::exchange(is_in_outage_, is_outage(error)) && is_in_outage_)
+      log(LogLevel::kWarning, "persist",
+          "'" + node_.name() + "' waits for the end of an outage: " + text_of_cause(error));
+    if (is_in_outage_) return;
+    try {
+      error ? fail(error) : take(*answer);
+    } catch (...) {
+      fail(std::current_exception());
+    }
+    step();
+  };
+  reader_->thread.post(
+      node_.context().domain->shared_loop(), ask,
+      [then, life = node_.life()](const std::exception_ptr& error) { WhileAlive(life, [&] { then(error); })(); });
+}
+
+void Exchange::take(Answer& answer) {
+  note_positions(std::move(answer.positions));
+  for (Letter& letter : answer.letters) {
+    const std::size_t sender = letter.peer;
+    if (!incoming_.add(std::move(letter))) refuse_channel(sender);
+  }
+  for (std::size_t sender = 0; sender < node_.shards_; ++sender) {
+    if (incoming_.fetched(sender) < answer.wanted.to[sender]) refuse_channel(sender);
+  }
+}
+
+void Exchange::note_positions(MailPositions positions) {
+  const std::vector<std::uint64_t> sent = outgoing_.sent();
+  if (positions.sent[shard_] > sent[shard_]) refuse_channel(shard_);
+  for (std::size_t peer = 0; peer < sent.size(); ++peer) {
+    if (positions.taken[peer] > sent[peer] || !incoming_.note_sent(peer, positions.sent[peer])) refuse_channel(peer);
+  }
+  outgoing_.note_taken(positions.taken);
+  peers_ = std::move(positions);
+}
+
+void Exchange::refuse_channel(std::size_t shard) const {
+  throw Error("the mail of '" + node_.name() + "' between shard " + std::to_string(shard_) + " and shard " +
+              std::to_string(shard) +
+              " is missing or damaged, or does not fit their states. Shards that exchange elements cannot be put back "
+              "or reset one by one. Restore all of Penstock's tables from one backup, or start again with another "
+              ".name");
+}
+
+// A join pauses the sources of an input that it cannot use yet. The mail stands for these sources.
+bool Exchange::may_deliver() {
+  if (is_delivering_ || full_successors_ > 0) return false;
+  has_begun_ = has_begun_ || has_input_ended_ || takes_emits_ || any_source_runs(*node_.graph());
+  const bool is_paused_by_join = !paces_.empty() && std::ranges::all_of(paces_, &SourcePace::is_paused) &&
+                                 std::ranges::none_of(all_, &Exchange::is_full_);
+  return is_draining() || (has_begun_ && !is_paused_by_join);
+}
+
+// Returns false if there is nothing to do now.
+bool Exchange::deliver_next() {
+  if (!may_deliver()) return false;
+  if (const EventNanos watermark = incoming_.watermark(); watermark > passed_) {
+    passed_ = watermark;
+    Delivery delivery;
+    node_.pass_down(Mark::watermark(watermark), delivery);
+    wait_for(std::move(delivery));
+    return true;
+  }
+  const std::optional<IncomingMail::Reading> reading = incoming_.next(is_draining());
+  if (reading) deliver_records(*reading);
+  return reading.has_value();
+}
+
+void Exchange::deliver_records(const IncomingMail::Reading& reading) {
+  const bool has_partials = reading.signature == partial_signature_;
+  const auto refuse = [&] {
+    throw Error("shard " + std::to_string(reading.sender) + " has sent mail that '" + node_.name() +
+                "' cannot read, because the type of its elements or the aggregate after it has changed. Run the old "
+                "program in all shards, and empty the mail with `penstock state reshard` before you change it");
+  };
+  if (!reading.records.empty() && !has_partials && reading.signature != element_signature_) refuse();
+
+  Decoder in(reading.records);
+  const Loop& loop = *node_.loop();
+  while (in.left() > 0) {
+    Delivery delivery;
+    if (!(has_partials ? node_.partials_->merge_next(in, delivery) : node_.push_next(in, delivery))) refuse();
+    if (!delivery.immediate_success()) {
+      wait_for(std::move(delivery));
+      break;
+    }
+    if (full_successors_ > 0 || is_time_to_yield(loop)) break;
+  }
+  incoming_.advance(reading.sender, reading.records.size() - in.left());
+}
+
+void Exchange::wait_for(Delivery delivery) {
+  if (report_if_over(node_, delivery)) return;
+  is_delivering_ = true;
+  finish_later(node_, std::move(delivery), [this] {
+    is_delivering_ = false;
+    step();
+  });
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,83 @@
+// The half of an Exchange that sends.
+#include <algorithm>
+#include <utility>
+
+#include "runtime/exchange/exchange.hpp"
+
+namespace penstock::detail {
+
+void Exchange::post(std::size_t target, absl::FunctionRef<void(std::string&)> write) {
+  std::string& records = outgoing_.records(target);
+  const std::size_t before = records.size();
+  try {
+    write(records);
+  } catch (...) {
+    records.resize(before);
+    throw;
+  }
+  if (records.size() < limits_.letter) [[likely]]
+    return;
+  // No watermark and no end may overtake a partial result.
+  outgoing_.seal(target, {{node_.may_fold_ ? folded_since_ : node_.watermark_},
+                          writes_partials_ ? partial_signature_.value_or(0) : element_signature_});
+  if (writes_partials_) return;
+  if (outgoing_.unsaved() >= limits_.until_snapshot) ask_for_snapshot();
+  limit_input();
+}
+
+void Exchange::send_partials() {
+  seal_everything();
+  if (outgoing_.unsaved() >= limits_.until_snapshot) ask_for_snapshot();
+  limit_input();
+}
+
+// Another exchange may have paused the same sources.
+SenderStatus Exchange::status() const {
+  if (has_input_ended_) return {node_.watermark_, SenderStatus::kHasEnded | (has_left_ ? SenderStatus::kHasLeft : 0)};
+  const auto pauses_this = [this](const Exchange* other) { return other != this && other->is_full_; };
+  return {node_.watermark_, std::ranges::any_of(all_, pauses_this) ? SenderStatus::kIsFull : 0};
+}
+
+void Exchange::seal_everything() {
+  if (!node_.may_fold_) return outgoing_.seal_all({status(), element_signature_});
+  try {
+    for (std::size_t target = 0; target < node_.shards_; ++target) {
+      if (!outgoing_.records(target).empty()) outgoing_.seal(target, {{folded_since_}, element_signature_});
+    }
+    writes_partials_ = true;
+    node_.partials_->send();
+    outgoing_.seal_all({status(), partial_signature_.value_or(0)});
+    writes_partials_ = false;
+    folded_since_ = node_.watermark_;
+  } catch (...) {  // another attempt would send some of them twice
+    if (node_.saving() != nullptr) fail(std::current_exception());
+    throw;
+  }
+}
+
+void Exchange::limit_input() {
+  const bool is_full = outgoing_.is_full() && !has_input_ended_ && !has_ended_ && !is_stopping();
+  if (std::exchange(is_full_, is_full) == is_full) return;
+  node_.holds_emits_ = is_full && takes_emits_;
+  for (const auto& pace : own_paces_) is_full ? pace->pause() : pace->resume();
+  for (Exchange* const feeder : feeders_) {
+    feeder->full_successors_ += is_full ? 1 : -1;
+    feeder->step_soon();
+  }
+  if (is_full) return ask_for_snapshot();
+  const std::vector<Delivery> released = std::exchange(held_emits_, {});  // an emit that ends may emit again
+}
+
+// A cut may wait for the position of a paused source, or in a queue behind an emit() that waits here.
+void Exchange::let_cut_in() {
+  if (!is_full_ || !snapshots().waits_for_cuts()) return;
+  for (Exchange* const each : all_) {
+    if (each->is_full_) std::ranges::for_each(each->own_paces_, &SourcePace::resume);
+  }
+  for (Exchange* const each : all_) {
+    if (each->is_full_) std::ranges::for_each(each->own_paces_, &SourcePace::pause);
+  }
+  const std::vector<Delivery> released = std::exchange(held_emits_, {});
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,155 @@
+// The node of exchange(). With several shards, it leaves the work to an Exchange: see runtime/exchange/exchange.hpp.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/state/stable_hash.hpp"
+#include "penstock/detail/time/window_node.hpp"
+
+namespace penstock::detail {
+
+class Exchange;
+
+// Folds the elements of an exchange for the window after it, and merges the partial results of all shards into that window.
+class PartialResults {
+ public:
+  PartialResults(NodeBase& window, LateElements& late);
+  virtual ~PartialResults();
+  PartialResults(const PartialResults&) = delete;
+  PartialResults& operator=(const PartialResults&) = delete;
+
+  // The window may be destroyed before persist(). The other functions require that it exists.
+  bool are_for(const NodeBase& node) const { return node.life()->id() == window_id_; }
+  bool window_needs_elements() const { return window_.is_careful() || late_.are_wanted(); }
+
+  // Returns false if the element must travel itself.
+  virtual bool add(const void* element, Delivery& delivery) = 0;
+  // Writes the partial results to the exchange, and forgets them.
+  virtual void send() = 0;
+  // Returns false if the bytes are invalid.
+  virtual bool merge_next(Decoder& in, Delivery& delivery) = 0;
+
+ protected:
+  // Follows the key of a partial result.
+  struct Span {
+    EventNanos oldest = kUntimed;
+    EventNanos newest = kUntimed;
+    std::uint64_t elements = 0;
+  };
+
+  // Counts the elements for the dashboard.
+  void count(const NodeBase& exchange, const Span& span) const;
+  // Drops the partial result of a session if the watermark has passed its start by more than `lateness`.
+  bool drops_as_late(const Span& span, Duration lateness) const;
+
+  NodeBase& window_;
+
+ private:
+  LateElements& late_;
+  const std::uint64_t window_id_;
+};
+
+class ExchangeNode : public NodeBase {
+ public:
+  ExchangeNode(const NodeContext& context, bool has_key);
+  ~ExchangeNode() override;
+
+  bool has_key() const { return has_key_; }
+  // Whether elements travel between shards.
+  bool is_active() const { return exchange_.get() != nullptr; }
+  // Null unless it is active.
+  Exchange* exchange() const { return exchange_.get(); }
+  Exchange& activate(std::size_t shards);
+  void offer(PartialResults* partials) { partials_.reset(partials); }
+
+  // "?" if the elements have no encoding.
+  virtual std::string element_signature() const = 0;
+  // Returns false if the bytes are invalid.
+  virtual bool push_next(Decoder& in, Delivery& delivery) = 0;
+
+  // Adds an element or a partial result to the mail for this shard. If `write` throws, nothing has changed.
+  void post(std::size_t shard, absl::FunctionRef<void(std::string&)> write);
+  void send_partials();
+
+  EventNanos on_watermark(EventNanos watermark, Delivery& delivery) override;
+  void saves(SavedState& saved) override;
+  void on_restored(Delivery& delivery) override;
+  void report(NodeReport& report) const override;
+  Holdup holdup() const override;
+  void dismantle() override;
+
+ protected:
+  // An element behind the watermark may be late, which only its own shard can decide.
+  bool folds(const void* element, Delivery& delivery) {
+    if (holds_emits_) [[unlikely]]
+      hold(delivery);
+    return may_fold_ && delivery.event_time() >= watermark_ && partials_->add(element, delivery);
+  }
+  void input_ends(Delivery& delivery);
+
+  std::size_t shards_ = 1;
+
+ private:
+  friend class Exchange;
+  void hold(Delivery& delivery);
+
+  const bool has_key_;
+  bool may_fold_ = false;
+  bool holds_emits_ = false;
+  EventNanos watermark_ = kUntimed;  // of the input
+  Owned<PartialResults> partials_;
+  Owned<Exchange> exchange_;
+};
+
+template <class T, class Route>
+class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Route>, T>, public Outlet<T> {
+ public:
+  RoutingNode(const NodeContext& context, Route route) : ExchangeNode(context, kHasKey), route_(std::move(route)) {}
+  NodeBase& node() override { return *this; }
+
+  const Route& route() const { return route_; }
+  std::size_t shard_of(const T& element) const {
+    return kHasKey ? shard_of_hash(detail::stable_hash(detail::invoke(route_, element)), shards_) : 0;
+  }
+
+  template <class U>
+  void receive(U&& value, Delivery& delivery) {
+    if (!is_active()) return this->push_down(std::forward<U>(value), delivery);
+    if (!folds(std::addressof(value), delivery)) send(value, delivery.event_time());
+  }
+  void end_now(Delivery& delivery) override { input_ends(delivery); }
+
+  std::string element_signature() const override { return stored_signature<T>(); }
+
+  bool push_next([[maybe_unused]] Decoder& in, [[maybe_unused]] Delivery& delivery) override {
+    if constexpr (is_storable<T>()) {
+      EventNanos time = kUntimed;
+      T element = T();
+      if (!in.read(time) || !in.read(element)) return false;
+      const WithTime own(delivery, time);
+      this->push_down(std::move(element), delivery);
+    }
+    return is_storable<T>();
+  }
+
+ private:
+  static constexpr bool kHasKey = !std::is_same_v<Route, Unkeyed>;
+
+  void send([[maybe_unused]] const T& element, [[maybe_unused]] EventNanos time) {
+    if constexpr (is_storable<T>()) {
+      post(shard_of(element), [&](std::string& out) {
+        penstock::encode(time, out);
+        penstock::encode(element, out);
+      });
+    }
+  }
+
+  const Route route_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,174 @@
+#include "runtime/persist/copies/exchanges.hpp"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <thread>
+#include <vector>
+
+#include "penstock/detail/graph/input_end.hpp"
+#include "penstock/error.hpp"
+#include "runtime/exchange/exchange.hpp"
+#include "runtime/graph/walk.hpp"
+#include "runtime/state/lease.hpp"
+
+namespace penstock::detail {
+namespace {
+
+// How the elements of a stream are spread over the shards. A union may have several of these bits.
+using Spread = unsigned;
+constexpr Spread kInEachShard = 1;
+constexpr Spread kAsRead = 2;
+constexpr Spread kByKey = 4;
+constexpr Spread kInFirstShard = 8;
+constexpr Spread kAfterExchange = kByKey | kInFirstShard;
+
+bool is_table_edge(const GraphEdge& edge) {
+  NodeBase& to = edge.inlet.node();
+  return to.facts().has_table && &edge.inlet != to.inlets().front();
+}
+
+bool ends_only_in_tables(NodeBase& node) {
+  const auto goes_on = [](const GraphEdge& edge) { return carries_elements(edge) && !is_table_edge(edge); };
+  return std::ranges::none_of(walk_and_pin({&node}, Direction::kDown, goes_on),
+                              [](const NodePtr& each) { return downstreams_of(*each).empty(); });
+}
+
+bool leads_to_itself(NodeBase& node) {
+  const MutexLock lock(shape_mutex());
+  return std::ranges::count(walk(neighbours_of(node, Direction::kDown), Direction::kDown), &node) > 0;
+}
+
+// An undivided source without a position, such as a server, gets other elements in each shard.
+Spread spread_of_root(const NodePlan& plan) {
+  const NodeForm& form = plan.form;
+  if (form.takes_shard || (form.own_shard && form.own_shard->count > 1)) return kAsRead;
+  return form.has_state || ends_only_in_tables(*plan.node) ? kInEachShard : kAsRead;
+}
+
+// These return the end of a sentence that begins with the node's name, or nothing.
+
+std::string problem_of_exchange(ExchangeNode& node, Spread input, const Survey& survey) {
+  if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
+  const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
+  if (std::ranges::any_of(survey.plans, is_namesake)) return "is the name of several nodes. Give each its own";
+  if (node.element_signature() == "?")
+    return "has elements that cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
+  if (leads_to_itself(node)) return "is in a cycle, which could never end. Move it before the cycle";
+  if ((input & kInEachShard) == 0) return "";
+  return "gets an input that each shard reads whole, so it would repeat these elements. Divide that source, or let it "
+         "bypass the exchange";
+}
+
+std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& inputs, Spread all) {
+  if (dynamic_cast<WatermarkMaker*>(&node) != nullptr && !(node.facts().needs_whole_input && has_finite_input(node)))
+    return "comes after an exchange, so the elements of a slow shard would be late. Move it before exchange()";
+  if (node.facts().may_end_early && (all & kByKey) != 0)
+    return "would stop an input that other shards still need. Put an exchange() without a key before it";
+  if (node.facts().replaces_rows)
+    return "is a table that comes through an exchange, so look_up() cannot tell when it is complete. Give the table a "
+           "source that each shard reads whole, or use as_of()";
+  const auto differs = [all](Spread input) { return input != kInEachShard && input != (all & ~kInEachShard); };
+  if (inputs.size() > 1 && std::ranges::any_of(inputs, differs))
+    return "has inputs whose equal keys are in different shards. Put an exchange() by the same key on each input";
+  return "";
+}
+
+void activate_exchange(NodePlan& plan, ExchangeNode& node, const Survey& survey, std::size_t shards) {
+  Exchange& exchange = node.activate(shards);
+  plan.form.has_state = true;
+  plan.form.slots = {{.signature = node.has_key() ? "key = yes" : "key = no", .is_setting = true}};
+  if (const std::vector<NodePtr> next = downstreams_of(node); next.size() == 1) {
+    const NodePlan& window = *std::ranges::find(survey.plans, next.front().get(), &NodePlan::node);
+    if (!window.is_meeting()) exchange.fold_for(*window.node, window.form.signature());
+  }
+}
+
+void mark_exchanged_sources(Survey& survey) {
+  const auto sends_mail = [](const NodePtr& node) { return exchange_of(*node) != nullptr; };
+  for (NodePlan& plan : survey.plans) {
+    plan.form.is_exchanged =
+        plan.is_root && std::ranges::any_of(walk_and_pin({plan.node}, Direction::kDown, carries_elements), sends_mail);
+  }
+}
+
+}  // namespace
+
+std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server) {
+  std::map<const NodeBase*, Spread> spreads;
+  std::vector<NodePlan*> exchanges;
+  std::string problems;
+  for (NodePlan& plan : survey.plans) {
+    std::vector<Spread> inputs(plan.inlets.size());
+    Spread all = plan.is_root ? spread_of_root(plan) : 0;
+    for (const NodePlan::Edge& edge : plan.edges) all |= inputs[edge.inlet] |= spreads[edge.from];
+    std::string problem = (all & kAfterExchange) != 0 ? problem_after_exchange(*plan.node, inputs, all) : "";
+    if (inputs.size() > 1 && all != kInEachShard) all &= ~kInEachShard;
+    plan.form.is_only_in_first_shard = all == kInFirstShard;
+
+    auto* const node = dynamic_cast<ExchangeNode*>(plan.node);
+    if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
+      problem = problem_of_exchange(*node, all, survey);
+      plan.name = node->name();
+      plan.is_named_by_user = true;
+      exchanges.push_back(&plan);
+      all = node->has_key() ? kByKey : kInFirstShard;
+    }
+    spreads[plan.node] = all;
+    if (!problem.empty()) problems += "\n" + plan.title() + " " + problem;
+  }
+  if (exchanges.empty()) return problems;
+
+  const std::string first = "\n" + exchanges.front()->title();
+  if (!is_on_server) problems += first + " sends its mail through the state, so that must be in PostgreSQL";
+  if (shards > kMostExchangingShards) {
+    problems += first + " connects at most " + std::to_string(kMostExchangingShards) + " shards, but there are " +
+                std::to_string(shards) + ". Use fewer shards, and scatter() their work";
+  }
+  if (!problems.empty()) return problems;
+  for (NodePlan* const plan : exchanges) {
+    activate_exchange(*plan, static_cast<ExchangeNode&>(*plan->node), survey, shards);
+    if (plan->node->loop() != exchanges.front()->node->loop())
+      problems += first + " and " + plan->title() + " run on different loops. Give their sources the same loop";
+  }
+  mark_exchanged_sources(survey);
+  return problems;
+}
+
+void check_exchanges_continue(const std::string& subject, const Survey& survey, const StoredState& stored,
+                              const PersistOptions& options, bool starts_afresh) {
+  for (const NodePlan& plan : survey.plans) {
+    if (exchange_of(*plan.node) == nullptr) continue;
+    const auto node =
+        std::ranges::find(stored.nodes, plan.name, [](const StoredNode& each) { return each.header.name; });
+    if (node == stored.nodes.end()) continue;
+    const bool forgets =
+        std::ranges::count(options.forget, plan.name) > 0 && (node->header.flags & FileNodeHeader::kWasForgotten) == 0;
+    if (!starts_afresh && !forgets) continue;
+    throw Error(subject + ": one shard cannot drop the state of " + plan.title() +
+                ", because the others have its elements. To start all shards afresh, stop them, remove their output, "
+                "and delete the rows with the name '" +
+                options.name + "' from the table penstock_states");
+  }
+}
+
+// The store waits for the end of an outage, and its lease tells when that has come.
+void open_exchanges(const Survey& survey, StateStore& store, const PersistOptions& options) {
+  constexpr int kMostFailures = 20;
+  std::shared_ptr<MailReader> reader;
+  for (const NodePlan& plan : survey.plans) {
+    Exchange* const exchange = exchange_of(*plan.node);
+    if (exchange == nullptr) continue;
+    if (!reader) reader = std::make_shared<MailReader>(store.open_mailbox());
+    for (int failures = 0;; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
+      try {
+        exchange->open(reader, plan.form.shard.index, options.takeover_after);
+        break;
+      } catch (const Unavailable&) {
+        if (++failures == kMostFailures || !store.lease() || !store.lease()->wait()) throw;
+      }
+    }
+  }
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,23 @@
+// Decides which exchanges of a graph send mail, and refuses the graphs in which that would give wrong results.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "penstock/persist_options.hpp"
+#include "runtime/persist/survey.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+
+// Call it with several shards, after the sources were divided. Returns a line for each problem.
+std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server);
+
+// Throws Error if the program would drop the state of an exchange. Call it before anything is changed.
+void check_exchanges_continue(const std::string& subject, const Survey& survey, const StoredState& stored,
+                              const PersistOptions& options, bool starts_afresh);
+
+// Call it after the nodes were loaded. Throws Error.
+void open_exchanges(const Survey& survey, StateStore& store, const PersistOptions& options);
+
+}  // namespace penstock::detail
