@@ -45,6 +45,7 @@ penstock_public_library(penstock_client
   streams/remote_join.cpp
   streams/remote_keyed_accumulate.cpp
   streams/remote_nodes.cpp
+  streams/remote_rows.cpp
   streams/remote_stream.cpp
   streams/room.cpp
   streams/saved_elements.cpp

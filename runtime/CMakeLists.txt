@@ -42,6 +42,7 @@ penstock_public_library(penstock_runtime
   graph/graph.cpp
   graph/graph_report.cpp
   graph/graph_sources.cpp
+  graph/inner_nodes.cpp
   graph/input_end.cpp
   graph/node.cpp
   graph/node_files.cpp
@@ -51,6 +52,7 @@ penstock_public_library(penstock_runtime
   graph/probe.cpp
   graph/progress.cpp
   graph/retries.cpp
+  graph/row_counts.cpp
   graph/shape.cpp
   graph/shortage.cpp
   graph/slow_path.cpp

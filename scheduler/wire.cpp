@@ -81,6 +81,11 @@ ProgramOffer offer_of(v1::ProgramOffer&& message) {
           std::move(*message.mutable_name()), message.has_certificate()};
 }
 
+RowFates fates_of(const v1::RowCounts& from) {
+  return RowFates({from.read(), from.filtered(), from.late(), from.failed(), from.aggregated(), from.waiting(),
+                   from.written(), from.set_aside()});
+}
+
 StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   StreamReport::Node node;
   StreamNode& shown = node.shown;
@@ -89,6 +94,10 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   shown.kind = std::move(*from.mutable_kind());
   shown.role = std::move(*from.mutable_role());
   shown.on_workers = from.on_workers();
+  shown.part_of = from.part_of();
+  shown.title = std::move(*from.mutable_title());
+  shown.rows = fates_of(from.rows());
+  node.in_blocks = from.in_blocks();
   shown.failed = from.failed();
   shown.held = from.held();
   shown.ready = from.ready();
@@ -125,6 +134,7 @@ StreamReport report_of(v1::StreamReport& from, TimePoint now) {
   report.reporter = std::move(*from.mutable_reporter());
   report.has_ended = from.has_ended();
   report.failure = std::move(*from.mutable_failure());
+  if (from.has_removed_rows()) report.rows = {fates_of(from.removed_rows()), from.has_partial_rows()};
   if (from.has_snapshot()) {
     v1::SnapshotReport& last = *from.mutable_snapshot();
     report.saving = {.saved = last.saved(),

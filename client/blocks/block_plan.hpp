@@ -56,7 +56,7 @@ struct BlockPlan {
 // The input of the task is a BlockHead, and then the bytes of the block as a string.
 // Its output is a BlockReport, and then the results of all parts as a string. A part has a section for each step without
 // a stage. That of kValues has a string for each encoded value. That of a clock has epochs (epochs.hpp), and the sections of the steps
-// after the clock are in these.
+// after the clock are in these. A step with a stage has only the number of elements that it has filtered out.
 struct SectionHead {
   std::uint64_t elements = 0;  // that have come to the step
   std::uint64_t partials = 0;  // of a fold

@@ -7,6 +7,7 @@
 #include "client/blocks/epochs.hpp"
 #include "client/blocks/slow_paths.hpp"
 #include "client/core/in_flight.hpp"
+#include "client/streams/remote_nodes.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
@@ -30,6 +31,10 @@ void count_in_meter(NodeBase& node, std::size_t taken, std::size_t emitted) {
   if (node.meter() == nullptr) return;
   if (taken > 0) node.meter()->taken(taken);
   if (emitted > 0) node.meter()->emitted(emitted);
+}
+
+void count_work_of_worker(NodeBase& node, std::size_t elements) {
+  if (node.meter() != nullptr) node.meter()->did_in_block(elements);
 }
 
 // With a delivery of its own, so that no error hides another one. `all` waits for it.
@@ -57,7 +62,10 @@ void write_to_sink(NodeBase& sink, const NodeBase& from, std::string_view rows, 
 Parcel::Parcel(Block block, std::size_t first, std::size_t end, Decoder& in)
     : block_(std::move(block)), first_(first), sections_(end - first) {
   for (std::size_t i = first; i < end; i = step(i).kind == StepKind::kClock ? step(i).end : i + 1) {
-    if (has_stage(step(i).kind)) continue;
+    if (has_stage(step(i).kind)) {
+      if (!in.read(sections_[i - first].filtered)) refuse_results(in);
+      continue;
+    }
     SectionHead head;
     std::string_view content;
     if (!in.bytes(&head, sizeof head) || !in.take(head.bytes, content)) refuse_results(in);
@@ -99,8 +107,10 @@ void Parcel::write_rows(std::size_t index, Delivery& delivery) const {
   const auto wants_rows = [&](const NodePtr& branch) {
     return branch.get() == step(index).sink || !has_branch(before, *branch);
   };
-  if (from && std::ranges::any_of(downstreams_of(*from), wants_rows))
-    write_to_sink(*step(index).sink, *from, section(index).content, delivery);
+  if (!from || std::ranges::none_of(downstreams_of(*from), wants_rows)) return;
+  count_in_meter(*step(index).sink, section(index).elements, 0);
+  count_work_of_worker(*step(index).sink, section(index).elements);
+  write_to_sink(*step(index).sink, *from, section(index).content, delivery);
 }
 
 bool Parcel::has_branch(std::size_t index, const NodeBase& branch) const {
@@ -111,17 +121,14 @@ bool Parcel::has_branch(std::size_t index, const NodeBase& branch) const {
 
 void Parcel::send(NodeBase& source, Delivery& delivery) const {
   count_in_meter(source, 0, section(0).elements);
-  count();
+  count_work_of_worker(source, section(0).elements);
+  note_slow_paths();
   enter(0, source, {}, delivery);
 }
 
-void Parcel::count() const {
+void Parcel::note_slow_paths() const {
   for (std::size_t i = first_; i < first_ + sections_.size(); ++i) {
     const std::size_t elements = section(i).elements;
-    const NodePtr node = elements > 0 ? step(i).node->pin() : nullptr;
-    if (!node) continue;
-    const bool passes = step(i).end > i + 1 && step(i).kind != StepKind::kClock;
-    count_in_meter(*node, elements, passes ? elements : 0);
     if (!step(i).slow_node || step(i).slow_elements >= block_sizes().large_input) continue;
     if ((step(i).slow_elements += elements) < block_sizes().large_input) continue;
     if (const NodePtr slow = step(i).slow_node->pin()) note_slow_path(*slow, step(i).slow_path);
@@ -145,6 +152,11 @@ void Parcel::pass_on(std::size_t index, const Ticket& ticket, Delivery& delivery
   const NodePtr node = step(index).node->pin();
   if (!node) return;
   warn_of_new_branches(index, *node);
+  if (has_stage(step(index).kind)) {
+    static_cast<RemoteMapNode&>(*node).filtered_in_blocks().add(section(index).filtered);
+  } else if (step(index).kind != StepKind::kClock) {
+    count_in_meter(*node, 0, section(index).elements);
+  }
   for (std::size_t next = index + 1; next < step(index).end; next = step(next).end)
     enter(next, *node, ticket, delivery);
 }
@@ -154,15 +166,19 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
   if (step(index).kind == StepKind::kSink) return write_rows(index, delivery);
   std::size_t slots = 0;
   std::size_t bytes = 0;
+  bool has_counts = false;  // they travel even without results, to keep their position among the cuts
   for (std::size_t i = index; i < step(index).end; ++i) {
     const Section& each = section(i);
+    has_counts = has_counts || each.elements > 0 || each.filtered > 0;
     if (each.bytes == 0) continue;
     bytes += each.bytes;
     const std::size_t packed = std::max(std::min(each.elements, kUsualSlotsOfSection), each.bytes / kBytesOfSlot);
     slots += step(i).kind == StepKind::kValues ? each.elements : first_ > 0 ? each.partials : packed;
   }
-  const NodePtr node = bytes > 0 ? step(index).node->pin() : nullptr;
+  const NodePtr node = bytes > 0 || has_counts ? step(index).node->pin() : nullptr;
   if (!node) return;
+  slots = std::max<std::size_t>(slots, 1);
+  count_in_meter(*node, section(index).elements, 0);
   const auto later = [&] {
     return [self = shared_from_this(), index](const Ticket& own, Delivery& turn) { self->pass_on(index, own, turn); };
   };
@@ -186,9 +202,11 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
     case StepKind::kClock:
       return deliver_epochs(index, *node, from, delivery);
     case StepKind::kFold:
+      count_work_of_worker(*node, section(index).elements);
       if (!step(index).windows->merge_from(in, delivery)) refuse_results(in);
       return;
     case StepKind::kTable:
+      count_work_of_worker(*node, section(index).elements);
       // The cut of the table may have passed before the table had ended, and nothing records a parcel.
       if (from.saving() != nullptr)
         from.saving()->spoil_until(node->saving()->last_cut(), "a block was in flight to '" + node->name() + "'");
@@ -216,7 +234,8 @@ void Parcel::deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, D
       continue;
     }
     count_in_meter(node, 0, head.elements);
-    epoch->count();
+    count_work_of_worker(node, head.elements);
+    epoch->note_slow_paths();
     deliver_apart(from, delivery, [&](Delivery& own) {
       epoch->pass_on(index, {}, own);
       clock.have_passed(head.oldest, head.newest, head.disorder, own);

@@ -1,10 +1,11 @@
 // The results of a part of a block, or of an epoch, in the client.
 //
 // A parcel takes the way of its elements, and waits in each gate and queue there. So it keeps its position among the marks, and among
-// the elements that the source has read itself. The nodes whose work the worker has done only count it.
+// the elements that the source has read itself. The nodes whose work the worker has done only count it, when it gets there.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -37,13 +38,14 @@ class Parcel final : public RowsInFlight, public std::enable_shared_from_this<Pa
   using Step = BlockPipeline::Step;
   struct Section : SectionHead {
     std::string_view content;
+    std::uint64_t filtered = 0;    // of a step with a stage
     mutable bool is_over = false;  // of a sink, on its loop: the rows were written or dropped
   };
 
   const Step& step(std::size_t index) const { return block_.pipeline->steps[index]; }
   const Section& section(std::size_t index) const { return sections_[index - first_]; }
 
-  void count() const;
+  void note_slow_paths() const;
   bool has_branch(std::size_t index, const NodeBase& branch) const;
   void write_rows(std::size_t index, Delivery& delivery) const;
   void warn_of_new_branches(std::size_t index, NodeBase& node) const;

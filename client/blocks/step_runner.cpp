@@ -83,14 +83,16 @@ void StepRunner::visit(Step* step, Value* value, bool is_shared) {
   for (; step->kind != StepKind::kFold; step = (step + 1)->entry) {
     if (std::exchange(step->record, records_) != records_) {
       step->elements_before = step->elements;
+      step->filtered_before = step->filtered;
       step->bytes_before = step->bytes.size();
     }
     ++step->elements;
     switch (step->kind) {
       case StepKind::kFunction:
         value = call(*step, value, is_shared);
-        if (!value->has_value()) return;
-        break;
+        if (value->has_value()) break;
+        ++step->filtered;
+        return;
       case StepKind::kItems:
       case StepKind::kTable:
         return expand(*step, *value, is_shared);
@@ -180,6 +182,7 @@ void StepRunner::take_back() {
   for (Step& step : steps_) {
     if (step.record != records_) continue;
     step.elements = step.elements_before;
+    step.filtered = step.filtered_before;
     if (!step.epochs) step.bytes.resize(step.bytes_before);
   }
 }
@@ -199,7 +202,7 @@ void StepRunner::fold_pending() {
     EventNanos behind_from = kEndOfTime;
     for (const Pending& each : folds) behind_from = std::min(behind_from, epochs.locate(each.step->window, first.time));
     const bool is_alone = !folds.empty() && epochs.needs_own_epoch(behind_from);
-    if (is_alone) end_epoch(*first.step);
+    if (is_alone) end_epoch(*first.step, /*before_record=*/true);
     for (const Pending& each : folds) fold(each, first.time, epochs.place(each.step->window));
     has_folded_ = true;
     bytes_ += first.bytes;
@@ -217,9 +220,9 @@ void StepRunner::fold(const Pending& element, EventNanos time, const BlockFolder
 
 // ---- sections -----------------------------------------------------------------------------------
 
-void StepRunner::end_epoch(Step& clock) try {
+void StepRunner::end_epoch(Step& clock, bool before_record) try {
   if (!clock.epochs->end_epoch(clock.bytes)) return;
-  write_sections(&clock + 1, clock.end, clock.bytes);
+  write_sections(&clock + 1, clock.end, clock.bytes, before_record);
   if (partials_ >= kMostPartialsOfEpochs) are_folds_full_ = true;
 } catch (...) {
   throw BlockFolder::Spoiled();
@@ -233,12 +236,20 @@ void StepRunner::end_part(std::string& out) try {
   throw BlockFolder::Spoiled();
 }
 
-void StepRunner::write_sections(Step* first, const Step* end, std::string& out) {
+void StepRunner::write_sections(Step* first, const Step* end, std::string& out, bool before_record) {
+  const auto is_ahead = [&](const Step& step) { return before_record && step.record == records_; };
   for (Step* step = first; step < end; step = step->epochs ? step->end : step + 1) {
-    if (has_stage(step->kind)) continue;
+    if (has_stage(step->kind)) {
+      const std::uint64_t filtered = is_ahead(*step) ? step->filtered_before : step->filtered;
+      encode(filtered, out);
+      step->filtered -= filtered;
+      step->filtered_before = 0;
+      continue;
+    }
     if (step->epochs) end_epoch(*step);
+    const std::uint64_t elements = is_ahead(*step->entry) ? step->entry->elements_before : step->entry->elements;
     // An epoch may have counted a record that was then taken back.
-    SectionHead head{.elements = std::max(step->entry->elements, step->written) - step->written};
+    SectionHead head{.elements = std::max(elements, step->written) - step->written};
     step->written += head.elements;
     const std::size_t begin = out.append(sizeof head, '\0').size();
     if (step->folder) {

@@ -64,12 +64,14 @@ class StepRunner {
 
     std::uint64_t elements = 0;  // of the whole block
     std::uint64_t written = 0;   // so many of them are in sections
+    std::uint64_t filtered = 0;  // since the last section
     std::string bytes;           // of the open section
     std::chrono::nanoseconds time{};
 
     // The last record that has come here, and the figures before it.
     std::uint64_t record = 0;
     std::uint64_t elements_before = 0;
+    std::uint64_t filtered_before = 0;
     std::size_t bytes_before = 0;
   };
   // An element that waits for a fold or a clock.
@@ -93,8 +95,9 @@ class StepRunner {
   void fold_pending();
   void fold(const Pending& element, EventNanos time, const BlockFolder::Place& place);
   void take_back();
-  void end_epoch(Step& clock);
-  void write_sections(Step* first, const Step* end, std::string& out);
+  // With `before_record`, the counts of the present record stay for the next epoch.
+  void end_epoch(Step& clock, bool before_record = false);
+  void write_sections(Step* first, const Step* end, std::string& out, bool before_record = false);
 
   const Encode encode_record_;
   std::vector<Step> steps_;

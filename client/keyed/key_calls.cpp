@@ -8,6 +8,7 @@
 #include "client/keyed/round_bytes.hpp"
 #include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/keyed_rounds.hpp"
+#include "penstock/detail/tasks/task_context.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -35,6 +36,7 @@ class ScriptWriter final : public KeyRecorder {
     });
     costs_.call_nanos = nanos - costs_.state_nanos;
     append_bytes(costs_, out_);
+    note_batch(static_cast<std::size_t>(costs_.calls), failures_);
   }
 
  private:
@@ -113,6 +115,7 @@ class ScriptWriter final : public KeyRecorder {
     } catch (const MissingSharedValue&) {
       throw;
     } catch (...) {
+      ++failures_;
       add(Kind::kThrow);
       texts_.text_of([](std::string& out) { encode(AccumulateItem::failed(), out); });
     }
@@ -160,6 +163,7 @@ class ScriptWriter final : public KeyRecorder {
   std::vector<Chain> chains_;
   std::string result_;
   RoundCosts costs_{};
+  std::size_t failures_ = 0;
 
   // Of the present key:
   KeyHead head_{};

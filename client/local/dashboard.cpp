@@ -20,11 +20,17 @@ constexpr scheduler::ClientId kThisProgram{1};
 
 scheduler::TimePoint now() { return std::chrono::steady_clock::now(); }
 
+scheduler::RowFates fates_of(const detail::RowCounts& from) {
+  return scheduler::RowFates(
+      {from.read, from.filtered, from.late, from.failed, from.aggregated, from.waiting, from.written, from.set_aside});
+}
+
 scheduler::StreamReport report_of(const detail::GraphReport& from) {
   scheduler::StreamReport to;
   to.id = 1;
   to.name = from.name;
   to.left_out = from.left_out;
+  to.rows = {fates_of(from.rows_of_removed_nodes), from.has_partial_rows};
   if (const auto& last = from.snapshot) {
     to.saving = {.saved = last->saved,
                  .failed = last->failed,
@@ -47,6 +53,10 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.shown.id = node.node.id;
     made.shown.name = node.node.name;
     made.shown.kind = node.node.kind;
+    made.shown.part_of = node.part_of;
+    made.shown.title = node.title;
+    made.shown.rows = fates_of(node.rows);
+    made.in_blocks = node.figures.in_blocks;
     made.shown.role = detail::word_of(node.node.role);
     made.shown.failed = node.figures.failed;
     made.shown.has_failed = node.has_failed;

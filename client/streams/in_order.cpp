@@ -41,6 +41,7 @@ struct InOrder::Rest {
 
   OrderedQueue::Item run;
   std::atomic<std::size_t> elements{0};
+  FilteredRows filtered;
 };
 
 template class Receiver<InOrder, RemoteElement>;
@@ -63,7 +64,10 @@ InOrder::~InOrder() {
 
 std::size_t InOrder::in_flight() const { return queue_->size() + rest_->elements; }
 
+std::int64_t InOrder::filtered_rows() const { return rest_->filtered.count(); }
+
 void InOrder::report(NodeReport& report) const {
+  rest_->filtered.report(*this, report);
   report.rest = [queue = queue_, rest = rest_](NodeReport& to) {
     const OrderedQueue::Settled settled = queue->settled();
     const std::size_t of_run = rest->elements;
@@ -119,8 +123,10 @@ bool InOrder::deliver_of_run() {
     OrderedQueue::Item one = std::exchange(run, {});
     if (BlockResults* const results = one.ticket.block_results())
       return deliver_one(one.ticket, [&](Delivery& d) { results->deliver(one.ticket, d); });
-    return is_dropped(one.cell->outcome()) ||
-           deliver_one(one.ticket, [&](Delivery& d) { emit_settled(one.ticket, one.cell, d); });
+    if (!is_dropped(one.cell->outcome()))
+      return deliver_one(one.ticket, [&](Delivery& d) { emit_settled(one.ticket, one.cell, d); });
+    rest_->filtered.add(1);
+    return true;
   }
   const Values left = run.values();
   const Values values = left.first(at_once(left));
@@ -128,6 +134,9 @@ bool InOrder::deliver_of_run() {
   Ticket ticket = run.ticket.take(values.size());
   run.first += values.size();
   rest_->elements.store(left.size() - values.size(), std::memory_order_relaxed);
+  for (const std::string_view value : values) {
+    if (value.empty()) rest_->filtered.add(1);
+  }
   if (values.size() == 1 && values.front().empty()) return true;  // dropped
   return deliver_one(ticket, [&](Delivery& d) { emit_values(ticket, values, last ? last : run.cell, d); });
 }
@@ -145,6 +154,7 @@ bool InOrder::deliver_plain_values() {
       const OutcomeDelivery scope(delivery);
       emit_values(none, one, run.cell, delivery);
     };
+    if (one.front().empty()) rest_->filtered.add(1);
     goes_on = one.front().empty() || deliver(*this, {}, emit, [this] { pump(); });
   }
   run.ticket.take(done);
@@ -221,6 +231,19 @@ void Gather::fail(const Ticket& ticket, Delivery& delivery) {
   const std::exception_ptr error = std::current_exception();
   give_up(saving() != nullptr ? in_persisted_graph(error) : error, element ? *element : std::any(), delivery,
           std::move(node));
+}
+
+// window() of a distributed stream is a gather(), the local window, and a scatter() that has its name.
+void Gather::report(NodeReport& report) const {
+  InOrder::report(report);
+  if (is_inner()) report.part = NodePart::kOfPrevious;
+  shape_mutex().assume_held();
+  for (Upstreams* const next : dynamic_cast<const OutletBase&>(*this).downstreams().inlets()) {
+    for (const NodeBase* const node : neighbours_of(next->node(), Direction::kDown)) {
+      if (node->life()->names_upstream() && dynamic_cast<const Scatter*>(node) != nullptr)
+        report.part = NodePart::kOfPrevious;
+    }
+  }
 }
 
 void Gather::wants_elements() {

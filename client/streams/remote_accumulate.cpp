@@ -35,7 +35,10 @@ std::size_t inputs_of(const OrderedQueue::Item& item) {
 
 }  // namespace
 
-void RemoteAccumulateNode::report(NodeReport& report) const { report.on_workers = true; }
+void RemoteAccumulateNode::report(NodeReport& report) const {
+  report.on_workers = true;
+  filtered_.report(*this, report);
+}
 
 RemoteAccumulateNode::RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
                                            std::optional<std::string> start, std::string (*state_signature)())
@@ -106,10 +109,16 @@ bool RemoteAccumulateNode::collect() {
       if (batch_.empty()) continue;
       break;
     }
-    if (item->cell && is_dropped(item->cell->outcome())) continue;
+    if (item->cell && is_dropped(item->cell->outcome())) {
+      filtered_.add(1);
+      continue;
+    }
     if (item->cell) {
       bytes += item->cell->outcome().size() + item->ticket.size() * state;
-      for (const std::string_view value : values_of(*item)) bytes += value.size();
+      for (const std::string_view value : values_of(*item)) {
+        bytes += value.size();
+        if (value.empty()) filtered_.add(1);
+      }
       item->ticket.observe(item->cell->outcome());
     }
     elements += item->ticket.size();

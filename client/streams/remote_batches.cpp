@@ -46,6 +46,7 @@ void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) {
 
 void RemoteBatchNode::report(NodeReport& report) const {
   report.on_workers = true;
+  filtered_.report(*this, report);
   if (!life()->is_named()) report.node.name = function_;
 }
 
@@ -99,7 +100,7 @@ void RemoteBatchNode::add(OrderedQueue::Item item) {
   const Outcome& outcome = item.cell->outcome();
   if (outcome.run > Duration::zero() && item.first == 0) item.ticket.observe(outcome);
   if (outcome.error) return waiting_.push_back({std::move(item.ticket), {}, std::move(item.cell), nullptr});
-  if (item.is_run() ? item.values().front().empty() : is_dropped(outcome)) return;
+  if (item.is_run() ? item.values().front().empty() : is_dropped(outcome)) return filtered_.add(1);
   if (batch_.empty()) {
     flight_ = Flight(graph());
     timer_ = loop()->call_at(loop()->now() + options_.timeout, while_alive([this] { close_batch(); }));

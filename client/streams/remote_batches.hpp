@@ -9,6 +9,7 @@
 #include "client/streams/batch_call.hpp"
 #include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
+#include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/early_end.hpp"
@@ -58,6 +59,7 @@ class RemoteBatchNode : public Operator<RemoteBatchNode, RemoteElement, RemoteEl
   std::map<std::size_t, EventNanos> watermarks_;  // by the number of those that come before them
   Loop::Timer timer_;
   Flight flight_;
+  FilteredRows filtered_;
   LooseEnd loose_end_{*this, port_};
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/streams/room.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 
 namespace penstock::detail {
 
@@ -30,6 +31,8 @@ RemoteAssemble::RemoteAssemble(NodeContext context, std::shared_ptr<ScatterGate>
 }
 
 RemoteAssemble::~RemoteAssemble() = default;
+
+void RemoteAssemble::report(NodeReport& report) const { report.part = NodePart::kOfPrevious; }
 
 void RemoteAssemble::push_value(CellPtr value, Delivery& delivery) {
   push_down({room_->admit(delivery.stamp()), {}, std::move(value), nullptr}, delivery);

@@ -66,6 +66,7 @@ RemoteKeyedAccumulateNode::~RemoteKeyedAccumulateNode() {
 
 void RemoteKeyedAccumulateNode::report(NodeReport& report) const {
   report.on_workers = true;
+  filtered_.report(*this, report);
   report.rest = [queue = queue_](NodeReport& to) {
     const OrderedQueue::Settled settled = queue->settled();
     (settled.can_leave ? to.ready : to.held) = settled.elements;
@@ -196,6 +197,7 @@ void RemoteKeyedAccumulateNode::pass_run(OrderedQueue::Item& item) {
     key.last = &run[i];
     ++inputs;
   }
+  filtered_.add(values_.size() - inputs);
   values_.clear();
   rows_of_values_.clear();
   if (inputs == 0) return runs_.pop_back();

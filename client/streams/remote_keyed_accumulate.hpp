@@ -18,6 +18,7 @@
 #include "client/streams/keyed_run.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
+#include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/detail/graph/early_end.hpp"
 #include "penstock/detail/graph/node.hpp"
@@ -144,6 +145,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   std::list<KeyedRun> runs_;
   client::KeyBatching batching_;
   OutageWatch outages_;
+  FilteredRows filtered_;
   client::TravelCost travel_;
   std::unordered_map<std::string, WorkerNamePtr, Hash, std::equal_to<>> workers_;  // lets keys share the strings
   bool is_submit_posted_ = false;

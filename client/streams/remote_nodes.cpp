@@ -129,6 +129,8 @@ void RemoteMapNode::set_name(std::string name) {
 
 void RemoteMapNode::report(NodeReport& report) const {
   report.on_workers = true;
+  report.rows.filtered = filtered_in_blocks_.count();
+  if (facts().role == Role::kRemote) report.part = NodePart::kOfNext;  // it computes the keys of that node
   if (!life()->is_named()) report.node.name = function_;
 }
 
@@ -176,6 +178,8 @@ void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
   }));
 }
 
+void RemoteHopNode::report(NodeReport& report) const { report.part = NodePart::kOfNext; }
+
 void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
   port_->loop()->post(
       while_alive([this, mark, held = hold_of(mark, *this, delivery)]() mutable { pass_down(mark, held); }));
@@ -192,6 +196,11 @@ void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& de
   around_->push_down(RemoteElement{ticket, {}, std::move(failed), nullptr}, delivery);
 }
 
+void BeforeLocal::report(NodeReport& report) const {
+  InOrder::report(report);
+  report.part = NodePart::kOfNext;
+}
+
 void RemoteSettledNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
   if (goes_around(cell->outcome())) return push_around(ticket, cell, delivery);
   push_down(RemoteElement{held(ticket), {}, cell, nullptr}, delivery);
@@ -203,6 +212,11 @@ void RemoteFlattenNode::emit_settled(const Ticket& ticket, const CellPtr& cell, 
   if (cell->outcome().error) return push_down(RemoteElement{ticket, {}, cell, nullptr}, delivery);
   const std::string_view bytes = cell->outcome().bytes();
   emit_values(ticket, {&bytes, 1}, cell, delivery);
+}
+
+void RemoteFlattenNode::report(NodeReport& report) const {
+  InOrder::report(report);
+  report.part = NodePart::kOfPrevious;
 }
 
 std::size_t RemoteFlattenNode::at_once(Values values) const {
@@ -250,6 +264,8 @@ void RemoteFlattenNode::push_items(std::vector<std::string_view> items, std::vec
 }
 
 // ---- keys ---------------------------------------------------------------------------------------
+
+void RemoteUnkeyNode::report(NodeReport& report) const { report.part = NodePart::kOfPrevious; }
 
 void RemoteKeyNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
   KeyedOutput output;

@@ -13,6 +13,7 @@
 #include "client/streams/loose_end.hpp"
 #include "client/streams/ordered_queue.hpp"
 #include "client/streams/outages.hpp"
+#include "client/streams/remote_rows.hpp"
 #include "client/streams/room.hpp"
 #include "client/streams/saved_elements.hpp"
 #include "client/streams/scatter_gate.hpp"
@@ -42,6 +43,7 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
   void receive(RemoteElement element, Delivery& delivery);
   void mark_now(Mark mark, Delivery& delivery) override;
   void report(NodeReport& report) const override;
+  FilteredRows& filtered_in_blocks() { return filtered_in_blocks_; }
 
   std::pair<Stage, TaskOptions> stage_and_options() {
     const MutexLock lock(mutex_);
@@ -64,6 +66,7 @@ class RemoteMapNode : public Operator<RemoteMapNode, RemoteElement, RemoteElemen
   PlanPtr last_in_ PENSTOCK_GUARDED_BY(mutex_);  // a cache: the plan of the last element before and after this node
   PlanPtr last_out_ PENSTOCK_GUARDED_BY(mutex_);
   LooseEnd loose_end_{*this, port_};
+  FilteredRows filtered_in_blocks_;
 };
 
 // Submits the element's task and passes the element on, in order, on the client's loop. Stands before timing nodes.
@@ -79,6 +82,7 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
   void receive(RemoteElement element, Delivery& delivery);
 
   void mark_now(Mark mark, Delivery& delivery) override;
+  void report(NodeReport& report) const override;
 
  private:
   const PortPtr port_;
@@ -130,6 +134,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
   bool busy_ = false;
   OutageWatch outages_;
   client::TravelCost travel_;
+  FilteredRows filtered_;
 };
 
 // The base of nodes that stand before local nodes over futures. Failed elements can skip those local nodes. Elements in
@@ -137,6 +142,7 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
 class BeforeLocal : public InOrder, public SavedElements {
  public:
   void pass_errors_to(RemoteOutlet& around) { around_ = &around; }
+  void report(NodeReport& report) const override;
 
  protected:
   BeforeLocal(NodeContext context, const char* kind, const ElementForm& form, Want want)
@@ -171,6 +177,7 @@ class RemoteFlattenNode : public InOrder, public RemoteOutlet {
         room_(Room::create(std::move(gate))),
         items_(make) {}
   BlockFunction::Make items() const { return items_; }
+  void report(NodeReport& report) const override;
   NodeBase& node() override { return *this; }
 
  private:
@@ -222,6 +229,7 @@ class RemoteUnkeyNode : public Operator<RemoteUnkeyNode, KeyedElement, RemoteEle
     life()->set_names_upstream();
   }
   void receive(const KeyedElement& keyed, Delivery& delivery) { push_down(keyed.element, delivery); }
+  void report(NodeReport& report) const override;
 };
 
 }  // namespace penstock::detail

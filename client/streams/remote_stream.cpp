@@ -128,7 +128,7 @@ RemoteStream RemoteStream::add_map_batches(const StageSpec& function, const Batc
 }
 
 RemoteStream RemoteStream::add_filter(const char* kind, const StageSpec& predicate) const {
-  RemoteStream filtered = add_map(kind, predicate, kPassingNode);
+  RemoteStream filtered = add_map(kind, predicate, kFilteringNode);
   filtered.drops_ = true;
   return filtered;
 }

@@ -5,6 +5,7 @@
 #include "client/blocks/route.hpp"
 #include "client/blocks/slow_paths.hpp"
 #include "client/core/run_length.hpp"
+#include "client/streams/remote_rows.hpp"
 #include "client/streams/scatter_gate.hpp"
 #include "penstock/client.hpp"
 #include "penstock/detail/fork.hpp"
@@ -61,7 +62,14 @@ void Scatter::pass_open_run() {
 
 void Scatter::report(NodeReport& report) const {
   report.is_scatter = true;
-  report.rest = [gate = gate_](NodeReport& to) { to.in_flight = gate->report(); };
+  if (is_inner() || life()->names_upstream()) report.part = NodePart::kOfPrevious;
+  shape_mutex().assume_held();
+  const std::optional<std::int64_t> waiting = rows_before_gather(*this);
+  report.rows.waiting = waiting.value_or(0);
+  report.rest = [gate = gate_, is_known = waiting.has_value()](NodeReport& to) {
+    to.in_flight = gate->report();
+    if (!is_known || to.in_flight.used == 0) to.rows.waiting = static_cast<std::int64_t>(to.in_flight.used);
+  };
 }
 
 NodeBase::Holdup Scatter::holdup() const {

@@ -25,12 +25,27 @@ constexpr std::size_t kLongestText = 500;
 
 std::string shortened(const std::string& text) { return std::string(proto_text::beginning(text, kLongestText)); }
 
+void encode(const detail::RowCounts& from, v1::RowCounts& to) {
+  to.set_read(from.read);
+  to.set_filtered(from.filtered);
+  to.set_late(from.late);
+  to.set_failed(from.failed);
+  to.set_aggregated(from.aggregated);
+  to.set_waiting(from.waiting);
+  to.set_written(from.written);
+  to.set_set_aside(from.set_aside);
+}
+
 void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point now, v1::NodeReport& to) {
   to.set_id(from.node.id);
   to.set_name(shortened(from.node.name));
   to.set_kind(from.node.kind);
   to.set_role(std::string(detail::word_of(from.node.role)));
   to.set_on_workers(from.on_workers);
+  to.set_part_of(from.part_of);
+  to.set_title(shortened(from.title));
+  to.set_in_blocks(from.figures.in_blocks);
+  if (from.rows != detail::RowCounts()) encode(from.rows, *to.mutable_rows());
   to.set_taken(from.figures.taken);
   to.set_emitted(from.figures.emitted);
   to.set_failed(from.figures.failed);
@@ -114,6 +129,8 @@ v1::StreamReport encode(const detail::GraphReport& from) {
   to.set_id(from.nodes.front().node.id);
   to.set_name(shortened(from.name));
   to.set_left_out(from.left_out);
+  encode(from.rows_of_removed_nodes, *to.mutable_removed_rows());
+  to.set_has_partial_rows(from.has_partial_rows);
   if (from.snapshot) encode(*from.snapshot, now, *to.mutable_snapshot());
   for (const detail::NodeReport& node : from.nodes) encode(node, now, *to.add_nodes());
   for (const detail::Description::Edge& edge : from.edges) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "penstock/detail/formats/record_file.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/formats/json.hpp"
@@ -62,6 +63,7 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
     const MutexLock lock(letters_mutex());
     file_.write(&failure, delivery.token(), nullptr);
   }
+  void report(NodeReport& report) const override { report.dead_letter_file = path_; }
   void saves(SavedState& saved) override {
     if (saved.work().is_describing()) saved.work().form.shared_name = "dead letters in " + path_;
     file_.saves(saved);

@@ -10,6 +10,8 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "runtime/graph/inner_nodes.hpp"
+#include "runtime/graph/row_counts.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -68,6 +70,8 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
   report.is_ready = report.snapshot || (report.is_standby && standby_graphs().at(nodes.front()->life()->id()));
   if (report.failure.empty() && report.snapshot && report.snapshot->copies) report.failure = report.snapshot->problem;
+  assign_inner_nodes(nodes, report);
+  count_rows(nodes, report);
   return report;
 }
 

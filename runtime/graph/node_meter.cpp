@@ -65,6 +65,8 @@ void NodeMeter::failed(const std::exception_ptr& error) {
 NodeMeter::Figures NodeMeter::figures() const {
   Figures figures{taken_, emitted_, failed_, busy_ns_};
   for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
+  figures.in_blocks = in_blocks_;
+  figures.unwritten = unwritten_;
   figures.longest_ns = longest_ns_;
   figures.shortest_ns = std::min(shortest_ns_.load(), figures.longest_ns);
   const std::int64_t running = running_;

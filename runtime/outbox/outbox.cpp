@@ -35,7 +35,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       : node_(node),
         options_(options),
         make_rows_(make_rows),
-        room_(options.max_rows),
+        room_(node_, options.max_rows),
         markers_(options.markers_expire),
         driver_(node, *this, to->kind(), options.reconnect),
         sender_(node, driver_, std::move(to)) {}
@@ -54,7 +54,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       begin();
     if (halt_ && !keeps_while_halted(delivery)) [[unlikely]]
       return nullptr;
-    room_.check(node_);
+    room_.check();
     if (open_ == nullptr) open_batch();
     if (open_->stamps.size() == open_->stamps.capacity()) open_->stamps.reserve(2 * open_->stamps.size() + 1);
     return open_->rows.get();
@@ -413,6 +413,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
     if (dropped > 0 && node_.saving() != nullptr) node_.saving()->element_is_lost(halt_);
     while (!backlog_.empty()) backlog_.left(node_);
     is_awaited_ = false;
+    room_.add_abandoned(dropped);
     room_.remove(dropped);
     room_.let_in(0);
     ends_.clear();
@@ -421,6 +422,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   // The elements that were in flight when the sources stopped cause no further errors.
   bool keeps_while_halted(Delivery& delivery) {
     delivery.token().mark_not_done();
+    if (!fails_emits_ && !uses_markers()) room_.add_abandoned(1);
     if (fails_emits_) {
       node_.give_up(halt_, {}, delivery);
     } else if (uses_markers()) {

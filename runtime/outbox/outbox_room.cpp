@@ -8,15 +8,16 @@
 
 namespace penstock::detail {
 
-void OutboxRoom::check(const NodeBase& node) const {
+void OutboxRoom::check() const {
   constexpr std::size_t kMostAboveLimit = 4'000'000;
   if (above_limit_ < kMostAboveLimit) return;
-  throw NodeIsFull("'" + node.name() + "' has " + std::to_string(size_) +
+  throw NodeIsFull("'" + node_.name() + "' has " + std::to_string(size_) +
                    " rows that wait for a snapshot. Make the queues of the graph smaller, or raise max_rows");
 }
 
 void OutboxRoom::add(Delivery& delivery) {
-  if (++size_ < limit_) return;
+  resize(size_ + 1);
+  if (size_ < limit_) return;
   if (free_ > 0) {
     --free_;
     ++above_limit_;
@@ -26,9 +27,19 @@ void OutboxRoom::add(Delivery& delivery) {
 }
 
 void OutboxRoom::remove(std::size_t rows) {
-  size_ -= rows;
+  resize(size_ - rows);
   above_limit_ -= std::min(above_limit_, rows);
   if (!is_full()) let_in(0);
+}
+
+void OutboxRoom::add_abandoned(std::size_t rows) {
+  abandoned_ += rows;
+  resize(size_);
+}
+
+void OutboxRoom::resize(std::size_t size) {
+  size_ = size;
+  note_unwritten(node_, size_ + abandoned_);
 }
 
 void OutboxRoom::let_in(std::size_t elements) {

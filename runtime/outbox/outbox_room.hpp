@@ -11,23 +11,29 @@ namespace penstock::detail {
 // A full outbox may need a snapshot, whose cut may be in a queue behind the element that waits. So it can let further elements in.
 class OutboxRoom {
  public:
-  explicit OutboxRoom(std::size_t limit) : limit_(limit) {}
+  OutboxRoom(const NodeBase& node, std::size_t limit) : node_(node), limit_(limit) {}
 
   std::size_t limit() const { return limit_; }
   std::size_t size() const { return size_; }
   bool is_full() const { return size_ >= limit_; }
 
   // Throws if too many elements were let in.
-  void check(const NodeBase& node) const;
+  void check() const;
   void add(Delivery& delivery);
-  void add_loaded(std::size_t rows) { size_ += rows; }
+  void add_loaded(std::size_t rows) { resize(size_ + rows); }
+  // Counts rows that this run will not write.
+  void add_abandoned(std::size_t rows);
   void remove(std::size_t rows);
   // Releases the emits that wait, and does not make the next `elements` wait.
   void let_in(std::size_t elements);
   void stop_letting_in() { free_ = 0; }
 
  private:
+  void resize(std::size_t size);
+
+  const NodeBase& node_;
   const std::size_t limit_;
+  std::size_t abandoned_ = 0;
   std::size_t size_ = 0;
   std::size_t free_ = 0;
   std::size_t above_limit_ = 0;  // elements that were let in

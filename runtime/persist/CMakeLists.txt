@@ -26,6 +26,7 @@ penstock_public_library(penstock_persist
   participant.cpp
   persist.cpp
   restore.cpp
+  saved_counts.cpp
   snapshot.cpp
   snapshots.cpp
   starts.cpp

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <new>
 #include <utility>
 
 #include "penstock/detail/graph/cycles.hpp"
@@ -69,6 +70,7 @@ std::size_t Participant::edge_of(const Upstreams& inlet, const NodeBase& from) c
 bool Participant::enter(std::int64_t cut) {
   if (cut <= entered_) return false;
   entered_ = cut;
+  snapshots_->counts().cut_enters(index_, cut);
   for (const std::int64_t last : edge_cuts_) open_edges_ += last < cut ? 1 : 0;
   if (plan_.is_stored()) snapshots_->of(cut)->nodes[index_].watermarks = save_watermarks(plan_);
   return true;
@@ -94,6 +96,11 @@ void Participant::cut_leaves(Mark cut) {
     snapshot->spoil(plan_.title() +
                     " has stopped between an element and its position. Call position() after the last emit() too");
   if (plan_.form.has_state) snapshot->save_node(plan_, index_);
+  try {
+    snapshots_->counts().cut_leaves(index_, *snapshot);
+  } catch (const std::bad_alloc&) {
+    snapshot->fail(cannot_save(plan_, std::current_exception()));
+  }
   left_ = cut.time;
   snapshot->finish_part();
 }

@@ -90,6 +90,8 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     const auto first = restoration.accept();
     FileHeader header = restoration.header();
     header.shard = shard;
+    survey.counts =
+        std::make_shared<SavedCounts>(survey.plans, restoration.stored(), fresh_start.is_wanted(), header, *first);
     store->write(header, *first);
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "penstock/detail/graph/decoupled.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/persist/nested_conversion.hpp"
@@ -82,6 +83,7 @@ void RestoredNode::resume(const NodePlan& plan) {
     Upstreams& inlet = *plan.inlets[entry.inlet];
     const auto edge = std::ranges::find(plan.edges, entry.edge, &NodePlan::Edge::label);
     if (entry.element) {
+      if (NodeMeter* const meter = node.meter()) meter->taken(1);
       with_delivery(entry.time, [&](Delivery& delivery) {
         plan.recorded.slots[entry.inlet].type.push(inlet, entry.element.get(), delivery);
       });

@@ -172,7 +172,7 @@ std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
   {
     const MutexLock lock(mutex_);
     if (last_ && reason != Reason::kFurther) return last_;
-    snapshot = writer_->open(plans_.size(), parts_);
+    snapshot = writer_->open(plans_.size() + 1, parts_);  // the last node has the counts
     snapshot->is_periodic = reason == Reason::kPeriod;
     snapshot->is_at_end = last_ || reason == Reason::kEnd;
     if (snapshot->is_at_end) last_ = snapshot;
@@ -369,6 +369,7 @@ std::string Snapshots::problem() const {
 
 SnapshotReport Snapshots::report() const {
   SnapshotReport report = writer_->report();
+  report.earlier_rows = counts_->earlier();
   if (lease_) report.copies = lease_->report();
   if (!report.problem.empty() || (lease_ && !lease_->is_held()) ||
       (ticks_without_snapshot_ > kTicksUntilStuck && report.saved == saved_at_tick_))

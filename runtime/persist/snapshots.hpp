@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/persist/restore.hpp"
+#include "runtime/persist/saved_counts.hpp"
 #include "runtime/persist/writer.hpp"
 
 namespace penstock::detail {
@@ -47,6 +48,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   // ---- for Participants ----
   // The snapshot must not be complete.
   std::shared_ptr<Snapshot> of(std::int64_t cut) const { return writer_->find(cut); }
+  SavedCounts& counts() const { return *counts_; }
   void take_if_due();
   void set_awaits_input(std::size_t node, bool awaits);
   void input_ends(std::size_t node, Delivery* delivery);
@@ -55,7 +57,8 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   bool step_down();
 
  private:
-  Snapshots(Survey survey, Duration every) : plans_(std::move(survey.plans)), every_(every) {}
+  Snapshots(Survey survey, Duration every)
+      : plans_(std::move(survey.plans)), counts_(std::move(survey.counts)), every_(every) {}
 
   enum class Reason : std::uint8_t { kPeriod, kAsked, kEnd, kFurther };
 
@@ -75,6 +78,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::string problem() const;
 
   std::vector<NodePlan> plans_;
+  const std::shared_ptr<SavedCounts> counts_;
   const Duration every_;
   std::vector<std::size_t> roots_;
   std::size_t parts_ = 0;      // of each snapshot

@@ -76,6 +76,7 @@ std::pair<StoredState, std::uint64_t> peek_at_file(const std::string& path) {
 StateSummary summary_of_stored(const StoredState& stored, std::uint64_t size) {
   StateSummary summary{kStateFormat, stored.number, stored.taken_at, size, {}, stored.shard.index, stored.shard.count};
   for (const StoredNode& node : stored.nodes) {
+    if (node.header.has_row_counts()) continue;
     std::uint64_t bytes = node.state.size() + node.recorded.size();
     for (const LoadedRow& row : node.rows) bytes += row.value.size();
     summary.nodes.push_back(

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,11 +43,14 @@ struct NodePlan {
 // Gives each source its loop. Throws Error if persist() comes too late, or for the second time.
 void prepare_nodes(const std::string& subject, const std::vector<NodePtr>& nodes);
 
+class SavedCounts;
+
 struct Survey {
   // Throws Error with all nodes that cannot be saved. The loops must be paused.
   Survey(const std::string& subject, const std::vector<NodePtr>& nodes);
 
-  std::vector<NodePlan> plans;  // each node comes after those that feed it, except through a cycle
+  std::vector<NodePlan> plans;          // each node comes after those that feed it, except through a cycle
+  std::shared_ptr<SavedCounts> counts;  // null until the state is loaded
 };
 
 }  // namespace penstock::detail

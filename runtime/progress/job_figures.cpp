@@ -7,18 +7,11 @@
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "runtime/graph/row_counts.hpp"
 #include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
 namespace {
-
-// Whether the node begins a stream of dead letters or late elements.
-bool sets_aside(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()) {
-  for (const Upstreams* const inlet : node.inlets()) {
-    if (!inlet->dead_letters_of().empty()) return true;
-  }
-  return node.facts().emits_late;
-}
 
 JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_mutex()) {
   watch(node);

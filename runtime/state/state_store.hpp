@@ -19,8 +19,11 @@ inline constexpr std::size_t kMostShards = 1024;
 
 // The columns of a node that stay the same during a run.
 struct FileNodeHeader {
-  static constexpr std::uint64_t kMayVanish = 1;     // Penstock has given it its name
-  static constexpr std::uint64_t kWasForgotten = 2;  // so PersistOptions::forget has done its work
+  static constexpr std::uint64_t kMayVanish = 1;           // Penstock has given it its name
+  static constexpr std::uint64_t kWasForgotten = 2;        // so PersistOptions::forget has done its work
+  static constexpr const char* kRowCounts = "row counts";  // a kind: see persist/saved_counts.hpp
+
+  bool has_row_counts() const { return kind == kRowCounts; }
 
   std::uint64_t id = 0;  // 0 for a node that is not in the file
   std::string name;

@@ -105,8 +105,10 @@ void LateElements::drop(std::uint64_t elements, EventNanos time, EventNanos wate
   };
   // The error of one run must not make the next one look clean.
   const bool is_error = late.has(&EventTimeOptions::late_is_error);
-  if (!is_error || (owner_.life()->error_kind() == ErrorPolicy::Kind::kRaise && !owner_.is_careful()))
+  if (!is_error || (owner_.life()->error_kind() == ErrorPolicy::Kind::kRaise && !owner_.is_careful())) {
     dropped_.store(dropped() + elements, std::memory_order_relaxed);
+    if (is_error) raised_.store(raised() + elements, std::memory_order_relaxed);
+  }
   if (is_error) throw Error("'" + owner_.name() + "' has got a late element" + details());
   late.unlogged += elements;
   const auto now = std::chrono::steady_clock::now();

@@ -82,6 +82,7 @@ void TimeFigures::report(NodeReport& report, std::initializer_list<const LateEle
   for (const LateElements* const input : inputs) {
     report.time->late += input->count();
     report.time->dropped += input->dropped();
+    report.time->raised += input->raised();
   }
 }
 

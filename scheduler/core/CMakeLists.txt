@@ -35,6 +35,7 @@ penstock_library(penstock_scheduler_core
   tasks.cpp
   ticks.cpp
   timeline.cpp
+  user_graph.cpp
   waits.cpp
   wording.cpp
   worker_history.cpp

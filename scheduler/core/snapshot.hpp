@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "scheduler/core/resources.hpp"
+#include "scheduler/core/row_fates.hpp"
 #include "scheduler/core/types.hpp"
 
 namespace penstock::scheduler {
@@ -291,6 +292,11 @@ struct StreamNode {
   bool has_failed = false;        // of a source: an error has stopped it
   std::string slow_path = {};     // why it gains little from workers, without a full stop
   bool has_remote_calls = false;  // of keyed_process(): it is in the client, but its functions run on workers
+  double worker_share = 0;    // of a node in the client: the part of its elements for which workers have done the work
+  double worker_busy = 0;     // of such a node: the threads that its own tasks keep busy
+  std::uint64_t part_of = 0;  // see user_graph.hpp
+  std::string title = {};
+  RowFates rows = {};
 };
 
 struct StreamEdge {
@@ -389,6 +395,7 @@ struct StreamSnapshot {
   std::uint64_t restarts = 0;
   std::shared_ptr<const StreamCopies> copies;  // only with `saving`; its `own` is one of its shards
   std::optional<StreamLoss> loss;              // only a large one
+  std::optional<StreamRows> rows;              // older clients count none
 
   bool has_shard_of(const StreamSnapshot& other) const {
     return copies && other.copies && copies->name == other.copies->name && copies->own == other.copies->own;

@@ -65,6 +65,28 @@ std::uint64_t unfinished_in(const StreamReport& report) {
   return std::max<std::uint64_t>(waiting, is_running ? 1 : 0);
 }
 
+std::optional<StreamRows> sum_rows(StreamReport& report, const StreamSnapshot& before) {
+  if (!report.rows) return std::nullopt;
+  StreamRows rows = *report.rows;
+  const std::set<std::uint64_t> in_flight = between_scatter_and_gather(report);
+  std::set<std::uint64_t> present;
+  for (StreamReport::Node& each : report.nodes) {
+    StreamNode& node = each.shown;
+    present.insert(node.id);
+    if (node.kind != "scatter" && in_flight.contains(node.id))
+      node.rows.counts[RowFates::kWaiting] = 0;  // scatter() has them
+    rows.all += node.rows;
+  }
+  if (before.rows) rows.destroyed = before.rows->destroyed;
+  for (const StreamNode& node : before.nodes) {
+    if (!present.contains(node.id)) rows.destroyed += node.rows;
+  }
+  rows.destroyed.counts[RowFates::kWaiting] = 0;
+  rows.all += rows.removed;
+  rows.all += rows.destroyed;
+  return rows;
+}
+
 std::set<std::uint64_t> mark_sides(StreamSnapshot& stream) {
   std::vector<std::uint64_t> scatters, gathers;
   for (const StreamNode& node : stream.nodes) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -21,5 +22,8 @@ std::uint64_t unfinished_in(const StreamReport& report);
 
 // Marks the nodes after a gather(), and returns those before a scatter().
 std::set<std::uint64_t> mark_sides(StreamSnapshot& stream);
+
+// Adds up the rows of all nodes. `before` has the last report.
+std::optional<StreamRows> sum_rows(StreamReport& report, const StreamSnapshot& before);
 
 }  // namespace penstock::scheduler

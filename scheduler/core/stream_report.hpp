@@ -27,6 +27,7 @@ struct StreamReport {
 
     RunRange range = {};
     std::optional<SourceLag> lag = {};  // its amount and unit
+    std::uint64_t in_blocks = 0;        // elements for which a worker has done its work
   };
   std::uint64_t id = 0;
   std::string name;
@@ -38,6 +39,7 @@ struct StreamReport {
   std::optional<StreamSaving> saving = {};
   std::string failure = {};  // with `has_ended`; empty: it has finished
   std::optional<StreamCopies> copies = {};
+  std::optional<StreamRows> rows = {};
 };
 
 }  // namespace penstock::scheduler

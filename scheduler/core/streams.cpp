@@ -257,10 +257,26 @@ Streams::Totals Streams::renew_on_workers(StreamNode& node, OfClient& client, co
   return {all.calls, busy_sum(all.time, tasks.unmeasured)};
 }
 
+Duration Streams::renew_remote_calls(StreamNode& node, OfClient& client, const NodeTasks& tasks) {
+  node.obstacle = tasks.obstacle;
+  node.has_remote_calls = tasks.waiting + tasks.assigned > 0 || client.nodes.contains(node.id);
+  if (!node.has_remote_calls) return {};
+  const std::uint64_t failed = node.failed;  // workers also count the calls that the client discards
+  const Duration busy = renew_on_workers(node, client, tasks).busy;
+  node.failed = failed;
+  node.stuck = {};
+  node.worker_share = 1;
+  return busy;
+}
+
 Streams::Totals Streams::renew_in_client(StreamReport::Node& node, InClient& before) {
   // Nothing measures what enters a source or a gather(), or what a program emits into the middle of a stream.
-  const bool counts_output = node.taken == 0 || node.shown.kind == "stream" || node.shown.kind == "late";
+  const bool counts_output =
+      node.taken == 0 || node.shown.kind == "gather" || node.shown.kind == "stream" || node.shown.kind == "late";
   const Totals totals{counts_output ? node.emitted : node.taken, busy_sum(node.busy, node.running)};
+  if (node.in_blocks > 0)
+    node.shown.worker_share =
+        static_cast<double>(node.in_blocks) / static_cast<double>(std::max(node.in_blocks, totals.elements));
   if (node.taken == 0) return totals;
   RunTimes& run_times = node.shown.run_times;
   run_times.resize(std::min(run_times.size(), kMostRunTimes));
@@ -286,6 +302,7 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
   const std::uint64_t unfinished = unfinished_in(report);
   shown.lags = next_lags(std::move(shown.lags), report, now);
   shown.loss = watched.losses.judge(report, now);
+  shown.rows = sum_rows(report, shown);
   shown.id = report.id;
   shown.name = std::move(report.name);
   shown.edges = std::move(report.edges);
@@ -308,12 +325,8 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
       shown.in_flight.running += its_tasks.running;
     } else {
       totals = renew_in_client(node, watched.nodes[node.shown.id]);
-      if (node.shown.kind == "keyed_process") {
-        const NodeTasks its_tasks = tasks(node.shown.id);
-        node.shown.has_remote_calls =
-            its_tasks.waiting + its_tasks.assigned > 0 || client.nodes.contains(node.shown.id);
-        node.shown.obstacle = its_tasks.obstacle;
-      }
+      if (node.shown.kind == "keyed_process")
+        totals.on_workers = renew_remote_calls(node.shown, client, tasks(node.shown.id));
     }
     totals.entered = entered_at(node, shown.edges);
     // The client reads the two counters of a node one after the other, so their difference can seem to fall.
@@ -375,6 +388,8 @@ void Streams::renew(Watched& watched, StreamReport&& report, OfClient& client, T
       // The times of short runs and of unfinished tasks are estimates, which can exceed what is possible.
       const double most = node.on_workers ? static_cast<double>(threads) : 1;
       node.busy = std::clamp(seconds(totals.busy - before.busy) / its_time, 0.0, most);
+      node.worker_busy =
+          std::clamp(seconds(totals.on_workers - before.on_workers) / its_time, 0.0, static_cast<double>(threads));
       const double waits = std::clamp(seconds(totals.waits - before.waits) / its_time, 0.0, 1.0);
       if (before_scatter.contains(node.id)) node.waits = std::min(waits, std::max(1 - node.busy, 0.0));
       if (node.kind == "scatter") shown.blocked = waits;

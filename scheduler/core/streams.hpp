@@ -72,6 +72,7 @@ class Streams {
     Duration busy{};
     Duration waits{};
     std::uint64_t entered = 0;  // elements that entered the stream at this node
+    Duration on_workers{};      // of a node in the client
   };
   struct Sample {
     TimePoint at;
@@ -125,6 +126,8 @@ class Streams {
                     const TasksOf& tasks);
   // These complete the figures of a node, and return its totals.
   static Totals renew_on_workers(StreamNode& node, OfClient& client, const NodeTasks& tasks);
+  // For keyed_process(). Returns the run time on workers.
+  static Duration renew_remote_calls(StreamNode& node, OfClient& client, const NodeTasks& tasks);
   static Totals renew_in_client(StreamReport::Node& node, InClient& before);
 
   std::map<ClientId, OfClient> clients_;

@@ -14,7 +14,7 @@ endif()
 set(pages ${CMAKE_CURRENT_SOURCE_DIR}/pages)
 set(dashboard_files
   ${pages}/icon.svg ${pages}/index.html ${pages}/base.css ${pages}/graph.css ${pages}/pages.css
-  ${pages}/app.js ${pages}/overview_page.js ${pages}/stream_page.js ${pages}/errors_page.js
+  ${pages}/app.js ${pages}/overview_page.js ${pages}/stream_page.js ${pages}/errors_page.js ${pages}/rows.js
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
   ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js ${pages}/copies.js
   ${PENSTOCK_CHART_JS})

@@ -269,6 +269,8 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
       family("penstock_source_lag_messages", MetricType::Gauge, "Messages that a source has not read yet.");
   MetricFamily lag_bytes =
       family("penstock_source_lag_bytes", MetricType::Gauge, "Bytes that a source has not read yet.");
+  MetricFamily rows =
+      family("penstock_stream_rows", MetricType::Gauge, "Rows of a stream by their fate, also of earlier runs.");
   std::map<std::string, UniqueNames> streams;
   for (const StreamSnapshot& stream : snapshot.streams) {
     const std::string client = detail::valid_utf8(stream.client_name);
@@ -285,6 +287,10 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
     add(held_up, stream.verdict.is_held_up() ? 1 : 0);
     held_up.metric.back().label.push_back({"verdict", detail::valid_utf8(stream.verdict.words)});
     add(unhealthy, stream.verdict.is_unhealthy() ? 1 : 0);
+    for (std::size_t i = 0; stream.rows && i < RowFates::kNames.size(); ++i) {
+      add(rows, static_cast<double>(stream.rows->all.counts[i]));
+      rows.metric.back().label.push_back({"fate", RowFates::kNames[i]});
+    }
     if (const auto& time = stream.event_time) {
       if (time->is_running()) add(watermark, time->watermark_seconds());
       if (time->is_running() && !time->awaits_backlog) add(behind, time->seconds_behind());
@@ -319,7 +325,7 @@ void add_streams(const Snapshot& snapshot, std::vector<MetricFamily>& out) {
   }
   for (MetricFamily* all : {&in,    &done, &failed, &in_flight,    &oldest,    &held_up,   &watermark, &behind,
                             &open,  &late, &saved,  &unsaved,      &age,       &duration,  &bytes,     &file_bytes,
-                            &stuck, &busy, &run,    &lag_messages, &lag_bytes, &unhealthy, &dropped}) {
+                            &stuck, &busy, &run,    &lag_messages, &lag_bytes, &unhealthy, &dropped,   &rows}) {
     if (!all->metric.empty()) out.push_back(std::move(*all));
   }
 }

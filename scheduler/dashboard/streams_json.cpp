@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "scheduler/core/diagnosis.hpp"
+#include "scheduler/core/user_graph.hpp"
 #include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/copies.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
@@ -116,6 +117,12 @@ json saving_json(const StreamSaving& saving, const std::string& stream, TimePoin
           {"problem", saving.problem.empty() ? json() : json("In " + stream + ", " + saving.problem + ".")}};
 }
 
+json fates_json(const RowFates& rows) {
+  json out = json::object();
+  for (std::size_t i = 0; i < rows.counts.size(); ++i) out[RowFates::kNames[i]] = rows.counts[i];
+  return out;
+}
+
 json sources_json(const StreamSnapshot& stream) {
   json out = json::array();
   for (const SourceLag& lag : stream.lags) {
@@ -208,28 +215,33 @@ class Writer {
   }
 
   json stream(const StreamSnapshot& one, std::size_t history_step = 1) const {
-    json out = {{"id", id_of(one)},
-                {"name", one.name},
-                {"client", {{"id", static_cast<std::uint64_t>(one.client)}, {"name", one.client_name}}},
-                {"nodes", one.nodes.size() + one.left_out},
-                {"state", name_of(one.verdict.state)},
-                {"level", level_of(one.verdict)},
-                {"unhealthy", one.verdict.is_unhealthy()},
-                {"words", one.verdict.words},
-                {"text", one.verdict.text},
-                {"since", three_digits(ms(snapshot_.at - one.since))},
-                {"slowest", one.verdict.node},
-                {"in", three_digits(one.in)},
-                {"done", three_digits(one.done)},
-                {"oldest", three_digits(ms(one.oldest))},
-                {"failed", one.failed},
-                {"joined", at(one.joined)},
-                {"total_in", one.total_in},
-                {"total_done", one.total_done},
-                {"row", stream_id(one.row().first, one.row().second)},
-                {"restarts", one.restarts},
-                {"sources", sources_json(one)},
-                {"history", history(one.history, history_step)}};
+    json out = {
+        {"id", id_of(one)},
+        {"name", one.name},
+        {"client", {{"id", static_cast<std::uint64_t>(one.client)}, {"name", one.client_name}}},
+        {"nodes", static_cast<std::uint64_t>(std::ranges::count(one.nodes, 0U, &StreamNode::part_of)) + one.left_out},
+        {"state", name_of(one.verdict.state)},
+        {"level", level_of(one.verdict)},
+        {"unhealthy", one.verdict.is_unhealthy()},
+        {"words", one.verdict.words},
+        {"text", one.verdict.text},
+        {"since", three_digits(ms(snapshot_.at - one.since))},
+        {"slowest", shown_id(one, one.verdict.node)},
+        {"in", three_digits(one.in)},
+        {"done", three_digits(one.done)},
+        {"oldest", three_digits(ms(one.oldest))},
+        {"failed", one.failed},
+        {"joined", at(one.joined)},
+        {"total_in", one.total_in},
+        {"total_done", one.total_done},
+        {"row", stream_id(one.row().first, one.row().second)},
+        {"restarts", one.restarts},
+        {"sources", sources_json(one)},
+        {"history", history(one.history, history_step)}};
+    if (one.rows) {
+      out["rows"] = fates_json(one.rows->all);
+      out["rows"]["is_partial"] = one.rows->is_partial;
+    }
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);
     if (one.copies)
@@ -288,6 +300,9 @@ class Writer {
             {"kind", one.kind},
             {"role", one.role},
             {"place", one.on_workers ? "workers" : "here"},
+            {"worker_share", one.on_workers ? 1 : three_digits(one.worker_share)},
+            {"worker_threads", three_digits(one.on_workers ? one.busy : one.worker_busy)},
+            {"rows", one.rows == RowFates() ? json() : fates_json(one.rows)},
             {"after_gather", one.after_gather},
             {"rate", three_digits(one.rate)},
             {"busy", three_digits(one.on_workers ? one.busy / threads : one.busy)},
@@ -363,15 +378,17 @@ json find(const Snapshot& snapshot, std::string_view path) {
   if (parts.size() < 2 || (parts[0] != "streams" && parts[0] != "rows")) return nullptr;
   const auto [stream, end] = last_run_in_row_of(snapshot, parts[1]);
   if (stream == nullptr || (parts[0] == "streams" && (end != nullptr || id_of(*stream) != parts[1]))) return nullptr;
+  const StreamSnapshot shown = user_graph_of(*stream);
   if (parts.size() == 2) {
-    json out = writer.with_graph(*stream);
+    json out = writer.with_graph(shown);
     if (end != nullptr) out["end"] = ended_json(*end, snapshot);
     return out;
   }
   if (parts.size() != 4 || parts[2] != "nodes") return nullptr;
   const auto node = std::find_if(stream->nodes.begin(), stream->nodes.end(),
                                  [&](const StreamNode& each) { return std::to_string(each.id) == parts[3]; });
-  return node != stream->nodes.end() ? writer.with_details(*node, *stream) : json();
+  if (node == stream->nodes.end()) return nullptr;
+  return writer.with_details(*std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id), shown);
 }
 
 }  // namespace

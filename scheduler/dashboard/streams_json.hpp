@@ -15,6 +15,8 @@
 //                   "in_flight": {"used": .., "limit": .., "waiting": .., "running": .., "held": .., "ready": ..},
 //                   "history": [[at, in, done], ..], "total_in": .., "total_done": ..,
 //                   "row": "1-17", "restarts": ..,           row: the id of its first run, which stays after restarts
+//                   "rows": {"read": .., "filtered": .., "late": .., "failed": .., "aggregated": .., "waiting": ..,
+//                            "written": .., "set_aside": .., "is_partial": ..},   older clients have none
 //                   "shard": {"name": .., "index": .., "count": ..},   if its state is in PostgreSQL
 //                   "sources": [{"node": .., "name": .., "lag": .., "unit": "messages|bytes",
 //                                "trend": "unknown|steady|grows|shrinks", "per_second": ..}]}],
@@ -29,6 +31,8 @@
 //     one stream as above, and "graph": {"nodes": [{"id": .., "name": .., "kind": .., "role": ..,
 //       "place": "here|workers", "after_gather": .., "rate": .., "busy": .., "threads": .., "waits": .., "mean": .., "failed": ..,
 //       "queued": .., "tasks": ..}], "edges": [{"from": .., "to": .., "order": .., "input": .., "errors": ..}]}
+//     Inner nodes are merged into those that the user wrote. Each node also has its own "rows" or null, "worker_threads",
+//     and "worker_share": the part of its elements for which workers have done the work.
 //     Also "history": [[at, lag], ..] in each source, "history": [[at, behind], ..] in "event_time", and
 //     "recent": [{"at": .., "duration": .., "bytes": .., "problem": ..}] in "snapshot", newest first.
 //   GET /api/v2/rows/ID and /api/v2/rows/ID/nodes/NODE

@@ -225,6 +225,20 @@ if(TARGET penstock_persist)
   penstock_cluster_test(lists_a_state_file_during_and_after_its_program integration figures_test.py)
   penstock_cluster_test(shows_a_stuck_snapshot_in_a_browser browser figures_test.py)
 endif()
+if(TARGET penstock_persist AND TARGET penstock_formats)
+  penstock_test_program(counted_payments counted_payments.cpp)
+  target_include_directories(counted_payments PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(counted_payments PRIVATE penstock::penstock penstock::dashboard penstock_persist penstock_formats)
+  foreach(case
+      counts_folded_rows_across_kills
+      counts_encoded_rows_of_two_branches_across_kills
+      counts_the_rows_before_a_blocked_sink
+      counts_local_rows_across_changes_of_the_program
+      hides_inner_nodes_and_times_keyed_calls)
+    penstock_cluster_test(${case} integration row_counts_test.py)
+  endforeach()
+  penstock_cluster_test(shows_the_users_graph_and_its_rows_in_a_browser browser row_counts_test.py)
+endif()
 set_tests_properties(cluster.shows_a_running_stream_in_a_browser cluster.says_in_a_browser_what_holds_each_stream_up
                      cluster.shows_in_a_browser_which_task_kills_workers
                      PROPERTIES PROCESSORS 2 COST 40)

@@ -15,13 +15,23 @@ const kMany = 14;      // nodes, beyond which a list folds what is quiet
 const kListBelow = 640;
 const kEdge = 6;       // left and right of the graph, for the outline of a node
 const kWaits = 0.5;    // from here on waiting is what a node mostly does
+const kMostly = 0.5;   // of the elements of a node
 
 const kKinds = {here: "in the program", workers: "on the workers, as one task"};
 const kShort = "on the workers";
 
+/**
+ * @param {{place: string, worker_share?: number}} node
+ * @returns {string} how much of the work of a node in the program the workers do; empty if none
+ */
+export function worker_words({place, worker_share}) {
+  return place === "here" && worker_share > 0 ? share(worker_share) + " on workers" : "";
+}
+
 function describe(node, is_slowest) {
   const parts = [`${node.name}, ${node.kind}`, `${rate(node.rate)} per second`, `busy ${share(node.busy)}`,
                  `waits for downstream nodes ${share(node.waits)}`];
+  if (worker_words(node)) parts.push(worker_words(node));
   if (node.queued > 0) parts.push(`${count(node.queued)} queued`);
   if (node.failed > 0) parts.push(counted(node.failed, "error"));
   if (is_slowest) parts.push("the slowest node");
@@ -40,7 +50,8 @@ function node_button(graph, node) {
   const state = make("span", "note");
   const queued = make("span", "queued");
   const failed = make("span", "failed");
-  const out = make("button", "node", name, speed, time, state, make("span", "flags", queued, failed));
+  const where = make("span", "where");
+  const out = make("button", "node", name, speed, time, state, make("span", "flags", queued, failed, where));
   out.type = "button";
   out.dataset.node = node.id;
   out.addEventListener("click", () => graph.on_select(node.id));
@@ -55,6 +66,8 @@ function node_button(graph, node) {
     // Beside the queue, there is no room for the word.
     const word = now.queued > 0 ? "" : now.failed === 1 ? " error" : " errors";
     set_text(failed, now.failed > 0 ? short_count(now.failed) + word : "");
+    set_text(where, worker_words(now));
+    out.classList.toggle("shared", now.place === "here" && now.worker_share >= kMostly);
     out.classList.toggle("slowest", is_slowest);
     out.classList.toggle("waiting", !is_slowest && now.waits >= kWaits);
     out.classList.toggle("has-errors", now.failed > 0);

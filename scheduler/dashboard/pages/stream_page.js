@@ -6,7 +6,8 @@ import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
 import {age, ago, bytes, count, counted, duration, in_flight_text, rate, share} from "./words.js";
 import {dismiss_button, level_of} from "./ended.js";
 import {CopiesCards, shard_words} from "./copies.js";
-import {Graph} from "./graph.js";
+import {Graph, worker_words} from "./graph.js";
+import {RowsCard} from "./rows.js";
 import {ProgressCards} from "./progress.js";
 
 // The elements in flight, by what they wait for.
@@ -55,7 +56,7 @@ function window_legend([part]) {
 function legend() {
   const entry = (kind, text) => make("span", "", make("i", kind), text);
   return make("div", "legend", entry("busy", "busy"), entry("waits", "waits for downstream nodes"), entry("idle", "has nothing to do"),
-              make("span", "unit", "numbers are elements per second"));
+              entry("shared", "workers do its work"), make("span", "unit", "numbers are elements per second"));
 }
 
 function error_row(error) {
@@ -128,13 +129,14 @@ class NodePanel {
 
   update(node, stream, history) {
     set_text(this.name, node.name + " ");
-    const kind = make("small", "", `${node.kind}, ${node.place === "workers" ? "on the workers" : "in " + stream.client.name}`);
+    const kind = make("small", "", `${node.kind}, ${node.place === "workers" ? "on the workers" : worker_words(node) || "in " + stream.client.name}`);
     this.name.append(kind);
     const {figures} = this;
     figures.rate.show(rate(node.rate));
     figures.mean.show(duration(node.mean));
     figures.p99.show(duration(node.p99));
-    figures.busy.show(share(node.busy), node.place === "workers" ? `${node.threads.toFixed(1)} threads` : "");
+    figures.busy.show(share(node.busy), node.place === "workers" ? `${node.threads.toFixed(1)} threads` :
+                                        node.worker_threads > 0 ? `and ${node.worker_threads.toFixed(1)} threads of workers` : "");
     figures.waits.show(share(node.waits));
     figures.queued.show(count(node.queued));
     this.time.plot.update(history);
@@ -145,7 +147,8 @@ class NodePanel {
     const is_here = node.place === "here";
     this.workers.closest(".scroll").hidden = node.workers.length === 0;
     this.local.hidden = node.workers.length > 0;
-    set_text(this.here, is_here ? `It runs in ${stream.client.name}. So do these nodes:` : "No worker has finished an element yet.");
+    const rest = node.worker_share > 0 ? `Workers have done its work for ${share(node.worker_share)} of the elements. The rest` : "It";
+    set_text(this.here, is_here ? `${rest} runs in ${stream.client.name}. So do these nodes:` : "No worker has finished an element yet.");
     const others = stream.graph.nodes.filter((one) => is_here && one.place === "here" && one.id !== node.id).sort((a, b) => b.busy - a.busy);
     keep_list(this.same_thread, others.slice(0, 4).map((one, i) => ({...one, i})), (one) => one.i, thread_row);
     keep_list(this.errors, node.errors.map((one, i) => ({...one, i, now: node.at})), (one) => one.id ?? one.text + one.i, error_row);
@@ -168,6 +171,7 @@ export class StreamPage {
     this.pill = make("span", "pill");
     this.verdict = make("p", "verdict");
     this.dismiss = dismiss_button("Dismiss");
+    this.rows = new RowsCard();
     this.copies = new CopiesCards();
     this.progress = new ProgressCards();
     this.figures = {in: figure("In", "/s"), done: figure("Done", "/s"), oldest: figure("Oldest"), failed: figure("Errors")};
@@ -193,7 +197,7 @@ export class StreamPage {
     this.graph = new Graph((id) => this.choose(id));
     this.graph_card = card("Where the time goes", "", this.graph.element, legend());
     this.panel = new NodePanel();
-    this.content = make("div", "", head, this.copies.element, this.progress.element, this.graph_card, this.panel.element);
+    this.content = make("div", "", head, this.rows.element, this.copies.element, this.progress.element, this.graph_card, this.panel.element);
     this.missing = make("p", "message", "The scheduler does not know this stream. It has ended long ago, or the scheduler has restarted. ", link("#/", "Show all streams"));
     this.missing.hidden = true;
     this.element = make("div", "", this.content, this.missing);
@@ -245,6 +249,7 @@ export class StreamPage {
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - last) / 1000, taken, done]));
     this.copies.update(stream.copies ?? [], stream.at);
     this.progress.update(stream, last);
+    this.rows.update(stream);
     set_text(this.graph_card.note, counted(stream.nodes, "node") + (end || stream.level === "good" || !stream.slowest ? "" : `; the ${stream.unhealthy ? "cause" : "bottleneck"} is orange`));
     // Where nothing is slow, nothing is filled.
     this.graph.update(stream.graph, end || stream.level === "good" ? undefined : stream.slowest, this.node ?? stream.slowest);

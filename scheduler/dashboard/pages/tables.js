@@ -70,18 +70,37 @@ const progress = {
   },
 };
 
-// Functions that run as one task each have a mean of their own.
-function run_text(plan) {
-  if (plan.stages.length > 1) return plan.stages.map((stage) => stage.name + " " + duration(stage.mean)).join("\n");
-  const [stage] = plan.stages;
-  return duration(stage && stage.calls > 0 ? stage.mean : plan.mean_run);
+/**
+ * Returns one row for each function. A function may be in several plans, such as one for blocks and one for single elements.
+ * A task with many elements succeeds even if some of them throw, so only its stages have those errors.
+ * @param {any[]} plans
+ */
+export function by_function(plans) {
+  const rows = new Map();
+  for (const plan of plans) {
+    const stages = plan.stages.length > 0 ? plan.stages : [{name: plan.label, calls: 0, failed: 0, mean: 0}];
+    // Timeouts and crashes belong to all functions of their task.
+    const unexplained = Math.max(0, stages.reduce((left, stage) => left - stage.failed, plan.failed));
+    for (const label of new Set(stages.map((stage) => stage.name))) {
+      if (!rows.has(label)) rows.set(label, {label, waiting: 0, assigned: 0, done: 0, failed: 0, errors: 0, calls: 0, time: 0, mean_run: plan.mean_run});
+      for (const tasks of ["waiting", "assigned", "done", "failed"]) rows.get(label)[tasks] += plan[tasks];
+      rows.get(label).errors += unexplained;
+    }
+    for (const stage of stages) {
+      const row = rows.get(stage.name);
+      row.calls += stage.calls;
+      row.errors += stage.failed;
+      row.time += stage.calls * stage.mean;
+    }
+  }
+  return [...rows.values()];
 }
 
 export function functions_table() {
   return new TableCard("plan-table", "Tasks by function", [
     text("Function", (one) => one.label, "wrap"), progress, number("Waiting", (one) => one.waiting),
-    number("On workers", (one) => one.assigned), number("Done", (one) => one.done), failures("Failed", (one) => one.failed),
-    text("Mean run time", run_text, "r lines-kept"),
+    number("On workers", (one) => one.assigned), number("Done", (one) => one.done), number("Calls", (one) => one.calls),
+    failures("Failed", (one) => one.errors), text("Mean run time", (one) => duration(one.calls > 0 ? one.time / one.calls : one.mean_run), "r"),
   ], "No connected program has tasks.");
 }
 

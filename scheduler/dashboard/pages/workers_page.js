@@ -2,7 +2,7 @@
 
 import {bar, card, hint, keep_list, link, make, set, set_text, spark} from "./dom.js";
 import {DurationsPlot, MemoryPlot, TaskRatesPlot} from "./plots.js";
-import {clients_table, functions_table, uploads_table} from "./tables.js";
+import {by_function, clients_table, functions_table, uploads_table} from "./tables.js";
 import {Timeline} from "./timeline.js";
 import {age, ago, by_name, bytes, count, duration, rate, share, tasks_text} from "./words.js";
 
@@ -212,7 +212,7 @@ export class WorkersPage {
     this.timeline.update(status, this.is_whole);
     this.rates.update(status.rates, at);
     this.durations.update(status.histograms);
-    this.functions.update(status.plans);
+    this.functions.update(by_function(status.plans));
     this.clients.update(status.clients.map((one) => ({...one, now: at})));
     this.uploads.update(status.programs);
     this.uploads.element.hidden = status.hosts === 0 && status.programs.length === 0;

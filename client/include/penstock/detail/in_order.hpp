@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -31,6 +32,7 @@ class InOrder : public NodeBase, public Receiver<InOrder, RemoteElement>, public
 
   void receive(RemoteElement element, Delivery& delivery);
   void report(NodeReport& report) const override;
+  std::int64_t filtered_rows() const;
 
  protected:
   void mark_now(Mark mark, Delivery& delivery) override;
@@ -76,6 +78,7 @@ class Gather : public InOrder {
   bool is_inner() const { return is_inner_; }
   void set_inner() { is_inner_ = true; }
   void wants_elements() override;
+  void report(NodeReport& report) const override;
   // Call it after connecting a node whose results may overtake each other.
   void keep_runs_short();
 

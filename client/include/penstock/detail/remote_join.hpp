@@ -38,6 +38,7 @@ class RemoteAssemble : public NodeBase, public RemoteOutlet {
  public:
   RemoteAssemble(NodeContext context, std::shared_ptr<ScatterGate> gate);
   ~RemoteAssemble() override;
+  void report(NodeReport& report) const override;
 
  protected:
   void push_value(CellPtr value, Delivery& delivery);

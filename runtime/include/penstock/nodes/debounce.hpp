@@ -34,7 +34,7 @@ template <class T>
 class DebounceNode : public Operator<DebounceNode<T>, T, T> {
  public:
   DebounceNode(NodeContext context, Duration interval, const LoopRef& loop)
-      : Operator<DebounceNode, T, T>(std::move(context), "debounce", kDelayingNode), interval_(interval) {
+      : Operator<DebounceNode, T, T>(std::move(context), "debounce", kSamplingNode), interval_(interval) {
     this->need_loop(loop);
   }
 

@@ -31,7 +31,8 @@ template <class F, class T>
 class FilterNode : public Operator<FilterNode<F, T>, T, T> {
  public:
   FilterNode(NodeContext context, F predicate)
-      : Operator<FilterNode, T, T>(std::move(context), Stateless{"filter"}), predicate_(std::move(predicate)) {}
+      : Operator<FilterNode, T, T>(std::move(context), Stateless{"filter"}, {.filters = true}),
+        predicate_(std::move(predicate)) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) noexcept {

@@ -31,7 +31,7 @@ template <class T>
 class LatestNode : public Operator<LatestNode<T>, T, T> {
  public:
   LatestNode(NodeContext context, const LoopRef& loop)
-      : Operator<LatestNode, T, T>(std::move(context), "latest", kDelayingNode) {
+      : Operator<LatestNode, T, T>(std::move(context), "latest", kSamplingNode) {
     this->need_loop(loop);
   }
 

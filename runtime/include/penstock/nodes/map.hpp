@@ -54,7 +54,7 @@ template <class T, class R, class Out>
 class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
  public:
   AwaitingNode(NodeContext context, const char* kind, AwaitedCall<T, R> call)
-      : Operator<AwaitingNode, T, Out>(std::move(context), Stateless{kind}, kConsumingNode), call_(std::move(call)) {}
+      : Operator<AwaitingNode, T, Out>(std::move(context), Stateless{kind}, kAwaitingNode), call_(std::move(call)) {}
 
   void start() override { this->need_loop({}); }
 

@@ -39,7 +39,7 @@ template <class F, class T, class R>
 class MapBatchesNode : public Operator<MapBatchesNode<F, T, R>, T, R>, public Batcher {
  public:
   MapBatchesNode(NodeContext context, F function, const BatchOptions& options)
-      : Operator<MapBatchesNode, T, R>(std::move(context), Stateless{"map_batches"}, kConsumingNode),
+      : Operator<MapBatchesNode, T, R>(std::move(context), Stateless{"map_batches"}, kAwaitingNode),
         Batcher(*this, options),
         function_(std::move(function)) {}
 

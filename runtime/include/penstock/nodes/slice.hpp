@@ -38,7 +38,7 @@ class SliceNode : public Operator<SliceNode<T>, T, T> {
  public:
   SliceNode(NodeContext context, std::size_t start, std::size_t end, std::size_t step)
       : Operator<SliceNode, T, T>(std::move(context), "slice",
-                                  {.elements = ElementUse::kPasses, .may_end_early = end != SIZE_MAX}),
+                                  {.elements = ElementUse::kPasses, .may_end_early = end != SIZE_MAX, .filters = true}),
         start_(start),
         end_(end),
         left_(end),

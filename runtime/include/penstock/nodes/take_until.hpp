@@ -40,7 +40,8 @@ template <class F, class T>
 class TakeUntilNode : public Operator<TakeUntilNode<F, T>, T, T> {
  public:
   TakeUntilNode(const NodeContext& context, F predicate)
-      : Operator<TakeUntilNode, T, T>(context, "take_until", {.elements = ElementUse::kPasses, .may_end_early = true}),
+      : Operator<TakeUntilNode, T, T>(context, "take_until",
+                                      {.elements = ElementUse::kPasses, .may_end_early = true, .filters = true}),
         predicate_(std::move(predicate)) {}
 
   template <class U>

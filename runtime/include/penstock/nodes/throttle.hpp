@@ -30,7 +30,7 @@ template <class T>
 class ThrottleNode : public Operator<ThrottleNode<T>, T, T> {
  public:
   ThrottleNode(NodeContext context, Duration interval, const LoopRef& loop)
-      : Operator<ThrottleNode, T, T>(std::move(context), "throttle", kDelayingNode), interval_(interval) {
+      : Operator<ThrottleNode, T, T>(std::move(context), "throttle", kSamplingNode), interval_(interval) {
     this->need_loop(loop);
   }
 

@@ -35,7 +35,7 @@ template <class T, class Key>
 class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
  public:
   UniqueNode(NodeContext context, std::size_t maxsize, Key key)
-      : Operator<UniqueNode, T, T>(std::move(context), "unique", kPassingNode),
+      : Operator<UniqueNode, T, T>(std::move(context), "unique", kFilteringNode),
         key_(std::move(key)),
         maxsize_(maxsize) {}
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,7 @@ struct TimeReport {
   std::uint64_t ahead_ns = 0;   // how far the fastest partition is ahead of that one
   std::uint64_t dropped = 0;    // late elements of this run that neither late() nor an error policy has taken
   bool awaits_backlog = false;  // of an event_time(): any_order holds its watermark back
+  std::uint64_t raised = 0;     // late elements that also count as failed
 };
 
 // The input that waits for a source.
@@ -48,6 +50,31 @@ struct MailReport {
   std::uint64_t outgoing_bytes = 0;  // from this shard, that their receivers have not taken
   std::optional<std::size_t> awaited_shard = {};
 };
+
+// Where the rows of a node have gone. One run may have a negative count, if it finishes the rows of an earlier run.
+struct RowCounts {
+  RowCounts& operator+=(const RowCounts& more);
+  bool operator==(const RowCounts&) const = default;
+
+  std::int64_t read = 0;
+  std::int64_t filtered = 0;
+  std::int64_t late = 0;
+  std::int64_t failed = 0;
+  std::int64_t aggregated = 0;
+  std::int64_t waiting = 0;
+  std::int64_t written = 0;
+  std::int64_t set_aside = 0;  // written by a sink of dead letters or late elements
+};
+
+// The counts that a state has from earlier runs.
+struct EarlierRows {
+  std::map<std::uint64_t, RowCounts> of_nodes;  // by id
+  RowCounts of_removed_nodes;
+  bool is_partial = false;  // some run has not counted its rows
+};
+
+// One call of a program may make several nodes. The dashboard shows an inner one as a part of its neighbour.
+enum class NodePart : std::uint8_t { kWhole, kOfPrevious, kOfNext };
 
 struct NodeReport {
   Description::Node node;
@@ -64,6 +91,11 @@ struct NodeReport {
   std::optional<MailReport> mail = {};
   bool has_failed = false;     // of a source: an error has stopped it
   std::string slow_path = {};  // see note_slow_path()
+  NodePart part = NodePart::kWhole;
+  std::string dead_letter_file = {};  // all sinks of this file and their streams are shown as one node
+  std::uint64_t part_of = 0;          // the id of the node that shows it; 0: it is shown itself
+  std::string title = {};             // replaces its name in the drawing
+  RowCounts rows = {};                // a node sets only those that its meter cannot tell
 };
 
 // The copies of a program that share a state, as their database sees them.
@@ -100,6 +132,7 @@ struct SnapshotReport {
   std::string problem = {};         // why snapshots are stuck or fail, as a sentence without a full stop
   std::vector<Recent> recent = {};  // oldest first
   std::optional<CopiesReport> copies = {};
+  std::shared_ptr<const EarlierRows> earlier_rows = {};
 };
 
 struct GraphReport {
@@ -110,6 +143,8 @@ struct GraphReport {
   std::optional<SnapshotReport> snapshot = {};
   // Why the stream has failed if it ends now, without a full stop. Errors that a policy has handled do not count.
   std::string failure = {};
+  RowCounts rows_of_removed_nodes = {};
+  bool has_partial_rows = false;
   bool is_standby = false;
   bool is_ready = false;  // persist() has loaded the state, or has checked it as a standby
 };

@@ -225,6 +225,9 @@ void declare_output(NodeBase& sink, const std::string& path);
 // there.
 void destroy(NodeBase& node);
 
+// For the dashboard: so many of the elements that a sink has taken have not arrived yet.
+void note_unwritten(const NodeBase& sink, std::size_t elements);
+
 // For change_timing() of a node whose results have no times.
 void remove_times(Timing& timing);
 

@@ -28,13 +28,18 @@ struct NodeFacts {
   bool can_be_durable : 1 = false;     // it is a source with the option `durable`
   bool needs_whole_input : 1 = false;  // it holds all results back until a finite input has ended
   bool sends_table : 1 = false;        // once its table has ended, workers may do its work
+  bool filters : 1 = false;            // the elements that it neither emits nor fails count as filtered
+  bool queues : 1 = false;             // they count as waiting
 };
 static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
 
 inline constexpr NodeFacts kPassingNode{.elements = ElementUse::kPasses};
 inline constexpr NodeFacts kConsumingNode{.elements = ElementUse::kConsumes};
-inline constexpr NodeFacts kQueueingNode{Role::kBuffer, ElementUse::kPasses};
-inline constexpr NodeFacts kDelayingNode{Role::kBuffer, ElementUse::kStores};
+inline constexpr NodeFacts kQueueingNode{.role = Role::kBuffer, .elements = ElementUse::kPasses, .queues = true};
+inline constexpr NodeFacts kDelayingNode{.role = Role::kBuffer, .elements = ElementUse::kStores, .queues = true};
+inline constexpr NodeFacts kSamplingNode{.role = Role::kBuffer, .elements = ElementUse::kStores, .filters = true};
+inline constexpr NodeFacts kFilteringNode{.elements = ElementUse::kPasses, .filters = true};
+inline constexpr NodeFacts kAwaitingNode{.elements = ElementUse::kConsumes, .queues = true};
 inline constexpr NodeFacts kWindowingNode{Role::kWindow, ElementUse::kStores};
 inline constexpr NodeFacts kTransportNode{Role::kRemote, ElementUse::kPasses};
 

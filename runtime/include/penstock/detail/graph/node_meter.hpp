@@ -45,11 +45,15 @@ class NodeMeter {
     std::uint64_t running_ns = 0;   // for the present element; not yet part of busy_ns
     std::uint64_t shortest_ns = 0;  // of run_times
     std::uint64_t longest_ns = 0;
+    std::uint64_t in_blocks = 0;  // elements for which a worker has done the node's work
+    std::uint64_t unwritten = 0;  // see note_unwritten()
   };
 
   Figures figures() const;
   void emitted(std::uint64_t elements = 1) { add(emitted_, elements); }
   void taken(std::uint64_t elements) { add(taken_, elements); }
+  void did_in_block(std::uint64_t elements) { add(in_blocks_, elements); }
+  void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }
   void failed(const std::exception_ptr& error);
   bool has_failed() const { return failed_ > 0; }
 
@@ -88,6 +92,8 @@ class NodeMeter {
   std::atomic<std::uint64_t> emitted_{0};
   std::atomic<std::uint64_t> failed_{0};
   std::atomic<std::uint64_t> busy_ns_{0};
+  std::atomic<std::uint64_t> in_blocks_{0};
+  std::atomic<std::uint64_t> unwritten_{0};
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
   std::atomic<std::uint64_t> shortest_ns_{UINT64_MAX};
   std::atomic<std::uint64_t> longest_ns_{0};
@@ -118,6 +124,8 @@ class NodeRun {
   NodeRun& operator=(const NodeRun&) = delete;
 
  private:
+  friend struct SampledNodeRun;
+
   static constinit thread_local NodeRun* current;
 
   void begin_timing();

@@ -86,6 +86,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     auto item = std::make_unique<Item>(Flight(this->graph()), std::forward<U>(value), delivery.stamp());
     backlog_.entered();
     item->cuts_before = cuts_.entered();
+    note_unwritten(*this, in_flight_ + waiting_.size() + 1);
     if (waiting_.empty() && may_send(*item)) return send_item(std::move(item));
     waiting_.push_back({std::move(item), delivery.hold()});
   }
@@ -168,6 +169,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     if (error && this->dead_letter() != nullptr && cuts_.is_behind_cut(item->cuts_before))
       return cuts_.after_cut(calls_over(std::move(item), std::move(error)));
     --in_flight_;
+    note_unwritten(*this, in_flight_ + waiting_.size());
     if (error) give_up_on(*item, std::move(error));
     item->stamp = {};
     cuts_.left(*this, item->cuts_before);

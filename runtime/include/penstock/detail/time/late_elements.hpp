@@ -53,6 +53,8 @@ class LateElements {
   // ---- these are thread-safe, and the numbers are those of this run
   std::uint64_t count() const { return passed_on_.load(std::memory_order_relaxed) + dropped(); }
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
+  // Those of dropped() that have also raised an error.
+  std::uint64_t raised() const { return raised_.load(std::memory_order_relaxed); }
   // Whether something takes their stream.
   bool are_wanted() const { return listener() != nullptr; }
 
@@ -79,6 +81,7 @@ class LateElements {
   std::uint64_t input_ = 0;
   std::atomic<std::uint64_t> passed_on_{0};
   std::atomic<std::uint64_t> dropped_{0};
+  std::atomic<std::uint64_t> raised_{0};
   std::uint64_t dropped_earlier_ = 0;
   Owned<Account> account_;  // null until an element is late
   mutable Mutex mutex_;

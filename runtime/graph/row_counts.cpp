@@ -1,0 +1,100 @@
+#include "runtime/graph/row_counts.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+
+#include "runtime/graph/source_node.hpp"
+#include "runtime/graph/walk.hpp"
+
+namespace penstock::detail {
+
+RowCounts& RowCounts::operator+=(const RowCounts& more) {
+  for (const auto count : {&RowCounts::read, &RowCounts::filtered, &RowCounts::late, &RowCounts::failed,
+                           &RowCounts::aggregated, &RowCounts::waiting, &RowCounts::written, &RowCounts::set_aside}) {
+    // Counts from a file may be too large for a signed sum.
+    this->*count =
+        static_cast<std::int64_t>(static_cast<std::uint64_t>(this->*count) + static_cast<std::uint64_t>(more.*count));
+  }
+  return *this;
+}
+
+void note_unwritten(const NodeBase& sink, std::size_t elements) {
+  if (NodeMeter* const meter = sink.meter()) meter->set_unwritten(elements);
+}
+
+bool sets_aside(NodeBase& node) {
+  for (const Upstreams* const inlet : node.inlets()) {
+    if (!inlet->dead_letters_of().empty()) return true;
+  }
+  return node.facts().emits_late;
+}
+
+std::unordered_set<const NodeBase*> nodes_aside(const std::vector<NodeBase*>& all) {
+  std::vector<NodeBase*> first;
+  for (NodeBase* const node : all) {
+    if (sets_aside(*node)) first.push_back(node);
+  }
+  if (first.empty()) return {};
+  const std::vector<NodeBase*> after = walk(first, Direction::kDown);
+  std::unordered_set<const NodeBase*> aside(after.begin(), after.end());
+  // Repaired elements may join the others again, even at their source.
+  std::vector<NodeBase*> others;
+  std::ranges::copy_if(all, std::back_inserter(others), [&](NodeBase* node) { return !aside.contains(node); });
+  const auto has_results = [](NodeBase& node) {
+    shape_mutex().assume_held();
+    return !sets_aside(node);
+  };
+  if (others.empty())
+    std::ranges::copy_if(all, std::back_inserter(others),
+                         [&](NodeBase* node) { return is_source(*node) && has_results(*node); });
+  for (const NodeBase* const node : walk(others, Direction::kDown, has_results)) aside.erase(node);
+  return aside;
+}
+
+RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
+  const NodeFacts facts = node.facts();
+  const auto taken = static_cast<std::int64_t>(report.figures.taken);
+  const auto emitted = static_cast<std::int64_t>(report.figures.emitted);
+  RowCounts rows{.failed = static_cast<std::int64_t>(report.figures.failed)};
+  if (report.time) rows.late = static_cast<std::int64_t>(report.time->late - report.time->raised);
+  const std::int64_t accepted = taken - rows.failed - rows.late;
+  if (dynamic_cast<OutletBase*>(&node) == nullptr || facts.role == Role::kSink) {
+    (is_aside ? rows.set_aside : rows.written) = accepted;
+    return rows;
+  }
+  if (is_aside) return rows;  // its rows have counted as late or failed
+  rows.filtered = report.rows.filtered;
+  if (is_source(node)) {
+    // The error that has stopped a source is no row.
+    rows.read = emitted - taken + rows.failed - (report.has_failed && rows.failed > 0 ? 1 : 0);
+  } else if (facts.role == Role::kWindow) {
+    rows.aggregated = accepted;
+  } else if (facts.filters) {
+    rows.filtered += accepted - emitted;
+  } else if (facts.queues) {
+    rows.waiting = accepted - emitted;
+  }
+  return rows;
+}
+
+void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
+  const auto aside = nodes_aside(nodes);
+  const EarlierRows none;
+  const EarlierRows& earlier = report.snapshot && report.snapshot->earlier_rows ? *report.snapshot->earlier_rows : none;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    NodeReport& node = report.nodes[i];
+    const bool is_aside = aside.contains(nodes[i]);
+    RowCounts rows = rows_of_run(*nodes[i], node, is_aside);
+    if (const auto found = earlier.of_nodes.find(node.node.id); found != earlier.of_nodes.end()) rows += found->second;
+    const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
+    rows += is_aside ? RowCounts{.set_aside = -unwritten}
+                     : RowCounts{.waiting = node.rows.waiting + unwritten, .written = -unwritten};
+    node.rows = rows;
+  }
+  report.rows_of_removed_nodes = earlier.of_removed_nodes;
+  report.has_partial_rows = earlier.is_partial || report.left_out > 0;
+}
+
+}  // namespace penstock::detail

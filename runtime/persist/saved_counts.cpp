@@ -1,0 +1,107 @@
+#include "runtime/persist/saved_counts.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "penstock/codec.hpp"
+#include "runtime/graph/row_counts.hpp"
+
+namespace penstock::detail {
+namespace {
+
+std::uint64_t id_for_counts(const StoredState& stored, const FileHeader& header) {
+  std::set<std::uint64_t> used;
+  for (const StoredNode& node : stored.nodes) used.insert(node.header.id);
+  for (const FileNodeHeader& node : header.nodes) used.insert(node.id);
+  std::uint64_t id = 1;
+  while (used.contains(id)) ++id;
+  return id;
+}
+
+}  // namespace
+
+SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& stored, bool starts_afresh,
+                         FileHeader& header, Snapshot& first) {
+  std::vector<NodeBase*> all(plans.size());
+  std::ranges::transform(plans, all.begin(), &NodePlan::node);
+  UniqueLock lock(shape_mutex());
+  const auto aside = nodes_aside(all);
+  lock.unlock();
+  std::map<std::string, int> uses;
+  for (const NodePlan& plan : plans) {
+    const std::string label = plan.node->kind() + (" " + plan.title());
+    nodes_.push_back({plan.node, label + " " + std::to_string(++uses[label]), aside.contains(plan.node)});
+  }
+
+  const auto old =
+      std::ranges::find_if(stored.nodes, [](const StoredNode& node) { return node.header.has_row_counts(); });
+  Content content;
+  if (starts_afresh || old == stored.nodes.end() || !decode_error(old->state, content).empty()) {
+    content = {.is_partial = !starts_afresh && stored.number > 1};  // no row comes before the first snapshot
+  }
+  assign(std::move(content), plans);
+
+  // Restoration has dropped the old node.
+  header.nodes.push_back(
+      {id_for_counts(stored, header), "(row counts)", FileNodeHeader::kRowCounts, "", "", FileNodeHeader::kMayVanish});
+  std::string& bytes = first.nodes.emplace_back().state.bytes;
+  was_stored_ = old != stored.nodes.end() || all.front()->meter() != nullptr;
+  if (was_stored_) bytes = with_earlier({});
+}
+
+void SavedCounts::assign(Content loaded, const std::vector<NodePlan>& plans) {
+  earlier_->is_partial = loaded.is_partial;
+  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+    const auto own = loaded.by_label.extract(nodes_[i].label);
+    if (own.empty()) continue;
+    if (plans[i].form.is_forgotten) own.mapped().waiting = 0;
+    earlier_->of_nodes.emplace(nodes_[i].node->life()->id(), own.mapped());
+  }
+  for (const auto& [label, rows] : loaded.by_label) earlier_->of_removed_nodes += rows;
+  earlier_->of_removed_nodes.waiting = 0;
+}
+
+std::string SavedCounts::with_earlier(Content content) const {
+  content.is_partial = content.is_partial || earlier_->is_partial;
+  content.by_label[""] = earlier_->of_removed_nodes;
+  for (const Node& each : nodes_) {
+    const auto found = earlier_->of_nodes.find(each.node->life()->id());
+    if (found != earlier_->of_nodes.end()) content.by_label[each.label] += found->second;
+  }
+  std::erase_if(content.by_label, [](const auto& each) { return each.second == RowCounts(); });
+  std::string bytes;
+  encode(content, bytes);
+  return bytes;
+}
+
+void SavedCounts::cut_enters(std::size_t index, std::int64_t cut) {
+  const NodeMeter* const meter = nodes_[index].node->meter();
+  if (meter == nullptr) return;
+  const std::uint64_t taken = meter->figures().taken;
+  const MutexLock lock(mutex_);
+  open_[cut].taken[index] = taken;
+}
+
+void SavedCounts::cut_leaves(std::size_t index, Snapshot& snapshot) {
+  const Node& own = nodes_[index];
+  const bool is_watched = nodes_.front().node->meter() != nullptr;
+  const MutexLock shape_lock(shape_mutex());
+  const MutexLock lock(mutex_);
+  OpenCut& cut = open_[snapshot.cut];
+  if (is_watched) {
+    NodeReport report{};
+    own.node->report(report);
+    if (!report.on_workers && own.node->meter() != nullptr) {
+      report.figures = own.node->meter()->figures();
+      report.figures.taken = cut.taken[index];
+    }
+    cut.content.by_label[own.label] = rows_of_run(*own.node, report, own.is_aside);
+  }
+  if (++cut.passed < nodes_.size()) return;
+  cut.content.is_partial = !is_watched;
+  if (is_watched || was_stored_) snapshot.nodes.back().state.bytes = with_earlier(std::move(cut.content));
+  open_.erase(open_.begin(), open_.upper_bound(snapshot.cut));
+}
+
+}  // namespace penstock::detail

@@ -1,0 +1,92 @@
+#include "scheduler/core/user_graph.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace penstock::scheduler {
+namespace {
+
+constexpr std::size_t kMostMergedErrors = 10;
+
+void add_errors(StreamNode& to, const StreamNode& from) {
+  to.errors.insert(to.errors.end(), from.errors.begin(), from.errors.end());
+  std::ranges::stable_sort(to.errors, {}, &StreamError::at);
+  if (to.errors.size() > kMostMergedErrors) to.errors.erase(to.errors.begin(), to.errors.end() - kMostMergedErrors);
+}
+
+// An inner gather() has the final errors of all functions before it. Workers have counted those that were exceptions.
+void blame_functions(StreamSnapshot& stream, StreamNode& last, const StreamNode& gather) {
+  std::uint64_t unexplained = gather.failed;
+  std::set<std::uint64_t> seen;
+  for (StreamNode* node = &last; node->on_workers && seen.insert(node->id).second;) {
+    if (node->failed > 0) add_errors(*node, gather);
+    unexplained -= std::min(unexplained, node->failed);
+    const auto edge = std::ranges::find(stream.edges, node->id, &StreamEdge::to);
+    if (edge == stream.edges.end()) break;
+    node = &*std::ranges::find(stream.nodes, edge->from, &StreamNode::id);
+  }
+  if (unexplained < gather.failed) return;
+  last.failed += unexplained;
+  add_errors(last, gather);
+}
+
+void absorb(StreamSnapshot& stream, StreamNode& whole, const StreamNode& part) {
+  whole.rows += part.rows;
+  whole.held += part.held;
+  whole.ready += part.ready;
+  whole.tasks += part.tasks;
+  if (part.role == "sink") whole.rate += part.rate;
+  if (part.on_workers) {
+    (whole.on_workers ? whole.busy : whole.worker_busy) += part.busy;
+  } else if (!whole.on_workers) {
+    whole.busy = std::min(whole.busy + part.busy, 1.0);
+  }
+  if (part.failed == 0) return;
+  if (part.kind == "gather") return blame_functions(stream, whole, part);
+  whole.failed += part.failed;
+  add_errors(whole, part);
+}
+
+}  // namespace
+
+std::uint64_t shown_id(const StreamSnapshot& stream, std::uint64_t node) {
+  const auto part = std::ranges::find(stream.nodes, node, &StreamNode::id);
+  if (part == stream.nodes.end() || part->part_of == 0) return node;
+  const auto whole = std::ranges::find(stream.nodes, part->part_of, &StreamNode::id);
+  return whole != stream.nodes.end() && whole->part_of == 0 ? whole->id : node;
+}
+
+StreamSnapshot user_graph_of(const StreamSnapshot& stream) {
+  std::map<std::uint64_t, std::uint64_t> shown;
+  for (const StreamNode& node : stream.nodes)
+    shown.emplace(node.id, node.part_of == 0 ? node.id : shown_id(stream, node.id));
+  const auto is_inner = [&](const StreamNode& node) { return shown.at(node.id) != node.id; };
+
+  StreamSnapshot merged = stream;
+  merged.verdict.node = shown_id(stream, stream.verdict.node);
+  std::erase_if(merged.nodes, is_inner);
+  for (StreamNode& node : merged.nodes) {
+    node.part_of = 0;
+    if (!node.title.empty()) node.name = node.title;
+  }
+  merged.edges.clear();
+  std::set<std::pair<std::uint64_t, std::uint64_t>> with_errors;
+  for (StreamEdge edge : stream.edges) {
+    if (!shown.contains(edge.from) || !shown.contains(edge.to)) continue;
+    const bool is_loop = edge.from == edge.to;
+    edge.from = shown.at(edge.from);
+    edge.to = shown.at(edge.to);
+    if (edge.from == edge.to && !is_loop) continue;
+    if (!edge.errors || with_errors.emplace(edge.from, edge.to).second) merged.edges.push_back(edge);
+  }
+  for (const StreamNode& node : stream.nodes) {
+    if (is_inner(node)) absorb(merged, *std::ranges::find(merged.nodes, shown.at(node.id), &StreamNode::id), node);
+  }
+  return merged;
+}
+
+}  // namespace penstock::scheduler
