@@ -5,7 +5,9 @@
 #include <memory>
 #include <numeric>
 #include <stdexcept>
+#include <vector>
 
+#include "penstock/own_node.hpp"
 #include "tests/runtime/join_support.hpp"
 
 namespace penstock {
@@ -160,6 +162,32 @@ TEST(GraphReport, CountsTheFirstElementsOfAGraphThatJoins) {
   ASSERT_EQ(nodes.size(), 5u);
   for (const auto& node : nodes)
     EXPECT_EQ(node.figures.emitted, node.node.name == "stream" ? 2u : 1u) << node.node.name;
+}
+
+class UnconfirmedSink : public detail::SendingSink<UnconfirmedSink, int> {
+ public:
+  UnconfirmedSink(const detail::NodeContext& context, UnconfirmedSink** self)
+      : SendingSink(context, "unconfirmed", 10) {
+    *self = this;
+  }
+  void send(const int& /*value*/, Sent sent) { open.push_back(std::move(sent)); }
+
+  std::vector<Sent> open;
+};
+
+TEST(GraphReport, CountsRowsAsWaitingUntilTheirSinkHasAConfirmation) {
+  const Stream<int> source;
+  UnconfirmedSink* sink = nullptr;
+  source.unique().attach_sink<UnconfirmedSink>(&sink).on_error(ErrorPolicy::skip());
+  const Watched watched(source);
+  watched.report();
+  for (const int each : {1, 1, 2}) source.emit(each);
+  EXPECT_EQ(watched.report("unique").rows, (detail::RowCounts{.filtered = 1}));
+  EXPECT_EQ(watched.report("unconfirmed").rows, (detail::RowCounts{.waiting = 2}));
+  sink->open[0](nullptr);
+  sink->open[1](std::make_exception_ptr(std::runtime_error("refused")));
+  source.drain();
+  EXPECT_EQ(watched.report("unconfirmed").rows, (detail::RowCounts{.failed = 1, .written = 1}));
 }
 
 TEST(GraphReport, IsLimited) {

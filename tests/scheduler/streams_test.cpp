@@ -7,6 +7,7 @@
 #include <bit>
 
 #include "scheduler/core/core.hpp"
+#include "scheduler/core/user_graph.hpp"
 #include "tests/support/matchers.hpp"
 
 namespace penstock::scheduler {
@@ -105,6 +106,34 @@ TEST_F(StreamFigures, NameAKeyedProcessThatWaitsForItsTasks) {
   slow.edges.push_back({4, 6});
   report({slow}, 1);
   EXPECT_THAT(shown().verdict.text, ::testing::HasSubstr("'keyed_process', whose functions run on workers"));
+}
+
+TEST_F(StreamFigures, OfAnOlderClientHaveAllNodesAndNoRows) {
+  report(1);
+  EXPECT_FALSE(shown().rows);
+  EXPECT_EQ(user_graph_of(shown()).nodes.size(), after(1).nodes.size());
+}
+
+TEST_F(StreamFigures, ShowNodesThatClaimToBePartsOfMissingOrInnerNodes) {
+  StreamReport odd = after(1);
+  odd.nodes[0].shown.part_of = 99;
+  odd.nodes[1].shown.part_of = odd.nodes[2].shown.id;
+  odd.nodes[2].shown.part_of = odd.nodes[1].shown.id;
+  odd.nodes[3].shown.part_of = odd.nodes[3].shown.id;
+  report({odd}, 1);
+  EXPECT_EQ(user_graph_of(shown()).nodes.size(), odd.nodes.size());
+  EXPECT_EQ(user_graph_of(shown()).edges.size(), odd.edges.size());
+}
+
+TEST_F(StreamFigures, KeepTheRowsOfADestroyedNodeAndHaveNoNegativeOnes) {
+  StreamReport counted = after(1);
+  counted.rows = StreamRows();
+  counted.nodes.back().shown.rows = RowFates({0, -1, 0, 0, 0, 2, 7, 0});
+  report({counted}, 1);
+  counted.nodes.pop_back();
+  report({counted}, 2);
+  report({counted}, 3);
+  EXPECT_EQ(shown().rows.value_or(StreamRows()).all, RowFates({0, 0, 0, 0, 0, 0, 7, 0}));
 }
 
 TEST_F(StreamFigures, HaveNoPeakWhenReportsArriveTogether) {
