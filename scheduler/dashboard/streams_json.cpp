@@ -329,6 +329,7 @@ class Writer {
     for (auto error = one.errors.rbegin(); error != one.errors.rend(); ++error) {
       out["errors"].push_back({{"at", at(error->at)}, {"type", error->type}, {"text", error->text}});
     }
+    if (one.on_workers && !one.errors.empty()) return out;  // they are those of its tasks, from an inner gather()
     for (auto error = snapshot_.errors.rbegin(); error != snapshot_.errors.rend(); ++error) {
       if (out["errors"].size() >= kMostNodeErrors || !belongs_to(*error, one, stream)) continue;
       out["errors"].push_back(

@@ -45,8 +45,8 @@ Payment with_balance(long& balance, const Payment& payment) {
   return {payment.id, payment.time, payment.currency, balance};
 }
 
-void wait_for_door(const Payment& /*payment*/) {
-  while (!std::filesystem::exists("door")) std::this_thread::sleep_for(10ms);
+void wait_for_door(const Payment& payment) {
+  while (payment.id == 10'000 && !std::filesystem::exists("door")) std::this_thread::sleep_for(10ms);
 }
 
 void build(const std::string& shape, const Payments& scattered, const penstock::ErrorPolicy& aside) {

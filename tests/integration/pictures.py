@@ -15,6 +15,7 @@ from dashboard_test import browser_at
 from row_counts_test import Job, start_cluster
 
 SECONDS = 20  # of history in the charts
+ONLY_THE_TOP = """document.querySelectorAll('.card:has(.graph) ~ *').forEach((one) => { one.style.display = 'none'; })"""
 
 
 def main(build, folder, *options):
@@ -43,6 +44,8 @@ def main(build, folder, *options):
                 for suffix, width in widths.items():
                     browser.call("Emulation.setDeviceMetricsOverride", width=width, height=600, deviceScaleFactor=1, mobile=False)
                     feed(4)
+                    if "--all" not in options:
+                        browser.evaluate(ONLY_THE_TOP)
                     write_screenshot(browser, pathlib.Path(folder) / f"{name}{suffix}.png", False)
 
 

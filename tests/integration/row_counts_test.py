@@ -130,7 +130,7 @@ def counts_folded_rows_across_kills(cluster):
     job.restart_while_busy()
     job.append(1, only="good", seconds_per_row=60)  # it closes all other windows
     job.expect_income()
-    wait_until(lambda: sum(int(row[-1]) for row in csv.reader(job.lines("out.csv")[1:])) == job.kinds["good"] - 1, "all results")
+    wait_until(lambda: sum(int(row["value"] or 0) for row in csv.DictReader(job.lines("out.csv"))) == job.kinds["good"] - 1, "all results")
     assert f'penstock_stream_rows{{client="income",stream="payments",fate="late"}} {job.kinds["old"]}\n' in get(cluster, "/metrics")
 
 
@@ -151,11 +151,15 @@ def counts_encoded_rows_of_two_branches_across_kills(cluster):
 
 def counts_the_rows_before_a_blocked_sink(cluster):
     start_cluster(cluster)
-    job = started(cluster, "blocked", 20_000)
+    job = Job(cluster, "blocked")
+    job.append(10_000)  # the last one blocks
+    taken = job.paid()
+    job.append(10_000)
+    job.start()
 
     def adds_up():
         rows = job.stream()["rows"]
-        return rows["written"] == 1 and rows["waiting"] > 0 and rows["read"] == rows["filtered"] + rows["failed"] + rows["waiting"] + 1
+        return rows["written"] == taken and rows["waiting"] > 0 and rows["read"] == sum(rows[fate] for fate in FATES[1:-1])
     wait_until(adds_up, "rows that wait")
     (job.folder / "door").touch()
     job.expect((), written=job.paid())

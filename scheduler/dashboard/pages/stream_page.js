@@ -242,8 +242,8 @@ export class StreamPage {
     end ? this.figures.in.show(count(end.total_in), "in all") : this.figures.in.show(rate(stream.in));
     end ? this.figures.done.show(count(end.total_done), "in all") : this.figures.done.show(rate(stream.done));
     this.figures.oldest.show(duration(stream.oldest));
-    this.figures.failed.show(count(stream.failed));
-    this.show_event_time(stream.event_time);
+    this.figures.failed.show(count(stream.failed), stream.rows?.failed > stream.failed ? "this run" : "");
+    this.show_event_time(stream.event_time, stream.rows);
     this.show_snapshot(stream.snapshot);
     this.show_window(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - last) / 1000, taken, done]));
@@ -252,7 +252,7 @@ export class StreamPage {
     this.rows.update(stream);
     set_text(this.graph_card.note, counted(stream.nodes, "node") + (end || stream.level === "good" || !stream.slowest ? "" : `; the ${stream.unhealthy ? "cause" : "bottleneck"} is orange`));
     // Where nothing is slow, nothing is filled.
-    this.graph.update(stream.graph, end || stream.level === "good" ? undefined : stream.slowest, this.node ?? stream.slowest);
+    this.graph.update(stream.graph, end || stream.level === "good" ? undefined : stream.slowest, this.node === undefined ? stream.slowest : node?.id);
     this.panel.element.hidden = !node;
     if (node) this.panel.update(node, stream, this.history_of(node.id, last));
     else if (is_first) dispatchEvent(new HashChangeEvent("hashchange"));
@@ -269,7 +269,7 @@ export class StreamPage {
         .map(([at, nodes]) => [(at - now) / 1000, nodes.get(id).busy, nodes.get(id).waits]);
   }
 
-  show_event_time(time) {
+  show_event_time(time, rows) {
     this.event_time.hidden = !time;
     if (!time) return;
     if (time.watermark === null) {
@@ -280,7 +280,7 @@ export class StreamPage {
     }
     this.times.behind.show(time.behind === null ? "–" : time.behind <= -1000 ? age(-time.behind) + " ahead" : age(time.behind));
     this.times.open.show(count(time.open_windows));
-    this.times.late.show(count(time.late));
+    this.times.late.show(count(time.late), rows?.late > time.late ? "this run" : "");
   }
 
   show_snapshot(last) {
