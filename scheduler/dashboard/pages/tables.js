@@ -96,10 +96,12 @@ export function by_function(plans) {
   return [...rows.values()];
 }
 
+const wide_only = (column) => ({...column, name: column.name + " wide-only"});
+
 export function functions_table() {
   return new TableCard("plan-table", "Tasks by function", [
-    text("Function", (one) => one.label, "wrap"), progress, number("Waiting", (one) => one.waiting),
-    number("On workers", (one) => one.assigned), number("Done", (one) => one.done), number("Calls", (one) => one.calls),
+    text("Function", (one) => one.label, "wrap"), wide_only(progress), wide_only(number("Waiting", (one) => one.waiting)),
+    wide_only(number("On workers", (one) => one.assigned)), wide_only(number("Done", (one) => one.done)), number("Calls", (one) => one.calls),
     failures("Failed", (one) => one.errors), text("Mean run time", (one) => duration(one.calls > 0 ? one.time / one.calls : one.mean_run), "r"),
   ], "No connected program has tasks.");
 }
