@@ -144,6 +144,7 @@ client::DriverOptions driver_options(const ClientOptions& given) {
   options.shared_memory = given.shared_memory;
   options.upload = given.upload;
   options.exact_build = given.exact_build;
+  options.show_elements = given.show_elements;
   options.loop = given.loop ? given.loop.get() : LoopThread().loop();
   return options;
 }

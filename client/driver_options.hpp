@@ -30,7 +30,8 @@ struct DriverOptions {
   bool upload = false;           // offers this program to workers that do not have it
   bool has_own_workers = false;  // of a local cluster: users do not start others for it
   std::shared_ptr<Loop> loop;
-  bool exact_build = false;  // as in ClientOptions
+  bool exact_build = false;    // as in ClientOptions
+  bool show_elements = false;  // the same
 };
 
 }  // namespace penstock::client

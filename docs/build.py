@@ -42,7 +42,7 @@ GROUPS = {
     "Event time": [], "Records": [], "Distributed": [], "Project": [], "Files": [],
 }
 CORE = {"stream": "Stream", "source": "Source", "emitter": "Emitter", "queue": "Queue", "token": "Token",
-        "failure": "ErrorPolicy", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
+        "failure": "ErrorPolicy", "origin": "origin_of", "error": "Exceptions", "interval": "Interval", "size": "Size", "log": "Log",
         "loop": "Loop", "virtual_loop": "VirtualLoop",
         "aggregates": "Aggregates", "totals": "Totals", "key_states": "states_of", "progress": "Progress", "own_node": "Custom nodes", "reconnect": "Reconnecting",
         "run": "run", "saved_state": "SavedState", "shard": "Shard", "stored": "Stored", "transactional_sink": "TransactionalSink",

@@ -28,6 +28,11 @@ penstock_public_library(penstock_runtime
   exchange/quiet_clock.cpp
   exchange/receiving.cpp
   exchange/sending.cpp
+  elements/element_json.cpp
+  elements/element_samples.cpp
+  elements/error_origins.cpp
+  elements/frequent_keys.cpp
+  elements/origins.cpp
   graph/async_call.cpp
   graph/attempts.cpp
   graph/backlog.cpp

@@ -116,8 +116,10 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   shown.run_times.assign(from.run_times().begin(), from.run_times().end());
   for (auto& error : *from.mutable_errors()) {
     const auto age = std::chrono::milliseconds(std::min<std::uint64_t>(error.age_ms(), 1'000'000'000));
-    shown.errors.push_back({now - age, std::move(*error.mutable_type()), std::move(*error.mutable_text())});
+    shown.errors.push_back(
+        {now - age, std::move(*error.mutable_type()), std::move(*error.mutable_text()), error.origin()});
   }
+  if (!from.elements().empty()) shown.elements = std::make_shared<const std::string>(from.elements());
   node.taken = from.taken();
   node.emitted = from.emitted();
   node.busy = duration_of(from.busy_ns());

@@ -51,7 +51,11 @@ struct BlockPlan {
   std::vector<SentStage> stages;
   std::vector<SentStep> steps;
   std::int64_t file_name = -1;  // see FileNameMember::offset
+  bool shows_elements = false;
 };
+
+// The last bits of the line or row of a record. They come before each value in a section, and before each element of an epoch.
+using SentLine = std::uint32_t;
 
 // The input of the task is a BlockHead, and then the bytes of the block as a string.
 // Its output is a BlockReport, and then the results of all parts as a string. A part has a section for each step without

@@ -16,23 +16,24 @@ RemoteElement BlockResults::queued(const Ticket& parcel, Deliver deliver) {
   return std::make_shared<BlockResults>(std::move(deliver))->within(parcel, 1, {});
 }
 
-RemoteElement BlockResults::run_of(const Ticket& parcel, std::vector<std::string_view> values, CellPtr owner,
-                                   Duration each) {
+RemoteElement BlockResults::run_of(const Ticket& parcel, std::vector<std::string_view> values, Origins origins,
+                                   CellPtr owner, Duration each) {
   const std::size_t elements = values.size();
   return std::make_shared<BlockResults>()->within(parcel, elements,
-                                                  outcome_of(std::move(values), std::move(owner), each));
+                                                  outcome_of(std::move(values), std::move(owner), each), origins);
 }
 
-RemoteElement BlockResults::within(const Ticket& parcel, std::size_t elements, Outcome outcome) {
+RemoteElement BlockResults::within(const Ticket& parcel, std::size_t elements, Outcome outcome, Origins origins) {
   gate_ = parcel.block_results()->gate_;
   parcel_ = parcel;
-  return element(elements, parcel.origin().watermark, std::move(outcome));
+  return element(elements, parcel.origin().watermark, std::move(outcome), origins);
 }
 
-RemoteElement BlockResults::element(std::size_t elements, EventNanos watermark, Outcome outcome) {
+RemoteElement BlockResults::element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins) {
   const Ticket::Element each{.stamp = {}, .origin = {.watermark = watermark}};
-  return {
-      Ticket(shared_from_this(), std::vector(elements, each)), {}, std::make_shared<Cell>(std::move(outcome)), nullptr};
+  std::vector all(elements, each);
+  for (std::size_t i = 0; i < origins.size(); ++i) all[i].stamp.partition = origins[i];
+  return {Ticket(shared_from_this(), std::move(all)), {}, std::make_shared<Cell>(std::move(outcome)), nullptr};
 }
 
 void BlockResults::leave() {

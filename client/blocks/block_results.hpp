@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <span>
 #include "absl/functional/any_invocable.h"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/remote_element.hpp"
@@ -18,13 +19,16 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   // A gate or a queue calls it when it is the turn of a parcel (parcel.hpp), instead of passing an element on.
   using Deliver = absl::AnyInvocable<void(const Ticket&, Delivery&)>;
 
+  using Origins = std::span<const OriginId>;
+
   explicit BlockResults(Deliver deliver = nullptr) : deliver_(std::move(deliver)) {}
 
   // Call it once, when the gate has given the parcel its slots.
   RemoteElement admitted(std::shared_ptr<SlotOwner> gate, std::size_t slots, std::size_t bytes, EventNanos watermark);
   // These keep the slots of the parcel with this ticket. `owner` keeps the values alive, and each has taken this time.
   static RemoteElement queued(const Ticket& parcel, Deliver deliver);
-  static RemoteElement run_of(const Ticket& parcel, std::vector<std::string_view> values, CellPtr owner, Duration each);
+  static RemoteElement run_of(const Ticket& parcel, std::vector<std::string_view> values, Origins origins,
+                              CellPtr owner, Duration each);
 
   void deliver(const Ticket& ticket, Delivery& delivery) { deliver_(ticket, delivery); }
 
@@ -35,8 +39,8 @@ class BlockResults final : public SlotOwner, public std::enable_shared_from_this
   bool has_plain_elements() const override { return true; }
 
  private:
-  RemoteElement within(const Ticket& parcel, std::size_t elements, Outcome outcome);
-  RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome);
+  RemoteElement within(const Ticket& parcel, std::size_t elements, Outcome outcome, Origins origins = {});
+  RemoteElement element(std::size_t elements, EventNanos watermark, Outcome outcome, Origins origins = {});
 
   Deliver deliver_;
   std::shared_ptr<SlotOwner> gate_;

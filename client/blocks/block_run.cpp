@@ -44,6 +44,8 @@ namespace {
 constexpr std::chrono::nanoseconds kLongestBlock = std::chrono::seconds{1};
 constexpr std::size_t kMostUnusedBytes = std::size_t{2} << 20;  // less than a parser looks ahead
 constexpr std::uint64_t kRecordsBetweenClocks = 8;
+// With show_elements, the source reads the first records of a text itself, so that all nodes have recent samples.
+constexpr std::size_t kShownRecords = 2;
 // A block should take many times as long as the client needs to merge its results.
 constexpr std::chrono::nanoseconds kWorkForPartial = std::chrono::microseconds{24};
 
@@ -78,6 +80,7 @@ class BlockRun {
     if (!setup) throw BadInput("the parser of a block is invalid: " + in.error());
     setup_ = std::make_shared<FileSetup>(*std::move(setup));
     setup_->file_name.offset = bound.plan.file_name;
+    if (bound.plan.shows_elements && !setup_->make_reader) shown_ = kShownRecords;
   }
 
   void run(const BlockStage::Input& input) {
@@ -141,6 +144,7 @@ class BlockRun {
   bool open(const Split& piece, const std::shared_ptr<FollowedFile>& file) {
     output_.report.is_unseen = false;
     path_ = piece.path;
+    last_.lines = line_ = piece.first + 1;
     warnings_ = 0;
     try {
       const QuietParsing quiet(warnings_);
@@ -211,7 +215,9 @@ class BlockRun {
       count(are_done, end - std::exchange(counted, end));
     };
     std::size_t taken = 0;
+    const std::uint64_t first_line = parser_ ? parser_->next_line() : batch_.first_line();
     while (taken < records) {
+      line_ = first_line + taken;
       const bool is_done = apply(batch_[taken++]);
       if (!is_done) count_until(taken - 1, true);
       if (!is_done || steps_.is_part_full()) count_until(taken, is_done);
@@ -226,11 +232,11 @@ class BlockRun {
   }
 
   bool apply(void* record) {
-    ++records_;
+    if (++records_ <= shown_) return false;
     setup_->file_name.set(record, path_);
     Value value;
     value.refer_to(record);
-    return steps_.add(value);
+    return steps_.add(value, line_);
   }
 
   Record parse() {
@@ -238,8 +244,10 @@ class BlockRun {
     try {
       const QuietParsing quiet(warnings_);
       using Is = Found::Kind;
-      const Is kind = reader_ ? reader_->rows->next(record).kind : parser_->next(record) ? Is::kElement : Is::kNothing;
-      if (kind != Is::kElement) return kind == Is::kBusy ? Record::kBusy : Record::kNone;
+      const Found found =
+          reader_ ? reader_->rows->next(record) : Found{parser_->next(record) ? Is::kElement : Is::kNothing};
+      if (found.kind != Is::kElement) return found.kind == Is::kBusy ? Record::kBusy : Record::kNone;
+      line_ = reader_ ? found.line : parser_->record_line();
       return Record::kGood;
     } catch (const FileError&) {
       return Record::kUnreadable;
@@ -252,10 +260,11 @@ class BlockRun {
 
   // Adds the bytes since the last record to a part.
   void count(bool is_done, std::size_t records) {
-    const FileParser::Progress now = parser_ ? parser_->progress() : FileParser::Progress();
+    const FileParser::Progress now = parser_ ? parser_->progress() : FileParser::Progress{0, line_, 0};
     if (!parser_) appended_ += records;  // each counts as a byte
     if (is_done != part_.is_done && part_.bytes > 0) end_part();
     const std::uint64_t used = appended_ - now.unused_bytes;
+    if (part_.records == 0) part_.first_line = last_.lines;
     part_.is_done = is_done;
     part_.bytes += used - std::exchange(used_, used);
     part_.lines += now.lines - std::exchange(last_, now).lines;
@@ -291,6 +300,8 @@ class BlockRun {
   FileParser::Progress last_{};
   std::size_t warnings_ = 0;
   std::size_t records_ = 0;
+  std::size_t shown_ = 0;
+  std::uint64_t line_ = 0;  // of the last record
 
   BlockReport::Part part_;
   std::size_t results_before_ = 0;

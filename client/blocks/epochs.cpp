@@ -97,8 +97,11 @@ std::size_t EpochMaker::add_window(const EpochRules& rules) {
   return windows_.size() - 1;
 }
 
-EventNanos EpochMaker::take_time(const Value& element, std::string& encoded) const {
-  if (has_elements_) clock_->encode(element, encoded);
+EventNanos EpochMaker::take_time(const Value& element, SentLine line, std::string& encoded) const {
+  if (has_elements_) {
+    encode(line, encoded);
+    clock_->encode(element, encoded);
+  }
   return clock_->time_of(element);
 }
 

@@ -61,7 +61,7 @@ class EpochMaker {
   std::size_t add_window(const EpochRules& rules);
 
   // Also appends the element to `encoded`, if epochs have their elements.
-  EventNanos take_time(const Value& element, std::string& encoded) const;
+  EventNanos take_time(const Value& element, SentLine line, std::string& encoded) const;
   // Sets place(window) for an element. Returns the watermark from which the element is behind.
   EventNanos locate(std::size_t window, EventNanos time);
   const BlockFolder::Place& place(std::size_t window) const { return windows_[window].place; }

@@ -13,6 +13,7 @@
 #include "penstock/detail/nodes/encoding_sink.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
+#include "runtime/elements/origins.hpp"
 #include "runtime/graph/slow_path.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 
@@ -119,7 +120,15 @@ bool Parcel::has_branch(std::size_t index, const NodeBase& branch) const {
   return next < step(index).end;
 }
 
-void Parcel::send(NodeBase& source, Delivery& delivery) const {
+inline OriginId Parcel::read_origin(Decoder& in) const {
+  SentLine line = 0;
+  if (!in.bytes(&line, sizeof line)) refuse_results(in);
+  line -= static_cast<SentLine>(block_.first_line);
+  return block_.origin != kUnknownOrigin && line <= block_.lines ? block_.origin + line : kUnknownOrigin;
+}
+
+void Parcel::send(NodeBase& source, OriginId origin, Delivery& delivery) {
+  block_.origin = origin;
   count_in_meter(source, 0, section(0).elements);
   count_work_of_worker(source, section(0).elements);
   note_slow_paths();
@@ -191,12 +200,15 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
     case StepKind::kValues: {
       std::vector<std::string_view> values;
       values.reserve(std::min(slots, bytes));
+      std::vector<OriginId> origins;
+      origins.reserve(values.capacity());
       return guarded(*node, delivery, [&] {
         while (in.left() > 0) {
+          origins.push_back(read_origin(in));
           if (!in.view(values.emplace_back())) refuse_results(in);
         }
         dynamic_cast<Inlet<RemoteElement>&>(*node).push(
-            BlockResults::run_of(ticket, std::move(values), block_.owner, block_.each), delivery);
+            BlockResults::run_of(ticket, std::move(values), origins, block_.owner, block_.each), delivery);
       });
     }
     case StepKind::kClock:
@@ -228,7 +240,11 @@ void Parcel::deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, D
     if (step(index).has_elements && !is_plain) {
       for (Decoder each(elements); each.left() > 0;) {
         bool is_read = false;
-        deliver_apart(from, delivery, [&](Delivery& own) { is_read = clock.receive_from(each, own); });
+        const OriginId origin = read_origin(each);
+        deliver_apart(from, delivery, [&](Delivery& own) {
+          own.set_origin(origin);
+          is_read = clock.receive_from(each, own);
+        });
         if (!is_read) refuse_results(each);
       }
       continue;

@@ -20,8 +20,11 @@ class Parcel final : public RowsInFlight, public std::enable_shared_from_this<Pa
  public:
   struct Block {
     std::shared_ptr<const BlockPipeline> pipeline;
-    CellPtr owner;    // of the bytes
-    Duration each{};  // the time for a record
+    CellPtr owner;                 // of the bytes
+    Duration each{};               // the time for a record
+    std::uint64_t first_line = 0;  // these two are those of its BlockReport::Part
+    std::uint64_t lines = 0;
+    OriginId origin = 0;  // of that line
   };
 
   // Reads the sections of the steps from `first` to before `end`.
@@ -30,7 +33,7 @@ class Parcel final : public RowsInFlight, public std::enable_shared_from_this<Pa
   // These two are for the parcel of a part. Call them in this order, on the thread of the source.
   // Returns false if one of its sinks was destroyed. Then it must not be sent.
   bool claim_sinks() const;
-  void send(NodeBase& source, Delivery& delivery) const;
+  void send(NodeBase& source, OriginId origin, Delivery& delivery);
 
   void before_dismantle(const NodeBase& sink) const override;
 
@@ -46,6 +49,7 @@ class Parcel final : public RowsInFlight, public std::enable_shared_from_this<Pa
   const Section& section(std::size_t index) const { return sections_[index - first_]; }
 
   void note_slow_paths() const;
+  OriginId read_origin(Decoder& in) const;
   bool has_branch(std::size_t index, const NodeBase& branch) const;
   void write_rows(std::size_t index, Delivery& delivery) const;
   void warn_of_new_branches(std::size_t index, NodeBase& node) const;
@@ -54,7 +58,7 @@ class Parcel final : public RowsInFlight, public std::enable_shared_from_this<Pa
   void deliver_epochs(std::size_t index, NodeBase& node, NodeBase& from, Delivery& delivery) const;
   bool suits_windows(EventNanos behind_from) const;
 
-  const Block block_;
+  Block block_;
   const std::size_t first_;
   std::vector<Section> sections_;
 };

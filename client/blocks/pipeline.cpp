@@ -13,6 +13,7 @@
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/time/timed_node.hpp"
 #include "proto/values/shared_bytes.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
@@ -101,7 +102,8 @@ class PipelineFinder {
     if (before.clock || dynamic_cast<Inlet<RemoteElement>*>(&node) == nullptr) return false;
     if (before.scatter->keeps_elements() && dynamic_cast<Gather*>(&node) == nullptr) {
       if (!found_.obstacle.starts_with(kNeedsRecords))
-        refuse(kNeedsRecords + shown_name(node) + " need the records. Use another error policy");
+        refuse(kNeedsRecords + shown_name(node) + " need the records. Use another error policy" +
+               (samples_of(node) != nullptr ? ", and turn show_elements off" : ""));
       return false;
     }
     Step& values = found_.steps.emplace_back();
@@ -204,7 +206,8 @@ class PipelineFinder {
     }
     if (!before.clock) return true;
     Step& clock = found_.steps[*before.clock];
-    const EpochRules rules = rules_of(*clock.clock, windows, node.is_careful(), is_tail_);
+    const EpochRules rules =
+        rules_of(*clock.clock, windows, node.is_careful() || samples_of(node) != nullptr, is_tail_);
     step.rules = rules.bytes();
     if (rules.size.count() != 0)
       step.windows_per_element += static_cast<std::size_t>(rules.size.count() / rules.step.count());

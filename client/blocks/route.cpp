@@ -14,6 +14,7 @@
 #include "penstock/detail/sources/file_source.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/task_error.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 
 namespace penstock::detail {
@@ -123,17 +124,17 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
       results_.remove_prefix(results.size());
       Decoder in(results);
       try {
-        claimed_ =
-            std::make_shared<const Parcel>(Parcel::Block{pipeline_, cell_, each_}, 0, pipeline_->steps.size(), in);
+        claimed_ = std::make_shared<Parcel>(Parcel::Block{pipeline_, cell_, each_, part.first_line, part.lines}, 0,
+                                            pipeline_->steps.size(), in);
       } catch (const Unavailable&) {  // like a report that cannot be decoded
         return false;
       }
       return claimed_->claim_sinks();
     }
 
-    void push(std::size_t index, Delivery& delivery) override {
+    void push(std::size_t index, OriginId origin, Delivery& delivery) override {
       route_->scatter_.count_records_of_block(report().parts.at(index).records);
-      std::exchange(claimed_, nullptr)->send(route_->source_, delivery);
+      std::exchange(claimed_, nullptr)->send(route_->source_, origin, delivery);
     }
 
    private:
@@ -142,7 +143,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     const CellPtr cell_;
     std::optional<BlockReport> report_;
     std::string_view results_;  // of the parts that were not claimed
-    std::shared_ptr<const Parcel> claimed_;
+    std::shared_ptr<Parcel> claimed_;
     Duration each_{};
   };
 
@@ -184,6 +185,7 @@ class Route final : public BlockRoute, public std::enable_shared_from_this<Route
     BlockPlan plan;
     encode_code(reinterpret_cast<const void*>(setup_.setup_from), plan.parser);
     setup_.describe(plan.parser);
+    plan.shows_elements = samples_of(scatter_) != nullptr;
     plan.file_name = setup_.file_name.offset;
     for (const Stage& stage : work.pipeline->stages)
       plan.stages.push_back({stage.module, stage.offset, stage.function, stage.signature, stage.constants});

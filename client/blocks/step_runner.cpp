@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include <array>
 #include "penstock/detail/tasks/shared_values.hpp"
 #include "runtime/tasks/described.hpp"
 
@@ -58,7 +59,8 @@ void StepRunner::link(Step& step, const Step* maker, EpochMaker* epochs, const B
 
 // ---- functions ----------------------------------------------------------------------------------
 
-bool StepRunner::add(Value& record) {
+bool StepRunner::add(Value& record, std::uint64_t line) {
+  line_ = static_cast<SentLine>(line);
   ++records_;
   has_folded_ = false;
   bool is_done = true;
@@ -151,7 +153,7 @@ void StepRunner::expand(Step& step, Value& value, bool is_shared) {
 void StepRunner::take_time(Step& step, Value& value, bool is_shared) {
   const std::size_t own = pending_.size();
   const std::size_t before = timed_.size();
-  const EventNanos time = step.epochs->take_time(value, timed_);
+  const EventNanos time = step.epochs->take_time(value, line_, timed_);
   pending_.push_back({&step, nullptr, time, 0, timed_.size() - before});
   visit_after(step, value, is_shared);
   pending_[own].folds = pending_.size() - own - 1;
@@ -163,10 +165,12 @@ void StepRunner::append(Step& step, const Value& value) {
   if (step.kind == StepKind::kSink) {
     step.sink.add(value.address(), out);
   } else {
-    encode_length(0, out);
+    constexpr std::array<char, sizeof(SentLine) + sizeof(std::uint64_t)> kHead{};
+    out.append(kHead.data(), kHead.size());
     encode_input(step, value, out);
-    const std::uint64_t size = out.size() - before - sizeof(std::uint64_t);
-    std::memcpy(&out[before], &size, sizeof size);
+    const std::uint64_t size = out.size() - before - kHead.size();
+    std::memcpy(&out[before], &line_, sizeof line_);
+    std::memcpy(&out[before + sizeof line_], &size, sizeof size);
     ++values_;
   }
   bytes_ += out.size() - before;

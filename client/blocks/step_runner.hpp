@@ -32,7 +32,7 @@ class StepRunner {
   StepRunner(const BlockPlan& plan, const std::vector<BoundPlan::Step>& stages, Encode encode_record);
 
   // Returns false if a function has thrown. Then the record has left no trace.
-  bool add(Value& record);
+  bool add(Value& record, std::uint64_t line);
   bool is_part_full() const { return values_ >= kMostValuesInPart || are_folds_full_; }
   // Appends the sections of the part.
   void end_part(std::string& out);
@@ -106,6 +106,7 @@ class StepRunner {
   std::size_t most_partials_ = 0;
 
   // Of the present record.
+  SentLine line_ = 0;
   RecordValues made_;
   std::vector<Pending> pending_;
   std::string timed_;  // the encoded elements of clocks

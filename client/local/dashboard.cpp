@@ -9,6 +9,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "scheduler/core/streams.hpp"
 #include "scheduler/dashboard/server.hpp"
 
@@ -63,7 +64,8 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.shown.used = node.in_flight.used;
     if (node.lag) made.lag = {node.lag->amount, node.lag->is_in_bytes};
     made.shown.run_times.assign(node.figures.run_times.begin(), node.figures.run_times.end());
-    for (const auto& error : node.figures.errors) made.shown.errors.push_back({error.at, error.type, error.text});
+    for (const auto& error : node.figures.errors)
+      made.shown.errors.push_back({error.at, error.type, error.text, error.origin});
     if (const auto& time = node.time) {
       const std::chrono::nanoseconds clock = std::chrono::system_clock::now().time_since_epoch();
       made.shown.event_time = {time->watermark, clock.count(),   time->open,
@@ -71,6 +73,7 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
       made.shown.event_time->dropped = time->dropped;
       made.shown.event_time->awaits_backlog = time->awaits_backlog;
     }
+    if (!node.elements.empty()) made.shown.elements = std::make_shared<const std::string>(node.elements);
     made.taken = node.figures.taken;
     made.emitted = node.figures.emitted;
     made.busy = scheduler::Duration{static_cast<std::int64_t>(node.figures.busy_ns)};
@@ -85,15 +88,26 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
 // Gives access to the graph of a handle.
 class WholeGraph : public NodeHandle {
  public:
-  explicit WholeGraph(const NodeHandle& node) : NodeHandle(node) {}
-  detail::GraphReport report() const { return detail::report(*hold_); }
+  WholeGraph(const NodeHandle& node, bool shows_elements) : NodeHandle(node), shows_elements_(shows_elements) {
+    if (shows_elements) detail::show_elements(*hold_);
+  }
+  detail::GraphReport report() const {
+    detail::GraphReport all = detail::report(*hold_);
+    for (detail::NodeReport& each : all.nodes) {
+      if (!shows_elements_) each.elements.clear();  // a client may have asked for them
+    }
+    return all;
+  }
+
+ private:
+  bool shows_elements_;
 };
 
 }  // namespace
 
 class Dashboard::State {
  public:
-  State(const NodeHandle& stream, DashboardOptions options) : graph_(stream), started_(now()) {
+  State(const NodeHandle& stream, DashboardOptions options) : graph_(stream, options.show_elements), started_(now()) {
     look();
     auto server = scheduler::Dashboard::start({.address = options.address,
                                                .port = options.port,

@@ -152,6 +152,7 @@ bool InOrder::deliver_plain_values() {
     const Values one = left.subspan(done, 1);
     const auto emit = [&](Delivery& delivery) {
       const OutcomeDelivery scope(delivery);
+      delivery.set_origin(run.ticket.stamp(done).partition);
       emit_values(none, one, run.cell, delivery);
     };
     if (one.front().empty()) rest_->filtered.add(1);

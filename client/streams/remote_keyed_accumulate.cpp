@@ -12,6 +12,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/error.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -163,6 +164,7 @@ void RemoteKeyedAccumulateNode::take(OrderedQueue::Item item) {
     return pass_on(std::move(item.ticket), item.cell, 1);
   }
   const std::string_view single = outcome.bytes();
+  ElementSamples* const samples = samples_of(*this);
   std::size_t bytes = 0;  // of the results in values_, as far as the states show it
   for (const std::string_view keyed : item.is_run() ? item.values() : RunValues(&single, 1)) {
     std::string_view key;
@@ -172,6 +174,7 @@ void RemoteKeyedAccumulateNode::take(OrderedQueue::Item item) {
       pass_on(item.ticket.take(1), failed_cell(bad_result("key", "it is not a key and a value")), 1);
       continue;
     }
+    if (samples != nullptr && !keyed.empty()) samples->count_key(key, signatures_.key);
     Row* const row = keyed.empty() ? nullptr : &use(key);
     const bool is_slow = row != nullptr && batching_.is_slow((*row)->pace);
     if (is_slow) pass_run(item);

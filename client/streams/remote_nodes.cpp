@@ -7,6 +7,7 @@
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "runtime/elements/element_samples.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -272,6 +273,7 @@ void RemoteKeyNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Deli
   if (auto error = read(cell->outcome(), "key", output)) {
     return push_around(ticket, failed_cell(std::move(error)), delivery);
   }
+  if (ElementSamples* const samples = samples_of(*this)) samples->count_key(output.key, form().key_signature);
   auto value = std::make_shared<Cell>(Outcome{std::move(output.value), nullptr, {}});
   push_down(KeyedElement{std::move(output.key), {held(ticket), {}, std::move(value), nullptr}}, delivery);
 }

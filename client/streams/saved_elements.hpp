@@ -40,6 +40,7 @@ class SavedElements : public EncodedElements {
 
  protected:
   ~SavedElements() = default;
+  const ElementForm& form() const { return form_; }
   bool holds_slots() const { return form_.gate != nullptr; }
 
  private:

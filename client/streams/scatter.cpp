@@ -11,6 +11,7 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/state/checksum.hpp"
 
@@ -55,6 +56,10 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
 }
 
 Scatter::~Scatter() = default;
+
+void Scatter::start() {
+  if (samples_of(*this) != nullptr) keep_elements();
+}
 
 void Scatter::pass_open_run() {
   if (!cluster_stayed_in_parent()) gate_->flush();

@@ -14,6 +14,7 @@
 #include "proto/features.hpp"
 #include "proto/link/callback_thread.hpp"
 #include "proto/text.hpp"
+#include "runtime/elements/element_samples.hpp"
 
 namespace penstock::client {
 namespace {
@@ -22,6 +23,7 @@ constexpr std::size_t kMostStreams = 1000;  // further ones are only counted
 // Further streams are not measured before their first report. Includes those that have ended since the last heartbeat.
 constexpr std::size_t kMostWatchedAtOnce = 5000;
 constexpr std::size_t kLongestText = 500;
+constexpr std::size_t kMostElementBytes = std::size_t{1} << 20;  // of all reports in one message
 
 std::string shortened(const std::string& text) { return std::string(proto_text::beginning(text, kLongestText)); }
 
@@ -61,7 +63,9 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
     message.set_age_ms(static_cast<std::uint64_t>(std::max<std::int64_t>(age, 0)));
     message.set_type(shortened(error.type));
     message.set_text(shortened(error.text));
+    if (error.origin.size() <= kLongestText) message.set_origin(error.origin);
   }
+  to.set_elements(from.elements);
   to.set_held(from.held);
   to.set_ready(from.ready);
   to.set_has_failed(from.has_failed);
@@ -148,6 +152,15 @@ bool has_errors(const v1::StreamReport& report) {
   return std::ranges::any_of(report.nodes(), [](const v1::NodeReport& node) { return node.failed() > 0; });
 }
 
+void limit_elements(v1::StreamReports& reports, std::size_t room) {
+  for (v1::StreamReport& stream : *reports.mutable_streams()) {
+    for (v1::NodeReport& node : *stream.mutable_nodes()) {
+      if (node.elements().size() > room) node.clear_elements();
+      room -= node.elements().size();
+    }
+  }
+}
+
 // Removes graphs that were destroyed, and duplicates, because several scatters can belong to one graph.
 void keep_distinct(std::vector<detail::Shared<detail::Graph>>& graphs) {
   std::set<std::uint64_t> seen{0};
@@ -179,6 +192,7 @@ void StreamReports::watch(const detail::Shared<detail::Graph>& graph) {
   const detail::MutexLock lock(mutex_);
   graphs_.push_back(graph);
   if (graphs_.size() <= kMostWatchedAtOnce) detail::watch(*graph, ended_);
+  if (shows_elements_) detail::show_elements(*graph);
 }
 
 void StreamReports::connected(const std::string& address, const v1::Welcome& welcome) {
@@ -243,6 +257,8 @@ bool StreamReports::replace(v1::StreamReports reports, std::vector<detail::Graph
     had_streams_ = true;  // an older scheduler shows the stream until the next reports
   }
   reports.set_reporter(reporter_);
+  // A Dashboard or another client may have asked for the elements of the same graph.
+  limit_elements(reports, shows_elements_ ? kMostElementBytes : 0);
   reports_ = std::move(reports);
   ready_ = true;
   return std::ranges::any_of(reports_.streams(), has_errors);

@@ -20,7 +20,8 @@ namespace penstock::client {
 class StreamReports {
  public:
   // deliver() sends a message, and waits a short time until the scheduler has it.
-  explicit StreamReports(std::function<void()> deliver) : deliver_(std::move(deliver)) {}
+  explicit StreamReports(std::function<void()> deliver, bool shows_elements = false)
+      : deliver_(std::move(deliver)), shows_elements_(shows_elements) {}
 
   // Measures the graph from now on.
   void watch(const detail::Shared<detail::Graph>& graph);
@@ -42,6 +43,7 @@ class StreamReports {
   bool replace(v1::StreamReports reports, std::vector<detail::GraphReport> ended) PENSTOCK_REQUIRES(mutex_);
 
   const std::function<void()> deliver_;
+  const bool shows_elements_;
   const std::shared_ptr<detail::LastReports> ended_ = std::make_shared<detail::LastReports>();
   std::atomic<bool> is_open_{false};                        // between watch() and close()
   const std::string reporter_ = proto_random::letters(12);  // as in StreamReport

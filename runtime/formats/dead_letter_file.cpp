@@ -12,6 +12,8 @@
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/formats/json.hpp"
 #include "penstock/log.hpp"
+#include "runtime/elements/element_json.hpp"
+#include "runtime/formats/json/json_start.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock {
@@ -30,6 +32,15 @@ KnownElements& known_elements() {
   return known;
 }
 
+void write_origin(const ElementOrigin& origin, std::string& line) {
+  if (!origin.file.empty()) line += ",\"file\":" + json_string(origin.file);
+  if (origin.line > 0) line += ",\"line\":" + std::to_string(origin.line);
+  if (origin.row > 0) line += ",\"row\":" + std::to_string(origin.row);
+  if (origin.topic.empty()) return;
+  line += ",\"topic\":" + json_string(origin.topic) + ",\"partition\":" + std::to_string(origin.partition) +
+          ",\"offset\":" + std::to_string(origin.offset);
+}
+
 void write_letter(const void* record, std::string& line) {
   const Failure& failure = *static_cast<const Failure*>(record);
   line +=
@@ -38,10 +49,10 @@ void write_letter(const void* record, std::string& line) {
   try {
     std::rethrow_exception(failure.error);
   } catch (const RecordError& error) {
-    if (error.line() > 0)
-      line += ",\"file\":" + penstock::to_json(error.file()) + ",\"line\":" + penstock::to_json(error.line());
+    write_origin(error.line() > 0 ? ElementOrigin{error.file(), error.line()} : failure.origin(), line);
     if (!error.column().empty()) line += ",\"column\":" + penstock::to_json(error.column());
-  } catch (...) {  // the message has all that is known
+  } catch (...) {
+    write_origin(failure.origin(), line);
   }
   line += ",\"element\":";
   KnownElement::write(failure.element, line);
@@ -86,11 +97,24 @@ KnownElement::KnownElement(const std::type_info& type, ShapeOf shape, Open open)
     : type_(type), shape_(shape), open_(open) {
   const MutexLock lock(known_elements().mutex);
   known_elements().all.push_back(this);
+  element_writer() = &write_start;
 }
 
 KnownElement::~KnownElement() {
   const MutexLock lock(known_elements().mutex);
   std::erase(known_elements().all, this);
+  if (known_elements().all.empty()) element_writer() = nullptr;
+}
+
+bool KnownElement::write_start(const ElementView& element, std::string& out) {
+  KnownElements& known = known_elements();
+  const MutexLock lock(known.mutex);
+  for (const KnownElement* each : known.all) {
+    if (each->type_ != *element.type) continue;
+    write_json_start(each->shape_(), element.any != nullptr ? each->open_(*element.any) : element.address, out);
+    return true;
+  }
+  return false;
 }
 
 void KnownElement::write(const std::any& element, std::string& out) {

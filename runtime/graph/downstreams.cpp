@@ -13,6 +13,7 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
@@ -163,6 +164,7 @@ void Downstreams::watch() {
 void Downstreams::show_to_saving() {
   need_several().watched = true;
   is_recorded_ = true;
+  is_inspected_ = true;
   only_.store(nullptr);
 }
 
@@ -228,6 +230,10 @@ bool Downstreams::update_listening() {
 }
 
 void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
+  if (is_origin(delivery.origin())) {  // the element before a mark is not to blame for its errors
+    const WithTime none(delivery, delivery.event_time(), delivery.partition());
+    return pass(mark, delivery, outlet);
+  }
   NodeBase& node = outlet.node();
   if (mark.is_end() && !ended_ && node.saving() != nullptr) node.saving()->input_ends(&delivery);
   if (mark.is_end() ? ended_.exchange(true) : ended_.load() && !mark.is_cut()) return;
@@ -309,16 +315,32 @@ void OutletBase::push_to_all(void* value, bool may_move, const ElementCalls& cal
   const bool watched = downstreams_.watched();
   if (watched) [[unlikely]]
     node().meter()->emitted();
+  if (downstreams_.is_inspected()) [[unlikely]]
+    return push_inspected(value, may_move, calls, delivery);
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
     if (closes_cycle) [[unlikely]]
       return push_in_next_round(inlet, node(), value, last && may_move, calls, delivery);
-    if (downstreams_.is_recorded()) [[unlikely]] {
-      if (!inlet.node().saving()->element_enters(inlet, node(), value, delivery)) return;
-    }
     NodeMeter* const meter = watched ? inlet.node().meter() : nullptr;
     if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
     const NodeRun run(*meter);
     calls.push(inlet, value, last && may_move, delivery);
+  });
+}
+
+void OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
+  NodeBase& from = node();
+  const bool watched = downstreams_.watched();
+  ElementSamples* const samples = watched ? from.meter()->samples.load() : nullptr;
+  if (samples != nullptr) samples->add(ElementSamples::Fate::kGood, {calls.type, value}, delivery.origin());
+  downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
+    if (closes_cycle) return push_in_next_round(inlet, from, value, last && may_move, calls, delivery);
+    NodeBase& to = inlet.node();
+    if (downstreams_.is_recorded() && !to.saving()->element_enters(inlet, from, value, delivery)) return;
+    NodeMeter* const meter = watched ? to.meter() : nullptr;
+    if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
+    const NodeRun run(*meter);
+    samples != nullptr ? push_and_sample(inlet, value, last && may_move, calls, delivery)
+                       : calls.push(inlet, value, last && may_move, delivery);
   });
 }
 

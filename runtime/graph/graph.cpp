@@ -13,6 +13,8 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/elements/element_samples.hpp"
+#include "runtime/elements/error_origins.hpp"
 #include "runtime/graph/error_log.hpp"
 #include "runtime/graph/unflushed.hpp"
 
@@ -57,6 +59,11 @@ void wake_all(const std::vector<std::weak_ptr<GraphWatcher>>& watchers) {
 // Nodes that join a watched graph are measured from their first element on.
 struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
   bool are_watched() const { return !empty() && (*begin())->meter() != nullptr; }
+  bool show_their_elements() const { return !empty() && samples_of(**begin()) != nullptr; }
+  void show_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
+    std::size_t left = kMostNodes;
+    for (auto node = begin(); node != end() && left > 0; ++node, --left) show_elements(**node);
+  }
   void watch_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
     std::size_t left = kMostNodes;
     for (auto node = begin(); node != end() && left > 0; ++node, --left) watch(**node);
@@ -95,6 +102,7 @@ void Graph::add_node(const NodePtr& node) {
   const MutexLock lock(shape_mutex());
   Nodes& nodes = *root().nodes_;
   if (nodes.are_watched() && nodes.size() < kMostNodes) watch(*node);
+  if (nodes.show_their_elements() && nodes.size() < kMostNodes) show_elements(*node);
   nodes.insert(node);
 }
 
@@ -132,6 +140,8 @@ void Graph::join(Graph& other) {
   from.forward_ = Shared(&to);
   to.weight_ += from.weight_;
   if (nodes->are_watched() != to.nodes_->are_watched()) (nodes->are_watched() ? to.nodes_ : nodes)->watch_first_ones();
+  if (nodes->show_their_elements() != to.nodes_->show_their_elements())
+    (nodes->show_their_elements() ? to.nodes_ : nodes)->show_first_ones();
   to.nodes_->merge(*nodes);
   if (from.holds_.any()) to.holds_.add();
   if (from.in_flight_.any()) to.in_flight_.add();
@@ -189,7 +199,7 @@ void Graph::release() {
   if (unlogged > 0) log(LogLevel::kError, "stream", "errors that were not logged: " + std::to_string(unlogged));
   if (unseen) {
     log(LogLevel::kError, "stream",
-        "destroyed with an unhandled error: " + Failure{unseen, ""}.text() +
+        "destroyed with an unhandled error: " + message_with_origin(unseen) +
             ". Call drain() before the stream is destroyed, or set_error_handler()");
   }
   if (any_stayed_in_parent(freed)) return never_free(new auto(std::move(freed)));
@@ -247,7 +257,7 @@ void Graph::report(std::exception_ptr error) {
       errors.first_is_logged = remark.has_value();
     }
   }
-  if (remark) log(LogLevel::kError, "stream", "unhandled error: " + Failure{error, ""}.text() + *remark);
+  if (remark) log(LogLevel::kError, "stream", "unhandled error: " + message_with_origin(error) + *remark);
   if (handler) handler(std::move(error));
 }
 

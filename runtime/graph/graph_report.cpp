@@ -12,6 +12,7 @@
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/graph/inner_nodes.hpp"
 #include "runtime/graph/row_counts.hpp"
+#include "runtime/elements/element_samples.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -62,6 +63,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
     nodes[i]->report(node);
     if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
     if (const NodeMeter* const meter = nodes[i]->meter()) node.slow_path = meter->slow_path;
+    if (ElementSamples* const samples = samples_of(*nodes[i])) node.elements = samples->report(*nodes[i]);
     if (report.failure.empty()) report.failure = failure_of(node, *nodes[i]->life());
   }
   if (report.failure.empty() && std::uncaught_exceptions() > 0) report.failure = "an exception has destroyed it";

@@ -8,6 +8,9 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/error.hpp"
+#include "runtime/elements/element_samples.hpp"
+#include "runtime/elements/error_origins.hpp"
+#include "runtime/elements/origins.hpp"
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/passage.hpp"
@@ -49,6 +52,7 @@ NodeBase::NodeBase(NodeContext context, Stateless kind, NodeFacts facts)
 void NodeBase::saves(SavedState& saved) { saved.work().form.is_declared = life_->is_stateless(); }
 
 NodeBase::~NodeBase() {
+  forget_error_origins(*this);
   delete saving_.load();
   delete care_.load();
   delete meter_.load();
@@ -72,6 +76,7 @@ bool NodeBase::has_final_flush() const { return false; }
 void NodeBase::hold_until_emitted(Delivery&) {}
 void NodeBase::change_timing(Timing&) const {}
 void NodeBase::report(NodeReport&) const {}
+void NodeBase::show_key(const Upstreams&, const void*, ElementSamples&) const {}
 void NodeBase::on_restored(Delivery&) {}
 void NodeBase::before_exit(Delivery&) {}
 void NodeBase::set_name(std::string name) { life_->set_name(std::move(name)); }
@@ -219,7 +224,12 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
 void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& delivery, std::string node) {
   const Cause cause = cause_of(error);
   if (cause == Cause::kNoMemory) release_spare_memory();
-  if (meter() != nullptr) meter()->failed(error);
+  const bool is_skipped = life_->error_kind() == ErrorPolicy::Kind::kSkip;
+  const bool needs_origin = cause != Cause::kOutage && cause != Cause::kNoMemory && (!is_skipped || meter() != nullptr);
+  const ElementOrigin origin = needs_origin ? origin_at(*this, delivery) : ElementOrigin();
+  if (!is_skipped) note_error_origin(*this, error, origin);
+  sample_failure(*this, error, element, delivery);
+  if (meter() != nullptr) meter()->failed(error, origin.text());
   if (ends_as_outage(*this, cause, error)) {
     delivery.token().mark_not_done();
     // A source that has failed continues at its next start().

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/detail/tasks/registration.hpp"
+#include "runtime/elements/element_samples.hpp"
 
 namespace penstock::detail {
 
@@ -40,6 +41,8 @@ void NodeRun::end_timing() {
   meter_.ran(ns - std::min(behind_ns_, ns), weight_);
 }
 
+NodeMeter::~NodeMeter() { delete samples.load(); }
+
 void NodeMeter::ran(std::uint64_t ns, std::uint32_t weight) {
   if (ns < shortest_ns_.load(std::memory_order_relaxed)) shortest_ns_.store(ns, std::memory_order_relaxed);
   if (ns > longest_ns_.load(std::memory_order_relaxed)) longest_ns_.store(ns, std::memory_order_relaxed);
@@ -47,7 +50,7 @@ void NodeMeter::ran(std::uint64_t ns, std::uint32_t weight) {
   add(run_times_[std::min<std::size_t>(static_cast<std::size_t>(std::bit_width(ns)), kBuckets - 1)], weight);
 }
 
-void NodeMeter::failed(const std::exception_ptr& error) {
+void NodeMeter::failed(const std::exception_ptr& error, std::string origin) {
   ExceptionText what;
   try {
     std::rethrow_exception(error);
@@ -58,7 +61,7 @@ void NodeMeter::failed(const std::exception_ptr& error) {
   // In a forked child, a thread of the parent may have the lock forever.
   if (!mutex_.try_lock()) return;
   const MutexLock lock(mutex_, std::adopt_lock);
-  errors_.push_back({Clock::now(), std::move(what.type), std::move(what.text)});
+  errors_.push_back({Clock::now(), std::move(what.type), std::move(what.text), std::move(origin)});
   if (errors_.size() > kMostErrors) errors_.pop_front();
 }
 

@@ -73,11 +73,12 @@ class ParquetRows final : public FileReader {
       --row_;
       throw UnreadableFile(subject() + cause_of(error));
     }
-    return {Found::Kind::kElement};
+    return {.kind = Found::Kind::kElement, .line = row_};
   }
 
   std::size_t peek(RecordBatch& records) override {
     if (row_ >= batch_.end) return 0;
+    records.set_first_line(row_ + 1);
     const RecordSpan fresh = records.fresh(std::min<std::uint64_t>(records.room(), batch_.end - row_));
     return records.keep(plan_.row->read_values(static_cast<std::int64_t>(row_ - batch_.begin), fresh));
   }
@@ -174,6 +175,7 @@ FileSetup parquet_setup(const std::string& path, ShapeOf shape, const FromParque
                   .poll_interval = options.poll_interval,
                   .loop = options.loop,
                   .has_records = true};
+  setup.counts_rows = true;
   setup.set_folder_options(options);
   const auto reading = std::make_shared<ParquetReading>();
   reading->path = path;

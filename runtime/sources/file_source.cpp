@@ -182,9 +182,10 @@ Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
     if (pushed_ < filled_) {
       if (push_batch(turn, delivery)) return found;
     } else {
+      delivery.set_origin(unread.error ? origin_ : 0);
       guarded(*this, delivery, [&] {
         unread.error ? give_up(unread.error, std::move(unread.record), delivery)
-                     : found.task->push(found.part, delivery);
+                     : found.task->push(found.part, origin_, delivery);
       });
       if (must_settle(turn, delivery)) return found;
     }
@@ -196,13 +197,21 @@ Found FileSource::emit_for_a_turn(Next next, Delivery& delivery) {
 // After kElement, either the batch has records or `unread` has an error.
 Found FileSource::find(Next next, Unread& unread) {
   filled_ = pushed_ = passed_ = 0;
+  origin_ = kUnknownOrigin;
   try {
     RecordBatch& records = batch();
     if (!records.is_cut()) filled_ = input_->peek(records);
+    std::uint64_t line = records.first_line();
     if (filled_ == 0) {
-      if (const Found found = next(records.fresh(1)[0]); found.kind != Found::Kind::kElement) return found;
+      const Found found = next(records.fresh(1)[0]);
+      line = found.line;
+      if (found.kind != Found::Kind::kElement) {
+        if (line > 0) origin_ = input_->origin_of(line, found.task->report().parts[found.part].lines + 1);
+        return found;
+      }
       filled_ = passed_ = 1;
     }
+    if (line > 0) origin_ = input_->origin_of(line, filled_);
     for (std::size_t i = 0; setup_.file_name.offset >= 0 && i < filled_; ++i)
       setup_.file_name.set(records[i], input_->path());
   } catch (const UnreadableFile&) {
@@ -211,6 +220,7 @@ Found FileSource::find(Next next, Unread& unread) {
     unread.error = explained(setup_, failed);
   } catch (const BadRecord& bad) {
     unread = {std::current_exception(), bad.record()};
+    if (bad.line() > 0) origin_ = input_->origin_of(bad.line(), 1);
   } catch (const Error&) {
     unread.error = std::current_exception();
   }
@@ -225,6 +235,7 @@ inline bool FileSource::must_settle(const Turn& turn, Delivery& delivery) {
 bool FileSource::push_batch(const Turn& turn, Delivery& delivery) {
   const RecordBatch& records = batch();
   for (;;) {
+    delivery.set_origin(origin_ + pushed_);
     try {
       push_element(records[pushed_++], delivery);
     } catch (...) {

@@ -22,6 +22,7 @@ detail::FileSetup text_setup(const std::string& path, const FromTextfileOptions&
   detail::LineFormat format{setup.subject(), std::nullopt, options.max_line_bytes};
   if (!options.delimiter.is_default()) format.delimiter = static_cast<const std::string&>(options.delimiter);
   setup.may_stay_compressed = format.delimiter.has_value();
+  setup.counts_rows = format.delimiter && *format.delimiter != "\n";
   setup.make_parser = [format] { return std::make_unique<detail::LineReader>(format); };
   setup.parser_for = [format](const std::string& file) {
     return std::make_unique<detail::LineReader>(

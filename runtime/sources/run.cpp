@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/waiter.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
+#include "runtime/elements/error_origins.hpp"
 #include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/table_paths.hpp"
@@ -110,7 +111,7 @@ class Runner {
     if (error_) {
       errors += take_error_count();
       const std::string of_all = errors > 1 ? " (one of " + std::to_string(errors) + " errors)" : "";
-      return fail("the stream has failed: " + Failure{error_, ""}.message() + of_all + advice_on_correction());
+      return fail("the stream has failed: " + message_with_origin(error_) + of_all + advice_on_correction());
     }
     for (const Start& source : sources_) {
       if (source.control->has_failed()) return fail("'" + source.handle.name() + "' has failed before its end");

@@ -9,6 +9,7 @@
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/log.hpp"
 #include "penstock/saved_state.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/time/clock_facts.hpp"
 
@@ -89,6 +90,11 @@ LateElements::Account& LateElements::account() {
   if (const std::uint64_t shape = shape_version(); std::exchange(account_->shape, shape) != shape)
     account_->clocks = clocks_before(owner_);
   return *account_;
+}
+
+void LateElements::show(const void* element, const std::type_info& type, const Delivery& delivery) const {
+  if (ElementSamples* const samples = samples_of(owner_))
+    samples->add(ElementSamples::Fate::kLate, {&type, element}, delivery.origin());
 }
 
 NodePtr LateElements::note(EventNanos time, EventNanos watermark) {

@@ -17,6 +17,7 @@
 #include "proto/printable.hpp"
 #include "scheduler/cli/access.hpp"
 #include "scheduler/cli/dashboard.hpp"
+#include "scheduler/cli/peek.hpp"
 #include "scheduler/cli/report.hpp"
 #include "scheduler/cli/state_file.hpp"
 
@@ -138,6 +139,10 @@ int run(int argc, char** argv) {
   CommandLine of_dismiss = line.add_subcommand("dismiss", "End the warning about a lost, failed or incomplete stream");
   of_dismiss.add_text({.name = "stream", .value = "NAME", .help = "The name of the stream"}, stream);
   of_dismiss.add_flag({.name = "--all", .help = "Dismiss all such streams"}, all_streams);
+  std::string node;
+  CommandLine of_peek = with_json("peek", "Print the last elements and the frequent keys of a node");
+  of_peek.add_text({.name = "stream", .value = "STREAM", .help = "The name or ID of the stream"}, stream);
+  of_peek.add_text({.name = "node", .value = "NODE", .help = "The name or ID of the node"}, node);
   const CommandLine of_workers = with_json("workers", "List the workers");
   CommandLine of_errors = with_json("errors", "List the last errors, or show one of them");
   of_errors.add_id({.name = "id", .help = "ID of an error in the list"}, id);
@@ -177,6 +182,7 @@ int run(int argc, char** argv) {
     throw std::runtime_error("run either `penstock dismiss NAME` or `penstock dismiss --all`");
   Dashboard dashboard(where);
   if (of_dismiss.is_chosen()) print(dismiss(dashboard, stream));
+  if (of_peek.is_chosen()) print(peek(dashboard, stream, node, as_json));
   if (of_dashboard.is_chosen()) print(dashboard.link() + "\n");
   if (of_top.is_chosen()) top(dashboard, as_json);
   if (of_trace.is_chosen()) print(trace(dashboard, seconds).dump() + "\n");

@@ -266,6 +266,7 @@ std::string node_errors(const json& status) {
   for (const json& node : status.value("node_errors", json::array())) {
     rows.push_back({clean(node["stream"]["name"]), clean(node["node"]["name"]), age_of(node, status),
                     node["failed"].dump(), clean(node["type"]), one_line(node)});
+    if (node.contains("origin")) rows.back().back() += " (from " + clean(node["origin"]) + ")";
   }
   return table(std::move(rows));
 }

@@ -52,7 +52,7 @@ void NodeErrors::count(Entry& entry, const StreamNode& node, TimePoint now) {
   }
   const StreamError last = node.errors.empty() ? StreamError{now, "", ""} : node.errors.back();
   entry.shown.failed = node.failed;
-  entry.shown.last = {std::min(last.at, now), short_text(last.type), short_text(last.text)};
+  entry.shown.last = {std::min(last.at, now), short_text(last.type), short_text(last.text), short_text(last.origin)};
   const TimePoint at = entry.shown.last.at;
   if (entry.steps.empty() || at - entry.steps.back().at >= kErrorStep) entry.steps.push_back({at, 0});
   entry.steps.back().errors += added;

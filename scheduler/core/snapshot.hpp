@@ -171,6 +171,7 @@ struct StreamError {
   TimePoint at;
   std::string type;
   std::string text;
+  std::string origin = {};  // of its element
 };
 
 // Errors count as recent for this long.
@@ -289,8 +290,9 @@ struct StreamNode {
   std::vector<std::pair<std::string, StageSnapshot>> workers;  // by worker
   Obstacle obstacle;
   std::optional<StreamTime> event_time = {};
-  bool has_failed = false;        // of a source: an error has stopped it
-  std::string slow_path = {};     // why it gains little from workers, without a full stop
+  std::shared_ptr<const std::string> elements = {};  // unchecked JSON, as in proto/streams.proto
+  bool has_failed = false;                           // of a source: an error has stopped it
+  std::string slow_path = {};                        // why it gains little from workers, without a full stop
   bool has_remote_calls = false;  // of keyed_process(): it is in the client, but its functions run on workers
   double worker_share = 0;    // of a node in the client: the part of its elements for which workers have done the work
   double worker_busy = 0;     // of such a node: the threads that its own tasks keep busy

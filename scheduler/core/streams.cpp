@@ -32,7 +32,8 @@ constexpr unsigned kSure = 3;                     // reports in a row with anoth
 
 constexpr std::size_t kMostRunTimes = 64;  // buckets
 
-constexpr std::size_t kLongestProblem = 500;  // bytes
+constexpr std::size_t kLongestProblem = 500;                     // bytes
+constexpr std::size_t kMostElementBytes = std::size_t{1} << 20;  // of all streams of one client
 constexpr std::size_t kMostRecentSnapshots = 10;
 constexpr std::size_t kMostCopies = 4096;  // shards of a stream, and standbys
 
@@ -60,6 +61,16 @@ void apply_limits(StreamSaving& saving) {
   for (StreamSaving::Recent& each : saving.recent) each.problem = shortened(each.problem, kLongestProblem);
 }
 
+void limit_elements(std::vector<StreamReport>& reports) {
+  std::size_t bytes = 0;
+  for (StreamReport& report : reports) {
+    for (StreamReport::Node& node : report.nodes) {
+      if (node.shown.elements && (bytes += node.shown.elements->size()) > kMostElementBytes)
+        node.shown.elements.reset();
+    }
+  }
+}
+
 std::shared_ptr<const StreamCopies> within_limits(StreamCopies copies) {
   const auto shorten = [](auto&... texts) { ((texts = shortened(texts, kLongestProblem)), ...); };
   copies.shards.resize(std::min(copies.shards.size(), kMostCopies));
@@ -79,6 +90,7 @@ void Streams::report(ClientId client, const std::string& name, std::vector<Strea
   if (is_first) leave_earlier_connections(client, context.reporter, now);
   own.reporter = context.reporter;
   own.reported = now;
+  limit_elements(reports);
   std::set<std::uint64_t> reported, ended, without_row;
   for (auto& [id, node] : own.nodes) node.is_shown = false;
   own.left_out = std::min<std::uint64_t>(context.streams_left_out, UINT32_MAX);

@@ -15,6 +15,7 @@ set(pages ${CMAKE_CURRENT_SOURCE_DIR}/pages)
 set(dashboard_files
   ${pages}/icon.svg ${pages}/index.html ${pages}/base.css ${pages}/graph.css ${pages}/pages.css
   ${pages}/app.js ${pages}/overview_page.js ${pages}/stream_page.js ${pages}/errors_page.js ${pages}/rows.js
+  ${pages}/elements.js ${pages}/elements.css
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
   ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js ${pages}/copies.js
   ${PENSTOCK_CHART_JS})
@@ -31,6 +32,7 @@ penstock_library(penstock_dashboard
   ${CMAKE_CURRENT_BINARY_DIR}/assets.cpp
   allowed_hosts.cpp
   copies.cpp
+  elements_json.cpp
   ended_json.cpp
   errors_json.cpp
   json.cpp

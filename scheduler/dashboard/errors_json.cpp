@@ -95,7 +95,7 @@ nlohmann::json node_errors_json(const Snapshot& snapshot) {
   nlohmann::json out = nlohmann::json::array();
   for (const NodeErrorSnapshot& node : snapshot.node_errors) {
     if (out.size() == Statistics::kErrors) break;
-    if (node.of_tasks && with_failed_tasks.contains(node.client_name)) continue;
+    if (node.of_tasks && node.last.origin.empty() && with_failed_tasks.contains(node.client_name)) continue;
     out.push_back({{"client", node.client_name},
                    {"stream", {{"id", stream_id(node.client, node.stream)}, {"name", node.stream_name}}},
                    {"node", {{"id", node.node}, {"name", node.node_name}}},
@@ -103,6 +103,7 @@ nlohmann::json node_errors_json(const Snapshot& snapshot) {
                    {"at", rounded(node.last.at - snapshot.started)},
                    {"type", node.last.type},
                    {"text", node.last.text}});
+    if (!node.last.origin.empty()) out.back()["origin"] = node.last.origin;
   }
   return out;
 }

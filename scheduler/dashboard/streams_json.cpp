@@ -11,6 +11,7 @@
 #include "scheduler/core/user_graph.hpp"
 #include "scheduler/core/wording.hpp"
 #include "scheduler/dashboard/copies.hpp"
+#include "scheduler/dashboard/elements_json.hpp"
 #include "scheduler/dashboard/ended_json.hpp"
 #include "scheduler/dashboard/errors_json.hpp"
 
@@ -319,6 +320,7 @@ class Writer {
     json upper = json::array();
     for (std::size_t i = 0; i < one.run_times.size(); ++i) upper.push_back(std::ldexp(1e-6, static_cast<int>(i)));
     out["latency"] = {{"upper", std::move(upper)}, {"counts", one.run_times}};
+    if (json elements = elements_json(stream, one.id); !elements.is_null()) out["elements"] = std::move(elements);
     out["p50"] = ms(one.p50);
     out["p99"] = ms(one.p99);
     out["workers"] = json::array();
@@ -328,6 +330,7 @@ class Writer {
     out["errors"] = json::array();
     for (auto error = one.errors.rbegin(); error != one.errors.rend(); ++error) {
       out["errors"].push_back({{"at", at(error->at)}, {"type", error->type}, {"text", error->text}});
+      if (!error->origin.empty()) out["errors"].back()["origin"] = error->origin;
     }
     if (one.on_workers && !one.errors.empty()) return out;  // they are those of its tasks, from an inner gather()
     for (auto error = snapshot_.errors.rbegin(); error != snapshot_.errors.rend(); ++error) {

@@ -92,6 +92,8 @@ struct ClientOptions {
   // on other workers of this program, with a warning. With this option they wait instead, as for any missing code: after
   // 10 s (penstock-scheduler --code-timeout) they fail with CodeNotAvailable.
   bool exact_build = false;
+  // The dashboard and `penstock peek` show the last elements and the frequent keys of each node, to all who may read them.
+  bool show_elements = false;
 };
 
 // How Client::local() starts its workers.

@@ -11,6 +11,7 @@
 // - port: default 8787, or the next free port. 0 chooses any free port.
 // - allowed_hosts: host names of the dashboard besides those of this machine, such as that of a reverse proxy. "*" allows
 //   all. Default: none if the address is loopback, and otherwise all.
+// - show_elements: each node shows its last elements and its most frequent keys, to all who can reach the page. Default: false.
 //
 // Errors: the constructor throws Error if it cannot listen on this address and port, or if a host name is invalid.
 //
@@ -41,6 +42,7 @@ struct DashboardOptions {
   std::string address = "127.0.0.1";
   std::optional<std::uint16_t> port = {};  // unset: 8787, or the next one that is free
   std::vector<std::string> allowed_hosts = {};
+  bool show_elements = false;
 };
 
 class Dashboard {

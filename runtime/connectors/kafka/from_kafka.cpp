@@ -10,6 +10,7 @@
 #include "penstock/detail/time/nanos.hpp"
 #include "penstock/sources/from_coroutine.hpp"
 #include "runtime/connectors/kafka/consumer.hpp"
+#include "runtime/elements/origins.hpp"
 #include "runtime/graph/walk.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -101,6 +102,7 @@ void count_as_emitted(const detail::NodeBase& source, PartitionPosition& positio
 }
 
 asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
+  std::map<std::string, std::map<std::int32_t, detail::OriginMaker>> origins;
   for (;;) {
     co_await go_on_unless_stopped();
     if (auto taken = consumer.take()) {
@@ -111,7 +113,11 @@ asio::awaitable<void> emit_all(Emitter<KafkaMessage> out, Consumer& consumer) {
       } else {
         token = consumer.token(taken->position);
       }
-      out.node().set_partition(taken->partition);
+      const KafkaMessage& message = taken->message;
+      const detail::OriginId origin = origins[message.topic][message.partition].make(
+          message.topic, detail::OriginMaker::Unit::kOffset, static_cast<std::uint64_t>(message.offset), 1,
+          message.partition);
+      out.node().set_partition(detail::with_partition(origin, taken->partition));
       co_await out.emit(std::move(taken->message), std::move(token));
     } else {
       co_await consumer.ready();

@@ -46,6 +46,7 @@ class CsvParser final : public FileParser {
     if (!has_layout_ && !(has_layout_ = find_layout())) return false;
     if (element != nullptr && split_plain(1) > 0 &&
         columns_->read_plain(plain_, {static_cast<char*>(element), 0, 1}) > 0) {
+      record_line_ = line_;
       advance(1);
       return true;
     }
@@ -82,6 +83,7 @@ class CsvParser final : public FileParser {
     return Place{*unused, notes(line_)};
   }
 
+  std::uint64_t next_line() const override { return line_; }
   std::string division() const override { return division_of(options_); }
 
   // A byte after the notes says whether a row has had several lines.
@@ -176,7 +178,7 @@ class CsvParser final : public FileParser {
   void consume_row() {
     follows_return_ = row_.size > row_.text.size() && row_.text.data()[row_.text.size()] == '\r';
     text_.consume(row_.size);
-    line_ += 1 + row_.line_breaks;
+    record_line_ = std::exchange(line_, line_ + 1 + row_.line_breaks);
     has_long_rows_ = has_long_rows_ || row_.line_breaks > 0;
   }
 

@@ -43,9 +43,10 @@ class JsonlParser final : public FileParser {
       if (record->starts_with("\xEF\xBB\xBF")) record->remove_prefix(3);
       if (record->find_first_not_of(" \t\r") == std::string_view::npos) continue;
       if (element == nullptr) return true;
+      record_line_ = items_ ? item_line_ : line_;
       const bool is_watching = missing_.is_watching();
-      reader_.read({*record, true, settings_->origin, items_ ? item_line_ : line_, &settings_->folders},
-                   settings_->shape, element, *settings_->keys, is_watching ? &missing_ : nullptr);
+      reader_.read({*record, true, settings_->origin, record_line_, &settings_->folders}, settings_->shape, element,
+                   *settings_->keys, is_watching ? &missing_ : nullptr);
       if (is_watching && !missing_.is_watching()) warn_of_missing_keys();
       return true;
     }
@@ -73,6 +74,7 @@ class JsonlParser final : public FileParser {
     line_ += records;
   }
 
+  std::uint64_t next_line() const override { return line_ + 1; }
   std::optional<Place> place() const override {
     const auto unused = text_.unused_bytes();
     if (!unused || (items_ && is_overlong_)) return std::nullopt;
@@ -94,7 +96,7 @@ class JsonlParser final : public FileParser {
     missing_.finish({});
     text_.resume(false);
   }
-  Progress progress() override { return {text_.unread().size(), line_, 0}; }
+  Progress progress() override { return {text_.unread().size(), next_line(), 0}; }
 
   void resume(std::string_view notes) override {
     Notes read;

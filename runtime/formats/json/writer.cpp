@@ -5,38 +5,19 @@
 #include <string_view>
 
 #include "penstock/detail/tasks/module.hpp"
-#include "penstock/detail/utf8.hpp"
 #include "penstock/formats/json.hpp"
 #include "penstock/formats/to_jsonl.hpp"
+#include "runtime/elements/element_json.hpp"
 #include "runtime/formats/cells.hpp"
+#include "runtime/formats/json/json_start.hpp"
 #include "runtime/formats/numbers.hpp"
 #include "runtime/formats/sent_settings.hpp"
 
 namespace penstock::detail {
 namespace {
 
-void write_string(std::string_view text, std::string& out) {
-  const auto is_plain = [](unsigned char c) { return c >= 0x20 && c < 0x80 && c != '"' && c != '\\'; };
-  if (std::ranges::all_of(text, is_plain)) {
-    (out += '"').append(text) += '"';
-    return;
-  }
-  if (!is_utf8(text)) return write_string(valid_utf8(text), out);
-  out += '"';
-  for (const char c : text) {
-    if (static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\') {
-      out += c;
-    } else if (const std::size_t at = std::string_view("\"\\\n\r\t").find(c); at != std::string_view::npos) {
-      out.append({'\\', "\"\\nrt"[at]});
-    } else {
-      out.append("\\u00").append({"01"[c / 16], "0123456789abcdef"[c % 16]});
-    }
-  }
-  out += '"';
-}
-
 void write_as_string(const Shape& shape, const void* value, std::string& out) {
-  if (shape.kind == Shape::Kind::kString) return write_string(*static_cast<const std::string*>(value), out);
+  if (shape.kind == Shape::Kind::kString) return write_json_string(*static_cast<const std::string*>(value), out);
   if (shape.kind == Shape::Kind::kTime) {
     write_cell(shape, value, out += '"');
     out += '"';
@@ -44,12 +25,13 @@ void write_as_string(const Shape& shape, const void* value, std::string& out) {
   }
   std::string text;
   write_cell(shape, value, text);
-  write_string(text, out);
+  write_json_string(text, out);
 }
 
 void write_real(const Shape& shape, const void* value, std::string& out) {
   const double real = load_real(shape, value);
-  if (!std::isfinite(real)) return write_string(std::isnan(real) ? "NaN" : real > 0 ? "Infinity" : "-Infinity", out);
+  if (!std::isfinite(real))
+    return write_json_string(std::isnan(real) ? "NaN" : real > 0 ? "Infinity" : "-Infinity", out);
   write_number(shape, value, out);
   if (real == 0 && std::signbit(real)) out += ".0";  // an integer would lose the sign
 }
@@ -60,6 +42,7 @@ void close_with(char bracket, std::string& out) {
   out += bracket;
 }
 
+template <auto kWrite = &write_json>
 void write_parts(const Shape& shape, const void* value, std::string& out) {
   const auto* const bytes = static_cast<const char*>(value);
   const auto write_item = [&](const void* key, const void* item) {
@@ -67,7 +50,7 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
       write_as_string(shape.key(), key, out);
       out += ':';
     }
-    write_json(shape.item(), item, out);
+    kWrite(shape.item(), item, out);
     out += ',';
   };
   if (shape.each != nullptr) return shape.each(value, write_item);
@@ -78,8 +61,29 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
       (out += '"').append(member.name) += '"';
       out += ':';
     }
-    write_json(member.shape(), bytes + member.offset, out);
+    kWrite(member.shape(), bytes + member.offset, out);
     out += ',';
+  }
+}
+
+// A container has no other way to end its visit.
+struct JsonIsLong : std::exception {};
+
+void write_until_long(const Shape& shape, const void* value, std::string& out) {
+  using Is = Shape::Kind;
+  const std::size_t before = out.size();
+  if (before > kLongestShownJson) throw JsonIsLong();
+  if (shape.kind == Is::kString) {
+    write_json_string(static_cast<const std::string*>(value)->substr(0, kLongestShownJson), out);
+  } else if (shape.kind == Is::kOptional) {
+    shape.each(value, [&](const void*, const void* item) { write_until_long(shape.item(), item, out); });
+    if (out.size() == before) out += "null";
+  } else if (shape.item != nullptr || shape.first_member != nullptr) {
+    const bool has_names = shape.kind == Is::kMap || shape.kind == Is::kStruct;
+    write_parts<&write_until_long>(shape, value, out += has_names ? '{' : '[');
+    close_with(has_names ? '}' : ']', out);
+  } else {
+    write_json(shape, value, out);
   }
 }
 
@@ -123,10 +127,16 @@ void write_json(const Shape& shape, const void* value, std::string& out) {
       out += shape.text(value);
       return;
     case Is::kText:
-      return write_string(shape.text(value), out);
+      return write_json_string(shape.text(value), out);
     case Is::kOther:
-      return write_string("<" + name_of_class(*shape.type, "") + ">", out);
+      return write_json_string("<" + name_of_class(*shape.type, "") + ">", out);
   }
+}
+
+void write_json_start(const Shape& shape, const void* value, std::string& out) try {
+  write_until_long(shape, value, out);
+} catch (const JsonIsLong&) {
+  return;
 }
 
 RecordFile::Setup jsonl_file(const std::string& path, ShapeOf shape, const ToJsonlOptions& options) {

@@ -70,7 +70,7 @@ class EventTimeNode : public WatermarkMaker, public Receiver<EventTimeNode<T, F>
     const EventNanos time = nanos_of(detail::invoke(time_of_, std::as_const(value)));
     check(time);
     {
-      const WithTime own(delivery, time, delivery.partition());
+      const WithTime own(delivery, time, delivery.origin());
       this->push_down(std::forward<U>(value), delivery);
     }
     passed(time, delivery);

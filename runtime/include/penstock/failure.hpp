@@ -36,6 +36,7 @@
 #include <utility>
 
 #include "penstock/interval.hpp"
+#include "penstock/origin.hpp"
 #include "penstock/size.hpp"
 
 namespace penstock {
@@ -60,6 +61,8 @@ struct Failure {
   std::string message() const { return text(); }
   // Another name for message().
   std::string text() const;
+  // Where the element came from, such as a file and a line: see origin.hpp.
+  ElementOrigin origin() const { return origin_of(error); }
 };
 
 namespace detail {

@@ -71,6 +71,8 @@ struct BlockReport {
     std::uint64_t lines = 0;
     std::uint64_t records = 0;
     std::uint64_t result_bytes = 0;
+    // As the worker counts. The records begin in this line or row, or up to `lines` later.
+    std::uint64_t first_line = 0;
   };
 
   std::vector<Part>
@@ -100,8 +102,8 @@ class BlockTask {
   // Call it for the done parts in order, before the source moves past each. After true, push() must follow.
   // After false the task is useless, for example because another thread has just destroyed a sink.
   virtual bool claim(std::size_t part) = 0;
-  // Passes the results of that part on, after the elements that the source has emitted.
-  virtual void push(std::size_t part, Delivery& delivery) = 0;
+  // Passes the results of that part on, after the elements that the source has emitted. `origin` is that of its first line.
+  virtual void push(std::size_t part, OriginId origin, Delivery& delivery) = 0;
 };
 
 class BlockRoute {

@@ -31,6 +31,7 @@ struct Found {
   Kind kind = Kind::kNothing;
   BlockTask* task = nullptr;  // valid until the next search
   std::size_t part = 0;
+  std::uint64_t line = 0;  // or the row, where the element or the part begins; 0 if it is not known
 };
 
 // Tests change them while no source runs.
@@ -59,7 +60,7 @@ class ReadAhead {
     const BlockReport::Part* take_part(std::uint64_t end = Split::kAll);
     // These two are for the part that was taken last, which must be done. If BlockTask::claim() fails, it drops the task.
     bool claim();
-    Found results() const { return {Found::Kind::kResults, work_.get(), taken_ - 1}; }
+    Found results(std::uint64_t line) const { return {Found::Kind::kResults, work_.get(), taken_ - 1, line}; }
 
    private:
     friend ReadAhead;

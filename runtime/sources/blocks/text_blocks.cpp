@@ -122,9 +122,10 @@ std::optional<Found> TextBlocks::use(Block& block) {
       block.own_until += part->bytes;
     } else if (const auto start = is_within ? parser_.block_start() : std::nullopt;
                start && start->notes == block.notes && block.task->claim()) {
+      const std::uint64_t line = parser_.next_line();
       parser_.pass_over(part->bytes, part->lines);
       block.own_until = block.used += part->bytes;
-      return block.task->results();
+      return block.task->results(line);
     } else {
       if (block.size - block.used > block.size / 2) set_back(block);
       block.own_until = block.size;

@@ -147,7 +147,7 @@ std::optional<Found> FileQueue::next(std::uint64_t& records) {
     piece.from += part->records;
     if (!part->is_done) return std::nullopt;
     records = piece.from;
-    return batch.results();
+    return batch.results(part->first_line);
   }
   pieces.pop_front();
   if (done.ends_file) return Found();

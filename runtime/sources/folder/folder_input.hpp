@@ -28,6 +28,9 @@ class FolderInput final : public FileInput {
   void note_lag() override;
   std::optional<Bytes> progress() const override { return bytes(); }
   const std::string& path() const override { return current_->file->path(); }
+  OriginId origin_of(std::uint64_t line, std::uint64_t count) override {
+    return current_ ? current_->origins.make(path(), unit(), line, count) : kUnknownOrigin;
+  }
 
  private:
   struct Current {
@@ -38,6 +41,7 @@ class FolderInput final : public FileInput {
     std::uint64_t read = 0;  // the records before the reader's position
     std::uint64_t submits_at = 1;
     bool has_blocks = false;
+    OriginMaker origins = {};
   };
 
   // Returns a function that says when all files that the folder has now were read.

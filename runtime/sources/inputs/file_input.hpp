@@ -7,6 +7,7 @@
 #include <string>
 
 #include "penstock/detail/sources/file_source.hpp"
+#include "runtime/elements/origins.hpp"
 
 namespace penstock::detail {
 
@@ -33,8 +34,12 @@ class FileInput : public BatchReader {
   virtual std::optional<Bytes> progress() const { return std::nullopt; }
   // The file of the last element.
   virtual const std::string& path() const { return setup_.path; }
+  // Returns the origin of the first of so many lines or rows of that file.
+  virtual OriginId origin_of(std::uint64_t line, std::uint64_t count) = 0;
 
  protected:
+  OriginMaker::Unit unit() const { return setup_.counts_rows ? OriginMaker::Unit::kRow : OriginMaker::Unit::kLine; }
+
   FileSource& source_;
   const FileSetup& setup_;
 };

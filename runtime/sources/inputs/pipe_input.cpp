@@ -52,6 +52,9 @@ class PipeInput final : public FileInput {
 
   std::size_t peek(RecordBatch& batch) override { return content_.peek(batch); }
   void advance(std::size_t records) override { content_.advance(records); }
+  OriginId origin_of(std::uint64_t line, std::uint64_t count) override {
+    return content_.origins().make(setup_.path, unit(), line, count);
+  }
 
  private:
   static constexpr Duration kLongestWait = std::chrono::minutes{1};

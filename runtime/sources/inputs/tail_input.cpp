@@ -98,6 +98,7 @@ class TailInput final : public FileInput {
     }};
   }
 
+  OriginId origin_of(std::uint64_t line, std::uint64_t count) override { return tail_->origin_of(unit(), line, count); }
   void note_lag() override { source_.set_lag(unread_bytes_of(tail_->all_files())); }
   std::optional<Bytes> progress() const override { return progress_of(tail_->all_files(), 0); }
 

@@ -41,6 +41,9 @@ class WholeFileInput final : public FileInput {
 
   std::size_t peek(RecordBatch& batch) override { return content_->peek(batch); }
   void advance(std::size_t records) override { content_->advance(records); }
+  OriginId origin_of(std::uint64_t line, std::uint64_t count) override {
+    return content_->origins().make(file_->path(), unit(), line, count);
+  }
 
   void saves(SavedState& saved) override {
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));

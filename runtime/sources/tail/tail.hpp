@@ -40,6 +40,11 @@ class Tail {
   // Like FileContent::next(). Also throws each error that does not end the tail: Unavailable for lines that are lost, and
   // FileError for a file that cannot be opened yet.
   Found next(void* element);
+  // For the lines of next(). A file that is known to be rotated has no origins, because its path may be that of a newer one.
+  OriginId origin_of(OriginMaker::Unit unit, std::uint64_t line, std::uint64_t count) {
+    const bool is_newest = current_ && current_->lines == lines_ && waiting_.empty();
+    return is_newest ? lines_->origins().make(current_->file->path(), unit, line, count) : kUnknownOrigin;
+  }
   // Call it if read() had nothing to do. See FileParser::pause().
   void pause();
 

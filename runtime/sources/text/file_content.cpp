@@ -107,7 +107,7 @@ Found FileContent::next(void* element) {
       if (is_skipping_) {
         skip_elements();
       } else if (take(element)) {
-        return {Found::Kind::kElement};
+        return {.kind = Found::Kind::kElement, .line = parser_->record_line()};
       }
       const std::optional<Found> found = ahead_.next();
       if (!found) continue;

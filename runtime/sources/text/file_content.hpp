@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "penstock/detail/sources/file_source.hpp"
+#include "runtime/elements/origins.hpp"
 #include "runtime/sources/blocks/text_blocks.hpp"
 #include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text/decompressor.hpp"
@@ -30,8 +31,11 @@ class FileContent {
   void end() { is_ending_ = true; }
   Found next(void* element);
   std::size_t peek(RecordBatch& batch) {
-    return form_ == Form::kKnown && !is_skipping_ && to_drop_ == 0 ? parser_->peek(batch) : 0;
+    const std::size_t records = form_ == Form::kKnown && !is_skipping_ && to_drop_ == 0 ? parser_->peek(batch) : 0;
+    batch.set_first_line(parser_->next_line());
+    return records;
   }
+  OriginMaker& origins() { return origins_; }
   void advance(std::size_t records) {
     parser_->advance(records);
     bookmark_.taken += records;
@@ -90,6 +94,7 @@ class FileContent {
   bool is_flushing_ = false;
   bool is_ending_ = false;
   Bookmark bookmark_;
+  OriginMaker origins_;
   std::uint64_t to_drop_ = 0;
 };
 

@@ -37,6 +37,10 @@ class FileParser : public BatchReader {
   // or Error for a single element.
   virtual bool next(void* element) = 0;
 
+  // The line where the last element of next() begins, and the line of the position. They count from 1, and 0 means unknown.
+  std::uint64_t record_line() const { return record_line_; }
+  virtual std::uint64_t next_line() const = 0;
+
   // Skips the elements before this position without reading all of them. Returns false if the parser cannot do that.
   virtual bool skip_to(FollowedFile& /*file*/, std::uint64_t /*position*/) { return false; }
 
@@ -73,6 +77,9 @@ class FileParser : public BatchReader {
     std::uint64_t changes;  // it differs after the notes of block_start() may have changed
   };
   virtual Progress progress() = 0;
+
+ protected:
+  std::uint64_t record_line_ = 0;
 };
 
 // Logs a warning of a parser.

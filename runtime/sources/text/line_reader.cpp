@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <charconv>
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -22,6 +23,7 @@ bool LineReader::skip_to(FollowedFile& file, std::uint64_t size) {
     const std::uint64_t start = size - kLookBackBytes;
     file.go_to(start - start % TextDecoder::kMaxUnitBytes);
     splitter_.skip_line();
+    line_ = 0;
   }
   while (file.position() < size) {
     const auto bytes = file.read(size - file.position());
@@ -44,11 +46,16 @@ void LineReader::end() {
   ending_ = true;
 }
 
-bool LineReader::next(void* element) {
+bool LineReader::next(void* element) try {
   std::optional<std::string> line = splitter_.next();
   if (!line && std::exchange(ending_, false)) line = splitter_.rest();
   if (line && element != nullptr) *static_cast<std::string*>(element) = std::move(*line);
+  record_line_ = line_;
+  count_lines(line ? 1 : 0);
   return line.has_value();
+} catch (const Error&) {
+  count_lines(1);
+  throw;
 }
 
 std::size_t LineReader::peek(RecordBatch& batch) {
@@ -66,24 +73,26 @@ std::size_t LineReader::peek(RecordBatch& batch) {
 
 std::optional<FileParser::Place> LineReader::place() const {
   if (decoder_ && !decoder_->is_plain()) return std::nullopt;
-  return Place{splitter_.size(), splitter_.is_skipping() ? "skips" : "line"};
+  return Place{splitter_.size(), splitter_.is_skipping() ? "skips" : "line " + std::to_string(line_)};
 }
 
 std::optional<FileParser::BlockStart> LineReader::block_start() {
-  std::optional<Place> now = place();
+  const std::optional<Place> now = place();
   if (!now || now->unused_bytes > 0 || splitter_.is_skipping()) return std::nullopt;
-  return BlockStart{std::move(now->notes)};
+  return BlockStart{"line 1"};
 }
 
 void LineReader::resume(std::string_view notes) {
   if (decoder_) decoder_->set_plain();
   if (notes == "skips") splitter_.skip_line();
+  line_ = 0;  // older notes have no number
+  std::from_chars(notes.begin() + (notes.find(' ') + 1), notes.end(), line_);
 }
 
 void LineReader::drop_lines() {
   for (bool more = true; more;) {
     try {
-      more = splitter_.next().has_value();
+      more = next(nullptr);
     } catch (const Error&) {
       more = true;  // the length of a skipped line does not matter
     }

@@ -39,21 +39,27 @@ class LineReader final : public FileParser {
   // Throws Error once for each line that is too long.
   bool next(void* element) override;
   std::size_t peek(RecordBatch& batch) override;
-  void advance(std::size_t records) override { splitter_.drop(lines_.pass(records)); }
+  void advance(std::size_t records) override {
+    splitter_.drop(lines_.pass(records));
+    count_lines(records);
+  }
+  std::uint64_t next_line() const override { return line_; }
   std::optional<Place> place() const override;
   void resume(std::string_view notes) override;
   std::optional<char> record_end() const override { return record_end_; }
   std::optional<BlockStart> block_start() override;
-  void pass_over(std::uint64_t /*bytes*/, std::uint64_t /*lines*/) override {}
-  Progress progress() override { return {splitter_.size(), 0, 0}; }
+  void pass_over(std::uint64_t /*bytes*/, std::uint64_t lines) override { count_lines(lines); }
+  Progress progress() override { return {splitter_.size(), line_, 0}; }
 
  private:
   void drop_lines();
+  void count_lines(std::uint64_t lines) { line_ += line_ > 0 ? lines : 0; }
 
   std::optional<TextDecoder> decoder_;
   LineSplitter splitter_;
   PeekedLines lines_;
   std::optional<char> record_end_;
+  std::uint64_t line_ = 1;  // 0 after it has skipped lines without counting them
   bool ending_ = false;
   bool only_skipped_ = false;  // whether all bytes came from skip_to()
 };

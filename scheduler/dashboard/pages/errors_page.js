@@ -119,7 +119,7 @@ export class ErrorsPage {
   update({at, unix_ms, errors, node_errors}) {
     const nodes = node_errors.map(({client, stream, node, ...last}) => ({
       href: `#/streams/${stream.id}/${node.id}`, type: last.type, times: last.failed, age: at - last.at, text: last.text,
-      place: `${node.name} in the stream ${stream.name} of ${client}`,
+      place: `${node.name} in the stream ${stream.name} of ${client}` + (last.origin ? `; the last one came from ${last.origin}` : ""),
     }));
     keep_list(this.nodes, nodes, (one) => one.href, list_item);
     this.node_card.hidden = node_errors.length === 0;

@@ -8,6 +8,7 @@ import {dismiss_button, level_of} from "./ended.js";
 import {CopiesCards, shard_words} from "./copies.js";
 import {Graph, worker_words} from "./graph.js";
 import {RowsCard} from "./rows.js";
+import {ElementCards} from "./elements.js";
 import {ProgressCards} from "./progress.js";
 
 // The elements in flight, by what they wait for.
@@ -61,9 +62,13 @@ function legend() {
 
 function error_row(error) {
   const when = make("td", "quiet r");
+  const origin = make("div", "origin");
   const text = error.id ? link("#/errors/" + error.id, error.text) : error.text;
-  const row = make("tr", "", when, make("td", "wrap two-lines", make("b", "", error.type), make("span", "", text)));
-  row.update = (now) => set_text(when, ago(now.now - now.at));
+  const row = make("tr", "", when, make("td", "wrap two-lines", make("b", "", error.type), make("span", "", text), origin));
+  row.update = (now) => {
+    set_text(when, ago(now.now - now.at));
+    set_text(origin, now.origin ?? "");
+  };
   return row;
 }
 
@@ -125,6 +130,8 @@ class NodePanel {
                         make("section", "card node-head", make("div", "", this.name), make("dl", "figures", ...Object.values(this.figures))),
                         make("div", "columns three", this.time_card, this.latency_card, this.worker_card),
                         card("Errors", "the last ones of this node", this.error_table, this.none));
+    this.elements = new ElementCards();
+    this.element.append(this.elements.element);
   }
 
   update(node, stream, history) {
@@ -154,6 +161,7 @@ class NodePanel {
     keep_list(this.errors, node.errors.map((one, i) => ({...one, i, now: node.at})), (one) => one.id ?? one.text + one.i, error_row);
     this.none.hidden = node.errors.length > 0;
     this.error_table.hidden = node.errors.length === 0;
+    this.elements.update(node);
   }
 
   recolor() {

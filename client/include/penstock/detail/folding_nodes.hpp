@@ -29,6 +29,7 @@ template <class T, class F>
 class EventTimeNode;
 template <class A, class P>
 struct Measure;
+struct Unkeyed;
 
 // A key, an aggregate or several of them, as one function that can be sent.
 template <class F>
@@ -279,6 +280,7 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
 
   bool merge_from(Decoder& in, Delivery& delivery) override {
     if constexpr (can_fold()) {
+      ElementSamples* const samples = std::is_same_v<Key, Unkeyed> ? nullptr : samples_of(*this);
       const bool is_exact = folds_exactly<F>();
       for (const std::size_t most = is_exact ? kBatch : 1; in.left() > 0;) {
         Arrived batch[kBatch];
@@ -288,6 +290,8 @@ class FoldingWindowNode final : public Node, public FoldingWindows {
           if (!in.read(next.key) || !next.head.read(in) || !in.read(next.state)) return false;
         }
         prefetch_windows(batch, size);
+        for (std::size_t i = 0; samples != nullptr && i < size; ++i)
+          detail::count_key<K>(*samples, batch[i].key, batch[i].head.elements);
         for (std::size_t i = 0; i < size; ++i) {
           const Arrived& group = batch[i];
           merge_state(group, group.state, is_exact ? group.head.elements : 1, delivery);

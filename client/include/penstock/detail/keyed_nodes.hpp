@@ -218,14 +218,14 @@ class RemoteTimedNode final : RoundsLink,
 
  private:
   void admit(Stamp stamp, Duration /*clock*/) override {
-    typename Local::Item item{this->take_entered(), stamp.token};
+    typename Local::Item item{this->take_entered(), stamp.token, without_partition(stamp.partition)};
     try {
       if (!this->check_arrival(Delivery(stamp))) return this->waiting_.add(stamp.time, std::move(item));
     } catch (...) {
       return this->add_without_call(std::move(item.value),
                                     {.stamp = std::move(stamp), .error = std::current_exception()});
     }
-    RoundElement late{{std::move(stamp.token), stamp.time}, this->figures_.watermark()};
+    RoundElement late{{std::move(stamp.token), stamp.time, item.origin}, this->figures_.watermark()};
     if (!this->processes_late_) return this->add_without_call(std::move(item.value), std::move(late));
     this->add_call(std::move(item.value), std::move(late), this->key_);
   }
@@ -233,7 +233,7 @@ class RemoteTimedNode final : RoundsLink,
   bool release(EventNanos watermark) override {
     if (!this->waiting_.has_before(watermark)) return false;
     auto [time, item] = this->waiting_.take_first();
-    this->add_call(std::move(item.value), {{std::move(item.token), time}, time}, this->key_);
+    this->add_call(std::move(item.value), {{std::move(item.token), time, item.origin}, time}, this->key_);
     return true;
   }
 

@@ -33,7 +33,7 @@ class SlotOwner {
   // The run time and the size of the result, for each of the elements.
   virtual void observe(Duration run, std::size_t result_bytes, std::size_t elements) = 0;
   virtual BlockResults* block_results() { return nullptr; }
-  // Whether its elements have no stamps, and one origin without a record.
+  // Whether its elements have no tokens or times, and one Origin without a record.
   virtual bool has_plain_elements() const { return false; }
 };
 

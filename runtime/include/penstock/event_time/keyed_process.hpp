@@ -136,7 +136,8 @@ class KeyedProcessNode
   void receive(U&& value, Delivery& delivery) {
     const bool is_late = check_arrival(delivery);
     if (is_late && !processes_late_) return late_.take<T>(std::forward<U>(value), figures_.watermark(), delivery);
-    waiting_.add(delivery.event_time(), Item{keep<T>(std::forward<U>(value)), delivery.token()});
+    waiting_.add(delivery.event_time(),
+                 Item{keep<T>(std::forward<U>(value)), delivery.token(), without_partition(delivery.origin())});
     if (is_late) run_until(figures_.watermark(), true, delivery);
   }
 
@@ -153,6 +154,9 @@ class KeyedProcessNode
   std::size_t unflushed_elements() const override { return waiting_.size() + timers_.size(); }
   bool has_final_flush() const override { return true; }
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
   LateElements& late() { return late_; }
@@ -184,6 +188,7 @@ class KeyedProcessNode
   struct Item {
     T value;
     Token token;
+    OriginId origin = 0;
   };
   using Slot = KeySlot<K, State>;
   using Row = typename SavedTable<Slot>::Row;
@@ -213,7 +218,7 @@ class KeyedProcessNode
   void process_first(bool is_late, Delivery& delivery) {
     auto first = waiting_.take_first();
     T& value = first.item.value;
-    const WithStamp own(delivery, {std::move(first.item.token), first.time});
+    const WithStamp own(delivery, {std::move(first.item.token), first.time, first.item.origin});
     try {
       process(value, is_late, delivery);
     } catch (...) {

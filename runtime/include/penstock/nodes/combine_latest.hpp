@@ -49,7 +49,8 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
 
  public:
   CombineLatestNode(NodeContext context, const std::vector<std::size_t>& emit_on)
-      : Join<CombineLatestNode, std::tuple<T...>, T...>(std::move(context), "combine_latest", {.role = Role::kJoin}) {
+      : Join<CombineLatestNode, std::tuple<T...>, T...>(std::move(context), "combine_latest",
+                                                        {.role = Role::kJoin, .borrows_origin = true}) {
     causes_.fill(emit_on.empty());
     for (const std::size_t index : emit_on) causes_[index] = true;
   }
@@ -95,7 +96,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
     Stamp stamps;
     (stamps.add(std::get<kIndex>(latest_).stamp), ...);
     stamps.time = time_of_tuple(delivery.event_time(), stamps.time, watermark_);
-    stamps.partition = delivery.partition();
+    stamps.partition = delivery.origin();
     const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::tuple<T...>(*std::get<kIndex>(latest_).value...), delivery);
   }

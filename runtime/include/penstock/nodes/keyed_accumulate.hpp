@@ -85,6 +85,10 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
         });
   }
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    detail::count_key<Key>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
+
   void saves(SavedState& saved) override {
     const Change change(*this);
     const auto keys = saved.keys<Key>();
@@ -136,6 +140,10 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
     call_user(
         *this, delivery, [&]() -> Emitted { return step(std::as_const(value)); },
         [&](Emitted&& out) { this->push_down(std::move(out), delivery); });
+  }
+
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    detail::count_key<KeyOf<K, T>>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
   }
 
   void saves(SavedState& saved) override {

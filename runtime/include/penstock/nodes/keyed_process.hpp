@@ -86,6 +86,9 @@ class KeyedStepNode
   }
   void flush(Delivery& /*delivery*/) { expiry_.stop(); }
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
 
   void saves(SavedState& saved) override {

@@ -41,6 +41,10 @@ class PartitionUniqueNode : public Operator<PartitionUniqueNode<T, Key>, T, std:
         n_(n),
         elements_(std::move(key), keep) {}
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    elements_.show_key(element, samples);
+  }
+
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     if (elements_.add(*this, std::forward<U>(value), delivery) && elements_.size() >= n_) {

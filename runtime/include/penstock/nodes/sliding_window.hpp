@@ -39,7 +39,9 @@ template <class T>
 class SlidingWindowNode : public Operator<SlidingWindowNode<T>, T, std::vector<T>> {
  public:
   SlidingWindowNode(NodeContext context, std::size_t n, bool return_partial)
-      : Operator<SlidingWindowNode, T, std::vector<T>>(std::move(context), "sliding_window", kWindowingNode),
+      : Operator<SlidingWindowNode, T, std::vector<T>>(
+            std::move(context), "sliding_window",
+            {.role = Role::kWindow, .elements = ElementUse::kStores, .borrows_origin = true}),
         n_(n),
         return_partial_(return_partial) {}
 

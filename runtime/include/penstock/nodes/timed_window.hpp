@@ -67,6 +67,10 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
     if (emit_empty_) this->loop()->post(this->while_alive(method<&TimedWindowNode::arm_if_needed>(this)));
   }
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    if constexpr (requires { window_.show_key(element, samples); }) window_.show_key(element, samples);
+  }
+
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     const bool was_empty = window_.size() == 0;

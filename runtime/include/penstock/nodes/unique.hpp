@@ -39,6 +39,10 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
         key_(std::move(key)),
         maxsize_(maxsize) {}
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    detail::count_key<KeyOf<Key, T>>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
+
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     call_key(*this, delivery, key_, std::as_const(value), [&](const KeyOf<Key, T>& key) {

@@ -2,6 +2,7 @@
 //
 // A line has the keys "time", "node", "message" and "element". For a bad record of from_csv() or from_jsonl(), the element
 // is the text of the record, and the line also has "file", "line" and "column".
+// Other elements with an origin (origin.hpp) have "file" and "line" or "row", or else "topic", "partition" and "offset".
 //
 // The element is written like to_json() of json.hpp. A member that JSON has no form for becomes the name of its type, such
 // as "<cv::Mat>". The element is null if failure.hpp says that there is none. The source file that creates the node must
@@ -44,6 +45,8 @@ ErrorPolicy dead_letter_file(const std::string& path, DeadLetterFileOptions opti
 
 namespace detail {
 
+struct ElementView;
+
 // While it exists, dead_letter_file() can write elements of this type.
 class KnownElement {
  public:
@@ -57,6 +60,8 @@ class KnownElement {
   static void write(const std::any& element, std::string& out);
 
  private:
+  static bool write_start(const ElementView& element, std::string& out);
+
   const std::type_info& type_;
   const ShapeOf shape_;
   const Open open_;

@@ -16,7 +16,7 @@ class RecordError : public detail::BadRecord {
   // The path of the file. Empty for parse_json().
   const std::string& file() const { return file_; }
   // The line where the record begins, counted from 1. It is 0 for parse_json().
-  std::uint64_t line() const { return line_; }
+  std::uint64_t line() const override { return line_; }
   // The name of the column, or a path in JSON such as "items[2].price". Empty if the whole record is invalid.
   const std::string& column() const { return column_; }
 

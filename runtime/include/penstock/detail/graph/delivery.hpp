@@ -52,7 +52,10 @@ class Delivery {
   const Token& token() const { return token_; }
   // kUntimed unless an event_time() is upstream.
   EventNanos event_time() const { return time_; }
-  std::uint64_t partition() const { return partition_; }
+  std::uint64_t partition() const { return partition_in(partition_); }
+  // It includes the partition, and is only that unless is_origin().
+  OriginId origin() const { return partition_; }
+  void set_origin(OriginId origin) { partition_ = origin; }
   Stamp stamp() const { return {token_, time_, partition_}; }
 
   // Stores the error for the emit() to throw. Only the first error counts.

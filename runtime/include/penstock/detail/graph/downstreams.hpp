@@ -54,6 +54,10 @@ class Downstreams {
   // The same for a stream whose elements a snapshot may have to record.
   void show_to_saving() PENSTOCK_REQUIRES(shape_mutex());
   bool is_recorded() const { return is_recorded_.load(std::memory_order_acquire); }
+  // The same for show_elements, after watch().
+  void show_to_samples() { is_inspected_ = true; }
+  // Whether either of these needs the elements.
+  bool is_inspected() const { return is_inspected_.load(std::memory_order_acquire); }
 
   // Calls visit(inlet, is_last, closes_cycle) for each downstream. If closes_cycle is true, the element must enter in
   // the next round. Defined in downstreams.cpp.
@@ -81,6 +85,7 @@ class Downstreams {
   std::atomic<bool> anybody_listens_{true};
   std::atomic<bool> watched_{false};
   std::atomic<bool> is_recorded_{false};
+  std::atomic<bool> is_inspected_{false};
   bool only_counted_ PENSTOCK_GUARDED_BY(shape_mutex()) = false;  // used while several_ is null
 };
 

@@ -29,6 +29,7 @@ class SavedState;
 
 namespace penstock::detail {
 
+class ElementSamples;
 class NodeMeter;
 class Saving;
 struct NodeFiles;
@@ -102,6 +103,8 @@ class NodeBase {
 
   // Adds the figures that only the node knows to a report for the dashboard. Called with shape_mutex(), on any thread.
   virtual void report(NodeReport&) const;
+  // With show_elements, it is called before an element enters the inlet. A keyed node calls count_key() of nodes/shown_keys.hpp.
+  virtual void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const;
   // Says what persist() saves: see saved_state.hpp. It is called when the node passes a cut on.
   virtual void saves(SavedState& saved);
   // Called on the node's thread, after all nodes were loaded from a snapshot and before their first element.
@@ -245,6 +248,7 @@ struct ElementCalls {
   // Moves or copies it into memory of its own.
   void* (*keep)(void* value, bool last);
   void (*free)(void* kept);
+  const std::type_info* type;
 };
 template <class T>
 inline constexpr ElementCalls kElementCalls = {
@@ -265,6 +269,7 @@ inline constexpr ElementCalls kElementCalls = {
       return new T(std::move(element));
     },
     .free = [](void* kept) { delete static_cast<T*>(kept); },
+    .type = &typeid(T),
 };
 
 // For an element that passes an edge which closes a cycle. It enters the inlet after the current round of deliveries.
@@ -308,6 +313,9 @@ class OutletBase {
   Downstreams downstreams_;
 
  private:
+  // For push_to_all(), if snapshots or samples need the element.
+  [[gnu::noinline]] void push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
+
   virtual bool can_copy() const = 0;  // whether the elements can be copied
   virtual void on_close() {}          // called on the thread where elements pass
 };

@@ -30,6 +30,7 @@ struct NodeFacts {
   bool sends_table : 1 = false;        // once its table has ended, workers may do its work
   bool filters : 1 = false;            // the elements that it neither emits nor fails count as filtered
   bool queues : 1 = false;             // they count as waiting
+  bool borrows_origin : 1 = false;     // it combines elements, but its results have the origin of the newest one
 };
 static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
 

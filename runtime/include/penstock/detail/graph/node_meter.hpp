@@ -20,6 +20,7 @@
 
 namespace penstock::detail {
 
+class ElementSamples;
 struct LastReports;
 
 // Thread-safe. Counts may miss an element if several threads push into one node at the same time.
@@ -34,6 +35,7 @@ class NodeMeter {
     Clock::time_point at;
     std::string type;
     std::string text;
+    std::string origin = {};  // of its element
   };
   struct Figures {
     std::uint64_t taken = 0;    // elements that the node received
@@ -49,14 +51,18 @@ class NodeMeter {
     std::uint64_t unwritten = 0;  // see note_unwritten()
   };
 
+  ~NodeMeter();
+
   Figures figures() const;
   void emitted(std::uint64_t elements = 1) { add(emitted_, elements); }
   void taken(std::uint64_t elements) { add(taken_, elements); }
   void did_in_block(std::uint64_t elements) { add(in_blocks_, elements); }
   void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }
-  void failed(const std::exception_ptr& error);
+  void failed(const std::exception_ptr& error, std::string origin = {});
   bool has_failed() const { return failed_ > 0; }
 
+  // Owned. Null without show_elements, and never replaced.
+  std::atomic<ElementSamples*> samples{nullptr};
   // They get the last report of the node's graph. Protected by shape_mutex().
   mutable std::vector<std::weak_ptr<LastReports>> heirs;
   // See note_slow_path(). Protected by shape_mutex().

@@ -13,6 +13,20 @@ using EventNanos = std::int64_t;
 inline constexpr EventNanos kUntimed = INT64_MIN;  // also the watermark before the first one
 inline constexpr EventNanos kEndOfTime = INT64_MAX;
 
+// Says where an element came from: see runtime/elements/origins.hpp. It shares the word of the partition, so it travels for free.
+// That word then has this bit, below it the partition, and below that a number.
+using OriginId = std::uint64_t;
+inline constexpr OriginId kOriginBit = OriginId{1} << 62U;
+inline constexpr unsigned kOriginNumberBits = 44;
+
+inline bool is_origin(std::uint64_t word) { return word / kOriginBit == 1; }
+inline std::uint64_t partition_in(std::uint64_t word) {
+  return is_origin(word) ? (word - kOriginBit) >> kOriginNumberBits : word;
+}
+inline OriginId without_partition(std::uint64_t word) {
+  return is_origin(word) ? kOriginBit + word % (OriginId{1} << kOriginNumberBits) : 0;
+}
+
 // A node that stores an element stores Delivery::stamp() too, and gives it back with deliver() or WithStamp.
 struct Stamp {
   Stamp() = default;
@@ -21,16 +35,17 @@ struct Stamp {
   Stamp(Token its_token, EventNanos its_time, std::uint64_t its_partition = 0)
       : token(std::move(its_token)), time(its_time), partition(its_partition) {}
 
-  // For an element that is made of several: adds the stamp of one more part.
+  // For an element that is made of several: adds the stamp of one more part. The result has no origin.
   void add(const Stamp& part) {
     if (part.token) token = Token::join(std::move(token), part.token);
     if (part.time > time) time = part.time;
-    if (partition == 0) partition = part.partition;
+    if ((partition | part.partition) != 0) [[unlikely]]
+      partition = partition_in(partition_in(partition) != 0 ? partition : part.partition);
   }
 
   Token token;
   EventNanos time = kUntimed;
-  std::uint64_t partition = 0;  // of its source, for event_time(): see detail/time/partitions.hpp
+  std::uint64_t partition = 0;  // of its source, for event_time(): see detail/time/partitions.hpp. Or an OriginId.
 };
 
 }  // namespace penstock::detail

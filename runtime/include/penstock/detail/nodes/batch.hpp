@@ -59,6 +59,10 @@ class DistinctElements {
  public:
   DistinctElements(Key key, Keep keep) : key_(std::move(key)), keep_(keep) {}
 
+  void show_key(const void* element, ElementSamples& samples) const {
+    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
+
   // Returns false if the element was dropped, or if its key function failed and the node's policy was applied.
   template <class U>
   bool add(NodeBase& node, U&& value, Delivery& delivery) {

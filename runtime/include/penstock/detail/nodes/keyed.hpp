@@ -12,6 +12,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/shown_keys.hpp"
 #include "penstock/detail/tables/flat_table.hpp"
 #include "penstock/detail/tables/indexed_map.hpp"
 #include "penstock/error.hpp"

@@ -40,6 +40,10 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     if (options_.timeout) this->need_loop(options_.loop);
   }
 
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
+
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     call_key(*this, delivery, key_, std::as_const(value),

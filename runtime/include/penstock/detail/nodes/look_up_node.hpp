@@ -35,6 +35,11 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
         is_tombstone_(std::move(is_tombstone)),
         load_(*this, this->template port<0>(), this->template port<1>(), options, {&on_change, &on_sweep}) {}
 
+  void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const override {
+    if (&inlet == &this->template port<0>())
+      detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
+
   template <std::size_t kSide, class U>
   void receive(U&& value, Delivery& delivery) {
     if constexpr (kSide == 0) {

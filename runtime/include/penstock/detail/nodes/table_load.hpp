@@ -98,7 +98,7 @@ class TableNode : public Operator<TableNode<Row>, Row, Row> {
 
   template <class U>
   void receive(U&& row, Delivery& delivery) noexcept {
-    const WithTime none(delivery, kUntimed, delivery.partition());  // which may be the origin of the row
+    const WithTime none(delivery, kUntimed, delivery.origin());  // which may be the origin of the row
     this->push_down(std::forward<U>(row), delivery);
   }
   EventNanos on_watermark(EventNanos /*watermark*/, Delivery& /*delivery*/) override { return kUntimed; }

@@ -81,6 +81,10 @@ class WindowOfEachKey {
 
   const WindowBounds& bounds() const { return bounds_; }
 
+  void show_key(const void* element, ElementSamples& samples) const {
+    detail::count_key<Key>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
+
   Out add(const NodeBase& node, const T& value, TimePoint now, TokensOfStep& tokens) {
     Key key = detail::invoke(key_, value);
     const V projected = detail::invoke(projection_, value);
@@ -194,6 +198,10 @@ class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
       : Operator<WindowNode, T, Out>(std::move(context), "window", kWindowingNode),
         windows_(bounds, std::move(arguments)...) {
     if (bounds.interval) this->need_loop(loop);
+  }
+
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    if constexpr (requires { windows_.show_key(element, samples); }) windows_.show_key(element, samples);
   }
 
   template <class U>

@@ -49,6 +49,7 @@ struct FileSetup {
   Shard shard = {};
   bool shard_by_folder = false;
   FileNameMember file_name = {};
+  bool counts_rows = false;  // its origins have the numbers of records, because these are no lines
 
   template <class Options>
   void set_folder_options(const Options& options) {
@@ -114,6 +115,7 @@ class FileSource : public CoroutineNode {
   std::size_t filled_ = 0;
   std::size_t pushed_ = 0;
   std::size_t passed_ = 0;  // by the position of the input
+  OriginId origin_ = 0;     // of the first record of the batch or the results
   TimePoint next_lag_;
   bool shows_progress_ = false;
   std::optional<std::uint64_t> route_shape_;
@@ -160,6 +162,8 @@ class BadRecord : public Error {
   BadRecord(const std::string& message, std::string record) : Error(message), record_(std::move(record)) {}
   // The whole row or line.
   const std::string& record() const { return record_; }
+  // 0 if it is not known.
+  virtual std::uint64_t line() const { return 0; }
 
  private:
   std::string record_;

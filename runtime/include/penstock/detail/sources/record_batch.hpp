@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <type_traits>
@@ -32,9 +33,12 @@ class RecordBatch {
   void* operator[](std::size_t index) const { return records_[index]; }
   // Whether the reader has given up at a record. Another peek() would only fail at the same one.
   bool is_cut() const { return is_cut_; }
+  // The line or row of the first record, or 0 if it is not known. Those of the others follow it.
+  std::uint64_t first_line() const { return first_line_; }
 
   // ---- for readers
 
+  void set_first_line(std::uint64_t line) { first_line_ = line; }
   // The number of records to try. It shrinks if many are unusual, because the work after such a record is lost.
   std::size_t room() const { return room_; }
   // Replaces all records with so many that have their default values.
@@ -62,6 +66,7 @@ class RecordBatch {
   RecordSpan records_;
   std::size_t allocated_ = 0;
   std::size_t room_ = 1;
+  std::uint64_t first_line_ = 0;
   unsigned uses_ = 0;
   bool is_cut_ = false;
 };

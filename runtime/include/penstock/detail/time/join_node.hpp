@@ -42,6 +42,12 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
         setup_(setup),
         keys_(std::move(left), std::move(right)) {}
 
+  void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const override {
+    if (&inlet == &this->template port<0>())
+      return detail::count_key<K>(samples, detail::invoke(std::get<0>(keys_), *static_cast<const A*>(element)));
+    detail::count_key<K>(samples, detail::invoke(std::get<1>(keys_), *static_cast<const B*>(element)));
+  }
+
   template <std::size_t kSide, class U>
   void receive(U&& value, Delivery& delivery) {
     using T = std::conditional_t<kSide == 0, A, B>;

@@ -37,9 +37,10 @@ class LateElements {
   // Throws Error with late_is_error.
   template <class T, class U>
   void take(U&& value, EventNanos watermark, Delivery& delivery) {
+    show(__builtin_addressof(value), typeid(T), delivery);
     const NodePtr node = note(delivery.event_time(), watermark);
     if (!node) return;
-    const WithTime none(delivery, kUntimed);
+    const WithTime none(delivery, kUntimed, without_partition(delivery.origin()));
     dynamic_cast<Outlet<T>&>(*node).push_down(std::forward<U>(value), delivery);
   }
   // The same for elements that have stayed on a worker. `time` is that of one of them.
@@ -69,6 +70,7 @@ class LateElements {
  private:
   struct Account;
 
+  void show(const void* element, const std::type_info& type, const Delivery& delivery) const;
   // Returns the node of the stream, if something takes its elements.
   NodePtr note(EventNanos time, EventNanos watermark);
   NodePtr listener() const;

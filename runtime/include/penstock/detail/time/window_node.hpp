@@ -76,6 +76,10 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     if (lateness_ > 0) note_revisions(timing);
   }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
+  void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
+    if constexpr (!std::is_same_v<Key, Unkeyed>)
+      detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+  }
   LateElements& late() { return late_; }
 
  protected:

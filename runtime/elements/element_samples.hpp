@@ -1,0 +1,70 @@
+// The last elements and the frequent keys of a node, for the option show_elements.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/nodes/shown_keys.hpp"
+#include "runtime/elements/element_json.hpp"
+#include "runtime/elements/frequent_keys.hpp"
+
+namespace penstock::detail {
+
+// Thread-safe. Looking at an element never makes it fail: it is left out instead.
+class ElementSamples {
+ public:
+  enum class Fate : std::uint8_t { kGood, kFailed, kLate };
+
+  static constexpr std::size_t kMostElements = 5;  // of each fate
+  static constexpr std::size_t kMostKeys = 10;
+  // It writes so many elements of each fate between two reports, and then one of kSampled.
+  static constexpr std::uint64_t kMostWritten = 2000;
+  static constexpr std::uint64_t kSampled = 251;
+  // Keys are counted in this period and the one before it, so a key that has become frequent soon shows.
+  static constexpr std::chrono::minutes kKeyPeriod{5};
+
+  void add(Fate fate, const ElementView& element, OriginId origin, const std::exception_ptr& error = nullptr) noexcept;
+  // Without a signature, `key` is JSON.
+  void count_key(std::string_view key, std::string (*signature)(), std::uint64_t elements = 1) noexcept;
+
+  // Returns the JSON of NodeReport.elements in proto/streams.proto.
+  std::string report(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+ private:
+  struct Sample {
+    std::chrono::system_clock::time_point at;
+    std::string json;
+    OriginId origin;
+    std::string error;
+  };
+
+  bool is_stuck();
+  std::string report_of(Fate fate, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
+  std::string report_of_keys() PENSTOCK_REQUIRES(mutex_);
+
+  std::array<std::atomic<std::uint64_t>, 3> since_report_{};
+  Mutex mutex_;
+  std::array<std::deque<Sample>, 3> samples_ PENSTOCK_GUARDED_BY(mutex_);  // newest first
+  std::string signature_ PENSTOCK_GUARDED_BY(mutex_);
+  FrequentKeys keys_ PENSTOCK_GUARDED_BY(mutex_);
+  FrequentKeys earlier_keys_ PENSTOCK_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point period_began_ PENSTOCK_GUARDED_BY(mutex_) = std::chrono::steady_clock::now();
+};
+
+// Watches the graph, and keeps samples in its present and future nodes. Thread-safe.
+void show_elements(Graph& graph);
+void show_elements(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+// Hooks for the way of an element. They do nothing extra for a node without samples.
+void push_and_sample(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
+// `element` may be empty.
+void sample_failure(NodeBase& node, const std::exception_ptr& error, const std::any& element, const Delivery& delivery);
+
+}  // namespace penstock::detail

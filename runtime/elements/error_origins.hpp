@@ -1,0 +1,26 @@
+// Remembers the origins of the last errors, for origin_of(). An exception belongs to the user, so it cannot carry one itself.
+// All functions are thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <exception>
+#include <string>
+
+#include "penstock/origin.hpp"
+
+namespace penstock::detail {
+
+class NodeBase;
+
+inline constexpr std::size_t kMostErrorOrigins = 4096;
+inline constexpr std::size_t kMostBytesOfErrors = std::size_t{16} << 20U;  // of their messages and records
+
+// Call it for an empty origin too, because the exception may have been that of another element before.
+void note_error_origin(const NodeBase& node, const std::exception_ptr& error, const ElementOrigin& origin);
+// An exception must not outlive its stream here, because the program may unload the library that has its type.
+void forget_error_origins(const NodeBase& node);
+
+// The message of the error for the log, with its origin.
+std::string message_with_origin(const std::exception_ptr& error);
+
+}  // namespace penstock::detail

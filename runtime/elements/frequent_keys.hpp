@@ -1,0 +1,40 @@
+// Finds the most frequent keys in limited memory, with the algorithm of Misra and Gries.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+namespace penstock::detail {
+
+// The counts are exact up to kMostCounted different keys. Beyond that, a count may lack up to 2 / kMostCounted of all elements.
+// Not thread-safe.
+class FrequentKeys {
+ public:
+  static constexpr std::size_t kMostCounted = 1024;
+
+  struct Key {
+    std::string start;  // of its bytes
+    std::uint64_t count = 0;
+    std::uint64_t credit = 0;  // the key is dropped when this is used up
+  };
+
+  void add(std::string_view key, std::uint64_t elements);
+  void add(const FrequentKeys& other);
+
+  std::vector<Key> top(std::size_t most) const;
+  std::uint64_t elements() const { return elements_; }
+  bool is_exact() const { return is_exact_; }
+
+ private:
+  void drop_rarer_half();
+
+  std::unordered_map<std::size_t, Key> by_hash_;
+  std::uint64_t elements_ = 0;
+  bool is_exact_ = true;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,59 @@
+// Turns the positions of elements into the numbers in their stamps, and back.
+//
+// A source reserves a span of consecutive numbers for consecutive positions, so an element costs it only an addition. The process
+// remembers its last spans. The numbers repeat after 2^44, long after their span was forgotten.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/origin.hpp"
+
+namespace penstock::detail {
+
+inline constexpr std::uint64_t kPositionsOfSpan = std::uint64_t{1} << 16U;
+inline constexpr std::uint64_t kMostOriginSpans = 16'384;
+// It stays unknown if a number below kPositionsOfSpan is added.
+inline constexpr OriginId kUnknownOrigin = kOriginBit;
+
+// Makes the origins of one file or partition. Not thread-safe.
+class OriginMaker {
+ public:
+  enum class Unit : std::uint8_t { kLine, kRow, kOffset };
+
+  // Returns the origin of the position `first`. Those of the next positions, up to `count` in all, follow it.
+  OriginId make(const std::string& name, Unit unit, std::uint64_t first, std::uint64_t count = 1,
+                std::int32_t partition = -1) {
+    if (first < begin_ || first + count > end_ || next_span.load(std::memory_order_relaxed) > renews_at_) [[unlikely]]
+      reserve(name, unit, first, count, partition);
+    return at_zero_ + first;
+  }
+
+ private:
+  void reserve(const std::string& name, Unit unit, std::uint64_t first, std::uint64_t count, std::int32_t partition);
+
+  static inline constinit std::atomic<std::uint64_t> next_span{1};
+
+  OriginId at_zero_ = 0;
+  std::uint64_t begin_ = 0;
+  std::uint64_t end_ = 0;
+  std::uint64_t renews_at_ = 0;  // busier sources would otherwise push its span out
+};
+
+// Returns both for Stamp::partition, or only the partition if its id does not fit.
+inline OriginId with_partition(OriginId origin, std::uint64_t partition) {
+  return partition < (kOriginBit >> kOriginNumberBits) ? origin | partition << kOriginNumberBits : partition;
+}
+
+// Whether the elements that enter the node have their own origins. A custom node may emit an element with the delivery of another.
+bool gets_true_origins(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+// Whether the node itself keeps them true.
+bool keeps_origins(NodeBase& node);
+// The result is empty if the span has been forgotten.
+ElementOrigin find_origin(OriginId id) PENSTOCK_REQUIRES(shape_mutex());
+// For the element that enters the node with this delivery. Thread-safe.
+ElementOrigin origin_at(NodeBase& node, const Delivery& delivery);
+
+}  // namespace penstock::detail

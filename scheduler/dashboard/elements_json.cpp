@@ -1,0 +1,70 @@
+#include "scheduler/dashboard/elements_json.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "scheduler/core/wording.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+using nlohmann::json;
+
+// A client sends less than these.
+constexpr std::size_t kMostShownEntries = 20;
+constexpr std::size_t kLongestShownText = 2000;
+
+std::string shown_text(const json& entry, const char* name) {
+  return shortened(entry.at(name).get<std::string>(), kLongestShownText);
+}
+
+json shown_value(const json& entry) {
+  const json value = json::parse(shown_text(entry, "json"), nullptr, false);
+  return value.is_discarded() ? json() : value;
+}
+
+void add_samples(const json& samples, json& out) {
+  for (const json& sample : samples) {
+    if (out.size() == kMostShownEntries) break;
+    out.push_back({{"unix_ms", sample.at("unix_ms").get<std::int64_t>()},
+                   {"json", shown_text(sample, "json")},
+                   {"element", shown_value(sample)},
+                   {"origin", shown_text(sample, "origin")},
+                   {"error", shown_text(sample, "error")}});
+  }
+}
+
+void set_keys(const json& sent, json& out) {
+  const auto keyed = sent.at("keyed").get<std::uint64_t>();
+  out["keyed"] = keyed;
+  out["is_exact"] = sent.at("is_exact").get<bool>();
+  for (const json& key : sent.at("keys")) {
+    if (out["keys"].size() == kMostShownEntries) break;
+    const auto count = key.at("count").get<std::uint64_t>();
+    const double share = static_cast<double>(count) / static_cast<double>(std::max<std::uint64_t>({keyed, count, 1}));
+    out["keys"].push_back(
+        {{"json", shown_text(key, "json")}, {"key", shown_value(key)}, {"count", count}, {"share", share}});
+  }
+}
+
+}  // namespace
+
+// The good elements of a node pass its inner nodes too, so one of them is enough.
+json elements_json(const StreamSnapshot& stream, std::uint64_t node) try {
+  json out;
+  for (const StreamNode& part : stream.nodes) {
+    if (!part.elements || part.id != node) continue;
+    const json sent = json::parse(*part.elements);
+    for (const char* list : {"good", "failed", "late", "keys"}) out.emplace(list, json::array());
+    if (out["good"].empty()) add_samples(sent.at("good"), out["good"]);
+    add_samples(sent.at("failed"), out["failed"]);
+    add_samples(sent.at("late"), out["late"]);
+    if (out["keys"].empty()) set_keys(sent, out);
+  }
+  return out;
+} catch (const json::exception&) {
+  return nullptr;
+}
+
+}  // namespace penstock::scheduler

@@ -1,0 +1,21 @@
+// The last elements and the frequent keys of a node, if its program has set show_elements:
+//
+//   {"good": [SAMPLE, ..], "failed": [..], "late": [..],                  newest first
+//    "keys": [{"json": "\"a\"", "key": "a", "count": 7, "share": 0.7}],   most frequent first
+//    "keyed": 10, "is_exact": true}                                       otherwise the counts may be a little too low
+//
+// A SAMPLE is {"unix_ms": .., "json": "{\"id\":1}", "element": {"id": 1}, "origin": "a.csv, line 7", "error": ".."}. Unknown texts
+// are empty. "element" and "key" are null if the text in "json" was cut. Pages show that text, because JavaScript rounds large integers.
+#pragma once
+
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
+
+#include "scheduler/core/snapshot.hpp"
+
+namespace penstock::scheduler {
+
+// Returns null if the program has sent nothing valid for this node.
+nlohmann::json elements_json(const StreamSnapshot& stream, std::uint64_t node);
+
+}  // namespace penstock::scheduler
