@@ -34,6 +34,8 @@ if(PENSTOCK_BUILD_CLUSTER AND TARGET penstock_formats AND TARGET penstock::persi
   target_link_libraries(nexmark_job PRIVATE penstock::penstock penstock::formats)
   target_link_libraries(nexmark_loops PRIVATE penstock_runtime_headers absl::flat_hash_map)
   target_link_libraries(nexmark_queries PRIVATE penstock::persist)
+  penstock_program(dashboard_bench dashboard_bench.cpp)
+  target_link_libraries(dashboard_bench PRIVATE penstock::dashboard penstock::formats)
   penstock_program(folder_bench folder_bench.cpp)
   target_link_libraries(folder_bench PRIVATE penstock::formats penstock::persist)
 endif()

@@ -38,6 +38,24 @@ TEST_F(FromKafka, EmitsEachPartitionInOrder) {
   source.drain();
 }
 
+TEST_F(FromKafka, NamesTheTopicThePartitionAndTheOffsetOfAFailedMessage) {
+  kafka.create("t", 2);
+  for (int partition = 0; partition < 2; ++partition) kafka.fill("t", partition, 20);
+  Inbox<std::string> origins;
+  const Stream<Failure> errors;
+  errors.sink([&](const Failure& failure) { origins.add(failure.origin().text()); });
+  const auto source = from_kafka({"t"}, options());
+  const auto refuse_one = [](const KafkaMessage& message) {
+    if (message.partition == 1 && message.value == "7") throw Error("refused");
+  };
+  source.buffer(10).sink(refuse_one).on_error(ErrorPolicy::dead_letter(errors));
+  source.start();
+  ASSERT_TRUE(eventually([&] { return origins.size() == 1; }));
+  EXPECT_EQ(origins.values().front(), "topic t, partition 1, offset 7");
+  source.stop();
+  source.drain();
+}
+
 TEST_F(FromKafka, EmitsAndCommitsSeveralTopicsEachPartitionInOrder) {
   kafka.create("t", 2);
   kafka.create("other", 1);
