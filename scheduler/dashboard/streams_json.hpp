@@ -38,6 +38,7 @@
 //   GET /api/v2/rows/ID and /api/v2/rows/ID/nodes/NODE
 //     like /streams, but for the last run in the row of this stream. If that has ended, it has "end", as in "ended".
 //   GET /api/v2/streams/ID/nodes/NODE
+//     An error may have an "origin". With show_elements, the node has "elements": see elements_json.hpp.
 //     one node as above, and "p50", "p99", "latency": {"upper": [..], "counts": [..]},
 //     "workers": [{"name": .., "calls": .., "mean": ..}], "errors": [{"at": .., "type": .., "text": ..}]
 //   GET /api/v2/errors

@@ -13,6 +13,7 @@
 //
 // Metadata: delivery.stamp() has the token and the event time of the element. Store it with the element, and later give
 // it to deliver() or WithStamp. WithToken(delivery, token) sets another token.
+// Elements keep their origins (origin.hpp) only through a Stateless node.
 //
 // Event time: times and watermarks (event_time.hpp) pass through a node that stores no elements. Otherwise override
 // on_watermark(), or watermarks overtake the stored elements, which may then be late. The queue of stored.hpp does most
