@@ -46,7 +46,7 @@ class Origins : public BlockCase {
   }
 
   Lines bad_lines(const Source<std::string>& source, Text (*through)(const Text&) = nullptr, bool persists = false) {
-    (through != nullptr ? through(source) : source).sink(refuse_bad_line).on_error(noting());
+    (through != nullptr ? through(source) : Text(source)).sink(refuse_bad_line).on_error(noting());
     source.named("lines").on_error(ErrorPolicy::skip());
     if (persists) source.persist(folder / "state.db");
     EXPECT_EQ(run(source), 0);

@@ -23,11 +23,16 @@ struct ShownNode {
 
 namespace {
 
-void show_graph_of(const NodeHandle& node) { detail::show_elements(*node.pin()->graph()); }
+struct ShownGraph : NodeHandle {
+  explicit ShownGraph(const NodeHandle& node) : NodeHandle(node) {}
+  detail::Graph& get() const { return *hold_; }
+};
+
+void show_graph_of(const NodeHandle& node) { detail::show_elements(ShownGraph(node).get()); }
 
 // Of the first node with this name.
 ShownNode shown_at(const NodeHandle& any, const std::string& name) {
-  for (const detail::NodeReport& node : detail::report(*any.pin()->graph()).nodes) {
+  for (const detail::NodeReport& node : detail::report(ShownGraph(any).get()).nodes) {
     if (node.node.name == name) return parse_json<ShownNode>(node.elements);
   }
   throw Error("no node " + name);

@@ -9,6 +9,9 @@ import {clock, count, counted, share} from "./words.js";
  * @typedef {{good: Sample[], failed: Sample[], late: Sample[], keys: Key[], keyed: number, is_exact: boolean}} Elements
  */
 
+/** @type {Elements} */
+const kNoElements = {good: [], failed: [], late: [], keys: [], keyed: 0, is_exact: true};
+
 function sample_item() {
   const element = make("code");
   const origin = make("span", "origin");
@@ -78,7 +81,7 @@ export class ElementCards {
     if (id !== this.node) this.pause.checked = false;
     this.node = id;
     if (this.pause.checked) return;
-    const {good = [], failed = [], late = [], keys = [], keyed = 0, is_exact = true} = elements ?? {};
+    const {good, failed, late, keys, keyed, is_exact} = elements ?? kNoElements;
     this.keys.update(keys, `of the last ${counted(keyed, "element")}` + (is_exact ? "" : "; the counts may be a little too low"));
     this.failed.update(failed);
     this.late.update(late);

@@ -209,9 +209,10 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
 
   void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    if constexpr (!std::is_same_v<Key, NoKey>)
-      detail::count_key<Stored<std::invoke_result_t<const Key&, const T&>>>(
-          samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    if constexpr (!std::is_same_v<Key, NoKey>) {
+      using KeyValue = Stored<std::invoke_result_t<const Key&, const T&>>;
+      detail::count_key(samples, static_cast<const KeyValue&>(detail::invoke(key_, *static_cast<const T*>(element))));
+    }
   }
 
  private:

@@ -1,0 +1,45 @@
+// The dashboard's answers with the elements of a node.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "scheduler/dashboard/router.hpp"
+
+namespace penstock::scheduler {
+namespace {
+
+constexpr const char* kPathOfElements = "/api/v2/streams/1-1/nodes/2";
+
+HttpResponse answer_with_elements(const std::string& elements, const char* path,
+                                  const char* cookie = "penstock-a=good") {
+  Snapshot snapshot;
+  StreamSnapshot& stream = snapshot.streams.emplace_back();
+  stream.client = ClientId{1};
+  stream.id = 1;
+  StreamNode& node = stream.nodes.emplace_back();
+  node.id = 2;
+  node.elements = std::make_shared<const std::string>(elements);
+  const Login login{"penstock-a", nullptr, [](std::string_view value) { return value == "good"; }, nullptr};
+  Router router([&] { return snapshot; }, [] { return HttpCounters(); }, {}, AllowedHosts({}, "--option"), login);
+  return router.respond({"GET", path, "", "localhost", cookie});
+}
+
+TEST(ElementsOfNodes, NeedTheLoginAndAreOnlyInTheAnswerForTheirNode) {
+  const std::string sent =
+      R"({"good":[],"failed":[],"late":[],"keys":[{"json":"\"secret\"","count":1}],"keyed":2,"is_exact":true})";
+  EXPECT_THAT(answer_with_elements(sent, kPathOfElements).body, ::testing::HasSubstr(R"("key":"secret","share":0.5)"));
+  EXPECT_EQ(answer_with_elements(sent, kPathOfElements, "").status, 401);
+  for (const char* path : {"/metrics", "/health", "/api/v1/status", "/api/v2/overview", "/api/v2/streams/1-1"})
+    EXPECT_EQ(answer_with_elements(sent, path).body.find("secret"), std::string::npos) << path;
+}
+
+TEST(ElementsOfNodes, AreLeftOutIfTheyAreInvalid) {
+  const std::string deep = R"({"good":)" + std::string(50'000, '[') + std::string(50'000, ']') + "}";
+  for (const char* sent : {"{", "7", "\xFF", R"({"good":[{"unix_ms":"a"}]})", deep.c_str()}) {
+    const HttpResponse answer = answer_with_elements(sent, kPathOfElements);
+    EXPECT_EQ(answer.status, 200);
+    EXPECT_EQ(answer.body.find(R"("elements")"), std::string::npos);
+  }
+}
+
+}  // namespace
+}  // namespace penstock::scheduler
