@@ -10,9 +10,9 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/inner_nodes.hpp"
 #include "runtime/graph/row_counts.hpp"
-#include "runtime/elements/element_samples.hpp"
 
 namespace penstock::detail {
 namespace {

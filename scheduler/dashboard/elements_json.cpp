@@ -48,17 +48,38 @@ void set_keys(const json& sent, json& out) {
   }
 }
 
+struct NextGather {
+  const StreamNode* node = nullptr;
+  bool is_adjacent = false;
+};
+
+// The results and the failures of a function on workers reach the program only there.
+NextGather gather_after(const StreamSnapshot& stream, const StreamNode& function) {
+  const StreamNode* node = &function;
+  for (std::size_t hops = 0; node->on_workers && hops < stream.nodes.size(); ++hops) {
+    const auto edge = std::ranges::find(stream.edges, node->id, &StreamEdge::from);
+    if (edge == stream.edges.end()) break;
+    const auto next = std::ranges::find(stream.nodes, edge->to, &StreamNode::id);
+    if (next == stream.nodes.end()) break;
+    node = &*next;
+    if (node->kind == "gather") return {node, hops == 0};
+  }
+  return {};
+}
+
 }  // namespace
 
 // The good elements of a node pass its inner nodes too, so one of them is enough.
-json elements_json(const StreamSnapshot& stream, std::uint64_t node) try {
+json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
+  const NextGather gather = gather_after(stream, node);
   json out;
   for (const StreamNode& part : stream.nodes) {
-    if (!part.elements || part.id != node) continue;
+    const bool is_own = part.id == node.id || part.part_of == node.id;
+    if (!part.elements || (!is_own && &part != gather.node)) continue;
     const json sent = json::parse(*part.elements);
     for (const char* list : {"good", "failed", "late", "keys"}) out.emplace(list, json::array());
-    if (out["good"].empty()) add_samples(sent.at("good"), out["good"]);
-    add_samples(sent.at("failed"), out["failed"]);
+    if (out["good"].empty() && (is_own || gather.is_adjacent)) add_samples(sent.at("good"), out["good"]);
+    if (is_own || node.failed > 0) add_samples(sent.at("failed"), out["failed"]);
     add_samples(sent.at("late"), out["late"]);
     if (out["keys"].empty()) set_keys(sent, out);
   }

@@ -8,14 +8,13 @@
 // are empty. "element" and "key" are null if the text in "json" was cut. Pages show that text, because JavaScript rounds large integers.
 #pragma once
 
-#include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 
 #include "scheduler/core/snapshot.hpp"
 
 namespace penstock::scheduler {
 
-// Returns null if the program has sent nothing valid for this node.
-nlohmann::json elements_json(const StreamSnapshot& stream, std::uint64_t node);
+// `stream` has the inner nodes too. Returns null if the program has sent nothing valid for this node.
+nlohmann::json elements_json(const StreamSnapshot& stream, const StreamNode& node);
 
 }  // namespace penstock::scheduler

@@ -320,7 +320,6 @@ class Writer {
     json upper = json::array();
     for (std::size_t i = 0; i < one.run_times.size(); ++i) upper.push_back(std::ldexp(1e-6, static_cast<int>(i)));
     out["latency"] = {{"upper", std::move(upper)}, {"counts", one.run_times}};
-    if (json elements = elements_json(stream, one.id); !elements.is_null()) out["elements"] = std::move(elements);
     out["p50"] = ms(one.p50);
     out["p99"] = ms(one.p99);
     out["workers"] = json::array();
@@ -392,7 +391,10 @@ json find(const Snapshot& snapshot, std::string_view path) {
   const auto node = std::find_if(stream->nodes.begin(), stream->nodes.end(),
                                  [&](const StreamNode& each) { return std::to_string(each.id) == parts[3]; });
   if (node == stream->nodes.end()) return nullptr;
-  return writer.with_details(*std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id), shown);
+  const StreamNode& whole = *std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id);
+  json out = writer.with_details(whole, shown);
+  if (json elements = elements_json(*stream, whole); !elements.is_null()) out["elements"] = std::move(elements);
+  return out;
 }
 
 }  // namespace
