@@ -36,7 +36,7 @@ class JsonlParser final : public FileParser {
 
   bool next(void* element) override {
     if (line_end_ == '\0' && line_ == 0 && !items_ && !choose_form()) return false;
-    while (auto record = items_ ? next_item() : next_line()) {
+    while (auto record = items_ ? next_item() : take_line()) {
       // Ctrl-Z ends a file of DOS, and another file may have been appended.
       while (record->starts_with('\x1A')) record->remove_prefix(1);
       while (record->ends_with('\x1A')) record->remove_suffix(1);
@@ -171,7 +171,7 @@ class JsonlParser final : public FileParser {
     return line_end_ == '\n' ? text.find('\n', searched_) : text.find_first_of("\r\n", searched_);
   }
 
-  std::optional<std::string_view> next_line() {
+  std::optional<std::string_view> take_line() {
     for (;;) {
       const std::string_view text = text_.unread();
       const std::size_t end = find_end(text);
