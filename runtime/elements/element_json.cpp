@@ -185,6 +185,7 @@ std::string json_of_element(const ElementView& element) {
   if (*element.type == typeid(void)) return "";
   if (const auto* const failure = viewed_as<Failure>(element))
     return json_of_element(ElementView::of(failure->element));
+  if (element.hides_views && *element.type == typeid(std::string_view)) return std::string(kHiddenView);
   std::string out;
   const ElementWriter writer = element_writer();
   const bool is_known = write_if_one_of<std::string, std::string_view, bool, char, int, unsigned, long, unsigned long,

@@ -13,13 +13,16 @@ namespace penstock::detail {
 // Longer JSON is cut, and ends with an ellipsis.
 inline constexpr std::size_t kLongestShownJson = 1000;
 
+inline constexpr std::string_view kHiddenView = R"("<std::string_view>")";
+
 // Refers to an element. It has an address, a std::any, or neither if the element is not known.
 struct ElementView {
-  static ElementView of(const std::any& element) { return {&element.type(), nullptr, &element}; }
+  static ElementView of(const std::any& element) { return {&element.type(), nullptr, &element, true}; }
 
   const std::type_info* type = &typeid(void);
   const void* address = nullptr;
   const std::any* any = nullptr;
+  bool hides_views = false;  // a function has run, and may have freed the text of a std::string_view
 };
 
 // The library of formats sets it. It returns false for an unknown type, and may stop after kLongestShownJson bytes.

@@ -54,14 +54,26 @@ bool ElementSamples::is_stuck() {
 }
 
 void ElementSamples::add(Fate fate, const ElementView& element, OriginId origin,
-                         const std::exception_ptr& error) noexcept try {
+                         const std::exception_ptr& error) noexcept {
+  keep(fate, write(fate, element, origin, error));
+}
+
+std::optional<ElementSamples::Sample> ElementSamples::write(Fate fate, const ElementView& element, OriginId origin,
+                                                            const std::exception_ptr& error) noexcept try {
   const auto index = static_cast<std::size_t>(fate);
   const std::uint64_t earlier = since_report_[index].fetch_add(1, std::memory_order_relaxed);
-  if ((earlier >= kMostWritten && earlier % kSampled != 0) || is_handle_type(*element.type) || is_stuck()) return;
-  Sample sample{std::chrono::system_clock::now(), json_of_element(element), origin,
+  if ((earlier >= kMostWritten && earlier % kSampled != 0) || is_handle_type(*element.type)) return std::nullopt;
+  return Sample{std::chrono::system_clock::now(), json_of_element(element), origin,
                 error ? Failure{error, ""}.message().substr(0, kLongestShownJson) : ""};
+} catch (...) {
+  return std::nullopt;
+}
+
+void ElementSamples::keep(Fate fate, std::optional<Sample> sample) noexcept try {
+  if (!sample || is_stuck()) return;
+  const auto index = static_cast<std::size_t>(fate);
   const MutexLock lock(mutex_);
-  samples_[index].push_front(std::move(sample));
+  samples_[index].push_front(*std::move(sample));
   if (samples_[index].size() > kMostElements) samples_[index].pop_back();
 } catch (...) {
   return;
@@ -149,18 +161,20 @@ void show_elements(Graph& graph) {
   for (std::size_t i = 0; i < std::min(nodes.size(), kMostNodes); ++i) show_elements(*nodes[i]);
 }
 
-// The node gets a const element, so that it is still whole afterwards. A type that can only be moved has no description.
+// The node gets a const element, so that it is still whole if it fails. A type that can only be moved has no description.
 void push_and_sample(Upstreams& inlet, void* value, bool may_move, const ElementCalls& calls, Delivery& delivery) {
   NodeBase& node = inlet.node();
   ElementSamples* const samples = samples_of(node);
   if (samples == nullptr || is_handle_type(*calls.type)) return calls.push(inlet, value, may_move, delivery);
   count_key_of(inlet, value, *samples);
-  HandledElement handled{&node, {calls.type, value}, &delivery};
+  std::optional<ElementSamples::Sample> input;
+  if (!shows_its_output(node))
+    input = samples->write(ElementSamples::Fate::kGood, {calls.type, value}, delivery.origin());
+  HandledElement handled{&node, {.type = calls.type, .address = value, .hides_views = true}, &delivery};
   HandledElement* const outer = std::exchange(handled_element, &handled);
   calls.push(inlet, value, false, delivery);
   handled_element = outer;
-  if (!handled.has_failed && !shows_its_output(node))
-    samples->add(ElementSamples::Fate::kGood, handled.element, handled.origin);
+  if (!handled.has_failed) samples->keep(ElementSamples::Fate::kGood, std::move(input));
 }
 
 void sample_failure(NodeBase& node, const std::exception_ptr& error, const std::any& element,

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include <optional>
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/nodes/shown_keys.hpp"
 #include "runtime/elements/element_json.hpp"
@@ -30,14 +31,6 @@ class ElementSamples {
   // Keys are counted in this period and the one before it, so a key that has become frequent soon shows.
   static constexpr std::chrono::minutes kKeyPeriod{5};
 
-  void add(Fate fate, const ElementView& element, OriginId origin, const std::exception_ptr& error = nullptr) noexcept;
-  // Without a signature, `key` is JSON.
-  void count_key(std::string_view key, std::string (*signature)(), std::uint64_t elements = 1) noexcept;
-
-  // Returns the JSON of NodeReport.elements in proto/streams.proto.
-  std::string report(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
-
- private:
   struct Sample {
     std::chrono::system_clock::time_point at;
     std::string json;
@@ -45,6 +38,18 @@ class ElementSamples {
     std::string error;
   };
 
+  void add(Fate fate, const ElementView& element, OriginId origin, const std::exception_ptr& error = nullptr) noexcept;
+  // The two halves of add(). The first returns nothing if the element is left out.
+  std::optional<Sample> write(Fate fate, const ElementView& element, OriginId origin,
+                              const std::exception_ptr& error = nullptr) noexcept;
+  void keep(Fate fate, std::optional<Sample> sample) noexcept;
+  // Without a signature, `key` is JSON.
+  void count_key(std::string_view key, std::string (*signature)(), std::uint64_t elements = 1) noexcept;
+
+  // Returns the JSON of NodeReport.elements in proto/streams.proto.
+  std::string report(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
+
+ private:
   bool is_stuck();
   std::string report_of(Fate fate, bool has_origins) PENSTOCK_REQUIRES(shape_mutex(), mutex_);
   std::string report_of_keys() PENSTOCK_REQUIRES(mutex_);

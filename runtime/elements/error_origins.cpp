@@ -6,6 +6,8 @@
 #include <list>
 #include <unordered_map>
 
+#include <algorithm>
+#include <string_view>
 #include "penstock/detail/sources/file_source.hpp"
 
 namespace penstock {
@@ -26,9 +28,11 @@ std::size_t bytes_of_exception(const std::exception_ptr& error) {
   } catch (const BadRecord& bad) {
     return std::strlen(bad.what()) + bad.record().size();
   } catch (const std::exception& other) {
-    return std::strlen(other.what());
+    const std::string_view type = typeid(other).name();
+    const bool is_plain = type.starts_with("St") || type.starts_with("N8penstock");
+    return std::max(std::strlen(other.what()), is_plain ? 0 : kBytesOfCustomError);
   } catch (...) {
-    return 0;
+    return kBytesOfCustomError;
   }
 }
 

@@ -14,6 +14,8 @@ class NodeBase;
 
 inline constexpr std::size_t kMostErrorOrigins = 4096;
 inline constexpr std::size_t kMostBytesOfErrors = std::size_t{16} << 20U;  // of their messages and records
+// A program's own type of exception may hold anything, so it counts as this much.
+inline constexpr std::size_t kBytesOfCustomError = kMostBytesOfErrors / 64;
 
 // Call it for an empty origin too, because the exception may have been that of another element before.
 void note_error_origin(const NodeBase& node, const std::exception_ptr& error, const ElementOrigin& origin);

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include <array>
 #include "runtime/graph/walk.hpp"
 
 namespace penstock {
@@ -76,11 +77,25 @@ bool keeps_origins(NodeBase& node) {
 }
 
 bool gets_true_origins(NodeBase& node) {
+  struct Answer {
+    std::uint64_t node = 0;
+    std::uint64_t shape = 0;
+    bool are_true = false;
+  };
+  static constinit std::array<Answer, 64> answers{};  // because a node may fail for very many elements
+  const std::uint64_t id = node.life()->id();
+  Answer& known = answers[id % answers.size()];
+  if (known.node == id && known.shape == shape_version()) return known.are_true;
   bool are_true = true;
   walk_along({&node}, Direction::kUp, [&](const GraphEdge& edge) {
+    // The rows of a table give no results, but they may become dead letters.
+    NodeBase& to = edge.inlet.node();
+    if (&to != &node && to.facts().has_table && to.dead_letter() == nullptr && &edge.inlet != to.inlets().front())
+      return false;
     are_true = are_true && (edge.has_dead_letters || keeps_origins(edge.from));
     return are_true;
   });
+  known = {id, shape_version(), are_true};
   return are_true;
 }
 

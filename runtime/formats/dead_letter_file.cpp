@@ -13,6 +13,7 @@
 #include "penstock/formats/json.hpp"
 #include "penstock/log.hpp"
 #include "runtime/elements/element_json.hpp"
+#include "runtime/elements/origins.hpp"
 #include "runtime/formats/json/json_start.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -41,18 +42,23 @@ void write_origin(const ElementOrigin& origin, std::string& line) {
           ",\"offset\":" + std::to_string(origin.offset);
 }
 
+struct DeadLetter {
+  const Failure& failure;
+  ElementOrigin origin;
+};
+
 void write_letter(const void* record, std::string& line) {
-  const Failure& failure = *static_cast<const Failure*>(record);
+  const auto& [failure, origin] = *static_cast<const DeadLetter*>(record);
   line +=
       "{\"time\":" + penstock::to_json(std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
   line += ",\"node\":" + penstock::to_json(failure.node) + ",\"message\":" + penstock::to_json(failure.message());
   try {
     std::rethrow_exception(failure.error);
   } catch (const RecordError& error) {
-    write_origin(error.line() > 0 ? ElementOrigin{error.file(), error.line()} : failure.origin(), line);
+    write_origin(error.line() > 0 ? ElementOrigin{error.file(), error.line()} : origin, line);
     if (!error.column().empty()) line += ",\"column\":" + penstock::to_json(error.column());
   } catch (...) {
-    write_origin(failure.origin(), line);
+    write_origin(origin, line);
   }
   line += ",\"element\":";
   KnownElement::write(failure.element, line);
@@ -71,8 +77,9 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
   }
 
   void receive(const Failure& failure, Delivery& delivery) {
+    const DeadLetter letter{failure, origin_at(*this, delivery)};
     const MutexLock lock(letters_mutex());
-    file_.write(&failure, delivery.token(), nullptr);
+    file_.write(&letter, delivery.token(), nullptr);
   }
   void report(NodeReport& report) const override { report.dead_letter_file = path_; }
   void saves(SavedState& saved) override {
@@ -111,7 +118,8 @@ bool KnownElement::write_start(const ElementView& element, std::string& out) {
   const MutexLock lock(known.mutex);
   for (const KnownElement* each : known.all) {
     if (each->type_ != *element.type) continue;
-    write_json_start(each->shape_(), element.any != nullptr ? each->open_(*element.any) : element.address, out);
+    write_json_start(each->shape_(), element.any != nullptr ? each->open_(*element.any) : element.address,
+                     element.hides_views, out);
     return true;
   }
   return false;

@@ -44,7 +44,7 @@ std::string peeked_text(const json& entry, const char* name) { return proto_text
 
 std::string peeked_samples(const std::string& title, const json& samples) {
   if (samples.empty()) return "";
-  std::string out = "\n" + title + ", newest first:\n";
+  std::string out = "\n" + title + " (recent samples, newest first):\n";
   for (const json& sample : samples) {
     const std::string element = peeked_text(sample, "json");
     out += "  " + (element.empty() ? "(the element is not known)" : element) + "\n";
@@ -81,7 +81,7 @@ std::string peek(Dashboard& dashboard, const std::string& stream, const std::str
                           peeked_samples("Late elements", elements.at("late")) + peeked_keys(elements);
   if (!out.empty()) return out.substr(1);
   return details.at("place") == "workers" ? "No element of this node has reached the program. Try the nodes after it.\n"
-                                          : "No element has left this node yet.\n";
+                                          : "The program has seen no result of this node yet.\n";
 }
 
 }  // namespace penstock::cli

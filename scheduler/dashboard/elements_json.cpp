@@ -69,6 +69,14 @@ NextGather gather_after(const StreamSnapshot& stream, const StreamNode& function
 
 }  // namespace
 
+std::vector<StreamError> gathered_errors(const StreamSnapshot& stream, const StreamNode& function) {
+  const StreamNode* const gather = gather_after(stream, function).node;
+  if (gather == nullptr || function.failed == 0) return {};
+  std::vector<StreamError> errors = gather->errors;
+  std::erase_if(errors, [](const StreamError& error) { return error.origin.empty(); });
+  return errors;
+}
+
 // The good elements of a node pass its inner nodes too, so one of them is enough.
 json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
   const NextGather gather = gather_after(stream, node);

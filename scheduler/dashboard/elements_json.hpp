@@ -10,11 +10,16 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include <vector>
 #include "scheduler/core/snapshot.hpp"
 
 namespace penstock::scheduler {
 
 // `stream` has the inner nodes too. Returns null if the program has sent nothing valid for this node.
 nlohmann::json elements_json(const StreamSnapshot& stream, const StreamNode& node);
+
+// The scheduler does not know the origins of failed tasks. Returns the errors with origins that the program's own gather() has for
+// this function, oldest first.
+std::vector<StreamError> gathered_errors(const StreamSnapshot& stream, const StreamNode& function);
 
 }  // namespace penstock::scheduler

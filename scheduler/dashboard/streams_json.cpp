@@ -391,7 +391,8 @@ json find(const Snapshot& snapshot, std::string_view path) {
   const auto node = std::find_if(stream->nodes.begin(), stream->nodes.end(),
                                  [&](const StreamNode& each) { return std::to_string(each.id) == parts[3]; });
   if (node == stream->nodes.end()) return nullptr;
-  const StreamNode& whole = *std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id);
+  StreamNode whole = *std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id);
+  if (whole.errors.empty()) whole.errors = gathered_errors(*stream, whole);
   json out = writer.with_details(whole, shown);
   if (json elements = elements_json(*stream, whole); !elements.is_null()) out["elements"] = std::move(elements);
   return out;

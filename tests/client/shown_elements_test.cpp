@@ -63,6 +63,20 @@ TEST(ShownElements, AreTheLastOnesEvenIfAFunctionHasTakenThem) {
   EXPECT_EQ(out.failed[0].json + out.failed[0].error, R"("7"no)");
 }
 
+TEST(ShownElements, NeverReadAViewAfterItsSink) {
+  std::string buffer = "good";
+  const Stream<std::string_view> views;
+  const auto reuse = [&](std::string_view /*view*/) {
+    const bool is_good = buffer == "good";
+    std::ranges::fill(buffer, 'x');
+    if (!is_good) throw Error("no");
+  };
+  show_graph_of(views.sink(reuse).named("out").on_error(ErrorPolicy::skip()));
+  for (int i = 0; i < 2; ++i) views.emit(buffer);
+  EXPECT_EQ(shown_at(views, "out").good.at(0).json, R"("good")");
+  EXPECT_EQ(shown_at(views, "out").failed.at(0).json, detail::kHiddenView);
+}
+
 TEST(ShownElements, AreCutAndMayHaveAnyType) {
   const Stream<Lines> lists;
   lists.named("lists").map([](const Lines& list) { return std::make_unique<std::size_t>(list.size()); }).named("sizes");

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "scheduler/dashboard/router.hpp"
+#include "scheduler/dashboard/streams_json.hpp"
 
 namespace penstock::scheduler {
 namespace {
@@ -30,6 +31,23 @@ TEST(ElementsOfNodes, NeedTheLoginAndAreOnlyInTheAnswerForTheirNode) {
   EXPECT_EQ(answer_with_elements(sent, kPathOfElements, "").status, 401);
   for (const char* path : {"/metrics", "/health", "/api/v1/status", "/api/v2/overview", "/api/v2/streams/1-1"})
     EXPECT_EQ(answer_with_elements(sent, path).body.find("secret"), std::string::npos) << path;
+}
+
+TEST(ElementsOfNodes, AFunctionOnWorkersHasTheOriginsOfItsGather) {
+  Snapshot snapshot;
+  StreamSnapshot& stream = snapshot.streams.emplace_back();
+  stream.client = ClientId{1};
+  stream.id = 1;
+  stream.nodes.resize(2);
+  StreamNode& function = stream.nodes[0];
+  StreamNode& gather = stream.nodes[1];
+  function.on_workers = true;
+  function.failed = gather.failed = 1;
+  gather.kind = "gather";
+  gather.errors.push_back({{}, "std::out_of_range", "map::at", "a.csv, line 7"});
+  stream.edges.push_back({function.id = 2, gather.id = 3});
+  EXPECT_THAT(streams_json(snapshot, {}, "streams/1-1/nodes/2").value_or(""),
+              ::testing::HasSubstr(R"("origin":"a.csv, line 7")"));
 }
 
 TEST(ElementsOfNodes, AreLeftOutIfTheyAreInvalid) {

@@ -69,18 +69,21 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
 // A container has no other way to end its visit.
 struct JsonIsLong : std::exception {};
 
+template <bool kHidesViews>
 void write_until_long(const Shape& shape, const void* value, std::string& out) {
   using Is = Shape::Kind;
   const std::size_t before = out.size();
   if (before > kLongestShownJson) throw JsonIsLong();
   if (shape.kind == Is::kString) {
     write_json_string(static_cast<const std::string*>(value)->substr(0, kLongestShownJson), out);
+  } else if (kHidesViews && shape.kind == Is::kText && shape.size == sizeof(std::string_view)) {
+    out += kHiddenView;
   } else if (shape.kind == Is::kOptional) {
-    shape.each(value, [&](const void*, const void* item) { write_until_long(shape.item(), item, out); });
+    shape.each(value, [&](const void*, const void* item) { write_until_long<kHidesViews>(shape.item(), item, out); });
     if (out.size() == before) out += "null";
   } else if (shape.item != nullptr || shape.first_member != nullptr) {
     const bool has_names = shape.kind == Is::kMap || shape.kind == Is::kStruct;
-    write_parts<&write_until_long>(shape, value, out += has_names ? '{' : '[');
+    write_parts<&write_until_long<kHidesViews>>(shape, value, out += has_names ? '{' : '[');
     close_with(has_names ? '}' : ']', out);
   } else {
     write_json(shape, value, out);
@@ -133,8 +136,8 @@ void write_json(const Shape& shape, const void* value, std::string& out) {
   }
 }
 
-void write_json_start(const Shape& shape, const void* value, std::string& out) try {
-  write_until_long(shape, value, out);
+void write_json_start(const Shape& shape, const void* value, bool hides_views, std::string& out) try {
+  hides_views ? write_until_long<true>(shape, value, out) : write_until_long<false>(shape, value, out);
 } catch (const JsonIsLong&) {
   return;
 }

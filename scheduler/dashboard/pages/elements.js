@@ -70,7 +70,7 @@ export class ElementCards {
     this.pause = make("input");
     this.pause.type = "checkbox";
     this.pause_label = make("label", "", this.pause, " Pause");
-    this.element = card("Elements", "newest first", this.pause_label,
+    this.element = card("Elements", "recent samples", this.pause_label,
                         make("div", "listings", this.keys, this.failed, this.late, this.good), this.advice);
     this.element.classList.add("elements");
     this.node = 0;
@@ -99,7 +99,7 @@ export class ElementCards {
 function advice_for(elements, place) {
   if (!elements) return "To see the last elements and the most frequent keys, set show_elements in ClientOptions or DashboardOptions.";
   if (elements.good.length === 0) {
-    return place === "workers" ? "No result of this node has reached the program. Try the nodes after it." : "No element has left this node yet.";
+    return place === "workers" ? "No result of this node has reached the program. Try the nodes after it." : "The program has seen no result of this node yet.";
   }
   const is_undescribed = /^"<[\w:(), <>*]+>"$/.test(elements.good[0].json);
   return is_undescribed ? "To see the members of a struct, include <penstock/formats.hpp> where the program builds the stream." : "";
