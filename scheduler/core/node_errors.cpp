@@ -36,7 +36,9 @@ void NodeErrors::report(const StreamSnapshot& stream, const std::string& reporte
     shown.stream = stream.id;
     shown.stream_name = short_text(stream.name);
     shown.node = node.id;
-    shown.node_name = short_text(node.name);
+    const auto whole =
+        node.part_of != 0 ? std::ranges::find(stream.nodes, node.part_of, &StreamNode::id) : stream.nodes.end();
+    shown.node_name = short_text(whole != stream.nodes.end() ? whole->name : node.name);
     shown.of_tasks = node.kind == "gather";
   }
 }
