@@ -11,7 +11,6 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
-#include "runtime/elements/element_samples.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/state/checksum.hpp"
 
@@ -53,13 +52,10 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
   client.port()->watch(graph());
+  if (graph()->shows_elements()) keep_elements();
 }
 
 Scatter::~Scatter() = default;
-
-void Scatter::start() {
-  if (samples_of(*this) != nullptr) keep_elements();
-}
 
 void Scatter::pass_open_run() {
   if (!cluster_stayed_in_parent()) gate_->flush();

@@ -106,6 +106,11 @@ void Graph::add_node(const NodePtr& node) {
   nodes.insert(node);
 }
 
+bool Graph::shows_elements() {
+  const MutexLock lock(shape_mutex());
+  return root().nodes_->show_their_elements();
+}
+
 NodePtr Graph::remove_node(NodeBase& node) {
   const MutexLock lock(shape_mutex());
   Nodes& nodes = *root().nodes_;

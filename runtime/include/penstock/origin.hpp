@@ -8,7 +8,7 @@
 // - A node has combined several elements, as batches, joins and windows in event time do.
 // - The element has passed a custom node that is not Stateless (own_node.hpp), or was loaded from a snapshot.
 // - The error is an outage, or several elements have failed with the same exception object.
-// - The node that failed has been destroyed, or 4,096 newer errors have origins.
+// - The node that failed has been destroyed, or 4,096 newer errors have origins. With your own exception types, 64 suffice.
 //
 // Thread safety: thread-safe.
 #pragma once

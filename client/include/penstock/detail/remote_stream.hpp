@@ -37,7 +37,6 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   static NodeContext context_for(const Client& client, const Shared<Graph>& graph);
   Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options);
   ~Scatter() override;
-  void start() override;
   Holdup holdup() const override;
   void report(NodeReport& report) const override;
 

@@ -148,6 +148,9 @@ class Graph : public Counted {
   void watch_for(Change change, std::weak_ptr<GraphWatcher> watcher);
   void announce(Change change);
 
+  // Whether its nodes keep samples for the option show_elements.
+  bool shows_elements();
+
   // Passes an error that no emit() reports to the error handler and to the next drain(). Without a handler, logs it.
   void report(std::exception_ptr error);
   void set_error_handler(ErrorHandler handler);
