@@ -58,6 +58,6 @@ target_include_directories(penstock_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
 target_link_libraries(penstock_client
   PUBLIC penstock_runtime absl::status
-  PRIVATE penstock_client_core penstock_transport spdlog::spdlog)
+  PRIVATE penstock_client_core penstock_profile penstock_transport spdlog::spdlog)
 
 add_subdirectory(local)

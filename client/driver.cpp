@@ -118,6 +118,7 @@ void Driver::carry_out(std::vector<Action>& actions, const std::shared_ptr<Conne
     }
     for (v1::PlanDefinition& plan : *connection->outgoing.batch.mutable_plans()) build_.add_to(plan);
     streams_.add_to(connection->outgoing.batch);
+    recordings_.add_to(connection->outgoing.batch);
     connection->outgoing.batch.set_clock_ns(proto_clock::number_of(Clock::now()));
     connection->send(connection->outgoing);
   }
@@ -279,6 +280,8 @@ void Driver::received(ClientLink::Inbox& inbox) {
     changes_.notify();
   }
   for (const std::string& warning : batch.warnings()) log().warn("{}", detail::printable(warning));
+  for (const v1::ProfileOrder& order : batch.profiles())
+    recordings_.start(order.id(), std::chrono::milliseconds(order.duration_ms()), streams_.subject_of(order.stream()));
   std::vector<Event> events;
   wire::decode(inbox, events);
   if (!batch.send_program().empty() && program_ != nullptr && program_->send(batch.send_program())) {
@@ -306,6 +309,7 @@ void Driver::beat() {
 void Driver::down() {
   cluster_.workers = cluster_.threads = 0;
   streams_.disconnected();
+  recordings_.cancel();
   with_core([&](Core& core, TimePoint now, std::vector<Action>& out) PENSTOCK_REQUIRES(mutex_) {
     core.handle(Disconnected{}, now, out);
     state_.connection = nullptr;

@@ -33,6 +33,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/task_port.hpp"
 #include "proto/link/link.hpp"
+#include "proto/profile/recordings.hpp"
 
 namespace penstock::client {
 
@@ -189,6 +190,7 @@ class Driver final : public detail::TaskPort,
   std::atomic<std::uint32_t> last_plan_{0};
   Published published_{*this};
   StreamReports streams_;
+  proto_profile::Recordings recordings_;
   Fetcher fetcher_;
   OwnBuild build_{options_.exact_build};
   std::unique_ptr<OwnProgram> program_;  // null unless it is offered

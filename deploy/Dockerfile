@@ -43,8 +43,8 @@ RUN cmake --preset $PRESET -DPENSTOCK_BUILD_TESTS=OFF -DPENSTOCK_BUILD_BENCHMARK
  && cmake --build --preset $PRESET --target penstock-scheduler penstock-worker penstock-cli penstock-demo \
       penstock_stream_dashboard penstock_formats penstock_persist penstock-connectors example_billing \
  && cmake --install build/$PRESET --strip \
- && strip -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
- && strip -o /usr/local/bin/example_billing build/$PRESET/examples/example_billing
+ && strip --strip-debug -o /usr/local/bin/penstock-demo build/$PRESET/examples/demo/penstock-demo \
+ && strip --strip-debug -o /usr/local/bin/example_billing build/$PRESET/examples/example_billing
 
 # Listens on all addresses of its container, so it requires PENSTOCK_ACCESS or PENSTOCK_TOKEN.
 FROM runtime AS scheduler

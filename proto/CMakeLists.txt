@@ -46,6 +46,11 @@ target_link_libraries(penstock_transport
 # OpenSSL is updated often. Then only these files are compiled again.
 set_source_files_properties(access/certificate.cpp sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Samples and names stacks. It needs no gRPC, because the dashboard without a cluster uses it too.
+penstock_library(penstock_profile profile/recordings.cpp profile/sampler.cpp profile/stack_names.cpp profile/symbols.cpp
+  profile/thread_work.cpp profile/unwinder.cpp)
+target_link_libraries(penstock_profile PRIVATE penstock_runtime Threads::Threads ${CMAKE_DL_LIBS})
+
 find_package(CLI11 REQUIRED)
 penstock_library(penstock_command_line command_line.cpp config_file.cpp config_value.cpp)
 target_link_libraries(penstock_command_line PRIVATE penstock_runtime $<BUILD_INTERFACE:CLI11::CLI11> absl::statusor absl::strings)

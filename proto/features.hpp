@@ -17,8 +17,9 @@ struct Feature {
 inline constexpr Feature kManyStreams{"many streams", "show more than 200 streams of a program"};
 inline constexpr Feature kStreamEnds{"stream ends", "show streams that have ended"};
 inline constexpr Feature kBuilds{"builds", "compare the libraries of workers, which ClientOptions::exact_build needs"};
+inline constexpr Feature kProfiles{"profiles", "profile streams"};
 
-inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds};
+inline constexpr std::array kAll{kManyStreams, kStreamEnds, kBuilds, kProfiles};
 
 // `greeting` is a ClientHello, a WorkerHello or a Welcome.
 template <class Greeting>

@@ -11,6 +11,7 @@ penstock_library(penstock_scheduler
   access/keeper.cpp
   access/tickets.cpp
   driver.cpp
+  driver_dashboard.cpp
   program_store.cpp
   server.cpp
   service.cpp
@@ -27,7 +28,7 @@ penstock_program(penstock-scheduler main.cpp)
 target_link_libraries(penstock-scheduler PRIVATE penstock_scheduler_options)
 
 # The dashboard in a terminal, and the commands for the access folder.
-penstock_program(penstock-cli cli/access.cpp cli/connection.cpp cli/dashboard.cpp cli/http.cpp cli/main.cpp cli/peek.cpp cli/report.cpp cli/state_file.cpp)
+penstock_program(penstock-cli cli/access.cpp cli/connection.cpp cli/dashboard.cpp cli/http.cpp cli/main.cpp cli/peek.cpp cli/profile.cpp cli/report.cpp cli/state_file.cpp)
 set_target_properties(penstock-cli PROPERTIES OUTPUT_NAME penstock)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(penstock-cli

@@ -110,6 +110,8 @@ bool Driver::admit(PeerType& peer, const Batch& first, const char* who) {
     const detail::MutexLock lock(mutex_);
     refusal = welcome(peer, first.hello().protocol(), who);
     if (refusal.empty()) {
+      peer.name = first.hello().name();
+      peer.can_profile = proto_features::has(first.hello(), proto_features::kProfiles);
       peers_of(peer).emplace(peer.id, peer.shared_from_this());
       tell_revoked(peer);
       return true;
@@ -125,6 +127,7 @@ void Driver::received(ClientPeer& peer, wire::ClientFrame&& frame) {
   } else if (!admit(peer, frame.batch, "client")) {
     return;
   }
+  for (const v1::ProfilePart& part : frame.batch.profiles()) take_part(peer.id, part);
   const ClientId client{peer.id};
   std::optional<Event> uploaded;
   if (frame.batch.has_program()) uploaded = programs_.add(client, wire::piece_of(frame));
@@ -141,6 +144,7 @@ void Driver::received(WorkerPeer& peer, wire::WorkerFrame&& frame) {
   } else if (!admit(peer, frame.batch, "worker")) {
     return;
   }
+  for (const v1::ProfilePart& part : frame.batch.profiles()) take_part(peer.id, part);
   std::vector<Event> events = wire::events_of(WorkerId{peer.id}, std::move(frame));
   if (auto* const joined = std::get_if<WorkerJoined>(&events.front()))
     joined->certificate = certificate_of(peer.holder());
@@ -201,6 +205,7 @@ void Driver::leave(const PeerType& peer, Event&& event) {
   {
     const detail::MutexLock lock(mutex_);
     peers_of(peer).erase(peer.id);
+    profiles_.lost(peer.id);
     handle(std::move(event));
     afterwards = take_afterwards();
   }
@@ -339,6 +344,7 @@ WorkerPeer* Driver::peer_of(WorkerId id) {
 }
 
 void Driver::perform(SendPlan& action) {
+  extend_profiles(action);
   if (auto* peer = peer_of(action.worker)) {
     peer->append(kItemBytes + action.definition.size(), [&](auto& inbox) { wire::add(inbox, std::move(action)); });
   }
@@ -485,13 +491,6 @@ void Driver::shut_down() {
     }
   }
   carry_out(std::move(afterwards));
-}
-
-Snapshot Driver::snapshot() {
-  const detail::MutexLock lock(mutex_);
-  Snapshot snapshot = core_.snapshot(now());
-  snapshot.counters.dropped_connections = dropped_connections_;
-  return snapshot;
 }
 
 }  // namespace penstock::scheduler

@@ -20,6 +20,7 @@
 #include "proto/limits.hpp"
 #include "proto/warnings.hpp"
 #include "scheduler/core/core.hpp"
+#include "scheduler/dashboard/profiles.hpp"
 #include "scheduler/log.hpp"
 #include "scheduler/peer.hpp"
 #include "scheduler/program_store.hpp"
@@ -72,6 +73,7 @@ class Driver {
   void shut_down();
 
   Snapshot snapshot();
+  Profiles& profiles() { return profiles_; }
   void dismiss(const std::optional<StreamKey>& stream) { handle_all({StreamDismissed{stream}}); }
 
  private:
@@ -105,6 +107,13 @@ class Driver {
   void tell_revoked(PeerType& peer) PENSTOCK_REQUIRES(mutex_);
   void run_timer();
   void excuse_paused_peers() PENSTOCK_REQUIRES(mutex_);
+
+  void order_profile(const ProfileRequest& request);
+  // A worker that gets a plan of a stream joins the profile of that stream.
+  void extend_profiles(const SendPlan& sent) PENSTOCK_REQUIRES(mutex_);
+  template <class PeerType>
+  void order_part(PeerType* peer, const ProfileRequest& request, PlanId plan) PENSTOCK_REQUIRES(mutex_);
+  void take_part(std::uint64_t peer, const v1::ProfilePart& message);
 
   void perform(SendPlan& action) PENSTOCK_REQUIRES(mutex_);
   void perform(SendForgetPlan& action) PENSTOCK_REQUIRES(mutex_);
@@ -145,6 +154,7 @@ class Driver {
   // Reports of hosts that have no answer yet.
   std::unordered_map<std::uint64_t, HostAnswer> reports_ PENSTOCK_GUARDED_BY(mutex_);
   ProgramStore programs_;
+  Profiles profiles_{[this](const ProfileRequest& request) { order_profile(request); }};
   std::optional<v1::RevokedNames> revoked_ PENSTOCK_GUARDED_BY(mutex_);  // with TLS
   std::vector<Action> actions_ PENSTOCK_GUARDED_BY(mutex_);              // a member, to reuse its memory
   Afterwards afterwards_ PENSTOCK_GUARDED_BY(mutex_);

@@ -95,6 +95,8 @@ class Peer final : public proto_service::Call, public std::enable_shared_from_th
   }
 
   std::uint64_t id = 0;  // assigned by the driver after the hello; 0 before
+  std::string name;      // from the hello
+  bool can_profile = false;
 
  private:
   struct Batch {

@@ -104,6 +104,7 @@ struct Server::Parts {
       if (with.allowed_hosts.empty()) with.allowed_hosts = {"*"};
       with.login = logins.emplace(*keeper).for_dashboard();
     }
+    with.profiles = &driver.profiles();
     with.dismiss = [this](const std::optional<StreamKey>& stream) { driver.dismiss(stream); };
     auto started = Dashboard::start(std::move(with), [this] {
       Snapshot snapshot = driver.snapshot();

@@ -13,6 +13,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/limits.hpp"
+#include "proto/profile/thread_work.hpp"
 #include "worker/crash/crash_handler.hpp"
 #include "worker/system/library_threads.hpp"
 #include "worker/task_threads.hpp"
@@ -148,6 +149,8 @@ void Executor::Thread::run() {
   context.worker = threads_.cluster.worker;
   context.host = this;
   if (threads_.openmp_threads > 0) limit_openmp_on_this_thread(threads_.openmp_threads);
+  proto_profile::TaskWork& work = proto_profile::task_work();
+  work.worker = &driver;
   job_ = driver.first(number_);
   while (job_ != nullptr) {
     context.attempt = job_->attempt;
@@ -158,6 +161,7 @@ void Executor::Thread::run() {
     note_begin();
     Clock::time_point begin = Clock::now();
     job_->begun.store(begin.time_since_epoch().count(), std::memory_order_relaxed);
+    work.plan = static_cast<std::uint64_t>(job_->plan->id);
     note_in_task(true);
     Result result = worker::run(*job_, *threads_.inputs, driver, number_, begin);
     // A forked child has left the task, probably with an exception. It must not write to the worker's connection.
@@ -167,6 +171,7 @@ void Executor::Thread::run() {
     // Run times predict the next tasks, which need no setup unless this one has failed.
     if (const Duration setup = std::exchange(setup_time_, {}); !context.has_setup_failed) time -= setup;
     keep(result, *job_->plan, driver);
+    work.plan = 0;
     note_end();
     job_ = driver.next(number_, std::move(result), time);
   }

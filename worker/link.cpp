@@ -50,6 +50,7 @@ class Link::Session final : public Outbox {
           if (const std::uint64_t now = detail::library_generation(); link_.reported_libraries_.exchange(now) != now)
             wire::encode_build(*connection_->outgoing.batch.mutable_build());
         }
+        link_.recordings_.add_to(connection_->outgoing.batch);
         connection_->send(connection_->outgoing);
         break;
       case Take::kNothing:
@@ -188,6 +189,12 @@ void Link::drop_foreign_frees(v1::WorkerInbox& inbox) {
 
 void Link::received(SchedulerLink::Inbox& inbox) {
   drop_foreign_frees(inbox.batch);
+  for (const v1::ProfileOrder& order : inbox.batch.profiles()) {
+    recordings_.start(order.id(), std::chrono::milliseconds(order.duration_ms()),
+                      {.worker = driver_.get(),
+                       .plans = {order.plans().begin(), order.plans().end()},
+                       .has_other_threads = options_.channel == nullptr});  // otherwise they are the program's
+  }
   wire::decode(inbox, options_.bind, inbound_);
   driver_->arrived(inbound_);
   if (inbox.batch.leave()) link_.hang_up("the scheduler is stopping");
@@ -222,6 +229,7 @@ void Link::down() {
     session.swap(session_);
   }
   session->end();
+  recordings_.cancel();
   driver_->disconnected();
 }
 

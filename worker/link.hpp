@@ -13,6 +13,7 @@
 
 #include "penstock/detail/mutex.hpp"
 #include "proto/link/link.hpp"
+#include "proto/profile/recordings.hpp"
 #include "proto/warnings.hpp"
 #include "worker/driver.hpp"
 #include "worker/log.hpp"
@@ -97,6 +98,7 @@ class Link final : private SchedulerLink::Owner {
   std::atomic<std::uint64_t> reported_libraries_{0};  // their generation
   std::atomic<LinkEnd::Reason> left_because_{LinkEnd::Reason::kLeft};
   proto_service::Warnings warnings_{log(), "stored values"};
+  proto_profile::Recordings recordings_;
   Inbound inbound_;  // reused by each message
 
   // Of the link's thread:

@@ -33,4 +33,4 @@ set_target_properties(penstock_stream_dashboard PROPERTIES EXPORT_NAME dashboard
 add_library(penstock::dashboard ALIAS penstock_stream_dashboard)
 target_include_directories(penstock_stream_dashboard PUBLIC
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include> $<INSTALL_INTERFACE:include>)
-target_link_libraries(penstock_stream_dashboard PUBLIC penstock_runtime PRIVATE penstock_dashboard)
+target_link_libraries(penstock_stream_dashboard PUBLIC penstock_runtime PRIVATE penstock_dashboard penstock_profile)

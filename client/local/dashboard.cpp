@@ -1,4 +1,5 @@
 // The dashboard of a program without a cluster.
+#include <cerrno>
 #include <chrono>
 #include <condition_variable>
 #include <thread>
@@ -9,8 +10,10 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
+#include "proto/profile/recordings.hpp"
 #include "runtime/elements/element_samples.hpp"
 #include "scheduler/core/streams.hpp"
+#include "scheduler/dashboard/profiles.hpp"
 #include "scheduler/dashboard/server.hpp"
 
 namespace penstock {
@@ -98,6 +101,7 @@ class WholeGraph : public NodeHandle {
     }
     return all;
   }
+  proto_profile::Subject subject() const { return proto_profile::Subject::of(*hold_); }
 
  private:
   bool shows_elements_;
@@ -112,7 +116,8 @@ class Dashboard::State {
     auto server = scheduler::Dashboard::start({.address = options.address,
                                                .port = options.port,
                                                .allowed_hosts = options.allowed_hosts,
-                                               .allowed_hosts_option = "DashboardOptions::allowed_hosts"},
+                                               .allowed_hosts_option = "DashboardOptions::allowed_hosts",
+                                               .profiles = &profiles_},
                                               [this] { return snapshot(); });
     if (!server.ok()) throw Error("Dashboard: " + std::string(server.status().message()));
     server_ = std::move(*server);
@@ -137,6 +142,7 @@ class Dashboard::State {
     while (!end_.wait_for(lock.native(), kPeriod, [this]() PENSTOCK_REQUIRES(mutex_) { return ended_; })) {
       lock.unlock();
       look();
+      for (const auto& [number, part] : recordings_.take_finished()) profiles_.add(number, 0, part);
       lock.lock();
     }
   }
@@ -150,6 +156,12 @@ class Dashboard::State {
     streams_.report(
         kThisProgram, "this program", std::move(reports), now(), 0,
         [](std::uint64_t) { return scheduler::NodeTasks{}; }, [](const scheduler::StreamSnapshot&, bool) {});
+  }
+
+  void record(const scheduler::ProfileRequest& request) {
+    profiles_.expect(request.number, 0, program_invocation_short_name, false);
+    recordings_.start(request.number, std::chrono::ceil<std::chrono::milliseconds>(request.end - now()),
+                      graph_.subject());
   }
 
   scheduler::Snapshot snapshot() {
@@ -171,6 +183,8 @@ class Dashboard::State {
   bool ended_ PENSTOCK_GUARDED_BY(mutex_) = false;
   bool is_ready_ PENSTOCK_GUARDED_BY(mutex_) = false;
   scheduler::Streams streams_ PENSTOCK_GUARDED_BY(mutex_);
+  proto_profile::Recordings recordings_;
+  scheduler::Profiles profiles_{[this](const scheduler::ProfileRequest& request) { record(request); }};
   std::unique_ptr<scheduler::Dashboard> server_;
   std::thread thread_;
 };

@@ -270,6 +270,14 @@ void StreamReports::add_to(v1::ClientBatch& batch) {
   if (ready_.exchange(false)) *batch.mutable_streams() = std::exchange(reports_, {});
 }
 
+proto_profile::Subject StreamReports::subject_of(std::uint64_t stream) {
+  const detail::MutexLock lock(mutex_);
+  for (const auto& graph : graphs_) {
+    if (detail::id_of(*graph) == stream) return proto_profile::Subject::of(*graph);
+  }
+  return {.has_other_threads = false};
+}
+
 void StreamReports::close() {
   if (!is_open_ || !can_deliver()) return;
   const detail::MutexLock lock(open_reports().mutex);

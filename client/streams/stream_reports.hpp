@@ -12,6 +12,7 @@
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "proto/profile/recordings.hpp"
 #include "proto/random.hpp"
 
 namespace penstock::client {
@@ -32,6 +33,8 @@ class StreamReports {
   void renew();
   // Adds the reports to a message, unless they were sent.
   void add_to(v1::ClientBatch& batch);
+  // Returns the work of a stream, for its profile.
+  proto_profile::Subject subject_of(std::uint64_t stream);
   // Reports the end of all streams, so that they do not count as lost. Call it before the destructor. If the process
   // exits first, it reports the end then.
   void close();

@@ -123,7 +123,8 @@ nlohmann::json ask(const std::string& dashboard, const std::string& path, const 
   }
   auto value = nlohmann::json::parse(answer.body, nullptr, false);
   if (answer.is_complete && answer.status == 200 && value.is_object()) return value;
-  if (answer.status >= 400 && answer.status <= 403 && value.contains("error") && value["error"].is_string()) {
+  const bool is_refusal = (answer.status >= 400 && answer.status <= 403) || answer.status == 409;
+  if (is_refusal && value.contains("error") && value["error"].is_string()) {
     const std::string text = "the server at " + where + " refused the request: " + value["error"].get<std::string>();
     if (answer.status <= 401) {
       throw LoginNeeded("the dashboard at " + where + " uses https and needs a login. Add --access client.json");

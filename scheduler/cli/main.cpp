@@ -15,9 +15,11 @@
 
 #include "proto/command_line.hpp"
 #include "proto/printable.hpp"
+#include "proto/profile/part.hpp"
 #include "scheduler/cli/access.hpp"
 #include "scheduler/cli/dashboard.hpp"
 #include "scheduler/cli/peek.hpp"
+#include "scheduler/cli/profile.hpp"
 #include "scheduler/cli/report.hpp"
 #include "scheduler/cli/state_file.hpp"
 
@@ -150,6 +152,12 @@ int run(int argc, char** argv) {
   CommandLine of_trace =
       line.add_subcommand("trace", "Print what the worker threads run, for Perfetto or chrome://tracing");
   of_trace.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, seconds, 1, 3600);
+  CommandLine of_profile = with_json("profile", "Profile a stream, and print folded stacks for flame graphs");
+  of_profile.add_text({.name = "stream", .value = "NAME", .help = "The name or id of the stream, if several run"},
+                      stream);
+  unsigned profile_seconds = penstock::proto_profile::kUsualProfile.count();
+  of_profile.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, profile_seconds, 1,
+                        penstock::proto_profile::kLongestProfile.count());
   const CommandLine of_save = line.add_subcommand("save", "Print an HTML page with the present state");
   CommandLine of_state = with_json("state", "List the nodes in a state of persist(), or copy it. Needs no cluster");
   of_state.add_arguments({.name = "state",
@@ -186,6 +194,10 @@ int run(int argc, char** argv) {
   if (of_dashboard.is_chosen()) print(dashboard.link() + "\n");
   if (of_top.is_chosen()) top(dashboard, as_json);
   if (of_trace.is_chosen()) print(trace(dashboard, seconds).dump() + "\n");
+  if (of_profile.is_chosen()) {
+    const json profile = record_profile(dashboard, stream, profile_seconds);
+    print(as_json ? profile.dump(1) + "\n" : folded_stacks(profile));
+  }
   if (of_save.is_chosen()) print(page(dashboard.ask(kOverview), dashboard.ask(kStatus)));
   if (of_errors.is_chosen()) {
     const json status = dashboard.ask(kStatus);

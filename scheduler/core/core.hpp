@@ -11,6 +11,8 @@
 
 #include <memory>
 #include <optional>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "scheduler/core/action.hpp"
@@ -35,6 +37,12 @@ class Core {
   std::optional<TimePoint> next_deadline() const;
 
   Snapshot snapshot(TimePoint now) const;
+
+  // Whether the plan has a stage of one of these nodes of the client.
+  bool is_plan_of(PlanId plan, ClientId client, const std::set<std::uint64_t>& nodes) const;
+  // Returns all such plans with each worker that has them.
+  std::vector<std::pair<WorkerId, PlanId>> plans_on_workers(ClientId client,
+                                                            const std::set<std::uint64_t>& nodes) const;
 
   // Aborts with a message if the state is inconsistent. Visits everything, so only tests call it.
   void check_invariants() const;

@@ -121,4 +121,20 @@ void Core::State::release(Plan& plan) {
   pools.release(requirement);
 }
 
+bool Core::is_plan_of(PlanId id, ClientId client, const std::set<std::uint64_t>& nodes) const {
+  const Plan* const plan = state_->plans.find(id);
+  return plan != nullptr && plan->owner.client == client &&
+         std::ranges::any_of(plan->owner.nodes, [&](std::uint64_t node) { return nodes.contains(node); });
+}
+
+std::vector<std::pair<WorkerId, PlanId>> Core::plans_on_workers(ClientId client,
+                                                                const std::set<std::uint64_t>& nodes) const {
+  std::vector<std::pair<WorkerId, PlanId>> found;
+  for (const Plan* plan : state_->plans.by_id()) {
+    if (!is_plan_of(plan->id, client, nodes)) continue;
+    for (const WorkerId worker : plan->holders) found.emplace_back(worker, plan->id);
+  }
+  return found;
+}
+
 }  // namespace penstock::scheduler

@@ -14,6 +14,7 @@ endif()
 set(pages ${CMAKE_CURRENT_SOURCE_DIR}/pages)
 set(dashboard_files
   ${pages}/icon.svg ${pages}/index.html ${pages}/base.css ${pages}/graph.css ${pages}/pages.css
+  ${pages}/profile.css ${pages}/profile.js ${pages}/flame.js
   ${pages}/app.js ${pages}/overview_page.js ${pages}/stream_page.js ${pages}/errors_page.js ${pages}/rows.js
   ${pages}/elements.js ${pages}/elements.css
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
@@ -37,6 +38,7 @@ penstock_library(penstock_dashboard
   errors_json.cpp
   json.cpp
   metrics.cpp
+  profiles.cpp
   router.cpp
   server.cpp
   streams_json.cpp

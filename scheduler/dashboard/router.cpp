@@ -13,6 +13,7 @@
 #include "scheduler/dashboard/assets.hpp"
 #include "scheduler/dashboard/json.hpp"
 #include "scheduler/dashboard/metrics.hpp"
+#include "scheduler/dashboard/profiles.hpp"
 #include "scheduler/dashboard/streams_json.hpp"
 
 namespace penstock::scheduler {
@@ -21,6 +22,7 @@ namespace {
 constexpr char kHtml[] = "text/html; charset=utf-8";
 constexpr char kJson[] = "application/json";
 constexpr std::string_view kEnded = "/api/v2/ended";
+constexpr std::string_view kProfiles = "/api/v2/profiles/";
 
 absl::string_view absl_view(std::string_view text) { return {text.data(), text.size()}; }
 
@@ -159,13 +161,14 @@ void add_security_fields(HttpResponse& out) {
 
 Router::Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
                std::chrono::steady_clock::duration reuse, AllowedHosts hosts, std::optional<Login> login,
-               Dismiss dismiss)
+               Dismiss dismiss, Profiles* profiles)
     : take_snapshot_(std::move(snapshot)),
       counters_(std::move(counters)),
       reuse_(reuse),
       hosts_(std::move(hosts)),
       login_(std::move(login)),
-      dismiss_(std::move(dismiss)) {}
+      dismiss_(std::move(dismiss)),
+      profiles_(profiles) {}
 
 const Snapshot& Router::snapshot() {
   const auto now = std::chrono::steady_clock::now();
@@ -191,7 +194,8 @@ HttpResponse Router::respond(const HttpRequest& request) {
                   "name with " +
                       hosts_.option() + " if it is yours.");
   } else if (request.method != "GET" && request.method != "HEAD" &&
-             !(request.method == "DELETE" && path.starts_with(kEnded))) {
+             !(request.method == "DELETE" && path.starts_with(kEnded)) &&
+             !(request.method == "PUT" && path.starts_with(kProfiles))) {
     out = refusal(path, 405, "Method Not Allowed", "Only GET and HEAD are allowed.");
     out.fields.emplace_back("Allow", "GET, HEAD");
   } else if (login_ && path == "/login") {
@@ -207,6 +211,12 @@ HttpResponse Router::respond(const HttpRequest& request) {
 
 HttpResponse Router::route(std::string_view path, std::string_view query, const HttpRequest& request) {
   if (request.method == "DELETE") return dismiss(path);
+  if (path.starts_with(kProfiles)) {
+    const std::string id(path.substr(kProfiles.size()));
+    if (request.method == "PUT") return start_profile(id, query);
+    return live(kJson,
+                profiles_ != nullptr ? profiles_->json_of(id, std::chrono::steady_clock::now()) : Profiles::kNone);
+  }
   if (path == "/") return asset("index.html", request.if_none_match);
   if (path == "/status") return moved("./#/workers");
   if (path == "/favicon.ico") return asset("icon.svg", request.if_none_match);
@@ -233,6 +243,23 @@ HttpResponse Router::dismiss(std::string_view path) {
   if (dismiss_) dismiss_(key);
   last_.reset();
   return live(kJson, "{}\n");
+}
+
+HttpResponse Router::start_profile(const std::string& id, std::string_view query) {
+  constexpr std::int64_t kLongest = proto_profile::kLongestProfile.count();
+  std::int64_t seconds = proto_profile::kUsualProfile.count();
+  for (absl::string_view pair : absl::StrSplit(absl_view(query), '&')) {
+    if (absl::ConsumePrefix(&pair, "seconds=") &&
+        (!absl::SimpleAtoi(pair, &seconds) || seconds < 1 || seconds > kLongest))
+      return short_json(400, "Bad Request", absl::StrCat("seconds must be a number from 1 to ", kLongest, "."));
+  }
+  for (const StreamSnapshot& stream : snapshot().streams) {
+    if (profiles_ == nullptr || stream_id(stream.client, stream.id) != id) continue;
+    const auto now = std::chrono::steady_clock::now();
+    if (profiles_->start(stream, std::chrono::seconds(seconds), now)) return live(kJson, profiles_->json_of(id, now));
+    return short_json(409, "Conflict", "Too many streams are being profiled. Try again when one of them is done.");
+  }
+  return short_json(409, "Conflict", "This stream is not running, so it cannot be profiled.");
 }
 
 HttpResponse Router::status_api(std::string_view query) {

@@ -9,6 +9,7 @@
 //   GET /health           {"status": "ok", ...}
 //   GET /ready            is treated like /health, but gets 503 unless Snapshot::is_ready
 //   DELETE /api/v2/ended/ID   dismisses a stream that has failed or was lost; without /ID, all of them
+//   GET and PUT /api/v2/profiles/ID   profiles.hpp
 //   GET /login?ticket=... with a Login: sets a cookie, and redirects to the pages; works once
 //
 // With a Login, everything except /health and /assets/ needs its cookie or a bearer token, and otherwise gets 401.
@@ -16,7 +17,7 @@
 // HEAD gives the same answer without the body. Other methods get 405, and other paths 404. Errors are JSON ({"error":
 // "..."}) for paths below /api/, and a page for others. A host that is not allowed gets 403, except from /health.
 //
-// Only DELETE changes something. A browser sends that method for a page of another site only if the server has allowed it
+// Only DELETE and PUT change something. A browser sends them for a page of another site only if the server has allowed it
 // in its answer to OPTIONS, which gets 405.
 //
 // All links and redirects are relative, so that a reverse proxy can serve the dashboard below a path.
@@ -36,6 +37,8 @@
 #include "scheduler/dashboard/login.hpp"
 
 namespace penstock::scheduler {
+
+class Profiles;
 
 struct HttpRequest {
   std::string_view method;
@@ -62,7 +65,7 @@ class Router {
   // Reuses a snapshot that is younger than `reuse`, so that many viewers do not slow the scheduler down.
   Router(std::function<Snapshot()> snapshot, std::function<HttpCounters()> counters,
          std::chrono::steady_clock::duration reuse, AllowedHosts hosts = {}, std::optional<Login> login = {},
-         Dismiss dismiss = {});
+         Dismiss dismiss = {}, Profiles* profiles = nullptr);
 
   HttpResponse respond(const HttpRequest& request);
 
@@ -71,6 +74,7 @@ class Router {
   HttpResponse route(std::string_view path, std::string_view query, const HttpRequest& request);
   HttpResponse status_api(std::string_view query);
   HttpResponse dismiss(std::string_view path);
+  HttpResponse start_profile(const std::string& id, std::string_view query);
 
   const std::function<Snapshot()> take_snapshot_;
   const std::function<HttpCounters()> counters_;
@@ -78,6 +82,7 @@ class Router {
   AllowedHosts hosts_;
   const std::optional<Login> login_;
   const Dismiss dismiss_;
+  Profiles* const profiles_;
   std::optional<Snapshot> last_;
   std::chrono::steady_clock::time_point taken_;
   std::chrono::system_clock::time_point wall_;

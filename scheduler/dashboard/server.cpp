@@ -152,7 +152,7 @@ class Dashboard::Server {
         traffic_(options_.max_connections, options_.read_timeout),
         router_(
             std::move(snapshot), [this] { return traffic_.counters(); }, options_.reuse_snapshot,
-            allowed_hosts(options_, address_), options_.login, options_.dismiss),
+            allowed_hosts(options_, address_), options_.login, options_.dismiss, options_.profiles),
         watch_timer_(context_) {}
 
   ~Server() {

@@ -25,6 +25,8 @@
 
 namespace penstock::scheduler {
 
+class Profiles;
+
 struct DashboardOptions {
   std::string address = "127.0.0.1";  // numeric, IPv4 or IPv6
   // Unset: 8787, or the next of the 100 ports after it that is free. 0: any free port.
@@ -39,6 +41,7 @@ struct DashboardOptions {
   std::string allowed_hosts_option = "--dashboard-allowed-hosts";     // how users set them, for error messages
   std::optional<Login> login = {};                                    // none: everybody who can connect may read
   std::function<void(const std::optional<StreamKey>&)> dismiss = {};  // as in Router
+  Profiles* profiles = nullptr;  // must outlive the dashboard; null: it cannot profile
 };
 
 class Dashboard {

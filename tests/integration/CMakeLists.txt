@@ -63,6 +63,11 @@ penstock_program(crashes crashes.cpp)
 target_compile_options(crashes PRIVATE -O0 -g1)
 target_link_libraries(crashes PRIVATE penstock::penstock)
 
+penstock_library(profiled_functions profiled_functions.cpp)
+target_compile_options(profiled_functions PRIVATE -O2 -g -fomit-frame-pointer)
+penstock_test_program(profiled profiled.cpp)
+target_link_libraries(profiled PRIVATE profiled_functions penstock::penstock penstock::dashboard ${CMAKE_DL_LIBS})
+
 # penstock_cluster_test(CASE LABEL [SCRIPT])
 function(penstock_cluster_test case label)
   set(script cluster_test.py ${ARGN})
@@ -190,6 +195,17 @@ foreach(case
   penstock_cluster_test(${case} integration crash_test.py)
   set_tests_properties(cluster.${case} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
+# ThreadSanitizer delays signals until the stack has changed.
+if(NOT PENSTOCK_SANITIZE MATCHES thread)
+  foreach(case
+      profiles_an_uploaded_program_with_true_shares
+      profiles_only_the_chosen_stream_and_its_waits
+      profiles_without_disturbing_a_task
+      profiles_a_program_without_a_cluster_or_debug_information)
+    penstock_cluster_test(${case} integration profile_test.py)
+  endforeach()
+  penstock_cluster_test(shows_a_flame_graph_and_who_is_missing_in_it browser profile_test.py)
+endif()
 penstock_cluster_test(reads_a_value_on_one_machine_and_from_others integration values_test.py)
 set_tests_properties(cluster.reads_a_value_on_one_machine_and_from_others PROPERTIES SKIP_RETURN_CODE 77)
 penstock_cluster_test(shows_a_running_stream_in_a_browser browser dashboard_test.py)

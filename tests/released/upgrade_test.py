@@ -77,6 +77,21 @@ def expect_progress(version):
                    lambda client=client, before=before: log_of(f"{client}-client").count("100 results") > before + 1)
 
 
+def expect_profiles():
+    def ask(*arguments):
+        return subprocess.run([WORK / "new/bin/penstock", "--dashboard", f"127.0.0.1:{DASHBOARD}", *arguments],
+                              capture_output=True, text=True, timeout=DEADLINE, check=False)
+
+    def stream_of_each_client():
+        return {one["client"]["id"]: one["id"] for one in json.loads(ask("streams", "--json").stdout)}.values()
+
+    wait_until("both clients report their streams", lambda: len(stream_of_each_client()) == 2)
+    profiles = [ask("profile", stream, "--seconds", "1") for stream in stream_of_each_client()]
+    too_old = sum("could not be profiled: its version of Penstock is too old" in one.stderr for one in profiles)
+    assert too_old == (0 if (WORK / "source/proto/profile").exists() else 1), profiles
+    assert sum(one.returncode == 0 for one in profiles) == 2 - too_old, profiles
+
+
 def main():
     with contextlib.ExitStack() as running:
         old_scheduler = running.enter_context(scheduler("old"))
@@ -95,6 +110,7 @@ def main():
         old_scheduler.wait()
         running.enter_context(scheduler("new"))
         expect_progress("new")
+        expect_profiles()
         for version, client in clients.items():
             client.terminate()
             wait_until(f"the {version} client has lost nothing",

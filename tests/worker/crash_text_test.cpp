@@ -5,8 +5,12 @@
 #include <cstring>
 #include <memory>
 
+#include "proto/profile/stack_names.hpp"
+
 namespace penstock::worker {
 namespace {
+
+using proto_profile::brief_name;
 
 TEST(CrashText, ShortensTheNamesOfFunctions) {
   EXPECT_EQ(brief_name("measure(Frame const&)"), "measure");

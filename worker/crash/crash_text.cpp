@@ -9,10 +9,15 @@
 #include "absl/strings/str_cat.h"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/utf8.hpp"
-#include "worker/crash/symbols.hpp"
+#include "proto/profile/stack_names.hpp"
+#include "proto/profile/symbols.hpp"
 
 namespace penstock::worker {
 namespace {
+
+using proto_profile::brief_name;
+using proto_profile::SourceLine;
+using proto_profile::Symbols;
 
 // The dashboard shows 2,000 bytes of an error.
 constexpr std::size_t kLongestStack = 1600;
@@ -95,36 +100,6 @@ class StackReader {
 };
 
 }  // namespace
-
-std::string brief_name(std::string_view name) {
-  constexpr std::string_view kOperator = "operator";
-  std::string brief;
-  int depth = 0;
-  for (std::size_t i = 0; i < name.size(); ++i) {
-    const char c = name[i];
-    if (name.substr(i).starts_with(kOperator) && (i == 0 || name[i - 1] == ':' || name[i - 1] == ' ')) {
-      const std::string_view rest = name.substr(i + kOperator.size());
-      const std::size_t symbol = rest.starts_with("()") ? 2 : std::min(rest.find_first_not_of("<>=-"), rest.size());
-      const std::size_t size = kOperator.size() + (rest.starts_with(' ') ? 1 : symbol);
-      if (depth == 0) brief += name.substr(i, size);
-      i += size - 1;
-    } else if (c == '<' || c == '(' || c == '[') {
-      ++depth;
-    } else if (c == '>' || c == ')' || c == ']') {
-      depth = std::max(depth - 1, 0);
-      if (depth == 0 && c == ']' && name[i - 1] == '[') brief += "[]";
-    } else if (depth == 0 && name.substr(i).starts_with(" const")) {
-      i += 5;
-    } else if (depth == 0 && c == ' ') {
-      if (i + 1 < name.size() && name[i + 1] != '[' && name[i + 1] != '&' && name[i + 1] != '<') brief.clear();
-    } else if (depth == 0 && c == '@') {
-      break;  // the version of a symbol
-    } else if (depth == 0 && !(c == ':' && (brief.empty() || brief.ends_with("::")))) {
-      brief += c;
-    }
-  }
-  return brief;
-}
 
 std::string crash_text(const CrashRecord& record, const std::string& program) {
   const std::string_view function = record.function.view();

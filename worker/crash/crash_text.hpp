@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "worker/crash/crash_record.hpp"
 
@@ -17,8 +16,5 @@ namespace penstock::worker {
 // `program` is a path of the worker's program that is still valid if its file was replaced. It can take seconds to read
 // large debug information.
 std::string crash_text(const CrashRecord& record, const std::string& program);
-
-// Removes the return type, and the arguments of the function and of templates, from a demangled name.
-std::string brief_name(std::string_view name);
 
 }  // namespace penstock::worker

@@ -9,6 +9,7 @@ import {CopiesCards, shard_words} from "./copies.js";
 import {Graph, worker_words} from "./graph.js";
 import {RowsCard} from "./rows.js";
 import {ElementCards} from "./elements.js";
+import {ProfileCard} from "./profile.js";
 import {ProgressCards} from "./progress.js";
 
 // The elements in flight, by what they wait for.
@@ -208,6 +209,8 @@ export class StreamPage {
     this.content = make("div", "", head, this.rows.element, this.copies.element, this.progress.element, this.graph_card, this.panel.element);
     this.missing = make("p", "message", "The scheduler does not know this stream. It has ended long ago, or the scheduler has restarted. ", link("#/", "Show all streams"));
     this.missing.hidden = true;
+    this.profile = new ProfileCard();
+    this.content.append(this.profile.element);
     this.element = make("div", "", this.content, this.missing);
   }
 
@@ -254,6 +257,7 @@ export class StreamPage {
     this.show_event_time(stream.event_time, stream.rows);
     this.show_snapshot(stream.snapshot);
     this.show_window(stream);
+    this.profile.update(stream);
     this.rates.plot.update(stream.history.map(([at, taken, done]) => [(at - last) / 1000, taken, done]));
     this.copies.update(stream.copies ?? [], stream.at);
     this.progress.update(stream, last);

@@ -1,70 +1,23 @@
-#include "worker/crash/symbols.hpp"
+#include "proto/profile/symbols.hpp"
 
 #if __has_include(<elfutils/libdwfl.h>)
-#include <dlfcn.h>
 #include <dwarf.h>
 #include <elfutils/libdwfl.h>
-#include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
+#include <map>
 #include <optional>
+#include <utility>
 
-namespace penstock::worker {
+#include "proto/profile/libdw.hpp"
+
+namespace penstock::proto_profile {
 namespace {
 
-struct Libdw {
-  void* const library = dlopen("libdw.so.1", RTLD_NOW | RTLD_LOCAL);
-  bool is_complete = library != nullptr;
-
-  void* find(const char* name) {
-    void* const function = is_complete ? dlsym(library, name) : nullptr;
-    is_complete = function != nullptr;
-    return function;
-  }
-
-#define PENSTOCK_FROM_LIBDW(name) decltype(&::name) const name = reinterpret_cast<decltype(&::name)>(find(#name))
-  PENSTOCK_FROM_LIBDW(dwfl_begin);
-  PENSTOCK_FROM_LIBDW(dwfl_end);
-  PENSTOCK_FROM_LIBDW(dwfl_build_id_find_debuginfo);
-  PENSTOCK_FROM_LIBDW(dwfl_report_elf);
-  PENSTOCK_FROM_LIBDW(dwfl_report_end);
-  PENSTOCK_FROM_LIBDW(dwfl_module_getelf);
-  PENSTOCK_FROM_LIBDW(dwfl_module_build_id);
-  PENSTOCK_FROM_LIBDW(dwfl_module_addrname);
-  PENSTOCK_FROM_LIBDW(dwfl_module_addrdie);
-  PENSTOCK_FROM_LIBDW(dwfl_module_nextcu);
-  PENSTOCK_FROM_LIBDW(dwarf_haspc);
-  PENSTOCK_FROM_LIBDW(dwarf_tag);
-  PENSTOCK_FROM_LIBDW(dwarf_child);
-  PENSTOCK_FROM_LIBDW(dwarf_siblingof);
-  PENSTOCK_FROM_LIBDW(dwarf_attr_integrate);
-  PENSTOCK_FROM_LIBDW(dwarf_formstring);
-  PENSTOCK_FROM_LIBDW(dwarf_formudata);
-  PENSTOCK_FROM_LIBDW(dwarf_getsrc_die);
-  PENSTOCK_FROM_LIBDW(dwarf_linesrc);
-  PENSTOCK_FROM_LIBDW(dwarf_lineno);
-  PENSTOCK_FROM_LIBDW(dwarf_getsrcfiles);
-  PENSTOCK_FROM_LIBDW(dwarf_filesrc);
-#undef PENSTOCK_FROM_LIBDW
-};
-
-const Libdw& libdw() {
-  static const Libdw loaded;
-  return loaded;
-}
-
 std::string text_or_empty(const char* text) { return text != nullptr ? text : ""; }
-
-// Returns -1 unless it is a regular file.
-int open_regular_file(const std::string& path) {
-  struct stat status {};
-  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return -1;
-  return ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-}
 
 std::string_view build_id_of(Dwfl_Module* module) {
   const unsigned char* id = nullptr;
@@ -117,15 +70,32 @@ class DwarfSymbols final : public Symbols {
         dw_.dwarf_lineno(line, &lines.back().line);
       }
       std::vector<Dwarf_Die> inlined;
-      static_cast<void>(find_scopes(*unit, address - bias, false, inlined) ||
-                        find_scopes(*unit, address - bias, true, inlined));
+      const auto [functions, is_new] = functions_.try_emplace(unit->addr);
+      if (is_new) list_functions(*unit, functions->second);
+      for (Dwarf_Die& function : functions->second) {
+        if (dw_.dwarf_haspc(&function, address - bias) <= 0) continue;
+        find_inlined(function, address - bias, inlined);
+        break;
+      }
       for (Dwarf_Die& function : inlined) {
         lines.back().function = name_of(function);
         lines.push_back(call_of(function, unit));
       }
     }
-    lines.back().function = text_or_empty(dw_.dwfl_module_addrname(module_, address));
+    lines.back().function = function_at(address);
     return lines;
+  }
+
+  // libdw searches all symbols for each address, so this remembers their ranges.
+  std::string function_at(std::uint64_t address) override {
+    const auto known = names_.upper_bound(address);
+    if (known != names_.end() && known->second.first <= address) return known->second.second;
+    GElf_Off offset = 0;
+    GElf_Sym symbol{};
+    const char* const name = dw_.dwfl_module_addrinfo(module_, address, &offset, &symbol, nullptr, nullptr, nullptr);
+    if (name != nullptr && offset < symbol.st_size)
+      names_[address - offset + symbol.st_size] = {address - offset, name};
+    return text_or_empty(name);
   }
 
  private:
@@ -139,21 +109,29 @@ class DwarfSymbols final : public Symbols {
     return unit;
   }
 
-  // Appends the inlined functions at the address, the innermost first. Returns whether a child has the address. Code can be
-  // in a namespace, and that of a lambda in another function, where dwarf_getscopes() does not look.
-  bool find_scopes(Dwarf_Die parent, Dwarf_Addr address, bool is_thorough, std::vector<Dwarf_Die>& inlined) {
+  // Code can be in a namespace, and that of a lambda in another function, where dwarf_getscopes() does not look.
+  void list_functions(Dwarf_Die parent, std::vector<Dwarf_Die>& functions) {
     Dwarf_Die child;
     for (int end = dw_.dwarf_child(&parent, &child); end == 0; end = dw_.dwarf_siblingof(&child, &child)) {
       const int tag = dw_.dwarf_tag(&child);
-      const bool is_code = tag == DW_TAG_subprogram || tag == DW_TAG_inlined_subroutine || tag == DW_TAG_lexical_block;
-      if (is_code && dw_.dwarf_haspc(&child, address) > 0) {
-        find_scopes(child, address, false, inlined);
-        if (tag == DW_TAG_inlined_subroutine) inlined.push_back(child);
-        return true;
-      }
-      if (is_thorough && find_scopes(child, address, true, inlined)) return true;
+      if (tag == DW_TAG_subprogram &&
+          (dw_.dwarf_hasattr(&child, DW_AT_low_pc) != 0 || dw_.dwarf_hasattr(&child, DW_AT_ranges) != 0))
+        functions.push_back(child);
+      if (tag != DW_TAG_inlined_subroutine) list_functions(child, functions);
     }
-    return false;
+  }
+
+  // Appends the inlined functions at the address, the innermost first.
+  void find_inlined(Dwarf_Die parent, Dwarf_Addr address, std::vector<Dwarf_Die>& inlined) {
+    Dwarf_Die child;
+    for (int end = dw_.dwarf_child(&parent, &child); end == 0; end = dw_.dwarf_siblingof(&child, &child)) {
+      const int tag = dw_.dwarf_tag(&child);
+      const bool is_scope = tag == DW_TAG_inlined_subroutine || tag == DW_TAG_lexical_block;
+      if (!is_scope || dw_.dwarf_haspc(&child, address) <= 0) continue;
+      find_inlined(child, address, inlined);
+      if (tag == DW_TAG_inlined_subroutine) inlined.push_back(child);
+      return;
+    }
   }
 
   std::string name_of(Dwarf_Die& function) {
@@ -182,6 +160,8 @@ class DwarfSymbols final : public Symbols {
   const Dwfl_Callbacks callbacks_{nullptr, find_debug_file, nullptr, nullptr};
   Dwfl* const session_ = dw_.dwfl_begin(&callbacks_);
   Dwfl_Module* module_ = nullptr;
+  std::map<const void*, std::vector<Dwarf_Die>> functions_;               // that have code, by their unit
+  std::map<std::uint64_t, std::pair<std::uint64_t, const char*>> names_;  // the beginnings and names, by their ends
 };
 
 }  // namespace
@@ -195,12 +175,13 @@ std::unique_ptr<Symbols> Symbols::open(const std::string& path, std::string_view
   return symbols->read(file, path, build_id) ? std::move(symbols) : nullptr;
 }
 
-}  // namespace penstock::worker
+}  // namespace penstock::proto_profile
 
 #else
 
-bool penstock::worker::Symbols::are_available() { return false; }
-std::unique_ptr<penstock::worker::Symbols> penstock::worker::Symbols::open(const std::string&, std::string_view) {
+bool penstock::proto_profile::Symbols::are_available() { return false; }
+std::unique_ptr<penstock::proto_profile::Symbols> penstock::proto_profile::Symbols::open(const std::string&,
+                                                                                         std::string_view) {
   return nullptr;
 }
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace penstock::worker {
+namespace penstock::proto_profile {
 
 struct SourceLine {
   std::string function;  // may be mangled; empty if unknown
@@ -28,6 +28,8 @@ class Symbols {
   virtual ~Symbols() = default;
   // Returns at least one line. Functions that were inlined come before their callers.
   virtual std::vector<SourceLine> lines_at(std::uint64_t address) = 0;
+  // Returns the function of the last of those lines. It is faster, because it reads no debug information.
+  virtual std::string function_at(std::uint64_t address) = 0;
 };
 
-}  // namespace penstock::worker
+}  // namespace penstock::proto_profile

@@ -1,0 +1,248 @@
+#include "proto/profile/recordings.hpp"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <csignal>
+#include <ctime>
+#include <functional>
+#include <random>
+#include <stdexcept>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/fork.hpp"
+#include "penstock/detail/graph/graph.hpp"
+#include "penstock/detail/graph/node.hpp"
+#include "proto/profile/sampler.hpp"
+#include "proto/profile/stack_names.hpp"
+
+namespace penstock::proto_profile {
+
+using Clock = std::chrono::steady_clock;
+
+struct Recording {
+  detail::Mutex mutex;
+  Subject subject PENSTOCK_GUARDED_BY(mutex);
+  std::atomic<bool> is_cancelled{false};
+  std::atomic<bool> is_finished{false};  // from then on, `part` belongs to the owner
+
+  // Of the sampling thread, and then of the thread that looks up the names:
+  Clock::duration left{};
+  bool runs_task = false;  // in this round
+  SampleCounts counts;
+  Part part;
+};
+
+namespace {
+
+constexpr std::size_t kMostStacks = 20'000;
+constexpr std::chrono::milliseconds kBetweenThreadSearches{100};
+// After a round, the sampling thread pauses for so many times its cost. Samples are then fewer, and count for more.
+constexpr int kPausePerCost = 40;
+constexpr std::chrono::milliseconds kLongestPause{100};
+
+using RecordingList = std::vector<std::shared_ptr<Recording>>;
+
+struct Requests {
+  detail::Mutex mutex;
+  RecordingList waiting PENSTOCK_GUARDED_BY(mutex);
+  bool has_thread PENSTOCK_GUARDED_BY(mutex) = false;
+};
+
+Requests& requests() {
+  static auto* const all = new Requests;  // the thread may run during exit()
+  return *all;
+}
+
+void start_profile_thread(std::function<void()> run) {
+  std::thread([run = std::move(run)] {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, nullptr);  // signals of the program are not for this thread
+    pthread_setname_np(pthread_self(), kProfileThread);
+    run();
+  }).detach();
+}
+
+void fail(Recording& recording, const std::exception& error) {
+  recording.part = {.problem = error.what()};
+  recording.is_finished = true;
+}
+
+void finish(Recording& recording) {
+  try {
+    Part named = with_names(recording.counts);
+    recording.part.stacks = std::move(named.stacks);
+    if (recording.part.problem.empty()) recording.part.problem = std::move(named.problem);
+    recording.is_finished = true;
+  } catch (const std::exception& error) {
+    fail(recording, error);
+  }
+}
+
+bool is_own_work(Recording& recording, const ThreadWork& work) {
+  const detail::MutexLock lock(recording.mutex);
+  const Subject& subject = recording.subject;
+  return work.task.worker == subject.worker &&
+         (subject.plans.contains(work.task.plan) || subject.meters.contains(work.meter));
+}
+
+bool is_shared_work(Recording& recording, const ThreadWork& work) {
+  const detail::MutexLock lock(recording.mutex);
+  return recording.subject.has_other_threads && work.task.worker == nullptr && work.meter == nullptr &&
+         (recording.subject.worker == nullptr || recording.runs_task);
+}
+
+Clock::duration own_cpu_time() {
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+class SamplingThread {
+ public:
+  void run(const WorkOffsets& offsets) {
+    while (take_requests(true)) {
+      try {
+        unwinder_ = Unwinder::make();
+        if (!unwinder_)
+          throw std::runtime_error("it lacks libdw. Install it (Debian: libdw1), and restart the process");
+        Sampler sampler(offsets);
+        sample_with(sampler);
+      } catch (const std::exception& error) {
+        for (const auto& recording : std::exchange(active_, {})) fail(*recording, error);
+      }
+    }
+  }
+
+ private:
+  // Returns whether there is something to record.
+  bool take_requests(bool may_end) {
+    const detail::MutexLock lock(requests().mutex);
+    for (auto& recording : std::exchange(requests().waiting, {})) active_.push_back(std::move(recording));
+    if (may_end && active_.empty()) requests().has_thread = false;
+    return !active_.empty();
+  }
+
+  void sample_with(Sampler& sampler) {
+    Clock::time_point counted = Clock::now();
+    Clock::time_point next_search = counted;
+    Clock::duration used = own_cpu_time();
+    while (take_requests(false)) {
+      if (counted >= next_search) {
+        find_threads(sampler);
+        next_search = counted + kBetweenThreadSearches;
+      }
+      const Clock::duration before = std::exchange(used, own_cpu_time());
+      pause(used - before);
+      const auto periods = (Clock::now() - counted) / kSamplePeriod;
+      counted += periods * kSamplePeriod;
+      for (const auto& recording : active_) recording->runs_task = false;
+      const auto take = std::bind_front(&SamplingThread::count, this);
+      sampler.take_waiting(std::bind_front(&SamplingThread::wants, this), take, static_cast<std::uint64_t>(periods));
+      sampler.take_running(take);
+      pass_time(periods * kSamplePeriod);
+    }
+  }
+
+  void find_threads(Sampler& sampler) {
+    const std::string problem = sampler.find_threads();
+    if (problem.empty()) return;
+    for (const auto& recording : active_) recording->part.problem = problem;
+  }
+
+  // Its length varies, so that the samples do not keep step with a periodic function.
+  void pause(Clock::duration cost) {
+    const auto least = std::clamp<Clock::duration>(cost * kPausePerCost, kSamplePeriod, kLongestPause);
+    std::this_thread::sleep_for(least * std::uniform_real_distribution(1.0, 1.3)(random_));
+  }
+
+  bool wants(const ThreadWork& work) {
+    bool is_wanted = false;
+    for (const auto& recording : active_) {
+      if (is_own_work(*recording, work)) is_wanted = recording->runs_task = true;
+    }
+    return is_wanted;
+  }
+
+  void count(const ThreadWork& work, const StackCopy& copy, std::uint64_t samples) {
+    SampledStack stack{.waits = copy.waits};
+    for (const auto& recording : active_) {
+      if (samples == 0 || (!is_own_work(*recording, work) && !is_shared_work(*recording, work))) continue;
+      if (stack.frames.empty()) stack.frames = unwinder_->frames_of(copy);
+      SampleCounts& counts = recording->counts;
+      (counts.size() < kMostStacks || counts.contains(stack) ? counts[stack] : counts[{}]) += samples;
+    }
+  }
+
+  void pass_time(Clock::duration time) {
+    for (auto each = active_.begin(); each != active_.end();) {
+      const std::shared_ptr<Recording> recording = *each;
+      const bool is_over = (recording->left -= time) <= Clock::duration{0};
+      if (is_over) start_profile_thread([recording] { finish(*recording); });
+      each = is_over || recording->is_cancelled ? active_.erase(each) : each + 1;
+    }
+  }
+
+  RecordingList active_;
+  std::unique_ptr<Unwinder> unwinder_;
+  std::minstd_rand random_;
+};
+
+void request(const std::shared_ptr<Recording>& recording) {
+  const detail::MutexLock lock(requests().mutex);
+  try {
+    if (!requests().has_thread)
+      start_profile_thread([offsets = WorkOffsets::of_this_thread()] { SamplingThread().run(offsets); });
+    requests().has_thread = true;
+    requests().waiting.push_back(recording);
+  } catch (const std::exception& error) {
+    fail(*recording, error);
+  }
+}
+
+}  // namespace
+
+Subject Subject::of(detail::Graph& graph) {
+  Subject subject;
+  const detail::MutexLock lock(detail::shape_mutex());
+  for (const detail::NodeBase* node : graph.borrowed_nodes()) {
+    if (node->meter() != nullptr) subject.meters.insert(node->meter());
+  }
+  return subject;
+}
+
+void Recordings::start(std::uint64_t id, std::chrono::milliseconds duration, const Subject& subject) {
+  const detail::MutexLock lock(mutex_);
+  const auto [entry, is_new] = all_.try_emplace(id, std::make_shared<Recording>());
+  Recording& recording = *entry->second;
+  has_any_ = true;
+  {
+    const detail::MutexLock of_subject(recording.mutex);
+    if (!is_new) return recording.subject.plans.insert(subject.plans.begin(), subject.plans.end());
+    recording.subject = subject;
+  }
+  recording.left = std::min<Clock::duration>(duration, kLongestProfile);
+  request(entry->second);
+}
+
+std::map<std::uint64_t, Part> Recordings::take_finished() {
+  std::map<std::uint64_t, Part> parts;
+  const detail::MutexLock lock(mutex_);
+  for (const auto& [id, recording] : all_) {
+    if (recording->is_finished) parts[id] = std::move(recording->part);
+  }
+  for (const auto& [id, part] : parts) all_.erase(id);
+  has_any_ = !all_.empty();
+  return parts;
+}
+
+void Recordings::cancel() {
+  if (detail::cluster_stayed_in_parent()) return;  // a thread of the parent may have the lock
+  const detail::MutexLock lock(mutex_);
+  for (const auto& [id, recording] : std::exchange(all_, {})) recording->is_cancelled = true;
+}
+
+}  // namespace penstock::proto_profile

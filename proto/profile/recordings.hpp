@@ -1,0 +1,68 @@
+// Records the profiles that a program or a worker was asked for. All recordings of a process share one sampling thread,
+// which exists only while they last.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+
+#include "penstock/detail/mutex.hpp"
+#include "proto/profile/part.hpp"
+
+namespace penstock::detail {
+class Graph;
+}
+
+namespace penstock::proto_profile {
+
+// The work that belongs to a stream.
+struct Subject {
+  const void* worker = nullptr;   // as in TaskWork; null for the program
+  std::set<std::uint64_t> plans;  // on that worker
+  std::set<const void*> meters;   // in the program
+  // Whether CPU time outside of all nodes and tasks counts, such as that of sources, or of threads that tasks start.
+  bool has_other_threads = true;
+
+  static Subject of(detail::Graph& graph);
+};
+
+struct Recording;
+
+// Thread-safe. No function waits for a recording.
+class Recordings {
+ public:
+  ~Recordings() { cancel(); }
+
+  // If a recording has this id, it only gets the further plans.
+  void start(std::uint64_t id, std::chrono::milliseconds duration, const Subject& subject);
+  // Returns each part once, by its id.
+  std::map<std::uint64_t, Part> take_finished();
+  void cancel();
+
+  // Adds the finished parts to a ClientBatch or a WorkerBatch.
+  template <class Batch>
+  void add_to(Batch& batch) {
+    if (!has_any_.load(std::memory_order_relaxed)) return;
+    for (const auto& [id, part] : take_finished()) {
+      auto& message = *batch.add_profiles();
+      message.set_id(id);
+      message.set_problem(part.problem);
+      for (const Part::Stack& stack : part.stacks) {
+        auto& added = *message.add_stacks();
+        added.set_frames(stack.frames);
+        added.set_line(stack.line);
+        added.set_samples(stack.samples);
+      }
+    }
+  }
+
+ private:
+  detail::Mutex mutex_;
+  std::map<std::uint64_t, std::shared_ptr<Recording>> all_ PENSTOCK_GUARDED_BY(mutex_);
+  std::atomic<bool> has_any_{false};
+};
+
+}  // namespace penstock::proto_profile

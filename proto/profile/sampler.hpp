@@ -1,0 +1,64 @@
+// Copies the stacks of this process's threads without disturbing them.
+//
+// - A running thread gets a signal from a timer of its own CPU time. Linux raises that signal on the way back to user
+//   code, so it interrupts no system call. Neither fork() nor exec() passes such timers or their signals on.
+// - The handler only copies. It takes no lock, allocates nothing, and needs little stack.
+// - A waiting thread gets no signal. /proc tells where its stack is.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <ctime>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "proto/profile/stack_copy.hpp"
+#include "proto/profile/thread_work.hpp"
+
+namespace penstock::proto_profile {
+
+// Threads with this name are not sampled.
+inline constexpr const char* kProfileThread = "penstock-prof";
+
+// Only one may exist at a time. Not thread-safe.
+class Sampler {
+ public:
+  using Wants = std::function<bool(const ThreadWork&)>;
+  using Take = std::function<void(const ThreadWork&, const StackCopy&, std::uint64_t samples)>;
+
+  // `offsets` are those of another thread. Throws std::runtime_error with the reason if this process cannot be sampled.
+  explicit Sampler(const WorkOffsets& offsets);
+  ~Sampler();
+  Sampler(const Sampler&) = delete;
+  Sampler& operator=(const Sampler&) = delete;
+
+  // Begins to sample new threads, and forgets those that have ended. Returns why some cannot be sampled, or nothing.
+  std::string find_threads();
+  // Passes on one stack of each thread that has run since the last call.
+  void take_running(const Take& take);
+  // Passes on the stacks of the wanted threads that wait now. Each counts as so many samples.
+  void take_waiting(const Wants& wants, const Take& take, std::uint64_t samples);
+
+ private:
+  struct Thread {
+    std::size_t mailbox = 0;
+    std::optional<timer_t> timer;
+    std::unique_ptr<StackCopy> copy;
+  };
+
+  std::string add(pid_t id);
+  std::string start_timer(pid_t id, Thread& thread) const;
+  static void release(const Thread& thread);
+
+  const OwnMemory memory_;
+  const WorkOffsets offsets_;
+  int signal_ = 0;
+  std::map<pid_t, Thread> threads_;
+  const std::unique_ptr<StackCopy> waiting_{new StackCopy};
+};
+
+}  // namespace penstock::proto_profile

@@ -1,0 +1,66 @@
+#include "proto/profile/thread_work.hpp"
+
+#include <fcntl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+
+#include "penstock/detail/graph/node_meter.hpp"
+
+namespace penstock::detail {
+
+struct SampledNodeRun {
+  static const void* variable() { return static_cast<const void*>(&NodeRun::current); }
+
+  // It reads a copy, because the run may end at any moment.
+  static const void* meter_of(const proto_profile::OwnMemory& memory, std::uintptr_t run) {
+    alignas(NodeRun) std::array<std::byte, sizeof(NodeRun)> copy{};
+    if (run == 0 || memory.read(run, copy.data(), copy.size()) != copy.size()) return nullptr;
+    return &reinterpret_cast<const NodeRun*>(copy.data())->meter_;
+  }
+};
+
+}  // namespace penstock::detail
+
+namespace penstock::proto_profile {
+
+TaskWork& task_work() {
+  static constinit thread_local TaskWork work;
+  return work;
+}
+
+OwnMemory::OwnMemory() : file_(open("/proc/self/mem", O_RDONLY | O_CLOEXEC)) {}
+
+OwnMemory::~OwnMemory() {
+  if (is_open()) close(file_);
+}
+
+std::size_t OwnMemory::read(std::uintptr_t address, void* to, std::size_t size) const {
+  const long count = syscall(SYS_pread64, file_, to, size, address);  // pread() would be a cancellation point
+  return count > 0 ? static_cast<std::size_t>(count) : 0;
+}
+
+std::uintptr_t anchor_of(pid_t thread) {
+  std::uintptr_t head = 0;
+  std::size_t size = 0;
+  return syscall(SYS_get_robust_list, thread, &head, &size) == 0 ? head : 0;
+}
+
+WorkOffsets WorkOffsets::of_this_thread() {
+  const std::uintptr_t anchor = anchor_of(gettid());
+  return {reinterpret_cast<std::uintptr_t>(&task_work()) - anchor,
+          reinterpret_cast<std::uintptr_t>(detail::SampledNodeRun::variable()) - anchor};
+}
+
+ThreadWork WorkOffsets::read(const OwnMemory& memory, std::uintptr_t anchor) const {
+  ThreadWork work;
+  memory.read(anchor + task, &work.task, sizeof(work.task));
+  if (work.task.worker != nullptr) return work;
+  std::uintptr_t run = 0;
+  memory.read(anchor + node_run, &run, sizeof(run));
+  work.meter = detail::SampledNodeRun::meter_of(memory, run);
+  return work;
+}
+
+}  // namespace penstock::proto_profile

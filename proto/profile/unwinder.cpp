@@ -1,0 +1,142 @@
+#include "proto/profile/unwinder.hpp"
+
+#if __has_include(<elfutils/libdwfl.h>)
+#include <sys/auxv.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstring>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "penstock/detail/tasks/libraries.hpp"
+#include "proto/profile/libdw.hpp"
+#include "proto/profile/symbols.hpp"
+
+namespace penstock::proto_profile {
+namespace {
+
+constexpr std::size_t kMostFrames = 256;
+constexpr std::size_t kMostRemembered = 100'000;  // addresses
+
+class DwarfUnwinder final : public Unwinder {
+ public:
+  ~DwarfUnwinder() override { dw_.dwfl_end(session_); }
+
+  std::vector<Frame> frames_of(const StackCopy& copy) override {
+    forget_unloaded_modules();
+    copy_ = &copy;
+    const Frame first = frame_at(copy.pc);
+    do {
+      if (std::exchange(is_outdated_, false)) begin_session();
+      frames_.clear();
+      if (session_ != nullptr) dw_.dwfl_getthread_frames(session_, getpid(), visit, this);
+    } while (is_outdated_);
+    if (frames_.empty()) return {first};
+    return frames_;
+  }
+
+ private:
+  using Module = std::shared_ptr<const detail::LoadedModule>;
+
+  static DwarfUnwinder& self(void* pointer) { return *static_cast<DwarfUnwinder*>(pointer); }
+
+  static int visit(Dwfl_Frame* state, void* same) {
+    std::vector<Frame>& frames = self(same).frames_;
+    Dwarf_Addr pc = 0;
+    if (!libdw().dwfl_frame_pc(state, &pc, nullptr)) return DWARF_CB_ABORT;
+    Frame frame = self(same).frame_at(frames.empty() ? pc : pc - 1);
+    if (!frame.module || self(same).is_outdated_) return DWARF_CB_ABORT;
+    frames.push_back(std::move(frame));
+    return frames.size() < kMostFrames ? DWARF_CB_OK : DWARF_CB_ABORT;
+  }
+
+  static bool read_word(Dwfl*, Dwarf_Addr address, Dwarf_Word* word, void* same) {
+    const StackCopy& copy = *self(same).copy_;
+    const std::uint64_t offset = address - copy.begin;
+    if (offset > copy.size || copy.size - offset < sizeof(*word)) return false;
+    std::memcpy(word, &copy.bytes[offset], sizeof(*word));
+    return true;
+  }
+
+  static bool set_registers(Dwfl_Thread* thread, void* same) {
+    const StackCopy& copy = *self(same).copy_;
+    const unsigned first = copy.waits ? StackCopy::kStackPointer : 0;
+    libdw().dwfl_thread_state_register_pc(thread, copy.pc);
+    return libdw().dwfl_thread_state_registers(thread, static_cast<int>(first), copy.waits ? 1 : StackCopy::kRegisters,
+                                               &copy.registers[first]);
+  }
+
+  Frame frame_at(std::uintptr_t address) {
+    const auto [entry, is_new] = module_at_.try_emplace(address);
+    if (const auto found = is_new ? detail::module_of(reinterpret_cast<const void*>(address)) : std::nullopt) {
+      Module& module = modules_[found->base];
+      is_outdated_ = is_outdated_ || !module;
+      if (!module) module = std::make_shared<const detail::LoadedModule>(*found);
+      entry->second = module;
+    }
+    return {entry->second, entry->second ? address - entry->second->base : 0};
+  }
+
+  // Another library may have the addresses of one that was unloaded.
+  void forget_unloaded_modules() {
+    const std::uint64_t generation = detail::library_generation();
+    if (std::exchange(generation_, generation) == generation && module_at_.size() < kMostRemembered) return;
+    module_at_.clear();
+    const auto is_gone = [](const auto& each) {
+      const auto found = detail::find_module(each.second->build_id);
+      return !found || found->base != each.first;
+    };
+    if (std::erase_if(modules_, is_gone) > 0) is_outdated_ = true;
+  }
+
+  // A session has only the modules that stacks have reached, because each takes a file descriptor.
+  void begin_session() {
+    dw_.dwfl_end(std::exchange(session_, dw_.dwfl_begin(&files_)));
+    if (session_ == nullptr) return;
+    for (const auto& [base, module] : modules_) {
+      if (base != 0 && base == getauxval(AT_SYSINFO_EHDR)) {  // libdw reads a module of this name from memory
+        const std::string name = "[vdso: " + std::to_string(getpid()) + "]";
+        dw_.dwfl_report_module(session_, name.c_str(), base, base + reinterpret_cast<const Elf64_Ehdr*>(base)->e_shoff);
+      } else if (const int file = Symbols::open(module->path, module->build_id) ? open_regular_file(module->path) : -1;
+                 file >= 0) {
+        const char* const path = module->path.c_str();
+        if (dw_.dwfl_report_elf(session_, path, path, file, base, true) == nullptr) close(file);
+      }
+    }
+    dw_.dwfl_report_end(session_, nullptr, nullptr);
+    dw_.dwfl_attach_state(session_, nullptr, getpid(), &threads_, this);
+  }
+
+  const Libdw& dw_ = libdw();
+  const Dwfl_Callbacks files_{.find_elf = dw_.dwfl_linux_proc_find_elf, .find_debuginfo = [](auto...) { return -1; }};
+  const Dwfl_Thread_Callbacks threads_{.next_thread = [](Dwfl*, void*, void**) { return 0; },
+                                       .get_thread =
+                                           [](Dwfl*, pid_t, void* same, void** of_thread) {
+                                             *of_thread = same;
+                                             return true;
+                                           },
+                                       .memory_read = read_word,
+                                       .set_initial_registers = set_registers};
+  Dwfl* session_ = nullptr;
+  bool is_outdated_ = false;  // the session lacks a module, or has one too many
+  std::uint64_t generation_ = 0;
+  std::map<std::uintptr_t, Module> modules_;  // by their base
+  std::unordered_map<std::uintptr_t, Module> module_at_;
+  const StackCopy* copy_ = nullptr;
+  std::vector<Frame> frames_;
+};
+
+}  // namespace
+
+std::unique_ptr<Unwinder> Unwinder::make() { return libdw().is_complete ? std::make_unique<DwarfUnwinder>() : nullptr; }
+
+}  // namespace penstock::proto_profile
+
+#else
+
+std::unique_ptr<penstock::proto_profile::Unwinder> penstock::proto_profile::Unwinder::make() { return nullptr; }
+
+#endif

@@ -1,0 +1,50 @@
+#include "scheduler/cli/profile.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <iostream>
+#include <map>
+#include <stdexcept>
+#include <thread>
+
+#include "proto/printable.hpp"
+#include "scheduler/cli/stream_choice.hpp"
+
+namespace penstock::cli {
+
+nlohmann::json record_profile(Dashboard& dashboard, const std::string& stream, unsigned seconds) {
+  const std::string id = choose_stream(dashboard.ask("/api/v2/overview"), stream).at("id");
+  const std::string path = "/api/v2/profiles/" + id;
+  // This question also tells an older dashboard from a proxy that refuses the next one.
+  if (dashboard.ask(path).at("state") == "recording")
+    std::cerr << "penstock: this stream is being profiled already, so you get that profile\n";
+  nlohmann::json profile = dashboard.ask(path + "?seconds=" + std::to_string(seconds), "PUT");
+  while (profile.at("state") == "recording") {
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    profile = dashboard.ask(path);
+  }
+  if (profile.at("state") != "done") throw std::runtime_error("the dashboard has dropped the profile. Try again");
+  bool has_part = false;
+  for (const nlohmann::json& process : profile.at("processes")) {
+    has_part = has_part || process.at("problem").is_null() || process.at("samples") != 0;
+    if (process.at("problem").is_null()) continue;
+    std::cerr << "penstock: " << (process.at("is_worker") == true ? "worker '" : "program '")
+              << proto_text::printable(process.at("name").get<std::string>())
+              << (process.at("samples") == 0 ? "' could not be profiled: " : "' was profiled in part: ")
+              << proto_text::printable(process.at("problem").get<std::string>()) << "\n";
+  }
+  if (!has_part) throw std::runtime_error("no process of the stream could be profiled");
+  if (profile.at("stacks").empty()) std::cerr << "penstock: there are no samples, because the stream was idle\n";
+  return profile;
+}
+
+std::string folded_stacks(const nlohmann::json& profile) {
+  std::map<std::string, std::uint64_t> merged;
+  for (const nlohmann::json& stack : profile.at("stacks"))
+    merged[stack.at("frames").get<std::string>()] += stack.at("samples").get<std::uint64_t>();
+  std::string out;
+  for (const auto& [frames, samples] : merged) out += frames + " " + std::to_string(samples) + "\n";
+  return out;
+}
+
+}  // namespace penstock::cli

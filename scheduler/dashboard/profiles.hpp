@@ -1,0 +1,79 @@
+// Collects the parts of profiles, and keeps the last profile of each stream.
+//
+//   PUT /api/v2/profiles/ID?seconds=5   starts a profile of a running stream, unless one is being recorded
+//   GET /api/v2/profiles/ID             its last profile; ID may also be that of its row
+//     {"state": "none|recording|done", "number": .., "seconds": .., "age": .., "sample_ms": 10,
+//      "processes": [{"name": .., "is_worker": .., "samples": .., "problem": ..}],     problem: null if it is complete
+//      "stacks": [{"frames": "workers;score;lookup", "line": "job.cpp:12", "samples": ..}]}     both only when done
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "penstock/detail/mutex.hpp"
+#include "proto/profile/part.hpp"
+#include "scheduler/core/snapshot.hpp"
+
+namespace penstock::scheduler {
+
+struct ProfileRequest {
+  std::uint64_t number = 0;
+  StreamKey stream;
+  std::set<std::uint64_t> nodes;
+  TimePoint end;
+};
+
+// Thread-safe. A `peer` is the id of a client or a worker.
+class Profiles {
+ public:
+  static constexpr std::size_t kMostProfiles = 8;
+  static constexpr std::size_t kMostBytes = std::size_t{8} << 20;  // of the stacks of one profile
+  static constexpr std::chrono::seconds kAnswerTimeout{30};        // after the end of the recording
+  static constexpr const char* kNone = R"({"state":"none"})";
+
+  // `ask` orders the parts, and calls expect() for each of them.
+  explicit Profiles(std::function<void(const ProfileRequest&)> ask) : ask_(std::move(ask)) {}
+
+  // Returns false if too many profiles are being recorded.
+  bool start(const StreamSnapshot& stream, std::chrono::seconds duration, TimePoint now);
+  void expect(std::uint64_t number, std::uint64_t peer, const std::string& name, bool is_worker);
+  // Drops a part that is not expected.
+  void add(std::uint64_t number, std::uint64_t peer, const proto_profile::Part& part);
+  void lost(std::uint64_t peer);
+
+  std::vector<ProfileRequest> recording(TimePoint now);
+  // `id` is that of a stream or of its row.
+  std::string json_of(const std::string& id, TimePoint now);
+
+ private:
+  struct Process {
+    std::string name;
+    bool is_worker = false;
+    bool is_expected = true;
+    std::uint64_t samples = 0;
+    std::string problem = "it has not answered in time";
+  };
+  struct Profile {
+    ProfileRequest request;
+    StreamKey row;
+    std::chrono::seconds duration{};
+    std::map<std::uint64_t, Process> processes;
+    std::map<std::pair<std::string, std::string>, std::uint64_t> stacks;  // samples by frames and line
+    std::size_t bytes = 0;
+
+    bool is_done(TimePoint now) const;
+  };
+
+  const std::function<void(const ProfileRequest&)> ask_;
+  detail::Mutex mutex_;
+  std::uint64_t last_number_ PENSTOCK_GUARDED_BY(mutex_) = 0;
+  std::map<std::uint64_t, Profile> profiles_ PENSTOCK_GUARDED_BY(mutex_);
+};
+
+}  // namespace penstock::scheduler
