@@ -8,6 +8,7 @@ wanted=$1
 mkdir -p /out/files/opt/program /out/setup
 cp "$(dirname "$0")/add-packages.sh" /out/setup
 rm -f /opt/program/source/CMakeCache.txt
+export CXXFLAGS="-g1 ${CXXFLAGS:-}"  # so profiles and crash reports have lines and inlined functions
 cmake -S /opt/program/source -B /opt/program/build -G Ninja -DCMAKE_BUILD_TYPE=Release "${@:2}"
 cd /opt/program/build
 

@@ -27,10 +27,11 @@ constexpr std::uintptr_t kRedZone = 128;  // a function may keep registers below
 
 // Passes one stack from the handler to the sampler. The state says which of them may use the other members.
 struct Mailbox {
-  enum State { kClosed, kEmpty, kFilling, kFull };
+  enum State { kClosed, kEmpty, kFilling, kFull, kReading };
   std::atomic<State> state{kClosed};
   std::atomic<pid_t> thread{0};
-  std::atomic<std::uint64_t> samples{0};  // while it is full, further samples count for its stack
+  std::atomic<std::uint64_t> samples{0};  // since it was emptied; they all count for its stack
+  std::atomic<std::uint64_t> random{0};
   const OwnMemory* memory = nullptr;
   WorkOffsets offsets;
   std::uintptr_t anchor = 0;
@@ -76,8 +77,13 @@ void fill_mailbox(int, siginfo_t* info, void* context) {
   if (info->si_code != SI_TIMER || index >= mailboxes.size()) return;
   Mailbox& box = mailboxes[index];
   if (box.thread != syscall(SYS_gettid)) return;
-  box.samples += 1 + static_cast<std::uint64_t>(info->si_overrun);
-  if (auto empty = Mailbox::kEmpty; !box.state.compare_exchange_strong(empty, Mailbox::kFilling)) return;
+  const std::uint64_t added = 1 + static_cast<std::uint64_t>(info->si_overrun);
+  const std::uint64_t samples = box.samples += added;
+  // Each sample has the same chance to stay. Always keeping the first one would favour the beginnings of tasks.
+  box.random = box.random * 6364136223846793005U + 1442695040888963407U;
+  auto state = box.state.load();
+  const bool stays = state == Mailbox::kEmpty || (state == Mailbox::kFull && (box.random >> 33) % samples < added);
+  if (!stays || !box.state.compare_exchange_strong(state, Mailbox::kFilling)) return;
   const int error = errno;
   box.copy->waits = false;
   copy_registers(static_cast<const ucontext_t*>(context)->uc_mcontext, *box.copy);
@@ -238,7 +244,7 @@ std::string Sampler::start_timer(pid_t id, Thread& thread) const {
 void Sampler::take_running(const Take& take) {
   for (const auto& [id, thread] : threads_) {
     Mailbox& box = mailboxes[thread.mailbox];
-    if (box.state != Mailbox::kFull) continue;
+    if (auto full = Mailbox::kFull; !box.state.compare_exchange_strong(full, Mailbox::kReading)) continue;
     take(box.work, *box.copy, box.samples.exchange(0));
     box.state = Mailbox::kEmpty;
   }

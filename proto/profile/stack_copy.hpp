@@ -14,9 +14,11 @@ struct StackCopy {
 #if defined(__aarch64__)
   static constexpr unsigned kRegisters = 32;
   static constexpr unsigned kStackPointer = 31;
+  static constexpr unsigned kFramePointer = 29;
 #else
   static constexpr unsigned kRegisters = 17;
   static constexpr unsigned kStackPointer = 7;
+  static constexpr unsigned kFramePointer = 6;
 #endif
 
   std::uint64_t pc;

@@ -3,6 +3,7 @@
 #if __has_include(<elfutils/libdwfl.h>)
 #include <sys/auxv.h>
 #include <unistd.h>
+#include <unwind.h>
 
 #include <algorithm>
 #include <cstring>
@@ -21,6 +22,23 @@ namespace {
 constexpr std::size_t kMostFrames = 256;
 constexpr std::size_t kMostRemembered = 100'000;  // addresses
 
+constexpr std::size_t kMostSearchedBytes = 16'384;  // for a frame pointer
+constexpr int kMostGuesses = 8;
+constexpr std::uintptr_t kEntryBytes = 64;  // of _start
+
+// All threads but the first one have the same outermost frame.
+std::uintptr_t outermost_call() {
+  std::uintptr_t address = 0;
+  const auto note = [](_Unwind_Context* context, void* last) {
+    if (const std::uintptr_t next = _Unwind_GetIP(context); next != 0) *static_cast<std::uintptr_t*>(last) = next - 1;
+    return _URC_NO_REASON;
+  };
+  _Unwind_Backtrace(note, &address);
+  return address;
+}
+
+std::uintptr_t address_of(const Frame& frame) { return frame.module->base + frame.address; }
+
 class DwarfUnwinder final : public Unwinder {
  public:
   ~DwarfUnwinder() override { dw_.dwfl_end(session_); }
@@ -29,13 +47,11 @@ class DwarfUnwinder final : public Unwinder {
     forget_unloaded_modules();
     copy_ = &copy;
     const Frame first = frame_at(copy.pc);
-    do {
-      if (std::exchange(is_outdated_, false)) begin_session();
-      frames_.clear();
-      if (session_ != nullptr) dw_.dwfl_getthread_frames(session_, getpid(), visit, this);
-    } while (is_outdated_);
-    if (frames_.empty()) return {first};
-    return frames_;
+    if (unwind(0)) return frames_;
+    std::vector<Frame> known = frames_.empty() ? std::vector{first} : frames_;
+    if (copy.waits && known.back().module && search_frame_pointer(known)) return frames_;
+    if (known.back().module) known.emplace_back();
+    return known;
   }
 
  private:
@@ -64,9 +80,41 @@ class DwarfUnwinder final : public Unwinder {
   static bool set_registers(Dwfl_Thread* thread, void* same) {
     const StackCopy& copy = *self(same).copy_;
     const unsigned first = copy.waits ? StackCopy::kStackPointer : 0;
+    if (const Dwarf_Word guess = self(same).frame_pointer_; guess != 0)
+      libdw().dwfl_thread_state_registers(thread, StackCopy::kFramePointer, 1, &guess);
     libdw().dwfl_thread_state_register_pc(thread, copy.pc);
     return libdw().dwfl_thread_state_registers(thread, static_cast<int>(first), copy.waits ? 1 : StackCopy::kRegisters,
                                                &copy.registers[first]);
+  }
+
+  // Returns whether it has reached the beginning of the thread.
+  bool unwind(Dwarf_Word frame_pointer) {
+    frame_pointer_ = frame_pointer;
+    do {
+      if (std::exchange(is_outdated_, false)) begin_session();
+      frames_.clear();
+      if (session_ != nullptr) dw_.dwfl_getthread_frames(session_, getpid(), visit, this);
+    } while (is_outdated_);
+    const std::uintptr_t last = frames_.empty() ? 0 : address_of(frames_.back());
+    return last == outermost_call_ || last - getauxval(AT_ENTRY) < kEntryBytes;
+  }
+
+  // /proc does not tell the frame pointer of a waiting thread. It points to the word before a return address, somewhere
+  // above the known frames.
+  bool search_frame_pointer(const std::vector<Frame>& known) {
+    const Dwarf_Addr lowest = copy_->registers[StackCopy::kStackPointer];
+    bool is_above = known.size() == 1;
+    int guesses = 0;
+    Dwarf_Word word = 0;
+    for (Dwarf_Addr at = lowest; at < lowest + kMostSearchedBytes && read_word(nullptr, at, &word, this);
+         at += sizeof(word)) {
+      if (is_above && at % (2 * sizeof(word)) != 0 && frame_at(word - 1).module) {
+        if (unwind(at - sizeof(word))) return true;
+        if (++guesses == kMostGuesses) break;
+      }
+      is_above = is_above || word - 1 == address_of(known.back());
+    }
+    return false;
   }
 
   Frame frame_at(std::uintptr_t address) {
@@ -120,6 +168,8 @@ class DwarfUnwinder final : public Unwinder {
                                            },
                                        .memory_read = read_word,
                                        .set_initial_registers = set_registers};
+  const std::uintptr_t outermost_call_ = outermost_call();
+  Dwarf_Word frame_pointer_ = 0;  // a guess; 0: none
   Dwfl* session_ = nullptr;
   bool is_outdated_ = false;  // the session lacks a module, or has one too many
   std::uint64_t generation_ = 0;

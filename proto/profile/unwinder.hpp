@@ -24,7 +24,7 @@ class Unwinder {
   static std::unique_ptr<Unwinder> make();
 
   virtual ~Unwinder() = default;
-  // Returns at least one frame, the innermost first. It ends early where a caller cannot be found.
+  // Returns at least one frame, the innermost first. If a caller cannot be found, the last frame is unknown.
   virtual std::vector<Frame> frames_of(const StackCopy& copy) = 0;
 };
 

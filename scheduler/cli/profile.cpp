@@ -34,7 +34,7 @@ nlohmann::json record_profile(Dashboard& dashboard, const std::string& stream, u
               << proto_text::printable(process.at("problem").get<std::string>()) << "\n";
   }
   if (!has_part) throw std::runtime_error("no process of the stream could be profiled");
-  if (profile.at("stacks").empty()) std::cerr << "penstock: there are no samples, because the stream was idle\n";
+  if (profile.at("stacks").empty()) std::cerr << "penstock: there are no samples, because no node or task has run\n";
   return profile;
 }
 

@@ -34,7 +34,7 @@ def start(cluster, where, *names, path=None):
     return program
 
 
-def command(cluster, *arguments):
+def command(cluster, arguments):
     return subprocess.run([cluster.build / "scheduler/penstock", "--dashboard", cluster.dashboard, "profile", *arguments],
                           capture_output=True, text=True, timeout=100, check=False)
 
@@ -48,7 +48,7 @@ def profile_until(cluster, name, is_enough, seconds=2):
     stacks = collections.Counter()
 
     def add():
-        done = command(cluster, name, "--seconds", str(seconds))
+        done = command(cluster, [name, "--seconds", str(seconds)])
         assert done.returncode == 0 and "could not be profiled" not in done.stderr, done
         for line in done.stdout.splitlines():
             frames, count = line.rsplit(" ", 1)
@@ -62,8 +62,17 @@ def profile_until(cluster, name, is_enough, seconds=2):
 def profiles_an_uploaded_program_with_true_shares(cluster):
     host(cluster, cluster.scheduler("--code-timeout", "60"), "host", app=False)
     start(cluster, cluster.address, "score")
-    stacks = profile_until(cluster, "score", lambda stacks: samples(stacks, ";score") >= 900, seconds=5)
-    share = samples(stacks, "workers;", ";score;slow_helper") / samples(stacks, ";score")
+
+    def share_in(stacks):
+        return samples(stacks, "workers;", ";score;slow_helper") / samples(stacks, ";score")
+
+    def is_enough(stacks):
+        """A share near the bounds may be chance, so it needs more samples."""
+        count = samples(stacks, ";score")
+        return count >= 1500 or (count >= 300 and 0.64 <= share_in(stacks) <= 0.76)
+
+    stacks = profile_until(cluster, "score", is_enough, seconds=5)
+    share = share_in(stacks)
     print(f"slow_helper has {share:.1%} of score, and {samples(stacks, 'slow_helper') / samples(stacks):.1%} of all")
     assert 0.6 <= share <= 0.8, stacks
     assert samples(stacks, "BoundPlan::run;", ";score;score::", "operator();inlined_mix"), stacks
@@ -73,14 +82,14 @@ def profiles_only_the_chosen_stream_and_its_waits(cluster):
     for where, roots in ("threads", ["workers;", "program;"]), ("alone", ["program;"]):
         program = start(cluster, where, "ask_server", "watch_clock")
         stacks = profile_until(cluster, "ask_server", seconds=1, is_enough=lambda stacks, roots=roots: all(
-            samples(stacks, root, "poll;[waiting]") for root in roots))
+            samples(stacks, root, "penstock::", ";ask_server;", "poll;[waiting]") for root in roots))
         assert not samples(stacks, "watch_clock"), stacks
         if where == "threads":
             running(cluster, "watch_clock")
             stacks = profile_until(cluster, "watch_clock", lambda stacks: samples(stacks, ";watch_clock;", "clock_gettime;"), seconds=1)
             assert not samples(stacks, "ask_server", "[waiting]"), stacks
             for arguments, text in ([], "several streams"), (["other"], "no stream 'other'"), (["--seconds", "61"], "--seconds"):
-                done = command(cluster, *arguments)
+                done = command(cluster, arguments)
                 assert done.returncode == 2 and text in done.stderr, done
         program.kill()
 

@@ -128,7 +128,7 @@ export class ProfileCard {
     const age = performance.now() - this.began;
     if (state === "recording") return age < 1000 * seconds ? `Recording, ${Math.ceil(seconds - age / 1000)} s left` : "Looking up the names";
     const sampled = processes.filter((one) => one.samples || !one.problem);
-    if (!stacks.length) return sampled.length === processes.length ? "There are no samples, because the stream was idle." : "There are no samples.";
+    if (!stacks.length) return sampled.length === processes.length ? "There are no samples, because no node or task has run." : "There are no samples.";
     const workers = sampled.filter((one) => one.is_worker).length;
     const where = [sampled.length > workers && "the program", workers && counted(workers, "worker")].filter(Boolean);
     return `${seconds} s of ${where.join(" and ")}, ${counted(this.flame.total, "sample")}, ${ago(age)}`;
