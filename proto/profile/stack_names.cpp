@@ -85,7 +85,8 @@ class StackNamer {
     const bool is_of_system = module.path.starts_with("/lib") || module.path.starts_with("/usr/lib");
     Part::Stack named;
     for (const SourceLine& source : sources_of(frame, is_of_system)) {
-      const std::string name = frame_name(source, module);
+      std::string name = frame_name(source, module);
+      if (is_of_system && !source.function.empty()) name += " [" + module.name + "]";
       named.frames.insert(0, ";" + name);
       if (named.line.empty() && source.line > 0 && !is_library_name(name) && !source.file.starts_with("/usr/include/"))
         named.line = source.file.substr(source.file.rfind('/') + 1) + ":" + std::to_string(source.line);

@@ -59,7 +59,7 @@ void Profiles::add(std::uint64_t number, std::uint64_t peer, const proto_profile
   process.problem = profile_text(part.problem);
   const std::string root = process.is_worker ? "workers;" : "program;";
   for (const proto_profile::Part::Stack& stack : part.stacks) {
-    std::pair key{root + profile_text(stack.frames, kLongestProfileStack), profile_text(stack.line)};
+    std::pair key{root + stack.frames.substr(0, kLongestProfileStack), profile_text(stack.line)};
     const std::size_t bytes = key.first.size() + key.second.size() + kStackEntryBytes;
     if (!profile.stacks.contains(key) && (profile.bytes += bytes) > kMostBytes)
       key = {root + proto_profile::kOtherStacks, ""};
@@ -109,7 +109,7 @@ std::string Profiles::json_of(const std::string& id, TimePoint now) {
                                 {"problem", process.problem.empty() ? Json() : Json(process.problem)}});
   }
   for (const auto& [key, samples] : profile.stacks)
-    out["stacks"].push_back({{"frames", key.first}, {"line", key.second}, {"samples", samples}});
+    out["stacks"].push_back({{"frames", detail::printable(key.first)}, {"line", key.second}, {"samples", samples}});
   return out.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

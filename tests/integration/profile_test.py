@@ -82,11 +82,11 @@ def profiles_only_the_chosen_stream_and_its_waits(cluster):
     for where, roots in ("threads", ["workers;", "program;"]), ("alone", ["program;"]):
         program = start(cluster, where, "ask_server", "watch_clock")
         stacks = profile_until(cluster, "ask_server", seconds=1, is_enough=lambda stacks, roots=roots: all(
-            samples(stacks, root, "penstock::", ";ask_server;", "poll;[waiting]") for root in roots))
+            samples(stacks, root, "penstock::", ";ask_server;", "poll [libc.so.6];[waiting]") for root in roots))
         assert not samples(stacks, "watch_clock"), stacks
         if where == "threads":
             running(cluster, "watch_clock")
-            stacks = profile_until(cluster, "watch_clock", lambda stacks: samples(stacks, ";watch_clock;", "clock_gettime;"), seconds=1)
+            stacks = profile_until(cluster, "watch_clock", lambda stacks: samples(stacks, ";watch_clock;", "clock_gettime [libc.so.6];"), seconds=1)
             assert not samples(stacks, "ask_server", "[waiting]"), stacks
             for arguments, text in ([], "several streams"), (["other"], "no stream 'other'"), (["--seconds", "61"], "--seconds"):
                 done = command(cluster, arguments)

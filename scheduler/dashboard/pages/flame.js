@@ -13,7 +13,7 @@ const kRowPixels = 23;
 
 /** @param {string} name */
 export function is_library(name) {
-  return /^(penstock::|std::|asio::|boost::asio::|absl::|grpc|gpr_|google::|_|\[|(start_thread|clone3?|execute_native_thread_routine)$)/.test(name);
+  return /^(penstock::|std::|(boost(::|_))?asio[:_]|absl::|grpc::|google::|fmt::|spdlog::|operator new|[_[])| \[.*\]$|\$plt$/.test(name);
 }
 
 /** @param {number} part */

@@ -24,7 +24,7 @@ function without_library([root, ...frames]) {
   let tail = "";
   for (const frame of frames) {
     const lambda = frame.split(" with ")[1];
-    if (lambda || !is_library(frame)) {
+    if (!is_library(lambda ?? frame)) {
       const name = lambda ?? frame.replace(/::operator\(\)$/, "");
       if (name !== kept[kept.length - 1]) kept.push(name);
       tail = "";
@@ -35,12 +35,16 @@ function without_library([root, ...frames]) {
   return [...kept, ...(tail ? [tail] : []), ...waiting];
 }
 
-/** @param {Stack[]} stacks */
-function slowest_functions(stacks) {
+/**
+ * @param {Stack[]} stacks
+ * @param {boolean} shows_all otherwise, the time in a library counts for the user's function that has called it
+ */
+function slowest_functions(stacks, shows_all) {
   /** @type {Map<string, {own: number, total: number, lines: Map<string, number>}>} */
   const functions = new Map();
   for (const {frames, line, samples} of stacks) {
     const names = frames.slice(1).filter((name) => name !== "[waiting]");
+    if (!shows_all && names.length > 1 && is_library(names[names.length - 1])) names.pop();
     for (const name of new Set(names)) {
       const entry = functions.get(name) ?? {own: 0, total: 0, lines: new Map()};
       functions.set(name, entry);
@@ -143,7 +147,7 @@ export class ProfileCard {
       {frames: this.shows_all.checked ? frames.split(";") : without_library(frames.split(";")), line, samples}));
     this.advice.hidden = stacks.some(({line}) => line);
     this.flame.show(stacks);
-    this.functions.replaceChildren(...slowest_functions(stacks).map(([name, {own, total, lines}]) => {
+    this.functions.replaceChildren(...slowest_functions(stacks, this.shows_all.checked).map(([name, {own, total, lines}]) => {
       const line = [...lines].sort(([, a], [, b]) => b - a)[0]?.[0];
       return make("tr", "", make("td", "wrap", make("code", "", name), " ", make("span", "quiet", line ? "mostly at " + line : "")),
                   make("td", "r", percent(own / this.flame.total)), make("td", "r", percent(total / this.flame.total)));
