@@ -84,9 +84,8 @@ void finish(Recording& recording) {
 
 bool is_own_work(Recording& recording, const ThreadWork& work) {
   const detail::MutexLock lock(recording.mutex);
-  const Subject& subject = recording.subject;
-  return work.task.worker == subject.worker &&
-         (subject.plans.contains(work.task.plan) || subject.meters.contains(work.meter));
+  return work.task.worker == recording.subject.worker &&
+         (recording.subject.plans.contains(work.task.plan) || recording.subject.meters.contains(work.meter));
 }
 
 bool is_shared_work(Recording& recording, const ThreadWork& work) {
