@@ -89,8 +89,9 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
     RowCounts rows = rows_of_run(*nodes[i], node, is_aside);
     if (const auto found = earlier.of_nodes.find(node.node.id); found != earlier.of_nodes.end()) rows += found->second;
     const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
-    rows += is_aside ? RowCounts{.set_aside = -unwritten}
-                     : RowCounts{.waiting = node.rows.waiting + unwritten, .written = -unwritten};
+    if (!is_aside) rows += {.waiting = node.rows.waiting + unwritten};
+    if (node.node.role == Role::kSink)
+      rows += is_aside ? RowCounts{.set_aside = -unwritten} : RowCounts{.written = -unwritten};
     node.rows = rows;
   }
   report.rows_of_removed_nodes = earlier.of_removed_nodes;

@@ -201,6 +201,7 @@ void TableLoad::admit_element(std::size_t waiting) {
                      " elements that wait for its table. Start the table's source first, or raise max_waiting");
   }
   set_elements_wait(true);
+  note_unwritten(join_, waiting + 1);
   count(0);
   if (Loop* const loop = log_timer_ ? nullptr : own_loop())
     log_timer_ =
@@ -213,6 +214,7 @@ void TableLoad::admit_row(std::size_t rows) const {
 }
 
 void TableLoad::set_elements_wait(bool do_wait) {
+  if (!do_wait) note_unwritten(join_, 0);
   if (join_.saving() != nullptr) join_.saving()->set_awaits_input(do_wait);
 }
 

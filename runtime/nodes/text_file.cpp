@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
 #include "runtime/nodes/truncation.hpp"
@@ -50,6 +51,13 @@ std::pair<std::uint64_t, std::uint64_t> device_and_inode(const DiskFile& file) {
 }
 
 bool may_persist() { return &penstock_may_persist != nullptr; }
+
+// For the dashboard, after a failed write. `are_further` adds them to those of the last call.
+void note_unwritten_lines(const NodeBase* sink, std::string_view lines, bool are_further = false) {
+  if (sink == nullptr || sink->meter() == nullptr) return;
+  const auto count = static_cast<std::size_t>(std::ranges::count(lines, '\n'));
+  note_unwritten(*sink, count + (are_further ? sink->meter()->figures().unwritten : 0));
+}
 
 }  // namespace
 
@@ -198,6 +206,7 @@ void TextFile::append(std::string_view text, std::string_view end_of_line, const
   }
   if (!is_checked) unchecked_.append(waiting_, 0, written);
   waiting_.erase(0, std::min(written, waiting_.size()));
+  note_unwritten_lines(sink_, waiting_);
   if (all) return std::exchange(tokens_, {}).clear();
   throw Unavailable(cannot("write to", write_problem_));
 }
@@ -207,6 +216,7 @@ void TextFile::append_persisted(std::size_t before, const Token& token) {
   if (write_waiting() == waiting_.size()) {
     waiting_.clear();
     has_warned_ = false;
+    note_unwritten_lines(sink_, "");
     return std::exchange(tokens_, {}).clear();
   }
   const std::string problem = cannot("write to", write_problem_);
@@ -215,6 +225,7 @@ void TextFile::append_persisted(std::size_t before, const Token& token) {
     throw Unavailable(problem);
   }
   if (token) tokens_.push_back(token);
+  note_unwritten_lines(sink_, std::string_view(waiting_).substr(has_warned_ ? before : 0), has_warned_);
   if (!std::exchange(has_warned_, true))
     log(LogLevel::kWarning, "stream", problem + ". Up to 64 MiB of lines wait in memory");
 }
@@ -263,6 +274,7 @@ void TextFile::flush() {
   const std::size_t written = write_waiting();
   const bool all = written == waiting_.size();
   waiting_.erase(0, written);
+  note_unwritten_lines(sink_, waiting_);
   if (!all) throw Unavailable(cannot("write to", write_problem_));
   std::exchange(tokens_, {}).clear();
 }

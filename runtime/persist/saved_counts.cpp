@@ -30,7 +30,9 @@ SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& 
   lock.unlock();
   std::map<std::string, int> uses;
   for (const NodePlan& plan : plans) {
-    const std::string label = plan.node->kind() + (" " + plan.title());
+    // A stored node keeps its id when it is renamed, and gets a new one when it is forgotten.
+    const std::string label =
+        plan.is_stored() ? std::to_string(header.nodes[nodes_.size()].id) : plan.node->kind() + (" " + plan.title());
     nodes_.push_back({plan.node, label + " " + std::to_string(++uses[label]), aside.contains(plan.node)});
   }
 
@@ -40,7 +42,7 @@ SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& 
   if (starts_afresh || old == stored.nodes.end() || !decode_error(old->state, content).empty()) {
     content = {.is_partial = !starts_afresh && stored.number > 1};  // no row comes before the first snapshot
   }
-  assign(std::move(content), plans);
+  assign(std::move(content));
 
   // Restoration has dropped the old node.
   header.nodes.push_back(
@@ -50,13 +52,12 @@ SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& 
   if (was_stored_) bytes = with_earlier({});
 }
 
-void SavedCounts::assign(Content loaded, const std::vector<NodePlan>& plans) {
+void SavedCounts::assign(Content loaded) {
   earlier_->is_partial = loaded.is_partial;
-  for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    const auto own = loaded.by_label.extract(nodes_[i].label);
+  for (const Node& each : nodes_) {
+    const auto own = loaded.by_label.extract(each.label);
     if (own.empty()) continue;
-    if (plans[i].form.is_forgotten) own.mapped().waiting = 0;
-    earlier_->of_nodes.emplace(nodes_[i].node->life()->id(), own.mapped());
+    earlier_->of_nodes.emplace(each.node->life()->id(), own.mapped());
   }
   for (const auto& [label, rows] : loaded.by_label) earlier_->of_removed_nodes += rows;
   earlier_->of_removed_nodes.waiting = 0;

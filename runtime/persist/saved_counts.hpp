@@ -47,7 +47,7 @@ class SavedCounts {
     Content content;
   };
 
-  void assign(Content loaded, const std::vector<NodePlan>& plans);
+  void assign(Content loaded);
   // Returns the encoded sum.
   std::string with_earlier(Content content) const;
 

@@ -199,6 +199,7 @@ void Writer::write_amendments() try {
 void Writer::note_saved(const Snapshot& snapshot) {
   std::uint64_t bytes = 0;
   for (const NodeChanges& node : snapshot.nodes) {
+    if (&node == &snapshot.nodes.back()) break;  // the counts of rows are no state of the program
     bytes += node.state.bytes.size() + node.recorded.bytes.size() + node.values.bytes.size();
     if (node.after_commit) node.after_commit();
   }

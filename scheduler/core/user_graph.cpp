@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -12,26 +13,35 @@ namespace {
 
 constexpr std::size_t kMostMergedErrors = 10;
 
-void add_errors(StreamNode& to, const StreamNode& from) {
-  to.errors.insert(to.errors.end(), from.errors.begin(), from.errors.end());
+void add_errors(StreamNode& to, const std::vector<StreamError>& errors) {
+  to.errors.insert(to.errors.end(), errors.begin(), errors.end());
   std::ranges::stable_sort(to.errors, {}, &StreamError::at);
   if (to.errors.size() > kMostMergedErrors) to.errors.erase(to.errors.begin(), to.errors.end() - kMostMergedErrors);
+}
+
+// The text of a TaskRaised has "(FUNCTION, WORKER, attempt N)".
+bool was_raised_in(const StreamNode& node, const StreamError& error) {
+  return error.text.find("(" + node.name + ", ") != std::string::npos;
 }
 
 // An inner gather() has the final errors of all functions before it. Workers have counted those that were exceptions.
 void blame_functions(StreamSnapshot& stream, StreamNode& last, const StreamNode& gather) {
   std::uint64_t unexplained = gather.failed;
+  std::vector<StreamError> others = gather.errors;
   std::set<std::uint64_t> seen;
   for (StreamNode* node = &last; node->on_workers && seen.insert(node->id).second;) {
-    if (node->failed > 0) add_errors(*node, gather);
+    const auto own =
+        std::ranges::stable_partition(others, [&](const StreamError& error) { return !was_raised_in(*node, error); });
+    add_errors(*node, {own.begin(), own.end()});
+    others.erase(own.begin(), own.end());
     unexplained -= std::min(unexplained, node->failed);
     const auto edge = std::ranges::find(stream.edges, node->id, &StreamEdge::to);
     if (edge == stream.edges.end()) break;
     node = &*std::ranges::find(stream.nodes, edge->from, &StreamNode::id);
   }
-  if (unexplained < gather.failed) return;
+  if (unexplained == 0 || others.empty()) return;
   last.failed += unexplained;
-  add_errors(last, gather);
+  add_errors(last, others);
 }
 
 void absorb(StreamSnapshot& stream, StreamNode& whole, const StreamNode& part) {
@@ -48,7 +58,7 @@ void absorb(StreamSnapshot& stream, StreamNode& whole, const StreamNode& part) {
   if (part.failed == 0) return;
   if (part.kind == "gather") return blame_functions(stream, whole, part);
   whole.failed += part.failed;
-  add_errors(whole, part);
+  add_errors(whole, part.errors);
 }
 
 }  // namespace

@@ -98,8 +98,12 @@ int main(int argc, char** argv) try {
   if (shape.starts_with("local")) {
     const auto paid = payments.filter(is_paid).named("filter of " + shape);
     paid.buffer(10).pipe(penstock::to_csv("out.csv")).named("out");
-    paid.delay(1h).named("reminders");
-    payments.persist("state.db", {.every = 50ms});
+    paid.delay(1h).named("reminders of " + shape);
+    penstock::PersistOptions options{.every = 50ms};
+    for (const std::string old : {"local", "local_changed", "local_unwatched"}) {
+      if (old != shape) options.upgrades.push_back(penstock::renamed("reminders of " + old, "reminders of " + shape));
+    }
+    payments.persist("state.db", options);
     if (shape == "local_unwatched") return penstock::run(payments);
     const penstock::Dashboard dashboard(payments, {.port = 0});
     std::cerr << "dashboard: " << dashboard.url() << '\n';

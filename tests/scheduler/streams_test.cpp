@@ -125,6 +125,23 @@ TEST_F(StreamFigures, ShowNodesThatClaimToBePartsOfMissingOrInnerNodes) {
   EXPECT_EQ(user_graph_of(shown()).edges.size(), odd.edges.size());
 }
 
+TEST(UserGraph, GivesEachErrorOfAnInnerGatherToItsFunction) {
+  StreamSnapshot stream;
+  stream.nodes = {{.id = 1, .name = "f", .on_workers = true, .failed = 1},
+                  {.id = 2, .name = "g", .on_workers = true, .failed = 1},
+                  {.id = 3, .kind = "gather", .failed = 3, .part_of = 2}};
+  for (const char* const text :
+       {"task raised E: a (f, w, attempt 1)", "task raised E: b (g, w, attempt 1)", "timed out"})
+    stream.nodes[2].errors.push_back({.text = text});
+  stream.edges = {{1, 2}, {2, 3}};
+  const StreamSnapshot shown = user_graph_of(stream);
+  ASSERT_THAT(shown.nodes, SizeIs(2));
+  ASSERT_THAT(shown.nodes[0].errors, SizeIs(1));
+  EXPECT_EQ(shown.nodes[0].errors[0].text, stream.nodes[2].errors[0].text);
+  EXPECT_THAT(shown.nodes[1].errors, SizeIs(2));
+  EXPECT_EQ(shown.nodes[1].failed, 2U);
+}
+
 TEST_F(StreamFigures, KeepTheRowsOfADestroyedNodeAndHaveNoNegativeOnes) {
   StreamReport counted = after(1);
   counted.rows = StreamRows();

@@ -280,6 +280,22 @@ TEST_F(Persist, OnlyChangedKeysAreWritten) {
   EXPECT_EQ(figures_of(words).bytes, 2 * 16);
 }
 
+TEST_F(Persist, CountsLinesAsWaitingWhileTheDiskIsFull) {
+  const Stream<std::string> words;
+  words.sink_to_textfile("out").named("out");
+  const auto rows = [&words] { return detail::report(*words.pin()->graph()).nodes.back().rows; };
+  const Persistence state = words.persist("state.db");
+  EXPECT_EQ(rows(), detail::RowCounts());
+  words.emit("a");
+  std::optional<FullDisk> full(std::in_place);
+  words.emit("b");
+  words.emit("c");
+  full.reset();
+  EXPECT_EQ(rows(), (detail::RowCounts{.waiting = 2, .written = 1}));
+  state.save();
+  EXPECT_EQ(rows(), (detail::RowCounts{.written = 3}));
+}
+
 TEST_F(Persist, ReportsTheLastTenSnapshotsAlsoIfTheyFail) {
   VirtualLoop loop;
   const Stream<std::string> words(loop);
