@@ -22,6 +22,7 @@ def main(build, folder, *options):
     with Cluster(build) as cluster:
         start_cluster(cluster, workers=2)
         jobs = [Job(cluster, shape) for shape in ("income", "copies", "blocked")]
+        jobs[2].kinds["good"] = 9_999  # its sink blocks at the next id
         for job in jobs:
             job.second = time.time() - 600
             job.append(60_000)

@@ -166,7 +166,7 @@ class SendingSink : public Operator<Derived, T, Nothing> {
     if (sending_ != nullptr) return over_later(std::move(item), std::move(error));
     if (const auto pause = error ? this->pause_before_retry(error, item->retried) : std::nullopt)
       return send_again(std::move(item), *pause);
-    if (error && this->dead_letter() != nullptr && cuts_.is_behind_cut(item->cuts_before))
+    if (error && are_failures_saved() && cuts_.is_behind_cut(item->cuts_before))
       return cuts_.after_cut(calls_over(std::move(item), std::move(error)));
     --in_flight_;
     note_unwritten(*this, in_flight_ + waiting_.size());
@@ -180,6 +180,12 @@ class SendingSink : public Operator<Derived, T, Nothing> {
       waiting_.pop_front();
       send_item(std::move(next.item));
     }
+  }
+
+  // Whether a snapshot has them, as dead letters or in the counts of the dashboard.
+  bool are_failures_saved() const {
+    return this->dead_letter() != nullptr ||
+           (this->meter() != nullptr && this->life()->error_kind() == ErrorPolicy::Kind::kSkip);
   }
 
   void send_again(std::unique_ptr<Item> item, Duration pause) {
