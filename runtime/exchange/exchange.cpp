@@ -95,6 +95,7 @@ void Exchange::saves(SavedState& saved) {
   if (!saved.is_saving()) return;
 
   awaits_cut_ = false;
+  if (is_pushing_) work.snapshot->spoil("it has begun while '" + node_.name() + "' delivered an element");
   work.changes->mail = MailChanges{channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()};
   work.when_over([this, sent = outgoing_.sent(), is_first = work.cut == 0](OpenSnapshot::Fate fate) {
     if (fate == OpenSnapshot::Fate::kDurable) outgoing_.note_committed(sent);

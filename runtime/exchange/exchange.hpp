@@ -138,6 +138,7 @@ class Exchange {
   bool has_begun_ = false;
   bool is_polling_ = false;
   bool is_in_outage_ = false;
+  bool is_pushing_ = false;  // so the position lacks some elements
   bool is_delivering_ = false;
 
   bool is_step_posted_ = false;

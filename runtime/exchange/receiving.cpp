@@ -111,6 +111,7 @@ void Exchange::deliver_records(const IncomingMail::Reading& reading) {
 
   Decoder in(reading.records);
   const Loop& loop = *node_.loop();
+  is_pushing_ = true;
   while (in.left() > 0) {
     Delivery delivery;
     if (!(has_partials ? node_.partials_->merge_next(in, delivery) : node_.push_next(in, delivery))) refuse();
@@ -120,6 +121,7 @@ void Exchange::deliver_records(const IncomingMail::Reading& reading) {
     }
     if (full_successors_ > 0 || is_time_to_yield(loop)) break;
   }
+  is_pushing_ = false;
   incoming_.advance(reading.sender, reading.records.size() - in.left());
 }
 

@@ -2,7 +2,7 @@
 penstock_test(nodes_test LABEL unit
   SOURCES
     accumulate_test.cpp aggregates_test.cpp buffer_test.cpp collect_test.cpp concat_test.cpp debounce_test.cpp
-    delay_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp key_map_test.cpp keyed_accumulate_test.cpp keyed_process_test.cpp latest_test.cpp
+    delay_test.cpp exchange_test.cpp filter_test.cpp flatten_test.cpp frequencies_test.cpp key_map_test.cpp keyed_accumulate_test.cpp keyed_process_test.cpp latest_test.cpp
     look_up_test.cpp map_test.cpp map_async_test.cpp map_batches_test.cpp map_blocking_test.cpp per_worker_test.cpp mark_test.cpp own_node_test.cpp partition_test.cpp partition_key_test.cpp
     partition_unique_test.cpp pluck_test.cpp rate_limit_test.cpp remove_test.cpp scan_test.cpp sink_test.cpp
     sink_to_textfile_test.cpp sink_to_vector_test.cpp slice_test.cpp sliding_window_test.cpp starmap_test.cpp
@@ -57,6 +57,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
   penstock_test(persist_test LABEL unit COST 20
     SOURCES persist/advice_test.cpp persist/any_state_test.cpp persist/calendar_state_test.cpp persist/changes_test.cpp persist/crash_simulation_test.cpp persist/folder_state_test.cpp persist/format_test.cpp
             persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp persist/progress_test.cpp persist/table_rows_test.cpp
+            persist/exchange_mail_test.cpp persist/shard_simulation_test.cpp
             persist/key_samples_test.cpp persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/whole_input_test.cpp persist/wrong_rows_test.cpp
             persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})

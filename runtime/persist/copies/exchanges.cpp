@@ -8,6 +8,7 @@
 
 #include "penstock/detail/graph/input_end.hpp"
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/walk.hpp"
 #include "runtime/state/lease.hpp"
@@ -48,16 +49,14 @@ Spread spread_of_root(const NodePlan& plan) {
 
 // These return the end of a sentence that begins with the node's name, or nothing.
 
-std::string problem_of_exchange(ExchangeNode& node, Spread input, const Survey& survey) {
+std::string problem_of_exchange(ExchangeNode& node, const Survey& survey) {
   if (!node.life()->is_named()) return "keeps its mail under its name. Add .named(\"...\") to it";
   const auto is_namesake = [&](const NodePlan& other) { return other.node != &node && other.name == node.name(); };
   if (std::ranges::any_of(survey.plans, is_namesake)) return "is the name of several nodes. Give each its own";
   if (node.element_signature() == "?")
     return "has elements that cannot be encoded. Use plain structs and standard containers, or see codec.hpp";
   if (leads_to_itself(node)) return "is in a cycle, which could never end. Move it before the cycle";
-  if ((input & kInEachShard) == 0) return "";
-  return "gets an input that each shard reads whole, so it would repeat these elements. Divide that source, or let it "
-         "bypass the exchange";
+  return "";
 }
 
 std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& inputs, Spread all) {
@@ -72,6 +71,14 @@ std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& in
   if (inputs.size() > 1 && std::ranges::any_of(inputs, differs))
     return "has inputs whose equal keys are in different shards. Put an exchange() by the same key on each input";
   return "";
+}
+
+// The program may divide that input itself.
+void warn_of_whole_input(const NodeBase& node) {
+  log(LogLevel::kWarning, "persist",
+      "'" + node.name() +
+          "' gets an undivided input. If all shards emit the same elements, each of them counts once for each shard. "
+          "Divide that source, or let it bypass the exchange");
 }
 
 void activate_exchange(NodePlan& plan, ExchangeNode& node, const Survey& survey, std::size_t shards) {
@@ -108,7 +115,8 @@ std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server
 
     auto* const node = dynamic_cast<ExchangeNode*>(plan.node);
     if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
-      problem = problem_of_exchange(*node, all, survey);
+      problem = problem_of_exchange(*node, survey);
+      if ((all & kInEachShard) != 0) warn_of_whole_input(*node);
       plan.name = node->name();
       plan.is_named_by_user = true;
       exchanges.push_back(&plan);
@@ -141,6 +149,13 @@ void check_exchanges_continue(const std::string& subject, const Survey& survey, 
     if (exchange_of(*plan.node) == nullptr) continue;
     const auto node =
         std::ranges::find(stored.nodes, plan.name, [](const StoredNode& each) { return each.header.name; });
+    const bool is_renamed = std::ranges::count(options.upgrades, plan.name, &Upgrade::to) > 0;
+    if (node == stored.nodes.end() && stored.number > 0 && !starts_afresh && !is_renamed) {
+      log(LogLevel::kWarning, "persist",
+          plan.title() +
+              " is new, and does not move the keys that are saved already. If a node after it has a saved state, its "
+              "results stay divided. To compute them again, choose another .name");
+    }
     if (node == stored.nodes.end()) continue;
     const bool forgets =
         std::ranges::count(options.forget, plan.name) > 0 && (node->header.flags & FileNodeHeader::kWasForgotten) == 0;

@@ -1,0 +1,323 @@
+// exchange() with several shards.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <csignal>
+
+#include "tests/runtime/persist/sharded_job.hpp"
+#include "tests/support/matchers.hpp"
+
+namespace penstock::persist_tests {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct ExchangeMail : PersistCase {
+  // One element for each millisecond.
+  void add(std::size_t partition, std::int64_t from, std::int64_t to, std::int64_t keys = 1) {
+    for (std::int64_t time = from; time < to; ++time)
+      input.entries.push_back({partition, parcel_at(time, time % keys)});
+  }
+  void use(const std::function<Parcels(const Parcels&)>& steps) {
+    job.program = [this, steps](ShardCopy& copy) { copy.write(steps(copy.read(input))); };
+  }
+  std::string refusal(const std::function<Parcels(const Parcels&)>& steps) {
+    use(steps);
+    return refusal_of([this] { job.start(0); });
+  }
+  static Parcels windows(const Parcels& in) {
+    return sums_by_key(exchanged_parcels(timed_parcels(in)).tumbling(100ms));
+  }
+  static Parcels elements(const Parcels& in) { return exchanged_parcels(timed_parcels(in)); }
+  static Parcel checked(const Parcel& parcel) { return parcel; }
+
+  LoggedProblems log;
+  ParcelInput input;
+  ShardedJob job{2, [this](ShardCopy& copy) { copy.write(windows(copy.read(input))); }};
+};
+
+TEST_F(ExchangeMail, CarriesKeysAndNotElementsBeforeAnAggregate) {
+  add(0, 0, 100);
+  for (int i = 0; i < 20; ++i) add(1, 80, 100);
+  job.options.every = 1s;
+  job.start_all();
+  ASSERT_TRUE(job.advance(10s));
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 500"));
+  EXPECT_LT(job.server.mailed_bytes, 500U);
+  EXPECT_EQ(log.text, "");
+}
+
+TEST_F(ExchangeMail, PartialResultsFollowTheKeyOfTheExchange) {
+  add(0, 0, 40, 8);
+  add(1, 3, 40, 8);
+  const auto rows_with = [this](bool folds) {
+    job.server.states.clear();
+    job.server.mail.clear();
+    job.table = {};
+    use([folds](const Parcels& in) {
+      const auto routed = exchanged_parcels(in);
+      if (!folds) routed.map(checked);
+      return routed.by(&Parcel::value).sum(&Parcel::key).named("totals").map(parcel_of_total);
+    });
+    job.start_all();
+    EXPECT_TRUE(job.advance(10s));
+    return job.rows();
+  };
+  EXPECT_EQ(rows_with(true), rows_with(false));
+  EXPECT_EQ(job.rows().size(), 2U);
+}
+
+TEST_F(ExchangeMail, AShardThatIsDownMakesTheOthersWaitAndIsNamed) {
+  input.is_finite = false;
+  add(0, 0, 130);
+  add(1, 0, 130);
+  job.options.every = 1s;
+  job.start(0);
+  job.advance(15s);
+  EXPECT_THAT(job.rows(), IsEmpty());
+  EXPECT_EQ(job.copies[0]->mail().awaited_shard, 1U);
+  EXPECT_GT(job.copies[0]->mail().outgoing_bytes, 0U);
+  EXPECT_THAT(log.text, HasSubstr("'by_key' waits for shard 1, whose watermark is behind"));
+
+  job.start(1);
+  job.advance(4s);
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 200"));
+  EXPECT_EQ(job.copies[0]->mail().awaited_shard, std::nullopt);
+  EXPECT_EQ(job.server.waiting_bytes(), 0U);
+}
+
+TEST_F(ExchangeMail, UnreadMailPausesTheSources) {
+  detail::mail_limits() = {.letter = 500, .unread = 5000};
+  add(0, 0, 1500, 8);
+  use(elements);
+  job.start(0);
+  job.advance(3s);
+  EXPECT_LT(job.server.waiting_bytes(), 6000U);
+  job.start(1);
+  ASSERT_TRUE(job.advance(60s));
+  EXPECT_EQ(job.rows().size(), 1500U);
+}
+
+TEST_F(ExchangeMail, UnreadMailMakesEmitWaitButLetsCutsThroughAQueue) {
+  detail::mail_limits() = {.letter = 100, .unread = 2000};
+  job.options.undivided = {"emitted"};
+  job.program = [](ShardCopy& copy) {
+    copy.write(exchanged_parcels(copy.sources.emplace_back(copy.loop).named("emitted").buffer(3)));
+  };
+  job.start(0);
+  int emitted = 0;
+  std::function<void(const std::exception_ptr&)> next = [&](const std::exception_ptr& error) {
+    if (!error && emitted < 200) job.copies[0]->sources[0].async_emit(parcel_at(0, emitted++), next);
+  };
+  next(nullptr);
+  job.advance(500ms);
+  EXPECT_LT(emitted, 100);
+  job.start(1);
+  job.advance(5s);
+  EXPECT_EQ(job.rows().size(), 200U);
+  job.copies.clear();
+}
+
+TEST_F(ExchangeMail, TheMailOfAShardThatIsFarAheadStaysOnTheServer) {
+  detail::mail_limits() = {.letter = 500, .lead = 2000};
+  input.is_finite = false;
+  add(0, 0, 1000);
+  add(1, 0, 30);
+  use(elements);
+  job.start_all();
+  job.advance(2s);
+  EXPECT_LT(job.rows().size(), 150U);
+  add(1, 1000, 1001);
+  job.advance(1s);
+  EXPECT_EQ(job.rows().size(), 1031U);
+}
+
+TEST_F(ExchangeMail, AnIdleShardFollowsTheOthersOnlyWhileItRuns) {
+  input.is_finite = false;
+  use([](const Parcels& in) {
+    return sums_by_key(exchanged_parcels(in.event_time(&Parcel::time, {.idle_after = 300ms})).tumbling(100ms));
+  });
+  add(0, 0, 110);
+  job.start_all();
+  job.advance(1s);
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 100"));
+
+  job.copies[1].reset();
+  add(1, 150, 160);
+  add(0, 110, 210);
+  job.advance(2s);
+  job.start(1);
+  job.advance(1s);
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 100", "200 0 110"));
+}
+
+TEST_F(ExchangeMail, AShardWithoutFilesOfAWatchedFolderHoldsNoWindowBack) {
+  std::filesystem::create_directory("in");
+  std::ofstream("in/only") << "1\n2\n500\n";
+  job.program = [](ShardCopy& copy) {
+    const auto lines = from_textfile("in", {.loop = copy.loop, .watch = true, .settle_time = 1ms}).named("files");
+    const Parcels parcels = lines.map([](const std::string& line) { return parcel_at(std::stol(line), 0); });
+    copy.write(windows(copy.sources.emplace_back(parcels)));
+  };
+  job.start_all();
+  for (const auto& copy : job.copies) copy->sources[0].start();
+  job.advance(5s);
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 2"));
+}
+
+TEST_F(ExchangeMail, AFurtherRunWaitsForAShardWithNewInput) {
+  use(elements);
+  add(0, 0, 8, 8);
+  job.start_all();
+  ASSERT_TRUE(job.advance(2s));
+  add(1, 100, 900, 8);
+  job.start(0);
+  EXPECT_FALSE(job.advance(200ms));
+  job.start(1);
+  EXPECT_TRUE(job.advance(5s));
+  EXPECT_EQ(job.rows().size(), 808U);
+
+  job.start(0);
+  EXPECT_TRUE(job.advance(2s)) << "alone, without new input";
+  add(1, 900, 908, 8);
+  job.start(1);
+  EXPECT_FALSE(job.advance(11s)) << "alone, with mail for the other shard";
+  EXPECT_THAT(log.text, HasSubstr("waits for shard 0, which has not read its mail"));
+  job.start(0);
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_EQ(job.rows().size(), 816U);
+}
+
+TEST_F(ExchangeMail, AFailedInputIsNoEnd) {
+  add(0, 0, 10);
+  add(1, 0, 10);
+  job.start(0);
+  job.advance(1s);
+  input.fails_at_end = true;
+  job.start(1);
+  EXPECT_EQ(run(job.copies[1]->sources[0]), 1);
+  job.copies[1].reset();
+  EXPECT_FALSE(job.advance(1s));
+  EXPECT_THAT(job.rows(), IsEmpty());
+
+  input.fails_at_end = false;
+  add(1, 10, 15);
+  job.start(1);
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 25"));
+}
+
+TEST_F(ExchangeMail, ASignalEndsTheWaitForOtherShardsAndFlushesNothing) {
+  add(0, 0, 10, 5);
+  add(1, 0, 5, 5);
+  job.start(0);
+  const auto loop = LoopRef(job.copies[0]->loop).get();
+  loop->post([&loop] { loop->call_at(loop->now() + 1s, [] { std::raise(SIGTERM); }); });
+  EXPECT_EQ(run(job.copies[0]->sources[0]), 128 + SIGTERM);
+  job.start_all();
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 3", "100 1 3", "100 2 3", "100 3 3", "100 4 3"));
+  EXPECT_THAT(log.text, ::testing::Not(HasSubstr("still stores")));
+}
+
+TEST_F(ExchangeMail, ALateElementIsLateInItsOwnShard) {
+  input.is_finite = false;
+  add(0, 90, 130);
+  add(1, 120, 130);
+  job.start_all();
+  job.advance(1s);
+  add(1, 50, 51);
+  job.advance(1s);
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 10"));
+  EXPECT_THAT(log.text, HasSubstr("'sums' has dropped a late element"));
+}
+
+TEST_F(ExchangeMail, AShardThatIsPutBackOrResetAloneIsRefused) {
+  add(0, 0, 500, 8);
+  job.start_all();
+  job.advance(150ms);
+  const MemoryServer::State backup = job.server.states[0];
+  ASSERT_TRUE(job.advance(5s));
+  EXPECT_THAT(afresh([this] { return refusal(windows); }), HasSubstr("one shard cannot drop the state of 'by_key'"));
+  job.server.states[0] = backup;
+  EXPECT_THAT(refusal(windows), HasSubstr("cannot be put back"));
+  job.server.states[0] = {};
+  EXPECT_THAT(refusal(windows), HasSubstr("cannot be put back"));
+}
+
+TEST_F(ExchangeMail, DamagedOrMissingMailStopsTheShard) {
+  add(0, 0, 300, 8);
+  job.start(0);
+  job.advance(1s);
+  auto& letters = job.server.mail[{"by_key", 0, 1}];
+  for (const bool is_missing : {false, true}) {
+    is_missing ? letters.clear() : static_cast<void>(++letters.begin()->second[0]);
+    job.start(1);
+    job.advance(1s);
+    EXPECT_TRUE(job.copies[1]->has_ended());
+    EXPECT_THAT(job.copies[1]->errors, HasSubstr("is missing or damaged"));
+  }
+}
+
+TEST_F(ExchangeMail, MailOfAnotherProgramIsRefusedAndStays) {
+  add(0, 0, 100, 5);
+  job.start(0);
+  job.advance(1s);
+  use([](const Parcels& in) { return sums_by_key(elements(in).tumbling(100ms)); });
+  job.start(1);
+  job.advance(1s);
+  EXPECT_THAT(job.copies[1]->errors, HasSubstr("has sent mail that 'by_key' cannot read"));
+  use(windows);
+  job.start(1);
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_EQ(job.rows().size(), 5U);
+}
+
+TEST_F(ExchangeMail, ATableThatEachShardReadsIsNotSent) {
+  add(0, 0, 8, 8);
+  job.program = [this](ShardCopy& copy) {
+    const Parcels left = exchanged_parcels(copy.read(input));
+    const auto pairs = left.look_up(exchanged_parcels(copy.read(input), "table")).by(&Parcel::key, &Parcel::key);
+    copy.write(pairs.named("rows").map([](const auto& both) { return std::get<1>(both).value(); }));
+  };
+  job.start_all();
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_EQ(job.rows().size(), 8U);
+  EXPECT_FALSE(job.server.states[0].positions.contains("table"));
+}
+
+TEST_F(ExchangeMail, GraphsThatWouldGiveWrongResultsAreRefused) {
+  EXPECT_THAT(refusal([](const Parcels& in) { return in.exchange(&Parcel::key); }), HasSubstr("Add .named("));
+  EXPECT_THAT(refusal([](const Parcels& in) { return elements(exchanged_parcels(in, "first")); }),
+              HasSubstr("Move it before exchange()"));
+  EXPECT_THAT(refusal([](const Parcels& in) { return exchanged_parcels(elements(in)); }), HasSubstr("several nodes"));
+  EXPECT_THAT(refusal([](const Parcels& in) { return elements(in).slice(0, 3).named("few"); }),
+              HasSubstr("other shards still need"));
+  EXPECT_THAT(refusal([](const Parcels& in) {
+                elements(in).interval_join(timed_parcels(in), 0ms, 1ms).by(&Parcel::key, &Parcel::key).named("join");
+                return in;
+              }),
+              HasSubstr("on each input"));
+  EXPECT_THAT(refusal([](const Parcels& in) {
+                const Parcels back;
+                exchanged_parcels(in.union_with(back).named("all")).connect(back);
+                return in;
+              }),
+              HasSubstr("is in a cycle"));
+  job.options.shards = 65;
+  EXPECT_THAT(refusal(windows), HasSubstr("at most 64 shards"));
+}
+
+TEST_F(ExchangeMail, WarnsOfAnUndividedInputAndOfKeysThatWereSavedWithoutIt) {
+  job.options.undivided = {"input 0"};
+  use([](const Parcels& in) { return sums_by_key(timed_parcels(in).tumbling(100ms)); });
+  job.start(0);
+  use(windows);
+  job.start(0);
+  EXPECT_THAT(log.text, HasSubstr("'by_key' gets an undivided input"));
+  EXPECT_THAT(log.text, HasSubstr("'by_key' is new"));
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests

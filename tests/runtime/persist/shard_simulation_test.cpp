@@ -1,0 +1,143 @@
+// Runs programs with exchanges in several shards, which are killed and frozen while their server fails. Their rows must be those of
+// one undisturbed shard. PENSTOCK_SHARD_SEEDS sets the number of seeds, and PENSTOCK_CRASH_FIRST the first one.
+#include <gtest/gtest.h>
+
+#include <array>
+#include <iostream>
+#include <random>
+
+#include "tests/runtime/persist/sharded_job.hpp"
+
+namespace penstock::persist_tests {
+namespace {
+
+using ParcelInputs = std::array<ParcelInput, 2>;
+
+// The disorder is within max_delay. Some shards get no partition.
+ParcelInput random_parcels(std::mt19937_64& random) {
+  const std::size_t partitions = 1 + random() % 7;
+  const auto below = [&random](std::uint64_t limit) { return static_cast<std::int64_t>(random() % limit); };
+  ParcelInput input;
+  for (std::int64_t i = 0; i < 120; ++i) {
+    const std::int64_t time = 1000 + 5 * i - below(20);
+    const std::int64_t key = below(7);
+    input.entries.push_back({random() % partitions, parcel_at(time, key, below(1000))});
+  }
+  return input;
+}
+
+Parcel with_other_key(const Parcel& parcel) { return {parcel.time, parcel.value % 3, parcel.value}; }
+Parcel only_key_of(const Parcel& parcel) { return {{}, parcel.key, 0}; }
+Parcel parcel_of_sum(const std::int64_t& sum) { return {{}, 0, sum}; }
+Parcels queued_parcels(const Parcels& in) { return in.buffer(4).rate_limit(1500us); }
+
+struct ShardProgram {
+  const char* name;
+  Parcels (*build)(const Parcels& in, ShardCopy& copy, const ParcelInput& other);
+};
+
+// clang-format off
+#define PROGRAM(name) ShardProgram{name, [](const Parcels& in, [[maybe_unused]] ShardCopy& copy, [[maybe_unused]] const ParcelInput& other) -> Parcels
+constexpr std::array kShardPrograms = {
+  PROGRAM("elements") { return queued_parcels(exchanged_parcels(in)); }},
+  PROGRAM("folded windows") { return sums_by_key(exchanged_parcels(timed_parcels(in)).tumbling(40ms)); }},
+  PROGRAM("windows") { return sums_by_key(queued_parcels(exchanged_parcels(timed_parcels(in))).tumbling(40ms)); }},
+  PROGRAM("hopping") { return sums_by_key(exchanged_parcels(queued_parcels(timed_parcels(in))).hopping(50ms, 20ms)); }},
+  PROGRAM("sessions") { return sums_by_key(exchanged_parcels(timed_parcels(in)).session(30ms)); }},
+  PROGRAM("any order") {
+    return sums_by_key(exchanged_parcels(in.event_time(&Parcel::time, {.any_order = true})).tumbling(40ms)); }},
+  PROGRAM("totals") { return exchanged_parcels(in).by(&Parcel::key).sum(&Parcel::value).named("totals").map(parcel_of_total); }},
+  PROGRAM("distinct keys") { return exchanged_parcels(in).unique(&Parcel::key).named("unique").map(only_key_of); }},
+  PROGRAM("join") {
+    const Parcels right = exchanged_parcels(timed_parcels(copy.read(other)), "right");
+    return exchanged_parcels(timed_parcels(in)).interval_join(right, -15ms, 15ms).by(&Parcel::key, &Parcel::key).named("join").map([](const auto& both) {
+      const auto& [first, second] = both;
+      return Parcel{first.time, first.key, first.value * 1000 + second.value};
+    }); }},
+  PROGRAM("two stages") {
+    const Parcels sums = sums_by_key(exchanged_parcels(timed_parcels(in)).tumbling(20ms)).map(with_other_key);
+    return sums_by_key(exchanged_parcels(sums, "again").tumbling(100ms), "sums of sums"); }},
+  PROGRAM("total of windows") {
+    const Parcels sums = sums_by_key(exchanged_parcels(timed_parcels(in)).tumbling(40ms));
+    return sums.exchange().named("all").total().sum(&Parcel::value).named("total").map(parcel_of_sum); }},
+  PROGRAM("two branches") {
+    const Parcels timed = timed_parcels(in);
+    copy.write(sums_by_key(exchanged_parcels(timed.map(with_other_key), "other").tumbling(70ms), "other sums"));
+    return sums_by_key(Parcels(exchanged_parcels(timed)).tumbling(40ms)); }},
+};
+#undef PROGRAM
+// clang-format on
+
+// Returns the number of kills. A copy that has ended may start again too, as a standby would.
+int disturb_shards(ShardedJob& job, std::mt19937_64& random) {
+  std::vector<int> frozen_until(job.copies.size());
+  std::vector<bool> has_ended(job.copies.size());
+  int kills = 0;
+  for (int round = 0; round < 80; ++round) {
+    for (std::size_t shard = 0; shard < job.copies.size(); ++shard) {
+      auto& copy = job.copies[shard];
+      if (random() % 50 == 0) frozen_until[shard] = round + static_cast<int>(random() % 25);
+      if (round < frozen_until[shard] || (!copy && random() % (has_ended[shard] ? 60 : 3) != 0)) continue;
+      if (!copy) job.start(shard, std::chrono::microseconds(200 + random() % 6000));
+
+      job.server.is_down = [&random] { return random() % 12 == 0; };
+      copy->loop.advance(std::chrono::microseconds(random() % 20'000));
+      const bool dies = random() % 20 == 0;
+      std::uint64_t callbacks = random() % 30;
+      if (dies) LoopRef(copy->loop).get()->run_until([&] { return callbacks-- == 0; });
+      job.server.is_down = [] { return false; };
+
+      EXPECT_EQ(copy->errors.find("mail"), std::string::npos) << copy->errors;
+      has_ended[shard] = copy->has_ended() && copy->errors.empty();
+      kills += dies ? 1 : 0;
+      if (dies || copy->has_ended()) copy.reset();
+    }
+  }
+  for (std::size_t shard = 0; shard < job.copies.size(); ++shard) {
+    if (job.copies[shard] ? !job.copies[shard]->errors.empty() : !has_ended[shard]) job.start(shard);
+  }
+  return kills;
+}
+
+TEST(ShardSimulation, RowsAreThoseOfOneUndisturbedShard) {
+  const std::uint64_t first = from_environment("PENSTOCK_CRASH_FIRST", 0);
+  const std::uint64_t seeds = from_environment("PENSTOCK_SHARD_SEEDS", 6 * kShardPrograms.size());
+  int kills = 0;
+  for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    const LoggedProblems log;
+    const ShardProgram& chosen = kShardPrograms[seed % kShardPrograms.size()];
+    SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed) + ", " + chosen.name);
+    std::mt19937_64 random(seed);
+    const ParcelInputs inputs{random_parcels(random), random_parcels(random)};
+    const auto program = [&, max_rows = random() % 3 == 0 ? 8 : 100'000](ShardCopy& copy) {
+      copy.write(chosen.build(copy.read(inputs[0]), copy, inputs[1]), max_rows);
+    };
+    std::vector<std::string> expected;
+    {
+      ShardedJob one(1, program);
+      one.start_all();
+      ASSERT_TRUE(one.advance(20s));
+      expected = one.rows();
+      ASSERT_FALSE(expected.empty());
+    }
+
+    ShardedJob job(2 + random() % 3, program);
+    job.options.every = std::chrono::milliseconds(20 + random() % 60);
+    if (random() % 3 != 0) {
+      detail::mail_limits() = {.letter = 30 + random() % 150,
+                               .until_snapshot = 200 + random() % 2000,
+                               .uncommitted = 300 + random() % 3000,
+                               .unread = 2000 + random() % 6000,
+                               .read_ahead = random() % 3000,
+                               .lead = random() % 3000};
+    }
+    kills += disturb_shards(job, random);
+    EXPECT_TRUE(job.advance(20s)) << log.text;
+    EXPECT_EQ(job.rows(), expected) << log.text;
+  }
+  std::cout << seeds << " seeds, " << kills << " kills\n";
+  EXPECT_GT(kills, 0);
+}
+
+}  // namespace
+}  // namespace penstock::persist_tests
