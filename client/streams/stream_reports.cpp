@@ -127,6 +127,16 @@ void encode(const detail::SnapshotReport& from, detail::NodeMeter::Clock::time_p
   }
 }
 
+void add_mail(const std::vector<detail::NodeReport>& nodes, v1::CopiesReport& to) {
+  for (const detail::NodeReport& node : nodes) {
+    if (!node.mail) continue;
+    v1::CopiesReport::Mail& all = *to.mutable_mail();
+    all.set_incoming_bytes(all.incoming_bytes() + node.mail->incoming_bytes);
+    all.set_outgoing_bytes(all.outgoing_bytes() + node.mail->outgoing_bytes);
+    if (node.mail->awaited_shard && all.awaited() == 0) all.set_awaited(1 + *node.mail->awaited_shard);
+  }
+}
+
 v1::StreamReport encode(const detail::GraphReport& from) {
   const auto now = detail::NodeMeter::Clock::now();
   v1::StreamReport to;
@@ -136,6 +146,7 @@ v1::StreamReport encode(const detail::GraphReport& from) {
   encode(from.rows_of_removed_nodes, *to.mutable_removed_rows());
   to.set_has_partial_rows(from.has_partial_rows);
   if (from.snapshot) encode(*from.snapshot, now, *to.mutable_snapshot());
+  if (to.snapshot().has_copies()) add_mail(from.nodes, *to.mutable_snapshot()->mutable_copies());
   for (const detail::NodeReport& node : from.nodes) encode(node, now, *to.add_nodes());
   for (const detail::Description::Edge& edge : from.edges) {
     v1::StreamReport::Edge& message = *to.add_edges();

@@ -246,6 +246,12 @@ struct StreamCopies {
   std::vector<Shard> shards = {};
   std::vector<std::string> standbys = {};
   std::string split_keys = {};
+  struct Mail {
+    std::uint64_t incoming_bytes;
+    std::uint64_t outgoing_bytes;
+    std::optional<std::size_t> awaited;  // a shard
+  };
+  std::optional<Mail> mail = {};
 };
 
 // The input that waits for a source.

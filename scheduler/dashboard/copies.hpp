@@ -23,6 +23,7 @@ std::vector<CopyGroup> copy_groups(const Snapshot& snapshot);
 // [{"name": "billing", "standbys": ["host:pid"], "problem": ..,      problem: names the shards that no copy runs, or null
 //   "split_keys": ..,                                                a warning about keys in two shards, or null
 //   "shards": [{"holder": "host:pid", "previous": .., "takeover": ..,             each may be null
+//               "mail": {"incoming": .., "outgoing": .., "awaited": ..},          only with an exchange; bytes, and a shard or null
 //               "stream": {"row": .., "in": .., "words": .., "is_held_up": ..}}]}]
 nlohmann::json copies_json(const Snapshot& snapshot);
 

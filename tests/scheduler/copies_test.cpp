@@ -71,6 +71,15 @@ TEST_F(CopiesOfAStream, AreShownTogetherWithTheShardsThatNoCopyRuns) {
   EXPECT_THAT(metrics_text(all(), {}), HasSubstr("penstock_standbys{name=\"billing\"} 1\n"));
 }
 
+TEST_F(CopiesOfAStream, ShowTheirWaitingMailAndTheShardThatTheyWaitFor) {
+  StreamReport waiting = shard(1, {"", "a"});
+  waiting.copies->mail = StreamCopies::Mail{10, 20, 0};
+  report(1, waiting);
+  nlohmann::json shards = page()["copies"][0]["shards"];
+  EXPECT_EQ(shards[1]["mail"].dump(), R"({"awaited":0,"incoming":10,"outgoing":20})");
+  EXPECT_FALSE(shards[0].contains("mail"));
+}
+
 TEST_F(CopiesOfAStream, OnlyTheSuccessorOfAShardEndsItsAlarm) {
   report(1, shard(0, {"a", "b"}));
   report(2, shard(1, {"a", "b"}));

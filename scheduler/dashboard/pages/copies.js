@@ -1,11 +1,11 @@
 // The shards of a stream that has its state in PostgreSQL, with their standbys and their last takeovers.
 
 import {card, keep_list, make, set, set_text} from "./dom.js";
-import {ago, counted, rate} from "./words.js";
+import {ago, bytes, counted, rate} from "./words.js";
 
 /**
  * An entry of "copies": see copies.hpp.
- * @typedef {{holder: ?string, previous: ?string, takeover: ?number,
+ * @typedef {{holder: ?string, previous: ?string, takeover: ?number, mail?: {incoming: number, outgoing: number, awaited: ?number},
  *            stream: ?{row: string, in: number, words: string, is_held_up: boolean}}} Shard
  * @typedef {{name: string, standbys: string[], split_keys: ?string, shards: Shard[]}} Copies
  */
@@ -21,29 +21,35 @@ export function shard_words({shard}) {
 /** @param {{index: number}} shard */
 function shard_row({index}) {
   const [copy, pill, taken, last] = [make("a"), make("span"), make("td", "r wide-only"), make("td", "wrap quiet")];
+  const letters = make("td", "wrap");
   /** @param {Shard & {now: number}} shard */
-  const update = ({holder, previous, takeover, stream, now}) => {
+  const update = ({holder, previous, takeover, mail, stream, now}) => {
+    const awaited = mail?.awaited ?? null;
+    set_text(letters, mail ? `${bytes(mail.incoming)} in, ${bytes(mail.outgoing)} out` : "");
     set_text(copy, holder ?? "–");
     set(copy, "href", stream && "#/streams/" + stream.row);
-    set(pill, "class", "pill " + (!holder ? "bad" : stream?.is_held_up ? "warn" : "good"));
-    set_text(pill, holder ? stream?.words ?? "runs" : "no copy");
+    set(pill, "class", "pill " + (!holder ? "bad" : awaited !== null || stream?.is_held_up ? "warn" : "good"));
+    set_text(pill, !holder ? "no copy" : awaited !== null ? `waits for shard ${awaited}` : stream?.words ?? "runs");
     set_text(taken, stream ? rate(stream.in) : "–");
     set_text(last, takeover === null ? "none" : ago(now - takeover) + (previous ? ", from " + previous : ""));
   };
-  return Object.assign(make("tr", "", make("td", "", String(index)), make("td", "wrap", copy), make("td", "", pill), taken, last), {update});
+  return Object.assign(make("tr", "", make("td", "", String(index)), make("td", "wrap", copy), make("td", "", pill), taken, last, letters),
+                       {update});
 }
 
 /** @param {Copies} copies */
 function copies_card({name}) {
   const [rows, waiting, warning] = [make("tbody"), make("p", "standbys"), make("p", "bad-text")];
+  const mail_title = make("th");
   const head = make("tr", "", ...["Shard", "Copy", "State"].map((title) => make("th", "", title)), make("th", "r wide-only", "In / s"),
-                    make("th", "", "Last takeover"));
+                    make("th", "", "Last takeover"), mail_title);
   const out = card("Copies of " + name, "", make("div", "scroll", make("table", "", make("thead", "", head), rows)), waiting, warning);
   /** @param {Copies & {now: number}} copies */
   const update = ({shards, standbys, split_keys, now}) => {
     set_text(out.note, `${counted(shards.length, "shard")}, ${counted(standbys.length, "standby")}`);
     keep_list(rows, shards.map((one, index) => ({...one, index, now})), (/** @type {{index: number}} */ one) => one.index, shard_row);
     set_text(waiting, standbys.length > 0 ? "Standbys: " + standbys.join(", ") : "No standby waits to take over.");
+    set_text(mail_title, shards.some((one) => one.mail) ? "Waiting mail" : "");
     set_text(warning, split_keys ?? "");
     warning.hidden = !split_keys;
   };
