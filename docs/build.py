@@ -35,7 +35,7 @@ GROUPS = {
     "Transform": "map map_async map_blocking map_batches starmap pluck flatten concat accumulate scan keyed_accumulate keyed_process frequencies",
     "Filter": "filter remove unique slice take_until",
     "Windows": "window sliding_window partition partition_unique timed_window timed_window_unique collect",
-    "Time and flow": "buffer rate_limit delay latest debounce throttle",
+    "Time and flow": "buffer rate_limit delay latest debounce throttle exchange",
     "Joins": "zip zip_latest combine_latest look_up union_with",
     "Sources": "from_iterable from_coroutine from_periodic from_queue filenames",
     "Sinks": "sink sink_to_vector sink_to_textfile",

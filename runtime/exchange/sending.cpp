@@ -31,9 +31,10 @@ void Exchange::send_partials() {
   limit_input();
 }
 
-// Another exchange may have paused the same sources.
+// After a signal, the next run may find more input. And another exchange may have paused the same sources.
 SenderStatus Exchange::status() const {
-  if (has_input_ended_) return {node_.watermark_, SenderStatus::kHasEnded | (has_left_ ? SenderStatus::kHasLeft : 0)};
+  if (has_left_ || (has_input_ended_ && !node_.life()->is_interrupted()))
+    return {node_.watermark_, SenderStatus::kHasEnded | (has_left_ ? SenderStatus::kHasLeft : 0)};
   const auto pauses_this = [this](const Exchange* other) { return other != this && other->is_full_; };
   return {node_.watermark_, std::ranges::any_of(all_, pauses_this) ? SenderStatus::kIsFull : 0};
 }

@@ -60,7 +60,8 @@ nlohmann::json shard_json(const StreamCopies::Shard& shard, const StreamSnapshot
                    {"words", stream->verdict.words},
                    {"is_held_up", stream->verdict.is_held_up()}};
   if (const auto& mail = stream->copies->mail) {
-    out["mail"] = {{"incoming", mail->incoming_bytes}, {"outgoing", mail->outgoing_bytes},
+    out["mail"] = {{"incoming", mail->incoming_bytes},
+                   {"outgoing", mail->outgoing_bytes},
                    {"awaited", mail->awaited ? nlohmann::json(*mail->awaited) : nlohmann::json()}};
   }
   return out;

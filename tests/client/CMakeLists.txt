@@ -10,7 +10,7 @@ penstock_test(client_test LABEL integration BUSY COST 100
 
 # A separate program, because persist() changes when file sinks truncate.
 if(TARGET penstock::persist)
-  penstock_test(distributed_persist_test LABEL integration BUSY SOURCES distributed_persist_test.cpp distributed_snapshots_test.cpp early_end_test.cpp ../support/cluster_main.cpp
+  penstock_test(distributed_persist_test LABEL integration BUSY SOURCES distributed_exchange_test.cpp distributed_persist_test.cpp distributed_snapshots_test.cpp early_end_test.cpp ../support/cluster_main.cpp
                 LIBRARIES penstock::penstock penstock::persist)
   target_compile_definitions(distributed_persist_test PRIVATE
                              PERSIST_SAMPLES="${PROJECT_SOURCE_DIR}/tests/runtime/persist/samples")

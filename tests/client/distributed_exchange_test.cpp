@@ -39,7 +39,7 @@ TEST(DistributedExchange, WorkersRunTheFunctionsBeforeAndAfterIt) {
     std::ofstream out("in/" + std::to_string(file));
     for (int number = 0; number < 300; ++number) out << number << '\n';
   }
-  const Client client = Client::local({.workers = 1, .processes = false});
+  const Client client = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 1, .dashboard = false});
   for (const bool folds : {true, false}) {
     MemoryServer server;
     auto other = std::async(std::launch::async, [&] { return counts_of_shard(client, 1, folds); });

@@ -26,6 +26,7 @@ constexpr auto print = [](const auto&) {};
 constexpr auto store = print;
 
 void windows(const Hits& hits) {
+  hits.event_time(&Hit::time).exchange(&Hit::url).named("by_url").tumbling(1min).by(&Hit::url).count().sink(print);
   hits.event_time(&Hit::time, {.max_delay = 10s, .idle_after = 30s}).tumbling(1min).by(&Hit::url).count().sink(print);
 
   using penstock::of_window;

@@ -10,6 +10,7 @@
 namespace penstock::persist_tests {
 namespace {
 
+using matchers::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 

@@ -19,6 +19,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SIMULATION = ("persist_test", "CrashSimulation.*-*Fate*:*Committed*")
 COMMITS = ("persist_test", "CrashSimulation.Committed*")
+SHARDS = ("persist_test", "ShardSimulation.*")
 JOURNAL = ("durable_sources_test", "JournalOnDisk.*")
 LEASE = ("rolled_test", "*Lease")
 FATES = ("persist_test", "CrashSimulation.*Fate*")
@@ -96,6 +97,16 @@ FAULTS = [
     Fault("a folder source continues a begun file", "runtime/sources/folder/file_ledger.cpp",
           "saved.text(file.place.notes);",
           "saved.text(file.place.notes);\nif (saved.is_loading()) file.records = 0, file.place = {};", COMMITS),
+    Fault("mail stays with its sender until a snapshot is durable", "runtime/exchange/exchange.cpp",
+          "if (fate == OpenSnapshot::Fate::kDurable)", "", SHARDS),
+    Fault("mail continues within a letter after a restart", "runtime/exchange/incoming_mail.cpp",
+          "channel.taken, channel.offset,", "channel.taken,", SHARDS),
+    Fault("mail has the watermark of the slowest shard", "runtime/exchange/incoming_mail.cpp",
+          "return sender ? channels_", "return false ? channels_", SHARDS),
+    Fault("mail has no watermark before its partial results", "runtime/exchange/sending.cpp",
+          "node_.may_fold_ ? folded_since_ :", "", SHARDS),
+    Fault("mail ends only after all shards", "runtime/exchange/exchange.cpp",
+          "if (incoming_.open_sender() || ", "if (", SHARDS),
     Fault("a journal keeps the messages that no snapshot has", "runtime/connectors/journal/journal_files.cpp",
           ": head_.end) <= position)", ": head_.end) <= position + 1)", JOURNAL),
     Fault("a lease in doubt allows no output", "runtime/state/lease.cpp", "if (!is_certain())", "if (false)", LEASE),

@@ -12,4 +12,4 @@ cmake --build "$build" --target persist_test
 [ ! -w /dev/shm ] || export TMPDIR=/dev/shm  # so that no snapshot waits for a disk
 each=$((seeds < 1000 ? seeds : 1000))
 seq 0 "$each" "$((seeds - 1))" | xargs -P "$(nproc)" -I {} env PENSTOCK_CRASH_FIRST={} PENSTOCK_CRASH_SEEDS="$each" \
-  "$build/tests/runtime/persist_test" --gtest_filter='CrashSimulation.*' --gtest_brief=1
+  PENSTOCK_SHARD_SEEDS="$each" "$build/tests/runtime/persist_test" --gtest_filter='CrashSimulation.*:ShardSimulation.*' --gtest_brief=1
