@@ -17,6 +17,26 @@
 
 namespace penstock::detail {
 
+namespace {
+
+bool carries_no_table(const GraphEdge& edge) { return !edge.from.facts().replaces_rows; }
+
+bool waits_for_watermarks(const NodePtr& node) {
+  NodeReport report;
+  const MutexLock lock(shape_mutex());
+  node->report(report);
+  return report.time.has_value();
+}
+
+}  // namespace
+
+bool has_finite_elements(NodeBase& node) {
+  return std::ranges::all_of(walk_and_pin({&node}, Direction::kUp, carries_no_table), [](const NodePtr& each) {
+    const auto* const source = dynamic_cast<SourceControl*>(each.get());
+    return source != nullptr ? source->is_finite() : !upstreams_of(*each).empty();
+  });
+}
+
 Exchange* exchange_of(const NodeBase& node) {
   const auto* const found = dynamic_cast<const ExchangeNode*>(&node);
   return found != nullptr ? found->exchange() : nullptr;
@@ -36,15 +56,17 @@ Exchange::Exchange(ExchangeNode& node, std::size_t shards)
       outgoing_(shards),
       incoming_(shards) {}
 
-void Exchange::fold_for(const NodeBase& window, const std::string& signature) {
-  if (!node_.partials_ || !node_.partials_->are_for(window)) return;
+bool Exchange::fold_for(const NodeBase& window, const std::string& signature) {
+  if (!node_.partials_ || !node_.partials_->are_for(window)) return false;
   partial_signature_ = Checksum().add(window.kind()).add(signature).all_bits();
   node_.may_fold_ = !node_.partials_->window_needs_elements();
+  return true;
 }
 
 void Exchange::open(std::shared_ptr<MailReader> reader, std::size_t shard, Duration takeover_after) {
   reader_ = std::move(reader);
   shard_ = shard;
+  node_.earlier_watermark_ = passed_;
   awaits_absent_until_ = node_.loop()->now() + takeover_after;
   note_positions(reader_->mailbox->look(channel_));
   survey_graph();
@@ -55,14 +77,13 @@ void Exchange::survey_graph() {
     const auto* const source = dynamic_cast<SourceControl*>(&root);
     return source != nullptr ? source->pace() : nullptr;
   };
-  const auto is_no_table = [](const GraphEdge& edge) { return !edge.from.facts().replaces_rows; };
   const auto is_local = [&](const GraphEdge& edge) {
-    return is_no_table(edge) && (&edge.inlet.node() == &node_ || exchange_of(edge.inlet.node()) == nullptr);
+    return carries_no_table(edge) && (&edge.inlet.node() == &node_ || exchange_of(edge.inlet.node()) == nullptr);
   };
   for (const NodePtr& each : node_.graph()->nodes()) {
     if (Exchange* const other = exchange_of(*each)) all_.push_back(other);
   }
-  for (const NodePtr& each : walk_and_pin({&node_}, Direction::kUp, is_no_table)) {
+  for (const NodePtr& each : walk_and_pin({&node_}, Direction::kUp, carries_no_table)) {
     if (upstreams_of(*each).empty()) roots_.push_back(each.get());
     if (auto pace = pace_of_root(*each)) paces_.push_back(std::move(pace));
   }
@@ -75,6 +96,10 @@ void Exchange::survey_graph() {
     if (clock != nullptr && clock->loop() == node_.loop() && !has_finite_input(*clock)) clocks_.emplace_back(*clock);
   }
   takes_emits_ = is_fed_by_emit(node_);
+  if (has_finite_elements(node_)) incoming_.note_finite_input();
+  // An earlier exchange has aligned the shards already, and a second wait could close a circle.
+  aligns_senders_ = feeders_.empty() && std::ranges::any_of(walk_and_pin({&node_}, Direction::kDown, carries_elements),
+                                                            waits_for_watermarks);
 }
 
 GraphSaving& Exchange::snapshots() const { return node_.saving()->graph(); }
@@ -115,7 +140,7 @@ void Exchange::dismantle() {
 
 void Exchange::tick() {
   using std::chrono::milliseconds;
-  if (has_ended_) return;
+  if (!is_listening()) return;
   const bool is_urgent = end_ || is_full_ || is_draining();
   const Duration pause =
       std::clamp<Duration>(snapshots().period() / 10, milliseconds{2}, milliseconds{is_urgent ? 50 : 250});
@@ -130,7 +155,7 @@ void Exchange::tick() {
 }
 
 void Exchange::step() {
-  if (has_ended_) return;
+  if (has_ended_) return skip_empty_letters();
   limit_input();
   if (node_.life()->is_interrupted()) return end_.reset();  // the next run continues
   if (snapshots().is_cut_short()) {
@@ -213,6 +238,9 @@ void Exchange::pass_end() {
 }
 
 std::optional<Exchange::Wait> Exchange::find_wait() const {
+  const std::optional<std::size_t> reader = outgoing_.slowest_reader();
+  if (reader && incoming_.has_left(*reader))
+    return Wait{*reader, "which has not read its mail, and must start again because its exchange has ended"};
   // In a healthy stream, the shards take their snapshots at different times.
   const Duration usual_lead = std::chrono::seconds{5} + snapshots().period();
   const std::optional<std::size_t> slowest = incoming_.slowest();
@@ -220,7 +248,6 @@ std::optional<Exchange::Wait> Exchange::find_wait() const {
     return Wait{*slowest, "whose watermark is behind"};
   const std::optional<std::size_t> open = incoming_.open_sender();
   if (has_input_ended_ && open) return Wait{*open, "whose input has not ended"};
-  const std::optional<std::size_t> reader = outgoing_.slowest_reader();
   if (reader && (is_full_ || has_input_ended_)) return Wait{*reader, "which has not read its mail"};
   return std::nullopt;
 }

@@ -47,8 +47,9 @@ class Exchange {
 
   // ---- for persist(), in this order ----
 
-  // For a node that is the only one after the exchange. `signature` describes its state.
-  void fold_for(const NodeBase& window, const std::string& signature);
+  // For a node that is the only one after the exchange. `signature` describes its state. Returns whether it can get
+  // partial results.
+  bool fold_for(const NodeBase& window, const std::string& signature);
   // After the state was loaded. Throws Error if it does not fit those of the other shards.
   void open(std::shared_ptr<MailReader> reader, std::size_t shard, Duration takeover_after);
 
@@ -104,6 +105,8 @@ class Exchange {
   void take(Answer& answer);
   void note_positions(MailPositions positions);
   [[noreturn]] void refuse_channel(std::size_t shard) const;
+  bool is_listening() const;
+  void skip_empty_letters();
   bool may_deliver();
   bool deliver_next();
   void deliver_records(const IncomingMail::Reading& reading);
@@ -124,6 +127,7 @@ class Exchange {
   std::list<QuietClock> clocks_;
   bool takes_emits_ = false;
   bool feeds_exchange_ = false;
+  bool aligns_senders_ = false;  // the mail of those that are far ahead waits
 
   OutgoingMail outgoing_;
   EventNanos folded_since_ = kUntimed;  // the watermark before all partial results that are not sent yet
@@ -161,6 +165,8 @@ class Exchange {
 
 // Null unless the node is an exchange between several shards.
 Exchange* exchange_of(const NodeBase& node);
+// Whether only finite sources feed the node. The tables of look_up() do not count.
+bool has_finite_elements(NodeBase& node);
 // Whether the graph has such an exchange that has not ended.
 bool awaits_other_shards(Graph& graph);
 

@@ -26,7 +26,7 @@ bool PartialResults::drops_as_late(const Span& span, Duration lateness) const {
 }
 
 ExchangeNode::ExchangeNode(const NodeContext& context, bool has_key)
-    : NodeBase(context, Stateless{"exchange"}, {Role::kBuffer, ElementUse::kPasses}), has_key_(has_key) {}
+    : NodeBase(context, Stateless{kKind}, {Role::kBuffer, ElementUse::kPasses}), has_key_(has_key) {}
 
 ExchangeNode::~ExchangeNode() = default;
 

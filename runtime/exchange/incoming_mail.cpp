@@ -79,7 +79,7 @@ void IncomingMail::advance(std::size_t sender, std::size_t bytes) {
 std::optional<std::size_t> IncomingMail::slowest() const {
   std::optional<std::size_t> found;
   for (std::size_t i = 0; i < channels_.size(); ++i) {
-    if (!channels_[i].is_open() && !channels_[i].is_absent()) continue;
+    if (is_finite_ && !channels_[i].is_open() && !channels_[i].is_absent()) continue;
     if (!found || channels_[i].status.watermark < channels_[*found].status.watermark) found = i;
   }
   return found;

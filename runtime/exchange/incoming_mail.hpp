@@ -19,6 +19,9 @@ class IncomingMail {
  public:
   explicit IncomingMail(std::size_t shards) : channels_(shards) {}
 
+  // Without it, a sender that has ended still holds the watermark back: it was only stopped, and its input goes on.
+  void note_finite_input() { is_finite_ = true; }
+
   // ---- from the mailbox ----
 
   // The positions of the letters for which there is room.
@@ -54,6 +57,7 @@ class IncomingMail {
   std::optional<std::size_t> open_sender() const;
   // Whether a sender has left before this run began, and has not come back.
   bool has_absent_sender() const;
+  bool has_left(std::size_t sender) const { return channels_[sender].status.has(SenderStatus::kHasLeft); }
 
   std::vector<std::uint64_t> taken() const;
   // In bytes.
@@ -83,6 +87,7 @@ class IncomingMail {
   const MailLimits limits_ = mail_limits();
   std::vector<Channel> channels_;
   std::uint64_t unsaved_ = 0;
+  bool is_finite_ = false;
 };
 
 }  // namespace penstock::detail

@@ -52,6 +52,13 @@ std::uint64_t OutgoingMail::unread() const {
   return bytes;
 }
 
+// A shard that has left has taken all records, but never takes the empty letters that follow them.
+bool OutgoingMail::is_full() const {
+  std::uint64_t bytes = 0;
+  for (const Channel& channel : channels_) bytes += channel.taken < channel.end_of_records ? channel.unread() : 0;
+  return uncommitted_ >= limits_.uncommitted || bytes >= limits_.unread;
+}
+
 std::optional<std::size_t> OutgoingMail::slowest_reader() const {
   std::optional<std::size_t> slowest;
   for (std::size_t i = 0; i < channels_.size(); ++i) {

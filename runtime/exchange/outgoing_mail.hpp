@@ -33,7 +33,7 @@ class OutgoingMail {
   // In bytes.
   std::uint64_t unsaved() const { return unsaved_; }
   std::uint64_t unread() const;
-  bool is_full() const { return uncommitted_ >= limits_.uncommitted || unread() >= limits_.unread; }
+  bool is_full() const;
   // Of the shards that have not taken all records, the one with the most unread mail.
   std::optional<std::size_t> slowest_reader() const;
 

@@ -18,8 +18,16 @@ struct Exchange::Answer {
   std::vector<Letter> letters = {};
 };
 
+// Another input may keep the graph running, while restarted shards repeat their ends. A reshard waits for these letters.
+bool Exchange::is_listening() const { return !has_ended_ || (has_left_ && any_source_runs(*node_.graph())); }
+
+void Exchange::skip_empty_letters() {
+  for (auto next = incoming_.next(true); next && next->records.empty(); next = incoming_.next(true))
+    incoming_.advance(next->sender, 0);
+}
+
 void Exchange::poll() {
-  if (is_polling_ || has_ended_ || is_stopping()) return;
+  if (is_polling_ || !is_listening() || is_stopping()) return;
   is_polling_ = true;
   const auto answer = std::make_shared<Answer>(Answer{incoming_.wanted()});
   const auto ask = [answer, mailbox = reader_->mailbox, channel = channel_] {
@@ -30,7 +38,7 @@ void Exchange::poll() {
   };
   const auto then = [this, answer](const std::exception_ptr& error) {
     is_polling_ = false;
-    if (has_ended_) return;
+    if (!is_listening()) return;
     if (!std::exchange(is_in_outage_, is_outage(error)) && is_in_outage_)
       log(LogLevel::kWarning, "persist",
           "'" + node_.name() + "' waits for the end of an outage: " + text_of_cause(error));
@@ -95,7 +103,7 @@ bool Exchange::deliver_next() {
     wait_for(std::move(delivery));
     return true;
   }
-  const std::optional<IncomingMail::Reading> reading = incoming_.next(is_draining());
+  const std::optional<IncomingMail::Reading> reading = incoming_.next(!aligns_senders_ || is_draining());
   if (reading) deliver_records(*reading);
   return reading.has_value();
 }

@@ -62,6 +62,9 @@ std::string problem_of_exchange(ExchangeNode& node, const Survey& survey) {
 std::string problem_after_exchange(NodeBase& node, const std::vector<Spread>& inputs, Spread all) {
   if (dynamic_cast<WatermarkMaker*>(&node) != nullptr && !(node.facts().needs_whole_input && has_finite_input(node)))
     return "comes after an exchange, so the elements of a slow shard would be late. Move it before exchange()";
+  if (node.facts().may_end_early && !has_finite_elements(node))
+    return "would end only one shard, which would then wait for the live input of the others. Use filter(), or one "
+           "shard";
   if (node.facts().may_end_early && (all & kByKey) != 0)
     return "would stop an input that other shards still need. Put an exchange() without a key before it";
   if (node.facts().replaces_rows)
@@ -85,10 +88,32 @@ void activate_exchange(NodePlan& plan, ExchangeNode& node, const Survey& survey,
   Exchange& exchange = node.activate(shards);
   plan.form.has_state = true;
   plan.form.slots = {{.signature = node.has_key() ? "key = yes" : "key = no", .is_setting = true}};
+  std::string partials = "none";
   if (const std::vector<NodePtr> next = downstreams_of(node); next.size() == 1) {
     const NodePlan& window = *std::ranges::find(survey.plans, next.front().get(), &NodePlan::node);
-    if (!window.is_meeting()) exchange.fold_for(*window.node, window.form.signature());
+    if (!window.is_meeting() && exchange.fold_for(*window.node, window.form.signature()))
+      partials = window.form.signature();
   }
+  // If shards could change these one by one, no program could read all of their mail.
+  for (std::string line : {"elements = " + node.element_signature(), "partial results = " + partials}) {
+    std::ranges::replace(line, '\n', ';');
+    plan.form.slots.push_back({.signature = std::move(line), .is_setting = true, .may_be_missing = true});
+  }
+}
+
+// Its mail has elements that the sources are past.
+void check_mail_is_readable(const std::string& subject, const FileNodeHeader& stored, const Survey& survey,
+                            const PersistOptions& options) {
+  const auto reads_it = [&](const NodePlan& plan) {
+    const auto renames_it = [&](const Upgrade& each) { return each.from == stored.name && each.to == plan.name; };
+    return exchange_of(*plan.node) != nullptr && plan.form.signature().starts_with(stored.signature) &&
+           (plan.name == stored.name || std::ranges::any_of(options.upgrades, renames_it));
+  };
+  if (std::ranges::any_of(survey.plans, reads_it)) return;
+  throw Error(subject + ": the program could not read the mail of the exchange '" + stored.name +
+              "'. That node is gone, or its elements or the nodes directly after it have changed. If it only has a new "
+              "name, add renamed() to .upgrades. Otherwise run the old program in all shards, and empty the mail with "
+              "`penstock state reshard --force` before you start this one");
 }
 
 void mark_exchanged_sources(Survey& survey) {
@@ -145,6 +170,10 @@ std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server
 
 void check_exchanges_continue(const std::string& subject, const Survey& survey, const StoredState& stored,
                               const PersistOptions& options, bool starts_afresh) {
+  for (const StoredNode& node : stored.nodes) {
+    if (stored.number > 0 && node.header.kind == ExchangeNode::kKind)
+      check_mail_is_readable(subject, node.header, survey, options);
+  }
   for (const NodePlan& plan : survey.plans) {
     if (exchange_of(*plan.node) == nullptr) continue;
     const auto node =

@@ -125,13 +125,112 @@ TEST_F(ExchangeMail, TheMailOfAShardThatIsFarAheadStaysOnTheServer) {
   input.is_finite = false;
   add(0, 0, 1000);
   add(1, 0, 30);
-  use(elements);
+  use([](const Parcels& in) {
+    Parcels routed = elements(in);
+    sums_by_key(routed.tumbling(100ms));
+    return routed;
+  });
   job.start_all();
   job.advance(2s);
   EXPECT_LT(job.rows().size(), 150U);
   add(1, 1000, 1001);
   job.advance(1s);
   EXPECT_EQ(job.rows().size(), 1031U);
+}
+
+TEST_F(ExchangeMail, ASilentShardDoesNotStopNodesThatNeedNoWatermark) {
+  detail::mail_limits() = {.letter = 100, .lead = 500};
+  input.is_finite = false;
+  add(0, 0, 200);
+  use(elements);
+  job.start_all();
+  job.advance(1s);
+  EXPECT_EQ(job.rows().size(), 200U);
+}
+
+TEST_F(ExchangeMail, AClosedLiveInputStillHoldsTheWatermarkBack) {
+  input.is_finite = false;
+  add(0, 0, 130);
+  job.start_all();
+  job.copies[1]->sources[0].stop();
+  job.copies[1]->sources[0].async_close([](const std::exception_ptr& /*error*/) {});
+  job.copies[1]->loop.advance(200ms);
+  job.advance(1s);
+  add(1, 90, 130);
+  job.start(1);
+  job.advance(1s);
+  EXPECT_THAT(job.rows(), ElementsAre("100 0 110"));
+}
+
+TEST_F(ExchangeMail, AnEarlyEndInOneShardNeedsAFiniteInput) {
+  const auto few = [](const Parcels& in) { return in.exchange().named("all").slice(0, 3).named("few"); };
+  add(0, 0, 400);
+  add(1, 0, 400);
+  input.is_finite = false;
+  EXPECT_THAT(refusal(few), HasSubstr("would end only one shard"));
+  input.is_finite = true;
+  job.start(1);
+  job.advance(1s);
+  job.start(0);
+  EXPECT_EQ(run(job.copies[0]->sources[0]), 0);
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_EQ(job.rows().size(), 3U);
+}
+
+TEST_F(ExchangeMail, AnEndedExchangeBesideALiveInputLeavesNoMail) {
+  const ParcelInput live{.is_finite = false};
+  add(0, 0, 8, 8);
+  job.program = [&](ShardCopy& copy) {
+    const Parcels finite = exchanged_parcels(copy.read(input));
+    copy.write(finite.union_with(exchanged_parcels(copy.read(live), "live")).named("both"));
+  };
+  job.start_all();
+  job.advance(1s);
+  job.start(0);
+  job.advance(2s);
+  EXPECT_EQ(job.rows().size(), 8U);
+  EXPECT_EQ(job.server.waiting_bytes(), 0U);
+  job.copies.clear();
+}
+
+TEST_F(ExchangeMail, ALateElementOfAFurtherRunDoesNotTakeItsSessionAlong) {
+  use([](const Parcels& in) { return sums_by_key(exchanged_parcels(timed_parcels(in)).session(5ms)); });
+  for (const std::size_t shard : {0U, 1U}) {
+    shard == 0 ? add(0, 120, 121) : add(1, 99, 110);
+    job.start_all();
+    ASSERT_TRUE(job.advance(2s));
+  }
+  EXPECT_THAT(job.rows(), ElementsAre("114 0 10", "125 0 1"));
+}
+
+TEST_F(ExchangeMail, AProgramThatCouldNotReadTheMailIsRefusedButANewNameIsNot) {
+  add(0, 0, 100, 5);
+  job.start(0);
+  job.advance(1s);
+  const auto unfolded = [](const Parcels& in) { return sums_by_key(elements(in).tumbling(100ms)); };
+  const auto with_new_name = [](const Parcels& in) {
+    return sums_by_key(exchanged_parcels(timed_parcels(in), "new").tumbling(100ms));
+  };
+  EXPECT_THAT(refusal(unfolded), HasSubstr("could not read the mail of the exchange 'by_key'"));
+  job.options.forget = {"by_key"};
+  EXPECT_THAT(refusal(with_new_name), HasSubstr("could not read the mail of the exchange 'by_key'"));
+  job.options.forget = {};
+  use(windows);
+  job.start(1);
+  use(with_new_name);
+  job.options.upgrades = {renamed("by_key", "new")};
+  job.start_all();
+  EXPECT_TRUE(job.advance(2s));
+  EXPECT_EQ(job.rows().size(), 5U);
+}
+
+TEST_F(ExchangeMail, EmptyLettersToAShardThatHasLeftPauseNothing) {
+  detail::mail_limits() = {.unread = 1000};
+  add(0, 0, 8, 8);
+  use([](const Parcels& in) { return exchanged_parcels(exchanged_parcels(in), "again"); });
+  job.start_all();
+  for (int run = 0; run < 5; ++run, job.start(0)) ASSERT_TRUE(job.advance(3s));
+  EXPECT_EQ(job.rows().size(), 8U);
 }
 
 TEST_F(ExchangeMail, AnIdleShardFollowsTheOthersOnlyWhileItRuns) {
@@ -261,18 +360,16 @@ TEST_F(ExchangeMail, DamagedOrMissingMailStopsTheShard) {
   }
 }
 
-TEST_F(ExchangeMail, MailOfAnotherProgramIsRefusedAndStays) {
+TEST_F(ExchangeMail, ANewShardWithAnotherProgramLeavesTheMailAlone) {
   add(0, 0, 100, 5);
   job.start(0);
   job.advance(1s);
+  const auto letters = job.server.mail[{"by_key", 0, 1}];
   use([](const Parcels& in) { return sums_by_key(elements(in).tumbling(100ms)); });
   job.start(1);
   job.advance(1s);
   EXPECT_THAT(job.copies[1]->errors, HasSubstr("has sent mail that 'by_key' cannot read"));
-  use(windows);
-  job.start(1);
-  EXPECT_TRUE(job.advance(2s));
-  EXPECT_EQ(job.rows().size(), 5U);
+  EXPECT_EQ((job.server.mail[{"by_key", 0, 1}]), letters);
 }
 
 TEST_F(ExchangeMail, ATableThatEachShardReadsIsNotSent) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "runtime/connectors/postgres/state/binary_rows.hpp"
 #include "runtime/state/lease.hpp"
 
@@ -79,9 +80,7 @@ class PostgresMailbox final : public detail::Mailbox {
             address_of_mailbox(claim), [this] { return is_cancelled_.load(); }, [](Duration /*sent*/) {}) {}
 
   detail::MailPositions look(const std::string& node) override {
-    const Result rows = ask(std::string("SELECT peer.shard, sent[own.shard + 1], taken[own.shard + 1] FROM ") +
-                                kOwnAndPeers + "LEFT JOIN penstock_exchanges ON state = peer.id AND node = $2",
-                            {state_, node}, false);
+    const Result rows = ask("EXECUTE look(" + state_ + ", '" + absl::BytesToHexString(node) + "')", {}, false);
     if (PQntuples(rows.get()) == 0) throw Unavailable(session_.message("the state of this shard was replaced"));
     return positions_in(rows, shards_);
   }
@@ -109,16 +108,23 @@ class PostgresMailbox final : public detail::Mailbox {
     if (!lease_->is_held()) throw Unavailable(session_.message("this copy may have lost its lock"));
   }
 
+  // Planning each look would take most of the server's time in a quiet stream.
+  void connect() {
+    session_.open();
+    session_.run(std::string("SET jit = off; PREPARE look (int, text) AS SELECT peer.shard, sent[own.shard + 1], "
+                             "taken[own.shard + 1] FROM ") +
+                 kOwnAndPeers +
+                 "LEFT JOIN penstock_exchanges ON state = peer.id AND node = convert_from(decode($2, 'hex'), 'UTF8')");
+  }
+
   Result ask(const std::string& statement, const std::vector<std::string>& parameters, bool wants_binary) try {
     check_lease();
-    if (session_.socket() < 0) {
-      session_.open();
-      session_.run("SET jit = off");
-    }
+    if (session_.socket() < 0) connect();
     Result rows = session_.ask(statement, parameters, wants_binary);
     check_lease();
     return rows;
   } catch (const ServerError& error) {  // as for a snapshot
+    session_.close();
     throw Unavailable(error.what());
   }
 

@@ -56,6 +56,8 @@ class PartialResults {
 
 class ExchangeNode : public NodeBase {
  public:
+  static constexpr const char* kKind = "exchange";
+
   ExchangeNode(const NodeContext& context, bool has_key);
   ~ExchangeNode() override;
 
@@ -88,7 +90,8 @@ class ExchangeNode : public NodeBase {
   bool folds(const void* element, Delivery& delivery) {
     if (holds_emits_) [[unlikely]]
       hold(delivery);
-    return may_fold_ && delivery.event_time() >= watermark_ && partials_->add(element, delivery);
+    const EventNanos time = delivery.event_time();
+    return may_fold_ && time >= watermark_ && time >= earlier_watermark_ && partials_->add(element, delivery);
   }
   void input_ends(Delivery& delivery);
 
@@ -99,6 +102,7 @@ class ExchangeNode : public NodeBase {
   void hold(Delivery& delivery);
 
   const bool has_key_;
+  EventNanos earlier_watermark_ = kUntimed;  // of the output in the last run, which may be ahead of the input
   bool may_fold_ = false;
   bool holds_emits_ = false;
   EventNanos watermark_ = kUntimed;  // of the input
