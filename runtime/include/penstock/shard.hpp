@@ -1,6 +1,6 @@
 // Shard{index, count}: the share of an input that one copy of a program reads.
 //
-// from_kafka() divides its partitions, and the sources of folders divide their files. Shards exchange nothing. So all elements
+// from_kafka() divides its partitions, and the sources of folders divide their files. Without exchange(key), all elements
 // with one key must be in the partitions or files of one shard.
 //
 // Errors: a source throws Error unless 0 <= index < count. persist() throws Error if the state belongs to another shard.
