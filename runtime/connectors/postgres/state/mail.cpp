@@ -108,7 +108,7 @@ class PostgresMailbox final : public detail::Mailbox {
     if (!lease_->is_held()) throw Unavailable(session_.message("this copy may have lost its lock"));
   }
 
-  // Planning each look would take most of the server's time in a quiet stream.
+  // The look is prepared, because it runs several times in each snapshot interval.
   void connect() {
     session_.open();
     session_.run(std::string("SET jit = off; PREPARE look (int, text) AS SELECT peer.shard, sent[own.shard + 1], "
