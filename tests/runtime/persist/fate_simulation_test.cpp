@@ -7,7 +7,7 @@
 
 #include "tests/runtime/persist/fate_steps.hpp"
 
-namespace penstock::persist_tests {
+namespace penstock::persist_tests::fates {
 namespace {
 
 constexpr std::int64_t kParcels = 40;
@@ -222,4 +222,4 @@ TEST(CrashSimulation, EachElementHasOneFateOrTheProgramSaysWhyNot) {
 }
 
 }  // namespace
-}  // namespace penstock::persist_tests
+}  // namespace penstock::persist_tests::fates

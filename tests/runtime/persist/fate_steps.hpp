@@ -10,7 +10,7 @@
 
 #include "tests/runtime/persist/steps.hpp"
 
-namespace penstock::persist_tests {
+namespace penstock::persist_tests::fates {
 
 struct Parcel {
   std::int64_t id = 0;
@@ -188,4 +188,4 @@ inline const std::vector<FateStep> kFateSteps = {
 #undef STEP
 // clang-format on
 
-}  // namespace penstock::persist_tests
+}  // namespace penstock::persist_tests::fates
