@@ -99,11 +99,15 @@ int install_handler() {
   action.sa_sigaction = fill_mailbox;
   action.sa_flags = SA_SIGINFO | SA_RESTART | SA_ONSTACK;
   sigfillset(&action.sa_mask);
-  for (int signal = SIGRTMAX - 2; signal >= SIGRTMIN; --signal) {
+  const auto take = [&](int signal) {
     struct sigaction before {};
     sigaction(signal, nullptr, &before);
     const bool is_free = before.sa_handler == SIG_DFL || before.sa_sigaction == fill_mailbox;
-    if (is_free && sigaction(signal, &action, nullptr) == 0) return signal;
+    return is_free && sigaction(signal, &action, nullptr) == 0;
+  };
+  if (take(SIGURG)) return SIGURG;  // it is ignored by default, so the program survives if it resets all handlers
+  for (int signal = SIGRTMAX - 2; signal >= SIGRTMIN; --signal) {
+    if (take(signal)) return signal;
   }
   throw std::runtime_error("it uses all real-time signals. Leave one of them free");
 }

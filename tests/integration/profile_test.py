@@ -108,6 +108,11 @@ def profiles_without_disturbing_a_task(cluster):
     assert not api(cluster, "overview")["exits"], scheduler.log() + worker.log()
     for pid in program.pid, worker.children()[0]:
         wait_until(lambda pid=pid: not is_sampled(pid), "the end of the sampling thread")
+    program.kill()
+
+    program = start(cluster, "alone", "reset_handlers")
+    wait_until(lambda: "has replaced the handler" in command(cluster, ["--seconds", "1"]).stderr, "the reason")
+    assert program.process.poll() is None, program.log()
 
 
 def is_sampled(pid):

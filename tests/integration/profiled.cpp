@@ -17,8 +17,11 @@
 namespace {
 
 void run_stream(const std::optional<penstock::Client>& client, const std::string& name) {
-  const std::map<std::string, int (*)(int)> functions{
-      {"score", score}, {"watch_clock", watch_clock}, {"ask_server", ask_server}, {"be_difficult", be_difficult}};
+  const std::map<std::string, int (*)(int)> functions{{"score", score},
+                                                      {"watch_clock", watch_clock},
+                                                      {"ask_server", ask_server},
+                                                      {"be_difficult", be_difficult},
+                                                      {"reset_handlers", reset_handlers}};
   penstock::Stream<int> source;
   source.named(name);
   std::optional<penstock::Dashboard> dashboard;

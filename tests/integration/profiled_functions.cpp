@@ -126,7 +126,14 @@ int ask_server(int element) {
   return element;
 }
 
+int reset_handlers(int element) {
+  std::signal(SIGURG, SIG_DFL);
+  for (int signal = SIGRTMIN; signal <= SIGRTMAX; ++signal) std::signal(signal, SIG_DFL);
+  return score(element);
+}
+
 int be_difficult(int element) {
+  std::signal(SIGURG, [](int) { ++own_signals; });
   throw_often();
   allocate_often();
   load_often();
@@ -136,8 +143,8 @@ int be_difficult(int element) {
   mislead_unwinder();
   if (element % 4 == 0) start_small_thread();
   require(own_signals == 0, "a signal for the program's handler");
-  for (const int signal : {SIGPROF, SIGRTMAX - 2}) raise(signal);
-  require(own_signals.exchange(0) == 2, "the program's handler");
+  for (const int signal : {SIGPROF, SIGURG, SIGRTMAX - 2}) raise(signal);
+  require(own_signals.exchange(0) == 3, "the program's handler");
   return element;
 }
 
