@@ -139,8 +139,10 @@ RemoteStream RemoteStream::add_flatten(const StageSpec& items, BlockFunction::Ma
 }
 
 RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<std::string> start) const {
-  return after(futures().attach<RemoteAccumulateNode>(port_, stage_of(step), client_->options(), std::move(start),
-                                                      step.saved_signature));
+  RemoteStream states = after(futures().attach<RemoteAccumulateNode>(port_, stage_of(step), client_->options(),
+                                                                     std::move(start), step.saved_signature));
+  states.drops_ = drops_;  // its runs keep the empty values of filtered elements
+  return states;
 }
 
 void RemoteStream::reset_state(std::string state) const {
@@ -242,9 +244,11 @@ RemoteStream RemoteStream::add_keyed_accumulate(const StageSpec& key, const Stag
   const std::size_t max_keys = options.max_keys.at_least(1, "keyed_accumulate(): max_keys");
   Stage stage = stage_of(step);
   const RemoteStream keyed = add_map("key", key, kTransportNode);
-  return after(keyed.futures().attach<RemoteKeyedAccumulateNode>(
+  RemoteStream states = after(keyed.futures().attach<RemoteKeyedAccumulateNode>(
       port_, gate(), std::move(stage), client_->options(), std::move(start), max_keys,
       RemoteKeyedAccumulateNode::Signatures{key.saved_signature, step.saved_signature}));
+  states.drops_ = drops_;  // as in add_accumulate()
+  return states;
 }
 
 RemoteStream RemoteStream::add_unique(const StageSpec& key, const UniqueOptions& options) const {

@@ -74,6 +74,22 @@ TEST_F(ShortTasks, AreFilteredAndRetriedOneByOne) {
   for (int i = 0; i < 2000; ++i) ASSERT_EQ(out.values()[i], 2 * i + 1);
 }
 
+TEST_F(ShortTasks, StayFilteredAfterAnAccumulate) {
+  auto client = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 2, .dashboard = false});
+  const Stream<int> source;
+  // The items of flatten() travel as one run, also on a busy machine.
+  const auto odd = source.scatter(client).map([](int count) { return numbers(count); }).flatten().filter([](int x) {
+    return x % 2 == 1;
+  });
+  const auto add = [](int sum, int x) { return sum + x; };
+  const auto sums = odd.accumulate(add, 0).slice(1, 4).gather().sink_to_vector();
+  const auto keyed = odd.keyed_accumulate([](int x) { return x % 4; }, add, 0).slice(1, 4).gather().sink_to_vector();
+  source.emit(100);
+  source.drain();
+  EXPECT_EQ(sums.values(), (std::vector{4, 9, 16}));
+  EXPECT_EQ(keyed.values().size(), 3u);
+}
+
 TEST_F(ShortTasks, OneThatKillsItsWorkersHarmsNoOther) {
   auto client = Client::local({.workers = 2, .dashboard = false});
   const auto futures = client.map(
