@@ -61,6 +61,12 @@ StreamVerdict waits_for(const StreamSnapshot& stream, const StreamNode& node) {
                 ", whose functions run on workers, one call at a time for each key. Make them faster or the states "
                 "smaller. More workers help only if there are many keys."};
   }
+  // Only some calls of fast nodes are timed, so one that blocks may not show in `busy`.
+  if (node.after_gather && node.busy < 0.1) {
+    return {State::kWaitsForNode, node.id, "waits for " + node.name,
+            stream.name + " is limited by " + in_quotes(node.name) +
+                " or another node after gather(). Look for a call that blocks or waits there."};
+  }
   return {State::kWaitsForNode, node.id, "waits for " + node.name,
           stream.name + " is limited by " + in_quotes(node.name) + ", which is busy " + percent(node.busy) +
               " of the time on one thread. Make it faster, or run it on workers."};

@@ -77,6 +77,15 @@ TEST(Diagnosis, ASlowSinkFillsTheLimit) {
   EXPECT_THAT(verdict.text, HasSubstr("busy 97 % of the time"));
 }
 
+TEST(DiagnosisOfABlockedSink, ClaimsNoShareOfTheTime) {
+  StreamSnapshot stream;
+  stream.in_flight.threads = 1;
+  stream.in_flight.limit = stream.in_flight.used = stream.in_flight.ready = 10;
+  stream.nodes.emplace_back().name = "write";
+  stream.nodes.back().after_gather = true;
+  EXPECT_THAT(diagnose(stream).text, HasSubstr("'write' or another node after gather(). Look for a call that blocks"));
+}
+
 TEST(Diagnosis, AnotherStreamHasTheThread) {
   StreamSnapshot stream = calm_stream();
   stream.in_flight = {.used = 100, .limit = 100, .ready = 100, .threads = 4};
