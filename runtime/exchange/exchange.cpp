@@ -189,6 +189,7 @@ void Exchange::ask_for_snapshot() {
 
 void Exchange::fail(const std::exception_ptr& error) {
   if (snapshots().is_cut_short()) return;
+  note_rowless_error(node_);
   if (node_.meter() != nullptr) node_.meter()->failed(error);
   node_.graph()->report(error);
   snapshots().set_cut_short(true);

@@ -14,6 +14,7 @@
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/passage.hpp"
+#include "runtime/graph/row_counts.hpp"
 #include "runtime/graph/shortage.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -59,7 +60,7 @@ NodeBase::~NodeBase() {
 }
 
 NodeMeter& NodeBase::need_meter() {
-  if (meter() == nullptr) meter_ = new NodeMeter;
+  if (meter() == nullptr) meter_ = new NodeMeter(has_read_rows(*this));
   return *meter();
 }
 
@@ -229,6 +230,7 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
   const ElementOrigin origin = needs_origin ? origin_at(*this, delivery) : ElementOrigin();
   if (!is_skipped) note_error_origin(*this, error, origin);
   sample_failure(*this, error, element, delivery);
+  if (meter() != nullptr && !element.has_value() && is_error_of_input(*this, error)) note_rowless_error(*this);
   if (meter() != nullptr) meter()->failed(error, origin.text());
   if (ends_as_outage(*this, cause, error)) {
     delivery.token().mark_not_done();

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <iterator>
 
+#include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/sources/source_pace.hpp"
 #include "runtime/graph/source_node.hpp"
 #include "runtime/graph/walk.hpp"
 
@@ -22,6 +24,21 @@ RowCounts& RowCounts::operator+=(const RowCounts& more) {
 
 void note_unwritten(const NodeBase& sink, std::size_t elements) {
   if (NodeMeter* const meter = sink.meter()) meter->set_unwritten(elements);
+}
+
+void note_rowless_error(const NodeBase& node) {
+  if (NodeMeter* const meter = node.meter()) meter->add_rowless();
+}
+
+bool has_read_rows(const NodeBase& node) {
+  const auto* const source = dynamic_cast<const SourceControl*>(&node);
+  const auto pace = source != nullptr ? source->pace() : nullptr;
+  return pace && pace->elements() > 0;
+}
+
+bool is_error_of_input(const NodeBase& node, const std::exception_ptr& error) {
+  const auto* const source = dynamic_cast<const SourceControl*>(&node);
+  return source != nullptr && (source->has_failed() || is_outage(error));
 }
 
 bool sets_aside(NodeBase& node) {
@@ -57,7 +74,7 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
   const NodeFacts facts = node.facts();
   const auto taken = static_cast<std::int64_t>(report.figures.taken);
   const auto emitted = static_cast<std::int64_t>(report.figures.emitted);
-  RowCounts rows{.failed = static_cast<std::int64_t>(report.figures.failed)};
+  RowCounts rows{.failed = static_cast<std::int64_t>(report.figures.failed - report.figures.rowless)};
   if (report.time) rows.late = static_cast<std::int64_t>(report.time->late - report.time->raised);
   const std::int64_t accepted = taken - rows.failed - rows.late;
   if (dynamic_cast<OutletBase*>(&node) == nullptr || facts.role == Role::kSink) {
@@ -67,8 +84,7 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
   if (is_aside) return rows;  // its rows have counted as late or failed
   rows.filtered = report.rows.filtered;
   if (is_source(node)) {
-    // The error that has stopped a source is no row.
-    rows.read = emitted - taken + rows.failed - (report.has_failed && rows.failed > 0 ? 1 : 0);
+    rows.read = emitted - taken + rows.failed;
   } else if (facts.role == Role::kWindow) {
     rows.aggregated = accepted;
   } else if (facts.filters) {
@@ -90,12 +106,14 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
     if (const auto found = earlier.of_nodes.find(node.node.id); found != earlier.of_nodes.end()) rows += found->second;
     const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
     if (!is_aside) rows += {.waiting = node.rows.waiting + unwritten};
+    if (!is_aside && nodes[i]->facts().filters) rows += {.filtered = -unwritten};
     if (node.node.role == Role::kSink)
       rows += is_aside ? RowCounts{.set_aside = -unwritten} : RowCounts{.written = -unwritten};
     node.rows = rows;
   }
   report.rows_of_removed_nodes = earlier.of_removed_nodes;
-  report.has_partial_rows = earlier.is_partial || report.left_out > 0;
+  const auto began_late = [](const NodeBase* node) { return node->meter() != nullptr && node->meter()->began_late(); };
+  report.has_partial_rows = earlier.is_partial || report.left_out > 0 || std::ranges::any_of(nodes, began_late);
 }
 
 }  // namespace penstock::detail

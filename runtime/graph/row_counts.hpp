@@ -20,4 +20,9 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) P
 // Completes the counts in the report of these nodes.
 void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) PENSTOCK_REQUIRES(shape_mutex());
 
+// Whether the node is a source that has emitted elements. Nothing records the calls of emit().
+bool has_read_rows(const NodeBase& node);
+// Whether the node is a source, and the error is about its whole input instead of one row.
+bool is_error_of_input(const NodeBase& node, const std::exception_ptr& error);
+
 }  // namespace penstock::detail

@@ -100,7 +100,10 @@ void WriteBurst::write(std::vector<Waiting>::iterator position) {
     if (!lines.file->waiting_.empty()) lines.file->append("", "", Token(), 0, nullptr);
   } catch (...) {
     Delivery nobody;
-    if (lines.file->sink_ != nullptr) lines.file->sink_->give_up(std::current_exception(), {}, nobody);
+    if (lines.file->sink_ != nullptr) {
+      note_rowless_error(*lines.file->sink_);  // the lines still wait
+      lines.file->sink_->give_up(std::current_exception(), {}, nobody);
+    }
     if (error_) return;
     error_ = std::current_exception();
     failed_ = std::move(lines);

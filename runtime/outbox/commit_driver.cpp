@@ -106,6 +106,7 @@ void CommitDriver::note_failure(const std::exception_ptr& error) {
 void CommitDriver::halt(const std::exception_ptr& error) {
   phase_.on_halt();
   if (node_.saving() != nullptr) node_.saving()->graph().set_cut_short(true);
+  if (error) note_rowless_error(node_);
   if (error && node_.meter() != nullptr) node_.meter()->failed(error);
   if (error) node_.graph()->report(error);
   stopped_.stop_all(*node_.graph());

@@ -164,6 +164,7 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   void on_sources_changed() {
+    room_.note_rows();  // a Dashboard may have come after the loaded rows
     if (!any_source_runs(*node_.graph())) return;
     has_source_run_ = true;
     if (is_active() || node_.life()->is_interrupted()) return;

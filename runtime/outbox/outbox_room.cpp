@@ -39,8 +39,10 @@ void OutboxRoom::add_abandoned(std::size_t rows) {
 
 void OutboxRoom::resize(std::size_t size) {
   size_ = size;
-  note_unwritten(node_, size_ + abandoned_);
+  note_rows();
 }
+
+void OutboxRoom::note_rows() const { note_unwritten(node_, size_ + abandoned_); }
 
 void OutboxRoom::let_in(std::size_t elements) {
   free_ = elements;

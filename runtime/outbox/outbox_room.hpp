@@ -27,6 +27,8 @@ class OutboxRoom {
   // Releases the emits that wait, and does not make the next `elements` wait.
   void let_in(std::size_t elements);
   void stop_letting_in() { free_ = 0; }
+  // Tells the meter of the node how many rows wait.
+  void note_rows() const;
 
  private:
   void resize(std::size_t size);

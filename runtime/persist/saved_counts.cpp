@@ -99,8 +99,8 @@ void SavedCounts::cut_leaves(std::size_t index, Snapshot& snapshot) {
     }
     cut.content.by_label[own.label] = rows_of_run(*own.node, report, own.is_aside);
   }
+  if (!is_watched || (own.node->meter() != nullptr && own.node->meter()->began_late())) cut.content.is_partial = true;
   if (++cut.passed < nodes_.size()) return;
-  cut.content.is_partial = !is_watched;
   if (is_watched || was_stored_) snapshot.nodes.back().state.bytes = with_earlier(std::move(cut.content));
   open_.erase(open_.begin(), open_.upper_bound(snapshot.cut));
 }

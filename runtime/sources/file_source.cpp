@@ -218,6 +218,7 @@ Found FileSource::find(Next next, Unread& unread) {
     throw;
   } catch (const FileError& failed) {
     unread.error = explained(setup_, failed);
+    if (!is_outage(unread.error)) note_rowless_error(*this);  // give_up() recognises an outage itself
   } catch (const BadRecord& bad) {
     unread = {std::current_exception(), bad.record()};
     if (bad.line() > 0) origin_ = input_->origin_of(bad.line(), 1);

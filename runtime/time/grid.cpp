@@ -129,6 +129,7 @@ void FailedWindows::add(const Token& window, const Token& slice, EventNanos time
 void FailedWindows::give_up(NodeBase& node, Delivery& delivery) {
   for (auto& [error, stamp] : all_) {
     const WithStamp own(delivery, std::move(stamp));
+    note_rowless_error(node);
     node.give_up(error, {}, delivery);
   }
 }

@@ -190,6 +190,46 @@ TEST(GraphReport, CountsRowsAsWaitingUntilTheirSinkHasAConfirmation) {
   EXPECT_EQ(watched.report("unconfirmed").rows, (detail::RowCounts{.failed = 1, .written = 1}));
 }
 
+TEST(GraphReport, CountsHeldRowsAsWaiting) {
+  VirtualLoop loop;
+  const Stream<int> left(loop), right(loop);
+  left.zip(right);
+  left.zip_latest(right);
+  left.debounce(1s);
+  const Watched watched(left);
+  watched.report();
+  for (const int each : {1, 2, 3}) left.emit(each);
+  EXPECT_EQ(watched.report("zip").rows.waiting, 3);
+  EXPECT_EQ(watched.report("zip_latest").rows.waiting, 3);
+  EXPECT_EQ(watched.report("debounce").rows, (detail::RowCounts{.filtered = 2, .waiting = 1}));
+  right.emit(1);
+  loop.advance(2s);
+  EXPECT_EQ(watched.report("zip").rows.waiting, 2);
+  EXPECT_EQ(watched.report("zip_latest").rows.waiting, 0);
+  EXPECT_EQ(watched.report("debounce").rows, (detail::RowCounts{.filtered = 2}));
+}
+
+asio::awaitable<void> emit_one_and_fail(Emitter<int> out) {
+  co_await out.emit(1);
+  throw std::runtime_error("no more input");
+}
+
+TEST(GraphReport, CountsNoRowForAFailedSourceAndKnowsOfALateWatch) {
+  for (const bool is_late : {false, true}) {
+    VirtualLoop loop;
+    const auto source = from_coroutine<int>(emit_one_and_fail, {.loop = loop}).named("in");
+    source.on_error(ErrorPolicy::skip());
+    source.sink_to_vector();
+    const Watched watched(source);
+    if (!is_late) watched.report();
+    source.start();
+    loop.advance(1s);
+    EXPECT_EQ(watched.report().has_partial_rows, is_late);
+    EXPECT_EQ(watched.report("in").figures.failed, is_late ? 0u : 1u);
+    EXPECT_EQ(watched.report("in").rows, (detail::RowCounts{.read = is_late ? 0 : 1}));
+  }
+}
+
 TEST(GraphReport, IsLimited) {
   Stream<int> source;
   for (std::size_t i = 0; i < detail::kMostNodes + 10; ++i) source.map([](int x) { return x; });

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/transactional_sink.hpp"
 #include "tests/runtime/persist/support.hpp"
 #include "tests/support/matchers.hpp"
@@ -119,6 +120,20 @@ TEST_F(Outbox, SendsAtOnceWithoutPersistAndWaitsOutAnOutage) {
   EXPECT_THAT(database.rows, ElementsAre(1, 3));
   EXPECT_THAT(log.text, HasSubstr("'out' waits for the end of an outage: down"));
   EXPECT_THAT(log.text, HasSubstr("'out' writes again"));
+}
+
+TEST_F(Outbox, CountsWaitingRefusedAndWrittenRows) {
+  const Stream<long> in(loop);
+  write(in).on_error(ErrorPolicy::skip());
+  const auto rows = [&in] { return detail::report(*in.pin()->graph()).nodes.back().rows; };
+  EXPECT_EQ(rows(), detail::RowCounts());
+  database.is_down = true;
+  for (const long row : {1, -2, 3}) in.emit(row);
+  loop.advance(1min);
+  EXPECT_EQ(rows(), (detail::RowCounts{.waiting = 3}));
+  database.is_down = false;
+  in.close();
+  EXPECT_EQ(rows(), (detail::RowCounts{.failed = 1, .written = 2}));
 }
 
 TEST_F(Outbox, StopsTheStreamWhileItIsFull) {

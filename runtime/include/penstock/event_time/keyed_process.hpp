@@ -251,6 +251,7 @@ class KeyedProcessNode
       }
       due.push(*this, delivery);
     } catch (...) {  // within receive(), handle_error() would blame the late element, and keep only one error
+      note_rowless_error(*this);
       this->give_up(std::current_exception(), {}, delivery);
     }
   }

@@ -43,6 +43,7 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
     T kept = keep<T>(std::forward<U>(value));
     due_ = this->loop()->now() + interval_;
     if (!newest_ && backlog_.entered(this->graph())) arm();
+    note_unwritten(*this, 1);
     newest_.set(std::move(kept), delivery.stamp());
   }
 
@@ -58,7 +59,10 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
     saved.time(due_);
     backlog_.saves(saved, newest_ ? 1 : 0);
   }
-  void on_restored(Delivery&) override { delivered(); }
+  void on_restored(Delivery&) override {
+    note_unwritten(*this, newest_ ? 1 : 0);
+    delivered();
+  }
 
  private:
   // One timer serves a whole burst. When it fires, `due_` may be later than at its start.
@@ -69,7 +73,10 @@ class DebounceNode : public Operator<DebounceNode<T>, T, T> {
 
   void pump() {
     armed_ = false;
-    const auto push = [this](Delivery& delivery) { this->push_down(newest_.take(), delivery); };
+    const auto push = [this](Delivery& delivery) {
+      note_unwritten(*this, 0);
+      this->push_down(newest_.take(), delivery);
+    };
     do {
       if (backlog_.waiting_end() == nullptr && this->loop()->now() < due_) return arm();
       if (newest_ && !deliver(*this, newest_.take_stamp(), push, method<&DebounceNode::delivered>(this))) return;

@@ -42,6 +42,7 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
     if (!newest_ && backlog_.entered(this->graph())) {
       this->loop()->post(this->while_alive(method<&LatestNode::pump>(this)));
     }
+    note_unwritten(*this, 1);
     newest_.set(std::move(kept), delivery.stamp());
   }
 
@@ -51,11 +52,17 @@ class LatestNode : public Operator<LatestNode<T>, T, T> {
     newest_.saves(saved, *this);
     backlog_.saves(saved, newest_ ? 1 : 0);
   }
-  void on_restored(Delivery&) override { delivered(); }
+  void on_restored(Delivery&) override {
+    note_unwritten(*this, newest_ ? 1 : 0);
+    delivered();
+  }
 
  private:
   void pump() {
-    const auto push = [this](Delivery& delivery) { this->push_down(newest_.take(), delivery); };
+    const auto push = [this](Delivery& delivery) {
+      note_unwritten(*this, 0);
+      this->push_down(newest_.take(), delivery);
+    };
     do {
       if (newest_ && !deliver(*this, newest_.take_stamp(), push, method<&LatestNode::delivered>(this))) return;
     } while (backlog_.left(*this));

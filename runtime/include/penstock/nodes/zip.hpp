@@ -64,6 +64,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     if (over_) return;
     if (completes<kIndex>(Indices{})) return emit<kIndex>(std::forward<U>(value), delivery, Indices{});
     std::get<kIndex>(sides_).push(std::forward<U>(value), delivery, options_.maxsize, *this, wait_);
+    detail::note_waiting(*this, sides_);
   }
 
   template <std::size_t kIndex>
@@ -90,7 +91,10 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
   }
 
   bool refuse_vain_waits() override {
-    return detail::apply([&](auto&... side) { return (side.refuse_waiting(options_.maxsize, *this) | ...); }, sides_);
+    bool any = false;
+    detail::apply([&](auto&... side) { ((any = side.refuse_waiting(options_.maxsize, *this) || any), ...); }, sides_);
+    detail::note_waiting(*this, sides_);
+    return any;
   }
 
   void saves(SavedState& saved) override {
@@ -98,6 +102,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     [&]<std::size_t... kSide>(std::index_sequence<kSide...>) {
       (std::get<kSide>(sides_).saves(saved, this->template port<kSide>()), ...);
     }(Indices{});
+    if (saved.is_loading()) detail::note_waiting(*this, sides_);
   }
 
  private:
@@ -136,6 +141,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
       const Leave leave{*this, entered};  // takes one element from each side, even if a move throws
       return Out{take<kSide, kIndex>(std::forward<U>(value))...};
     }();
+    detail::note_waiting(*this, sides_);
     const WithStamp all(delivery, std::move(stamps));
     this->push_down(std::move(out), delivery);
     this->release_watermark(delivery);
@@ -176,6 +182,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
     if (!any_over(Indices{}) || std::exchange(over_, true)) return;
     this->end_down(delivery);
     detail::apply([](auto&... sides) { (sides.drop(), ...); }, sides_);
+    detail::note_waiting(*this, sides_);
   }
 
   const ZipOptions options_;

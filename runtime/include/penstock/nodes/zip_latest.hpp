@@ -57,6 +57,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
         return emit(std::forward<U>(value), delivery.stamp(), delivery);
       }
       lossless_.push(std::forward<U>(value), delivery, options_.maxsize, *this, wait_);
+      note_waiting();
     } else {
       const Stamp before = std::get<kIndex - 1>(latest_).set(std::forward<U>(value), delivery);
       if (all_have_one()) emit_waiting(delivery);
@@ -89,7 +90,11 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
   }
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = lossless_.limit(watermark); }
 
-  bool refuse_vain_waits() override { return lossless_.refuse_waiting(options_.maxsize, *this); }
+  bool refuse_vain_waits() override {
+    const bool any = lossless_.refuse_waiting(options_.maxsize, *this);
+    note_waiting();
+    return any;
+  }
 
   void saves(SavedState& saved) override {
     declare_no_key(saved);
@@ -98,9 +103,12 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
       (std::get<kOther>(latest_).saves(saved, this->template port<kOther + 1>()), ...);
     }(std::index_sequence_for<Others...>{});
     saved.numbers(watermark_);
+    if (saved.is_loading()) note_waiting();
   }
 
  private:
+  void note_waiting() const { note_unwritten(*this, lossless_.waiting()); }
+
   bool all_have_one() {
     return [this]<std::size_t... kOther>(std::index_sequence<kOther...>) {
       return (std::get<kOther>(latest_).has_one(this->template port<kOther + 1>().deserted()) && ...);
@@ -124,7 +132,10 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     while (!lossless_.empty()) {
       Delivery entered;  // released last: its emit() may emit again
       const Stamp stamp = lossless_.take_stamp();
-      auto leave = [&] { entered = lossless_.pop(options_.maxsize); };
+      auto leave = [&] {
+        entered = lossless_.pop(options_.maxsize);
+        note_waiting();
+      };
       guarded(*this, delivery, [&] { emit_front(stamp, delivery, leave); });
     }
   }
@@ -164,6 +175,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     if (!lossless_.empty()) warn_of_unpaired(*this);
     this->end_down(delivery);
     lossless_.drop();
+    note_waiting();
   }
 
   const ZipOptions options_;

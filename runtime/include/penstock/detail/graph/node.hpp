@@ -228,8 +228,10 @@ void declare_output(NodeBase& sink, const std::string& path);
 // there.
 void destroy(NodeBase& node);
 
-// For the dashboard: so many of the elements that a sink has taken have not arrived yet.
+// For the dashboard: so many of the elements that a sink has taken have not arrived yet, or wait in another node.
 void note_unwritten(const NodeBase& sink, std::size_t elements);
+// For the dashboard: the next error of the node belongs to none of the elements that it has taken.
+void note_rowless_error(const NodeBase& node);
 
 // For change_timing() of a node whose results have no times.
 void remove_times(Timing& timing);

@@ -49,8 +49,10 @@ class NodeMeter {
     std::uint64_t longest_ns = 0;
     std::uint64_t in_blocks = 0;  // elements for which a worker has done the node's work
     std::uint64_t unwritten = 0;  // see note_unwritten()
+    std::uint64_t rowless = 0;    // the part of `failed` that belongs to no element
   };
 
+  explicit NodeMeter(bool began_late = false) : began_late_(began_late) {}
   ~NodeMeter();
 
   Figures figures() const;
@@ -60,6 +62,9 @@ class NodeMeter {
   void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }
   void failed(const std::exception_ptr& error, std::string origin = {});
   bool has_failed() const { return failed_ > 0; }
+  void add_rowless() { add(rowless_, 1); }
+  // Whether its node is a source that had emitted elements before it was watched.
+  bool began_late() const { return began_late_; }
 
   // Owned. Null without show_elements, and never replaced.
   std::atomic<ElementSamples*> samples{nullptr};
@@ -100,6 +105,7 @@ class NodeMeter {
   std::atomic<std::uint64_t> busy_ns_{0};
   std::atomic<std::uint64_t> in_blocks_{0};
   std::atomic<std::uint64_t> unwritten_{0};
+  std::atomic<std::uint64_t> rowless_{0};
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
   std::atomic<std::uint64_t> shortest_ns_{UINT64_MAX};
   std::atomic<std::uint64_t> longest_ns_{0};
@@ -108,6 +114,7 @@ class NodeMeter {
   std::atomic<std::int64_t> running_{0};
   std::atomic<std::uint32_t> left_{1};
   std::atomic<std::uint32_t> stands_for_{1};
+  const bool began_late_;
   mutable Mutex mutex_;
   std::deque<Error> errors_ PENSTOCK_GUARDED_BY(mutex_);
 };

@@ -4,9 +4,11 @@
 #include <any>
 #include <cstddef>
 #include <deque>
+#include <tuple>
 #include <utility>
 
 #include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/join_wait.hpp"
 
@@ -31,6 +33,7 @@ class Side {
   bool ended = false;  // no more elements will come
 
   bool empty() const { return items_.empty(); }
+  std::size_t waiting() const { return items_.size(); }
   bool is_over() const { return ended && items_.empty(); }
 
   // Throws Error if the emit() would have to wait but cannot.
@@ -110,6 +113,7 @@ class Side<Literal<V>> {
   explicit Side(const A& value) : value_(value) {}
 
   bool empty() const { return false; }
+  std::size_t waiting() const { return 0; }
   bool is_over() const { return false; }
   void stand_in() {}
   V front() const { return value_; }
@@ -124,5 +128,12 @@ class Side<Literal<V>> {
  private:
   V value_;
 };
+
+// Tells the meter of the join how many elements wait.
+template <class... Parts>
+void note_waiting(const NodeBase& join, const std::tuple<Side<Parts>...>& sides) {
+  if (join.meter() == nullptr) return;
+  note_unwritten(join, detail::apply([](const auto&... side) { return (side.waiting() + ...); }, sides));
+}
 
 }  // namespace penstock::detail

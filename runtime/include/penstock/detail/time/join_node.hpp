@@ -100,6 +100,7 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
  private:
   void look_for_stall(std::optional<std::size_t> side_of_element = {}) {
     const auto& self = static_cast<const Derived&>(*this);
+    note_unwritten(*this, self.template stored<0>() + (setup_.right_is_table ? 0 : self.template stored<1>()));
     watch_.look({self.template stored<0>(), self.template stored<1>()}, side_of_element);
   }
 

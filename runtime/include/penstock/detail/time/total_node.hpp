@@ -121,6 +121,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
         this->push_down(this->last_value_of(total.window), delivery);
       }
     } catch (...) {
+      note_rowless_error(*this);
       this->give_up(std::current_exception(), {}, delivery);
     }
   }

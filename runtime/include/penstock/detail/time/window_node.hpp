@@ -202,6 +202,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
       ++window.results;
     } catch (...) {
       const WithStamp own(delivery, std::move(stamp));
+      note_rowless_error(*this);
       this->give_up(std::current_exception(), {}, delivery);
     }
   }
