@@ -159,6 +159,8 @@ penstock_public_library(penstock_runtime
   state/node_changes.cpp
   state/output_ledger.cpp
   state/output_place.cpp
+  state/reshard/division.cpp
+  state/reshard/readiness.cpp
   state/saved_rows.cpp
   state/saved_state.cpp
   state/shard.cpp

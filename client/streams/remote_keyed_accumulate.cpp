@@ -84,8 +84,10 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
   saved.setting("runs", "on workers");
   const std::size_t keys = saved.encoded_type(signatures_.key());
   const std::size_t states = saved.encoded_type(signatures_.state());
+  saved.divides_by(signatures_.key_hash);
   const auto write = [&](Key& key) {
     std::string bytes = *key.bytes;
+    saved.row_key([&] { return signatures_.key_hash(&bytes); });
     saved.work().note_key(bytes);
     saved.text(bytes);
     saved.numbers(key.last_use);
@@ -96,7 +98,8 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     std::string bytes;
     saved.text(bytes);
     bytes = saved.upgraded(keys, std::move(bytes));
-    if (keys_.contains(bytes)) return;
+    saved.row_key([&] { return signatures_.key_hash(&bytes); });
+    if (saved.is_foreign_row() || keys_.contains(bytes)) return;
     saved.work().note_key(bytes);
     Row& row = add_key(std::move(bytes), "");
     Key& key = row.change();
@@ -106,7 +109,8 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     key.is_readable = true;
     note_idle(row);
   });
-  saved.numbers(uses_);
+  saved.counter(uses_);
+  saved.require_room(keys_.size(), max_keys_);
 }
 
 bool RemoteKeyedAccumulateNode::has_types(const std::string& key, const std::string& state) const {

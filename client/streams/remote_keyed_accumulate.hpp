@@ -43,6 +43,7 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   struct Signatures {
     std::string (*key)();
     std::string (*state)();
+    KeyHash key_hash;
   };
 
   // See accumulate_plan() for the options.

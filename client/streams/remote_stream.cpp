@@ -239,14 +239,14 @@ RemoteStream RemoteStream::assembled_by_key(const StageSpec& key, const Local& l
   return after(made);
 }
 
-RemoteStream RemoteStream::add_keyed_accumulate(const StageSpec& key, const StageSpec& step, std::string start,
-                                                const KeyOptions& options) const {
+RemoteStream RemoteStream::add_keyed_accumulate(const StageSpec& key, KeyHash key_hash, const StageSpec& step,
+                                                std::string start, const KeyOptions& options) const {
   const std::size_t max_keys = options.max_keys.at_least(1, "keyed_accumulate(): max_keys");
   Stage stage = stage_of(step);
   const RemoteStream keyed = add_map("key", key, kTransportNode);
   RemoteStream states = after(keyed.futures().attach<RemoteKeyedAccumulateNode>(
       port_, gate(), std::move(stage), client_->options(), std::move(start), max_keys,
-      RemoteKeyedAccumulateNode::Signatures{key.saved_signature, step.saved_signature}));
+      RemoteKeyedAccumulateNode::Signatures{key.saved_signature, step.saved_signature, key_hash}));
   states.drops_ = drops_;  // as in add_accumulate()
   return states;
 }

@@ -104,7 +104,7 @@ void Exchange::survey_graph() {
 
 GraphSaving& Exchange::snapshots() const { return node_.saving()->graph(); }
 
-bool Exchange::is_draining() const { return false; }
+bool Exchange::is_draining() const { return snapshots().is_draining(); }
 
 bool Exchange::is_stopping() const { return node_.life()->is_interrupted() || snapshots().is_cut_short(); }
 
@@ -121,6 +121,7 @@ void Exchange::saves(SavedState& saved) {
 
   awaits_cut_ = false;
   if (is_pushing_) work.snapshot->spoil("it has begun while '" + node_.name() + "' delivered an element");
+  if (!has_ended_ && incoming_.watermark() > passed_) delay_reshard(saved, "has a watermark to pass on");
   work.changes->mail = MailChanges{channel_, {outgoing_.sent(), incoming_.taken()}, outgoing_.uncommitted()};
   work.when_over([this, sent = outgoing_.sent(), is_first = work.cut == 0](OpenSnapshot::Fate fate) {
     if (fate == OpenSnapshot::Fate::kDurable) outgoing_.note_committed(sent);

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "absl/cleanup/cleanup.h"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "runtime/exchange/exchange.hpp"
+#include "runtime/state/reshard/division.hpp"
 
 namespace penstock::detail {
 
@@ -42,6 +44,21 @@ Exchange& ExchangeNode::activate(std::size_t shards) {
 void ExchangeNode::post(std::size_t shard, absl::FunctionRef<void(std::string&)> write) {
   if (saving() == nullptr) throw Error("'" + name() + "' has no shard, because persist() has not succeeded");
   exchange_->post(shard, write);
+}
+
+std::shared_ptr<RoutedKeys> ExchangeNode::show_route() {
+  if (!routed_) routed_ = std::make_shared<RoutedKeys>();
+  return routed_;
+}
+
+void ExchangeNode::pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl::FunctionRef<void()> pass) {
+  const absl::Cleanup restore = [this, outer = std::exchange(routed_->hash, std::nullopt)] { routed_->hash = outer; };
+  try {
+    routed_->hash = hash();
+    routed_->add(*routed_->hash);
+  } catch (...) {  // one shard needs no key
+  }
+  pass();
 }
 
 void ExchangeNode::send_partials() { exchange_->send_partials(); }

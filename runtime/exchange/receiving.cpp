@@ -113,7 +113,7 @@ void Exchange::deliver_records(const IncomingMail::Reading& reading) {
   const auto refuse = [&] {
     throw Error("shard " + std::to_string(reading.sender) + " has sent mail that '" + node_.name() +
                 "' cannot read, because the type of its elements or the aggregate after it has changed. Run the old "
-                "program in all shards, and empty the mail with `penstock state reshard` before you change it");
+                "program in all shards, and empty the mail with `penstock state reshard --force` before you change it");
   };
   if (!reading.records.empty() && !has_partials && reading.signature != element_signature_) refuse();
 

@@ -92,13 +92,19 @@ void Markers::offer_amendment(const StateWork& work) const {
   };
 }
 
+void Markers::delay_reshard_until(SavedState& saved, const std::string& marker) const {
+  if (!saved.is_saving()) return;
+  delay_reshard(saved, "has rows to write");
+  saved.work().changes->obstacle.is_over = [receipt = receipt_, marker] { return receipt->get() == marker; };
+}
+
 void Markers::saves(SavedState& saved) {
   const StateWork& work = saved.work();
   is_loaded_ = is_loaded_ || saved.is_loading();
   if (saved.is_saving() && id_.empty()) {
     id_ = random_id(32);
-    takes_over_ = work.form.is_forgotten;
-    if (takes_over_ && !starts_afresh_) {
+    takes_over_ = work.form.is_forgotten || work.form.division.is_new_shard;
+    if (takes_over_ && !starts_afresh_ && !work.form.division.is_new_shard) {
       log(LogLevel::kWarning, "persist",
           "'" + work.node.name() +
               "' is forgotten. If rows were waiting in its outbox, they are lost, unless the sources emit them again");

@@ -34,6 +34,8 @@ class Markers {
                       const std::string& node);
 
   void saves(SavedState& saved);
+  // New shards can continue from the snapshot as soon as this marker has arrived. The last call counts.
+  void delay_reshard_until(SavedState& saved, const std::string& marker) const;
 
  private:
   static constexpr int kTimeBase = 36;  // leaves most of the tag random

@@ -23,6 +23,7 @@
 #include "runtime/outbox/outbox_room.hpp"
 #include "runtime/outbox/precedence.hpp"
 #include "runtime/outbox/sender.hpp"
+#include "runtime/state/reshard/division.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -88,6 +89,11 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
   }
 
   void saves(SavedState& saved, std::size_t slot) override {
+    if (is_merging(saved)) {  // the rows of the former shards have arrived, and this one gets a new id
+      Markers(false).saves(saved);
+      warns_of_flush_ = has_saved_flush_ = saved.flag(false) || has_saved_flush_;
+      return;
+    }
     if (saved.work().is_saving()) {
       has_saved_flush_ =
           has_saved_flush_ || (phase().has_seen_last() && (!options_.avoids_repeats || has_flushed_rows_));
@@ -96,6 +102,10 @@ class BatchOutbox final : public PeerOutbox, CommittingSink {
       if (open_ != nullptr && !open_->marker.empty()) open_ = nullptr;
     }
     markers_.saves(saved);
+    offer_heritage(saved, Heritage::kMerged);
+    for (const OutboxBatch& batch : batches_) {
+      if (!batch.marker.empty()) markers_.delay_reshard_until(saved, batch.marker);
+    }
     if (saved.work().is_describing()) {
       saved.work().form.checks_lease = true;
       saved.work().form.reach = sender_.reach();

@@ -25,6 +25,9 @@ penstock_public_library(penstock_persist
   nested_conversion.cpp
   participant.cpp
   persist.cpp
+  reshard/draining.cpp
+  reshard/former_shards.cpp
+  reshard/heritages.cpp
   restore.cpp
   saved_counts.cpp
   snapshot.cpp

@@ -55,6 +55,21 @@ void load_watermarks(const NodePlan& plan, std::string_view bytes) {
   }
 }
 
+std::string smaller_watermarks(std::string_view one, std::string_view other) {
+  if (one.empty() || other.empty()) return "";
+  SavedWatermarks all;
+  SavedWatermarks others;
+  if (!decode_error(one, all).empty() || !decode_error(other, others).empty() ||
+      all.first.size() != others.first.size())
+    throw Error("its watermarks cannot be decoded");
+  for (std::size_t i = 0; i < all.first.size(); ++i) all.first[i] = std::min(all.first[i], others.first[i]);
+  for (auto& [label, time] : all.second)
+    time = std::min(time, others.second.try_emplace(label, kUntimed).first->second);
+  std::string bytes;
+  encode(all, bytes);
+  return bytes;
+}
+
 Participant::Participant(std::shared_ptr<Snapshots> snapshots, NodePlan& plan, std::size_t index)
     : snapshots_(std::move(snapshots)), plan_(plan), index_(index), edge_cuts_(plan.edges.size()) {}
 

@@ -68,5 +68,7 @@ class Participant final : public Saving {
 std::string save_watermarks(const NodePlan& plan);
 // Throws Error if the bytes are invalid.
 void load_watermarks(const NodePlan& plan, std::string_view bytes);
+// Merges the saved watermarks of a node in two shards. Throws like load_watermarks().
+std::string smaller_watermarks(std::string_view one, std::string_view other);
 
 }  // namespace penstock::detail

@@ -17,6 +17,7 @@
 #include "runtime/persist/fresh_start.hpp"
 #include "runtime/persist/journals.hpp"
 #include "runtime/persist/loop_pause.hpp"
+#include "runtime/persist/reshard/heritages.hpp"
 #include "runtime/persist/restore.hpp"
 #include "runtime/persist/snapshots.hpp"
 #include "runtime/persist/survey.hpp"
@@ -78,10 +79,14 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
       plan.form.shard = shard;
       plan.form.lease = store->lease();
       plan.form.start_of_shards = stored.start_of_shards;
+      plan.form.division.is_new_shard = !stored.former.empty();
     }
+    const ReshardLimits limits = is_on_server ? plan_heritages(survey, options, stored.readiness) : ReshardLimits();
     match_spellings(survey, stored);
     const FreshStart fresh_start(subject, file);
     check_exchanges_continue(subject, survey, stored, options, fresh_start.is_wanted());
+    if (fresh_start.is_wanted() && !stored.former.empty())
+      throw Error(subject + ": a new shard cannot start afresh, because the others continue. Choose another .name");
     if (!fresh_start.is_wanted()) check_journals(subject, file, survey, stored, options);
     Restoration restoration(subject, survey, options, std::move(stored), fresh_start.is_wanted());
     if (fresh_start.is_wanted()) fresh_start.remove_output(survey, restoration.stored());
@@ -92,6 +97,8 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     header.shard = shard;
     survey.counts =
         std::make_shared<SavedCounts>(survey.plans, restoration.stored(), fresh_start.is_wanted(), header, *first);
+    header.most_shards = limits.most_shards;
+    header.refusal_to_reshard = limits.refusal;
     store->write(header, *first);
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();

@@ -14,6 +14,7 @@
 #include "penstock/log.hpp"
 #include "runtime/persist/nested_conversion.hpp"
 #include "runtime/persist/participant.hpp"
+#include "runtime/persist/reshard/former_shards.hpp"
 #include "runtime/state/afresh.hpp"
 
 namespace penstock::detail {
@@ -100,7 +101,7 @@ Restoration::Restoration(std::string subject, Survey& survey, const PersistOptio
     : subject_(std::move(subject)),
       plans_(survey.plans),
       options_(options),
-      stored_(std::move(stored)),
+      stored_(with_inherited_headers(std::move(stored))),
       starts_afresh_(starts_afresh) {
   check_options();
   std::set<const NodeBase*> reading_again;  // sources that start from the beginning, and the nodes after them
@@ -249,6 +250,13 @@ void Restoration::make_header() {
               plan.recorded.signature(),
               (plan.is_named_by_user ? 0 : FileNodeHeader::kMayVanish) |
                   (is_forgotten(plan.name) ? FileNodeHeader::kWasForgotten : 0)};
+    const Division& division = plan.form.division;
+    header.flags |= static_cast<std::uint64_t>(division.heritage) << FileNodeHeader::kHeritageShift;
+    if (!division.placement || chosen_[i] == nullptr) continue;
+    header.flags |= chosen_[i]->header.flags & FileNodeHeader::kWasDivided;
+    if (plan.form.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.heritage() != Heritage::kKeys)
+      division.placement->is_in_doubt = true;
+    division.placement->was_divided = (header.flags & FileNodeHeader::kWasDivided) != 0;
   }
 }
 
@@ -278,6 +286,21 @@ void Restoration::load(bool (*is_wanted)(const NodePlan&)) {
 void Restoration::load_node(std::size_t index) {
   NodePlan& plan = plans_[index];
   const StoredNode& stored = *chosen_[index];
+  if (stored_.former.empty()) {
+    load_state(plan, stored, nullptr);
+    load_watermarks(plan, stored.watermarks);
+  } else if (!inherit_node(
+                 plan, stored.header, stored_, own_partitions_,
+                 [&](const StoredNode& former, Inheritance& inheritance) { load_state(plan, former, &inheritance); })) {
+    return;
+  }
+  load_recorded(plan, stored, replay_.emplace_back(RestoredNode{index}));
+  for (NodeForm* const form : {&plan.form, &plan.recorded}) {
+    for (StateSlot& slot : form->slots) slot.conversion = nullptr;
+  }
+}
+
+void Restoration::load_state(NodePlan& plan, const StoredNode& stored, Inheritance* inheritance) {
   Decoder in(stored.state);
   StateWork work{.mode = StateWork::Mode::kLoad,
                  .node = *plan.node,
@@ -285,16 +308,12 @@ void Restoration::load_node(std::size_t index) {
                  .in = &in,
                  .rows = stored.rows,
                  .rewrites_rows = std::ranges::any_of(plan.form.slots, &StateSlot::conversion),
-                 .shared = &shared_};
+                 .shared = &shared_,
+                 .inheritance = inheritance};
   SavedState saved(work);
   plan.node->saves(saved);
   work.check_input(true);
   if (work.when_accepted) when_accepted_.push_back(std::move(work.when_accepted));
-  load_watermarks(plan, stored.watermarks);
-  load_recorded(plan, stored, replay_.emplace_back(RestoredNode{index}));
-  for (NodeForm* const form : {&plan.form, &plan.recorded}) {
-    for (StateSlot& slot : form->slots) slot.conversion = nullptr;
-  }
 }
 
 void Restoration::load_recorded(NodePlan& plan, const StoredNode& stored, RestoredNode& restored) {
@@ -336,11 +355,13 @@ std::shared_ptr<Snapshot> Restoration::accept() {
     const bool was_stored = stored_as(plans_[i].name) != nullptr;
     if (chosen_[i] == nullptr && (was_stored || stored_.number == 0)) warn_of_old_lines(plans_[i], was_stored);
   }
-  if (stored_.number == 0 || starts_afresh_) return first;
+  if ((stored_.number == 0 && stored_.former.empty()) || starts_afresh_) return first;
   for (const NodePlan& plan : plans_) {
     if (plan.form.when_continued) plan.form.when_continued();
   }
-  log(LogLevel::kInfo, "persist", subject_ + " continues from snapshot " + std::to_string(stored_.number));
+  log(LogLevel::kInfo, "persist",
+      subject_ + " continues from " +
+          (stored_.former.empty() ? "snapshot " + std::to_string(stored_.number) : "the former shards"));
   return first;
 }
 

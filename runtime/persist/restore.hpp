@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ class Restoration {
   void check_options();
   void make_header();
   void load_node(std::size_t index);
+  void load_state(NodePlan& plan, const StoredNode& stored, Inheritance* inheritance);
   void load_recorded(NodePlan& plan, const StoredNode& stored, RestoredNode& restored);
   bool is_forgotten(const std::string& name) const;
 
@@ -69,6 +71,7 @@ class Restoration {
   std::string problems_;
   FileHeader header_;
   SharedByNodes shared_;
+  std::set<std::string> own_partitions_;  // see Inheritance
   std::vector<std::function<void()>> when_accepted_;
   Replay replay_;
 };

@@ -40,7 +40,8 @@ SavedCounts::SavedCounts(const std::vector<NodePlan>& plans, const StoredState& 
       std::ranges::find_if(stored.nodes, [](const StoredNode& node) { return node.header.has_row_counts(); });
   Content content;
   if (starts_afresh || old == stored.nodes.end() || !decode_error(old->state, content).empty()) {
-    content = {.is_partial = !starts_afresh && stored.number > 1};  // no row comes before the first snapshot
+    // No row comes before the first snapshot, except in former shards.
+    content = {.is_partial = !starts_afresh && (stored.number > 1 || !stored.former.empty())};
   }
   assign(std::move(content));
 

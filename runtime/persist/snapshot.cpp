@@ -6,6 +6,21 @@
 #include "runtime/graph/shortage.hpp"
 
 namespace penstock::detail {
+namespace {
+
+void note_obstacles(const StateWork& work) {
+  const Division& division = work.form.division;
+  ReshardObstacle& obstacle = work.changes->obstacle;
+  if (division.heritage == Heritage::kNothing && work.has_values && obstacle.delay.empty())
+    obstacle.delay = "holds elements";
+  obstacle.has_stray_keys = division.placement && division.placement->is_wrong();
+  if (!obstacle.has_stray_keys || !division.placement->was_divided || work.form.shard.count == 1) return;
+  throw Error(
+      "its state was divided among the shards by its keys, but the exchange before it has another key. So its results "
+      "would be wrong. Give both the same key");
+}
+
+}  // namespace
 
 std::exception_ptr cannot_save(const NodePlan& plan, const std::exception_ptr& cause) {
   const bool lacks_memory = cause_of(cause) == Cause::kNoMemory;
@@ -52,6 +67,7 @@ void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* share
   SavedState saved(work);
   try {
     plan.node->saves(saved);
+    note_obstacles(work);
     if (plan.form.keys) nodes[index].key_sample = *plan.form.keys;
     for (std::size_t i = work.next_slot; i < plan.form.slots.size(); ++i) {
       if (!plan.form.slots[i].is_setting) throw Error("its saves() must make the same calls each time");

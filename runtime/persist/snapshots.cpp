@@ -85,6 +85,7 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
     self->clock_ = &root;
   self->due_ = std::chrono::steady_clock::now() + every;
   self->lease_ = file->lease();
+  self->drain_order_ = file->drain_order();
   self->writer_ =
       Writer::start(std::move(file), std::move(header), first, starts, !has_virtual_time, reporter_for(root));
   {
@@ -112,11 +113,13 @@ std::shared_ptr<Snapshots> Snapshots::start(Survey survey, Replay replay, std::u
   self->watch_lease();
   self->explain_crashes(*starts, first);
   self->replay_and_begin(std::move(replay));
+  self->watch_drain_order();
   return self;
 }
 
 Snapshots::~Snapshots() {
   if (lease_) lease_->hurry();
+  if (drain_order_) drain_order_->watch(nullptr);
   if (writer_) writer_->stop();
 }
 
@@ -173,6 +176,7 @@ std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
     const MutexLock lock(mutex_);
     if (last_ && reason != Reason::kFurther) return last_;
     snapshot = writer_->open(plans_.size() + 1, parts_);  // the last node has the counts
+    snapshot->is_draining = is_draining_;
     snapshot->is_periodic = reason == Reason::kPeriod;
     snapshot->is_at_end = last_ || reason == Reason::kEnd;
     if (snapshot->is_at_end) last_ = snapshot;
@@ -239,6 +243,8 @@ bool Snapshots::save_within(std::optional<Duration> limit) {
 
 void Snapshots::copy_to(const std::string& path) {
   if (is_server_address(path)) throw Error("copy_to() writes only files. Move the file with `penstock state copy`");
+  if (std::ranges::any_of(plans_, [](const NodePlan& plan) { return plan.form.is_exchanged; }))
+    throw Error(std::string("copy_to(): ") + kNoCopyOfOneShard);
   save();
   writer_->copy_to(path);
 }

@@ -37,6 +37,7 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   bool is_cut_short() const override;
   void set_cut_short(bool is_cut_short) override { is_cut_short_ = is_cut_short; }
   bool waits_for_cuts() const override { return writer_->waits_for_cuts(); }
+  bool is_draining() const override { return is_draining_; }
   void save_before_exit() override;
   void amend_before_exit() override { writer_->write_amendments(); }
   void save() { save_within(std::nullopt); }
@@ -70,6 +71,9 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   // Returns false if the time is over.
   bool save_within(std::optional<Duration> limit);
   void watch_lease();
+  void watch_drain_order();
+  void set_draining(bool is_draining);
+  void drain_further();
   // Returns whether all roots are sources.
   bool stop_sources();
   void tick_later();
@@ -84,7 +88,8 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::size_t parts_ = 0;      // of each snapshot
   NodeBase* clock_ = nullptr;  // the node that has the timer; null unless all roots have loops
   std::shared_ptr<Writer> writer_;
-  std::shared_ptr<Lease> lease_;  // null with a state file
+  std::shared_ptr<Lease> lease_;             // null with a state file
+  std::shared_ptr<DrainOrder> drain_order_;  // the same
 
   mutable Mutex mutex_;
   std::set<std::size_t> open_ PENSTOCK_GUARDED_BY(mutex_);  // the nodes whose ends come before the last snapshot
@@ -92,10 +97,12 @@ class Snapshots final : public GraphSaving, public std::enable_shared_from_this<
   std::shared_ptr<Snapshot> last_ PENSTOCK_GUARDED_BY(mutex_);
   std::atomic<bool> has_given_up_{false};
   std::atomic<bool> is_cut_short_{false};
+  std::atomic<bool> is_draining_{false};
   std::atomic<std::chrono::steady_clock::time_point> due_;  // without a timer
   std::atomic<unsigned> ticks_without_snapshot_{0};
   std::atomic<std::uint64_t> saved_at_tick_{0};
   Loop::Timer timer_;
+  Loop::Timer drain_timer_;
 };
 
 }  // namespace penstock::detail

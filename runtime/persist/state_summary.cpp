@@ -102,6 +102,10 @@ std::vector<StateServer::Entry> chosen_states(const std::string& address, const 
 StoredState state_to_copy(const std::string& from, StateChoice& choice) {
   if (is_server_address(from)) {
     const std::vector<StateServer::Entry> entries = chosen_states(from, choice);
+    const bool has_one_name = entries.front().name == entries.back().name;
+    if (has_one_name && entries.front().is_former)
+      throw Error("the number of shards of '" + entries.front().name + "' is changing. Start all new shards first");
+    if (has_one_name && entries.front().has_exchange) throw Error(kNoCopyOfOneShard);
     if (entries.size() > 1)
       throw Error("the database has " + std::to_string(entries.size()) +
                   " such states. Choose one with --name and --shard");
@@ -129,7 +133,7 @@ void copy_to_server(const StoredState& state, const std::string& address, const 
                                             .shard = own.shard,
                                             .shards = state.shard.count,
                                             .is_program = false});
-    if (store->read().number == 0) return store->fill(state);
+    if (const StoredState old = store->read(); old.number == 0 && old.former.empty()) return store->fill(state);
   }
   throw Error("the database has a state '" + name +
               "' already. Use another name, or delete its rows from the table penstock_states");
@@ -150,8 +154,24 @@ std::vector<StateSummary> summaries_of_states(const std::string& location, const
         all.emplace_back(summary_of_stored(state_server().peek(location, entry, [] { return false; }), entry.bytes));
     summary.name = entry.name;
     summary.holder = entry.holder;
+    summary.format = entry.format;
+    summary.mail_bytes = entry.mail_bytes;
+    summary.next_shards = entry.next_shards;
+    summary.is_former = entry.is_former;
   }
   return all;
+}
+
+ReshardResult reshard_state(const std::string& address, ReshardRequest request) {
+  if (!is_server_address(address))
+    throw Error("only a state in PostgreSQL can be resharded. Move the file there with `penstock state copy`");
+  check_state_name("--name", request.name);
+  if (request.name.empty()) {
+    const std::vector<StateServer::Entry> entries = chosen_states(address, {});
+    request.name = entries.front().name;
+    if (request.name != entries.back().name) throw Error("the database has several states. Choose one with --name");
+  }
+  return state_server().reshard(address, request);
 }
 
 std::uint64_t copy_state(const std::string& from, const std::string& to, StateChoice choice) {

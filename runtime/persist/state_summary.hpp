@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "runtime/state/reshard/readiness.hpp"
+
 namespace penstock::detail {
 
 struct StateSummary {
@@ -26,8 +28,11 @@ struct StateSummary {
   std::vector<Node> nodes;
   std::size_t shard = 0;
   std::size_t shards = 1;
-  std::string name = {};    // only in PostgreSQL
-  std::string holder = {};  // the same; empty if nobody runs it
+  std::string name = {};         // only in PostgreSQL
+  std::string holder = {};       // the same; empty if nobody runs it
+  std::uint64_t mail_bytes = 0;  // that it has not read
+  std::size_t next_shards = 0;   // while the number of shards is changing
+  bool is_former = false;        // the new shards continue from it
 };
 
 // Chooses among the states of a database.
@@ -40,6 +45,8 @@ struct StateChoice {
 std::vector<StateSummary> summaries_of_states(const std::string& location, const StateChoice& choice);
 // Each location is a file or a database. It replaces no state. Returns the number of the snapshot. Throws Error.
 std::uint64_t copy_state(const std::string& from, const std::string& to, StateChoice choice);
+// See StateServer::reshard(). The name may be empty if the database has only one. Throws Error.
+ReshardResult reshard_state(const std::string& address, ReshardRequest request);
 
 // Reads a temporary copy, so that it neither needs the lock of a running program nor keeps one from starting. Throws
 // Error. Do not call it in that program: closing the file would release its lock.

@@ -88,6 +88,8 @@ void describe_with(NodeBase& node, NodeForm& form, Declare declare) {
       .mode = StateWork::Mode::kDescribe, .node = node, .form = form, .changes = &ignored, .out = &ignored.state};
   SavedState saved(work);
   declare(saved);
+  form.division.has_content =
+      !ignored.state.bytes.empty() || work.next_rows > 0 || !std::ranges::all_of(form.slots, &StateSlot::is_setting);
 }
 
 void describe_node(NodePlan& plan) {

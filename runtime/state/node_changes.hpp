@@ -73,6 +73,13 @@ struct RowChange {
   std::size_t size;
 };
 
+// Says why new shards could not continue from the state of a node.
+struct ReshardObstacle {
+  bool has_stray_keys = false;         // see KeyPlacement
+  std::string delay = {};              // a reason that will pass; follows the name of the node in a message
+  std::function<bool()> is_over = {};  // whether it has passed without a further snapshot. Any thread.
+};
+
 struct NodeChanges {
   // Call it when all gaps have their texts. Afterwards, the rows are sorted by key.
   void finish();
@@ -92,6 +99,7 @@ struct NodeChanges {
   std::string position;    // for people
   KeySample key_sample;    // only with shards
   std::optional<MailChanges> mail;
+  ReshardObstacle obstacle;
 
   // These run on the writer's thread. The first may throw.
   std::function<void()> before_commit;

@@ -9,6 +9,16 @@
 
 namespace penstock {
 namespace detail {
+namespace {
+
+constexpr std::uint64_t kRowsInGroup = std::uint64_t{1} << RowChange::kIdBits;
+
+std::span<const LoadedRow> rows_of_group(std::span<const LoadedRow> all, std::uint64_t group) {
+  return {std::ranges::lower_bound(all, group, {}, &LoadedRow::key),
+          std::ranges::lower_bound(all, group + kRowsInGroup, {}, &LoadedRow::key)};
+}
+
+}  // namespace
 
 // Ids are used again, so all lists are at most about as long as the most rows that the node has had.
 struct RowChanges {
@@ -17,6 +27,13 @@ struct RowChanges {
     std::uint32_t first;
     std::uint32_t last;
   };
+
+  // The hash of the element that has changed a row.
+  struct Routed {
+    const SavedRow* row;
+    std::uint64_t hash;
+  };
+  static constexpr std::size_t kMostRouted = 16;  // in each snapshot
 
   void compact() {
     std::erase(changed, nullptr);
@@ -38,8 +55,16 @@ struct RowChanges {
     return id;
   }
 
+  void compare_with_route(const SavedRow& row, std::uint64_t hash) {
+    const auto found = std::ranges::find(routed, &row, &Routed::row);
+    if (found == routed.end()) return;
+    if (found->hash != hash) placement->has_stray_key = true;
+    placement->is_in_doubt = false;
+  }
+
   // If write() throws, its row and those after it stay changed.
-  void save(std::uint64_t group, NodeChanges& to, absl::FunctionRef<void(SavedRow&)> write) {
+  void save(std::uint64_t group, StateWork& work, absl::FunctionRef<void(SavedRow&)> write) {
+    NodeChanges& to = *work.changes;
     to.rows.reserve(to.rows.size() + erased.size() + changed.size() - holes);
     free_ids.insert(free_ids.end(), erased.begin(), erased.end());
     for (const std::uint32_t id : erased) to.rows.push_back({group | id, 0, 0, 0});
@@ -48,12 +73,14 @@ struct RowChanges {
       if (row == nullptr) continue;
       const std::size_t offset = to.values.bytes.size();
       write(*row);
+      if (work.row_hash) compare_with_route(*row, *std::exchange(work.row_hash, std::nullopt));
       if (row->id_ == 0) row->id_ = new_id();
       to.rows.push_back({group | row->id_, ++last_turn, offset, to.values.bytes.size() - offset});
       std::exchange(row, nullptr)->change_ = 0;
       ++holes;
     }
     changed.clear();
+    routed.clear();
     holes = 0;
     to.keys += ids_in_use;
   }
@@ -94,6 +121,31 @@ struct RowChanges {
     }
   }
 
+  // The rows stay changed, because the new shard has saved none of them. Those of one former shard keep their order.
+  void inherit(std::uint64_t group, StateWork& work, absl::FunctionRef<void()> read, EqualKeys equal) {
+    std::vector<std::pair<std::uint64_t, const LoadedRow*>> in_turn;
+    for (const std::vector<LoadedRow>* const of_shard : work.inheritance->rows) {
+      for (const LoadedRow& row : rows_of_group(*of_shard, group)) in_turn.emplace_back(row.turn, &row);
+    }
+    std::ranges::stable_sort(in_turn, {}, [](const auto& each) { return each.first; });
+    for (const auto& [turn, row] : in_turn) {
+      Decoder in(row->value);
+      work.in = &in;
+      const std::size_t before = changed.size() - holes;
+      read();
+      const bool is_new = changed.size() - holes > before;
+      if (std::exchange(work.is_foreign_row, false)) {
+        if (is_new) throw Error("it has loaded a key of another shard");
+        continue;
+      }
+      if (!is_new && equal == EqualKeys::kRefuse)
+        throw Error("two states of the former shards have the same key. Keep the keys distinct");
+      work.check_input(true);
+    }
+  }
+
+  std::shared_ptr<KeyPlacement> placement;
+  std::vector<Routed> routed;
   std::vector<SavedRow*> changed;  // null for a row that was erased
   std::size_t holes = 0;
   std::vector<std::uint32_t> erased;
@@ -111,6 +163,8 @@ SavedRows::~SavedRows() = default;
 void SavedRow::note() {
   changes_->changed.push_back(this);
   change_ = static_cast<std::uint32_t>(changes_->changed.size());
+  if (!changes_->placement || changes_->routed.size() == RowChanges::kMostRouted) return;
+  if (const auto hash = changes_->placement->route()) changes_->routed.push_back({this, *hash});
 }
 
 void SavedRow::forget() {
@@ -120,6 +174,7 @@ void SavedRow::forget() {
     --changes.ids_in_use;
   }
   if (change_ == 0) return;
+  std::erase_if(changes.routed, [this](const RowChanges::Routed& each) { return each.row == this; });
   changes.changed[std::exchange(change_, 0) - 1] = nullptr;
   if (++changes.holes > changes.changed.size() / 2) changes.compact();
 }
@@ -145,23 +200,22 @@ void detail::SavedRows::saves_with(SavedState& saved, std::size_t size, const Ca
 
 void SavedState::rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
                       absl::FunctionRef<void()> read, detail::EqualKeys equal) {
-  constexpr std::uint64_t kGroup = std::uint64_t{1} << detail::RowChange::kIdBits;
-  const std::uint64_t group = kGroup * work_.next_rows++;
+  const std::uint64_t group = detail::kRowsInGroup * work_.next_rows++;
   if (work_.is_describing()) {
     work_.form.has_state = true;
     if (size > 0) work_.form.refusal = "has got elements already. Call persist() before the first emit()";
     return;
   }
   if (!rows.changes_) rows.changes_.reset(new detail::RowChanges);
+  rows.changes_->placement = work_.form.division.placement;
   if (is_loading()) {
-    const auto first = std::ranges::lower_bound(work_.rows, group, {}, &detail::LoadedRow::key);
-    const auto last = std::ranges::lower_bound(work_.rows, group + kGroup, {}, &detail::LoadedRow::key);
     Decoder* const state = work_.in;
-    rows.changes_->load({first, last}, work_, read, equal);
+    work_.inheritance != nullptr ? rows.changes_->inherit(group, work_, read, equal)
+                                 : rows.changes_->load(detail::rows_of_group(work_.rows, group), work_, read, equal);
     work_.in = state;
   } else {
     detail::StateBytes* const state = std::exchange(work_.out, &work_.changes->values);
-    rows.changes_->save(group, *work_.changes, write);
+    rows.changes_->save(group, work_, write);
     work_.out = state;
   }
 }

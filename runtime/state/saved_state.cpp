@@ -166,8 +166,10 @@ std::size_t SavedState::declare(const detail::StoredType& type, detail::Upstream
   return detail::add_slot(work_, {encoded->element_signature(), type, encoded});
 }
 
-void SavedState::sample_keys(std::size_t slot) {
-  if (work_.is_describing()) work_.form.slots[slot].is_key = true;
+void SavedState::declare_keys(std::size_t slot, detail::KeyHash hash) {
+  if (!work_.is_describing()) return;
+  divides_by(hash);
+  work_.form.slots[slot].is_key = true;
 }
 
 std::size_t SavedState::encoded_type(std::string signature) {
@@ -194,6 +196,11 @@ void SavedState::watermark(detail::EventNanos& watermark) {
   if (work_.is_saving()) work_.changes->watermarks_in_state.push_back(work_.out->bytes.size());
   numbers(watermark);
   if (is_loading()) watermark = work_.form.unless_too_late(watermark);
+  if (!detail::is_merging(*this)) return;
+  std::vector<detail::EventNanos>& smallest = work_.inheritance->watermarks;
+  const std::size_t index = work_.inheritance->next_watermark++;
+  if (index == smallest.size()) smallest.push_back(watermark);
+  watermark = smallest[index] = std::min(smallest[index], watermark);
 }
 
 std::uint64_t SavedState::number(std::uint64_t now) {
@@ -247,11 +254,14 @@ void SavedState::require(bool is_consistent) const {
 void SavedState::value(std::size_t slot, void* value) {
   if (work_.is_describing()) return;
   const detail::StateSlot& of = work_.form.slots[slot];
+  const bool has_row_key = of.is_key && work_.form.division.placement;
+  work_.has_values = true;
   if (of.encoded != nullptr) return of.encoded->transfer(value, *this, slot);
   if (!is_loading()) {
     const std::size_t begin = work_.out->bytes.size();
     of.type.write(value, work_.out->bytes);
     if (of.is_key) work_.note_key(std::string_view(work_.out->bytes).substr(begin));
+    if (has_row_key) work_.note_row_key(work_.form.division.key_hash(value));
     return;
   }
   if (of.conversion == nullptr) {
@@ -262,7 +272,8 @@ void SavedState::value(std::size_t slot, void* value) {
     Decoder in(converted);
     if (converted.empty() || !of.type.read(in, value)) work_.check_input(false);
   }
-  if (!of.is_key || !work_.form.keys) return;
+  if (has_row_key) work_.note_row_key(work_.form.division.key_hash(value));
+  if (!of.is_key || !work_.form.keys || work_.is_foreign_row) return;
   std::string key;
   of.type.write(value, key);
   work_.note_key(key);

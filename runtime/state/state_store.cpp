@@ -65,7 +65,8 @@ bool StateStore::write(const FileHeader& header, const SnapshotContent& snapshot
   for (const NodeChanges& node : snapshot.nodes) {
     if (node.before_commit) node.before_commit();
   }
-  const std::size_t digest = digest_of_snapshot(snapshot);
+  readiness_ = readiness_of(header, snapshot);
+  const std::size_t digest = digest_of_snapshot(snapshot) + std::hash<std::string>()(readiness_().text());
   const auto has_rows = [](const NodeChanges& node) { return !node.rows.empty(); };
   if (snapshot.is_periodic && digest == digest_ && std::ranges::none_of(snapshot.nodes, has_rows)) return false;
   check_state_sizes(header, snapshot);
@@ -96,10 +97,9 @@ void StateStore::fill(const StoredState& state) {
   write(header, snapshot);
 }
 
-std::string steps_to_reshard(std::size_t before, std::size_t now, const std::string& new_state) {
+std::string steps_to_reshard(std::size_t before, std::size_t now, const std::string& steps) {
   return "the number of shards is " + std::to_string(now) + ", but the state was saved with " + std::to_string(before) +
-         ". Keys cannot move between shards, so undo that change. Or stop all copies, " + new_state +
-         ", and let the new shards read the input from its start, into an empty output or one with upserts";
+         ". Use that number, or " + steps;
 }
 
 }  // namespace penstock::detail

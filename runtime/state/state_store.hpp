@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/state/reshard/readiness.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::detail {
@@ -19,11 +20,14 @@ inline constexpr std::size_t kMostShards = 1024;
 
 // The columns of a node that stay the same during a run.
 struct FileNodeHeader {
-  static constexpr std::uint64_t kMayVanish = 1;           // Penstock has given it its name
-  static constexpr std::uint64_t kWasForgotten = 2;        // so PersistOptions::forget has done its work
+  static constexpr std::uint64_t kMayVanish = 1;     // Penstock has given it its name
+  static constexpr std::uint64_t kWasForgotten = 2;  // so PersistOptions::forget has done its work
+  static constexpr std::uint64_t kWasDivided = 4;    // see KeyPlacement
+  static constexpr unsigned kHeritageShift = 8;
   static constexpr const char* kRowCounts = "row counts";  // a kind: see persist/saved_counts.hpp
 
   bool has_row_counts() const { return kind == kRowCounts; }
+  Heritage heritage() const { return static_cast<Heritage>(flags >> kHeritageShift & 0xFFU); }
 
   std::uint64_t id = 0;  // 0 for a node that is not in the file
   std::string name;
@@ -37,6 +41,8 @@ struct FileHeader {
   std::vector<FileNodeHeader> nodes;   // in the order of the plans
   std::vector<std::uint64_t> dropped;  // the ids of nodes that the first snapshot removes
   Shard shard = {};
+  std::size_t most_shards = 0;          // 0 unless a program keeps the state on a server
+  std::string refusal_to_reshard = {};  // each reason follows a line break
 };
 
 struct StoredNode {
@@ -56,6 +62,9 @@ struct StoredState {
   std::deque<std::string> blocks;  // have the values of the rows
   Shard shard = {};
   std::optional<std::chrono::system_clock::time_point> start_of_shards = {};  // see NodeForm
+  Readiness readiness = {};
+  // After a change of the number of shards, until this one has a snapshot: the states of all former shards.
+  std::vector<std::shared_ptr<const StoredState>> former = {};
 };
 
 struct SnapshotContent {
@@ -63,6 +72,7 @@ struct SnapshotContent {
   std::chrono::system_clock::time_point taken_at = std::chrono::system_clock::now();
   bool is_periodic = false;  // nobody has asked for it; set before its cuts start
   bool is_at_end = false;    // of the input; the same
+  bool is_draining = false;  // see GraphSaving; the same
 };
 
 // It has the state to itself. Its functions throw Error. Not thread-safe.
@@ -78,6 +88,8 @@ class StateStore {
   void fill(const StoredState& state);
   // In bytes.
   virtual std::uint64_t size() const = 0;
+  // Null if the number of shards cannot change.
+  virtual std::shared_ptr<DrainOrder> drain_order() const { return nullptr; }
   // Of the last snapshot.
   std::uint64_t number() const { return number_; }
   // Null if no other copy of the program can take the state away.
@@ -93,6 +105,7 @@ class StateStore {
                       const std::vector<std::size_t>& stored) = 0;
 
   std::uint64_t number_ = 0;
+  std::function<Readiness()> readiness_;  // of the snapshot in commit()
 
  private:
   std::optional<std::size_t> digest_;  // of the last snapshot
@@ -105,6 +118,11 @@ struct StateEntry {
   std::uint64_t number;  // of its snapshot
   std::uint64_t bytes;
   std::string holder;  // empty if nobody runs it
+  std::uint64_t format = 1;
+  bool has_exchange = false;
+  std::uint64_t mail_bytes = 0;  // that it has not read
+  std::size_t next_shards = 0;   // while the number is changing
+  bool is_former = false;        // the new shards continue from it
 };
 
 // Says which state of a server a copy wants.
@@ -139,12 +157,14 @@ class StateServer {
   virtual std::vector<Entry> list(const std::string& address) const = 0;
   virtual StoredState peek(const std::string& address, const Entry& entry,
                            std::function<bool()> is_cancelled) const = 0;
+  // Blocks until the number of shards has changed. After the timeout, it withdraws the request and throws.
+  virtual ReshardResult reshard(const std::string& address, const ReshardRequest& request) const = 0;
 
  protected:
   ~StateServer() = default;
 };
 
-// Ends the refusal of a changed number of shards. `new_state` says how to get an empty state.
-std::string steps_to_reshard(std::size_t before, std::size_t now, const std::string& new_state);
+// Ends the refusal of a changed number of shards. `steps` say how to change it.
+std::string steps_to_reshard(std::size_t before, std::size_t now, const std::string& steps);
 
 }  // namespace penstock::detail

@@ -17,6 +17,7 @@
 #include "penstock/detail/state/conversion.hpp"
 #include "penstock/saved_state.hpp"
 #include "runtime/state/node_changes.hpp"
+#include "runtime/state/reshard/division.hpp"
 
 namespace penstock::detail {
 
@@ -84,6 +85,7 @@ struct NodeForm {
   bool is_only_in_first_shard = false;  // its elements come from an exchange without a key
   bool has_no_key = false;              // see declare_no_key()
   std::shared_ptr<KeySample> keys;      // of this run; null unless the node gets only a share of each input
+  Division division;
 };
 
 struct LoadedRow {
@@ -112,6 +114,8 @@ struct StateWork {
   void check_input(bool is_at_end) const;
   // Tells KeySamples about a key that is being saved or loaded.
   void note_key(std::string_view encoded) const;
+  // Gives the present row its key. Requires Division::placement.
+  void note_row_key(std::uint64_t hash);
 
   Mode mode;
   NodeBase& node;
@@ -131,6 +135,11 @@ struct StateWork {
   SharedByNodes* shared = nullptr;  // only in persist()
   std::size_t next_slot = 0;
   std::uint64_t next_rows = 0;
+  bool has_values = false;
+
+  Inheritance* inheritance = nullptr;          // replaces `rows` while a new shard is loaded
+  std::optional<std::uint64_t> row_hash = {};  // of the present row
+  bool is_foreign_row = false;
 };
 
 }  // namespace penstock::detail

@@ -1,6 +1,7 @@
 #include "penstock/detail/time/key_timers.hpp"
 
 #include "penstock/detail/time/timed_node.hpp"
+#include "runtime/state/reshard/division.hpp"
 
 #include <algorithm>
 
@@ -48,6 +49,7 @@ void KeyTimers::saves(SavedState& saved, Own& own) {
   for (; count > 0; --count) {
     Timer timer{0, 0, &own};
     saved.numbers(timer.time, timer.number);
+    if (is_merging(saved)) timer.number = ++last_number_;  // each former shard has counted by itself
     const Timer* const next = all_.find([&](const Timer& other) { return other < timer; });
     if (has_timer(own, timer.time) || (next != nullptr && !(timer < *next)))
       throw Error("the saved state has a timer twice");

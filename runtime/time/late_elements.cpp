@@ -11,6 +11,7 @@
 #include "penstock/saved_state.hpp"
 #include "runtime/elements/element_samples.hpp"
 #include "runtime/state/afresh.hpp"
+#include "runtime/state/reshard/division.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
@@ -149,8 +150,8 @@ void LateElements::saves(SavedState& saved) {
   std::uint64_t all = dropped() + dropped_earlier_;
   std::int64_t delay = late.enough_delay();
   saved.numbers(all, delay);
-  if (!saved.is_loading()) return;
-  dropped_earlier_ = all;
+  if (!saved.is_loading() || (is_merging(saved) && saved.shard().index != 0)) return;
+  dropped_earlier_ += all;
   late.earlier_delay = delay;
 }
 

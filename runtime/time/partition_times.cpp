@@ -120,6 +120,12 @@ void PartitionTimes::saves(SavedState& saved) {
   if (saved.is_loading()) restored_.insert(all.begin(), all.end());
 }
 
+EventNanos PartitionTimes::keep_restored(const std::set<std::string>& names) {
+  std::erase_if(restored_, [&names](const auto& each) { return !names.contains(each.first); });
+  const auto slowest = std::ranges::min_element(restored_, {}, [](const auto& each) { return each.second; });
+  return slowest != restored_.end() ? slowest->second : kUntimed;
+}
+
 void PartitionTimes::report(TimeReport& report) const {
   const EventNanos slowest = newest_;
   const EventNanos fastest = fastest_;

@@ -32,6 +32,8 @@ class PartitionTimes {
   EventNanos newest() const { return newest_; }
   void report(TimeReport& report) const;
   void saves(SavedState& saved);
+  // Drops the loaded times of all other partitions. Returns the smallest time that is left, or kUntimed.
+  EventNanos keep_restored(const std::set<std::string>& names);
 
  private:
   struct Lane {

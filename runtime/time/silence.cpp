@@ -11,6 +11,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/detail/time/watermark_maker.hpp"
 #include "penstock/log.hpp"
 #include "runtime/graph/probe.hpp"
@@ -109,7 +110,9 @@ void WatermarkMaker::look_for_silence() {
   }
 
   const auto look = std::make_shared<Look>(Look{now, wall_time()});
-  if (partitions != nullptr) look->caught_up = partitions->caught_up();
+  // A watermark that follows the clock would make mail without an end.
+  look->is_behind = saving() != nullptr && saving()->graph().is_draining();
+  if (partitions != nullptr && !look->is_behind) look->caught_up = partitions->caught_up();
   Probe probe = probe_to(*this);
   probe.visit = [look, wait_for_batch = std::move(probe.visit)](NodeBase& node, Delivery& delivery) mutable {
     wait_for_batch(node, delivery);

@@ -13,6 +13,7 @@
 #include "runtime/graph/walk.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/file_identity.hpp"
+#include "runtime/state/reshard/division.hpp"
 #include "runtime/time/clock_facts.hpp"
 
 namespace penstock::detail {
@@ -88,13 +89,13 @@ void TimeFigures::report(NodeReport& report, std::initializer_list<const LateEle
 
 void TimeFigures::saves(SavedState& saved) {
   saved.watermark(before_end_);
-  if (before_end_ > watermark()) watermark_ = before_end_;
+  if (before_end_ > watermark() || is_merging(saved)) watermark_ = before_end_;
 }
 
 void TimeFigures::saves_losses(SavedState& saved, std::initializer_list<LateElements*> inputs) {
   const bool has_any = has_emitted_all_ || std::ranges::any_of(inputs, &LateElements::has_ever_dropped);
   if (!(saved.is_loading() ? has_more(saved) : has_any)) return;
-  has_emitted_all_ = saved.flag(has_emitted_all_);
+  has_emitted_all_ = saved.flag(has_emitted_all_) || has_emitted_all_;
   for (LateElements* const input : inputs) input->saves(saved);
 }
 

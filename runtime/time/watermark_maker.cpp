@@ -8,6 +8,7 @@
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
 #include "runtime/state/afresh.hpp"
+#include "runtime/state/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
 #include "runtime/time/backlog_wait.hpp"
 #include "runtime/time/clock_facts.hpp"
@@ -67,12 +68,24 @@ void WatermarkMaker::report(NodeReport& report) const {
 
 void WatermarkMaker::saves(SavedState& saved) {
   saved.work().form.needs_no_name = true;
-  saved.numbers(newest_);
+  offer_heritage(saved, Heritage::kMerged);
+  if (EventNanos newest = kUntimed; is_merging(saved) && !own_partitions_ && Decoder(*saved.work().in).read(newest))
+    inherited_ = std::max(inherited_, newest);
+  is_merging(saved) ? saved.watermark(newest_) : saved.numbers(newest_);
   saved.watermark(before_end_);
   saved.numbers(is_live_);
   if (saved.is_loading()) drop_saved_future(saved);
   PartitionTimes none;
   (own_partitions_ ? *own_partitions_ : none).saves(saved);
+  if (saved.is_loading() ? has_more(saved) : inherited_ > followed_)
+    inherited_ = std::max(inherited_, static_cast<EventNanos>(saved.number(static_cast<std::uint64_t>(inherited_))));
+  if (saved.is_loading()) inherited_ = saved.work().form.unless_too_late(inherited_);
+  if (!own_partitions_ || !is_merging(saved) || !saved.work().inheritance->is_last) return;
+  // The partitions of a new shard may all be ahead of the slowest former shard, and get no further element soon.
+  const EventNanos slowest = own_partitions_->keep_restored(*saved.work().inheritance->own_partitions);
+  if (slowest == kUntimed || before_end_ == kUntimed || backlog_) return;
+  newest_ = std::max(newest_, slowest);
+  before_end_ = std::max(before_end_, watermark_after(slowest, options_));
 }
 
 // An earlier run may have accepted a time that max_ahead rejects now. The nodes after this one drop its watermark too.
@@ -100,9 +113,20 @@ void WatermarkMaker::drop_saved_future(SavedState& saved) {
   log(LogLevel::kWarning, "persist", text + "For right results, " + kStartAfresh);
 }
 
+void WatermarkMaker::follow_inherited_time() {
+  if (inherited_ <= newest_) return;
+  if (backlog_) return backlog_->offer(inherited_);
+  const auto follow = [this](EventNanos newest, bool /*is_over*/, Delivery& delivery) {
+    move_watermark(newest, delivery);
+  };
+  inherited_wait_.reset(new BacklogWait(*this, awaits_inherited_, follow));
+  inherited_wait_->offer(inherited_);
+}
+
 // Nodes without a state have forgotten the watermark. The time without the program is no silence of the source.
 void WatermarkMaker::on_restored(Delivery& delivery) {
   if (backlog_ && !own_partitions_ && newest_ != kUntimed) backlog_->offer(newest_);
+  follow_inherited_time();
   if (before_end_ == kUntimed) return;
   watermark_ = before_end_;
   followed_ = std::max(newest_, before_end_);

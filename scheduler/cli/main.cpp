@@ -87,6 +87,27 @@ std::string dismiss(Dashboard& dashboard, const std::string& name) {
                            "' is lost or has failed. Run `penstock status` to list those streams");
 }
 
+int run_reshard(const std::vector<std::string>& words, const StateOptions& state, const ReshardOptions& options,
+                bool as_json) {
+  if (words.size() != 2 || words[0] != "reshard" || state.shard || options.cancels == (options.shards > 0))
+    throw std::runtime_error("run `penstock state reshard ADDRESS --name NAME` with either --shards N or --cancel");
+  json result;
+  try {
+    result = reshard_state(words[1], state.name, options,
+                           [](const std::string& delay) { std::cerr << "waiting: " << printable(delay) << "\n"; });
+  } catch (const std::exception& error) {
+    std::cerr << "penstock: " << printable_lines(error.what()) << "\n";
+    return kUnreadableState;
+  }
+  const std::string shards = result["shards"].dump();
+  const std::string text =
+      result["is_pending"] ? "The copies change the number when they are at rest. Start the new ones with .shards = " +
+                                 std::to_string(options.shards)
+                           : "The number of shards is " + shards + ". Run the program with .shards = " + shards;
+  print(as_json ? result.dump(1) + "\n" : text + ".\n");
+  return 0;
+}
+
 int run_state(const std::vector<std::string>& words, const StateOptions& options, bool as_json) {
   if (words.empty() || words[0].empty()) throw std::runtime_error("no state file was given. Run `penstock state FILE`");
   if (words.size() != (words[0] == "copy" ? 3U : 1U))
@@ -112,7 +133,7 @@ int run_state(const std::vector<std::string>& words, const StateOptions& options
 int run(int argc, char** argv) {
   CommandLine line("penstock",
                    "Shows what a Penstock cluster does, and manages its access files.\n\n"
-                   "Exit codes: 0 if all is well, 1 if `status` finds a problem or `state` cannot read its file,\n"
+                   "Exit codes: 0 if all is well, 1 if `status` finds a problem or `state` fails,\n"
                    "2 after another error");
   Dashboard::Options where;
   bool as_json = false;
@@ -120,6 +141,7 @@ int run(int argc, char** argv) {
   unsigned seconds = 10;
   std::vector<std::string> state_words;
   StateOptions state_options;
+  ReshardOptions reshard;
   std::string stream;
   bool all_streams = false;
   line.add_text({"--dashboard", "ADDRESS", "PENSTOCK_DASHBOARD",
@@ -159,9 +181,10 @@ int run(int argc, char** argv) {
   of_profile.add_number({.name = "--seconds", .value = "N", .help = "How long to record"}, profile_seconds, 1,
                         penstock::proto_profile::kLongestProfile.count());
   const CommandLine of_save = line.add_subcommand("save", "Print an HTML page with the present state");
-  CommandLine of_state = with_json("state", "List the nodes in a state of persist(), or copy it. Needs no cluster");
+  CommandLine of_state =
+      with_json("state", "List the nodes in a state of persist(), copy it, or reshard it. Needs no cluster");
   of_state.add_arguments({.name = "state",
-                          .value = "STATE | copy FROM TO",
+                          .value = "STATE | copy FROM TO | reshard ADDRESS",
                           .help = "A state file, or the address of a PostgreSQL database. Its program may be running"},
                          state_words);
   of_state.add_text({.name = "--name", .value = "NAME", .help = "The name of the state in the database"},
@@ -172,6 +195,21 @@ int run(int argc, char** argv) {
                         const auto read = std::from_chars(text.data(), end, state_options.shard.emplace());
                         return read.ec == std::errc() && read.ptr == end ? "" : "must be a number from 0";
                       });
+  of_state.add_custom(
+      {.name = "--shards", .value = "N", .help = "With reshard: the new number of shards"}, "",
+      [&](const std::string& text) {
+        const char* const end = text.data() + text.size();
+        const auto read = std::from_chars(text.data(), end, reshard.shards);
+        return read.ec == std::errc() && read.ptr == end && reshard.shards > 0 ? "" : "must be a number from 1";
+      });
+  of_state.add_duration({.name = "--timeout",
+                         .value = "TIME",
+                         .help = "With reshard: cancel the change after this time. With 0, only request it"},
+                        reshard.timeout);
+  of_state.add_flag({.name = "--cancel", .help = "With reshard: keep the old number, unless a new shard has begun"},
+                    reshard.cancels);
+  of_state.add_flag({.name = "--force", .help = "With reshard: replace the shards even if their number stays"},
+                    reshard.is_forced);
   const CommandLine of_dashboard =
       line.add_subcommand("dashboard", "Print the link to the dashboard. A login link works once, within five minutes");
   AccessCommands access(line);
@@ -181,6 +219,9 @@ int run(int argc, char** argv) {
     return *code;
   }
 
+  if (reshard.shards > 0 || reshard.cancels || reshard.is_forced ||
+      (state_words.size() > 1 && state_words[0] == "reshard"))
+    return run_reshard(state_words, state_options, reshard, as_json);
   if (of_state.is_chosen()) return run_state(state_words, state_options, as_json);
   if (access.is_chosen()) {
     print(access.run(where.access));

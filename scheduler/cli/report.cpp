@@ -360,6 +360,12 @@ std::string state(const json& file) {
   std::string whose;
   if (!name.empty()) whose = fmt::format("name:     {}\nrun by:   {}\n", name, holder.empty() ? "nobody" : holder);
   if (file["shards"] > 1) whose += fmt::format("shard:    {} of {}\n", file["shard"].dump(), file["shards"].dump());
+  if (file.value("mail_bytes", 0.0) > 0) whose += fmt::format("mail:     {} unread\n", size_text(file["mail_bytes"]));
+  if (const int next = file.value("next_shards", 0); next > 0) {
+    whose +=
+        fmt::format("reshard:  to {}, {}\n", next,
+                    file["is_former"] ? "and the new shards continue from this one" : "when all shards are at rest");
+  }
   return whose +
          fmt::format("snapshot: {}\ntaken:    {:%FT%TZ}, {}\nformat:   {}\nsize:     {}\n\n", file["snapshot"].dump(),
                      fmt::gmtime(file["unix_ms"].get<std::time_t>() / 1000),

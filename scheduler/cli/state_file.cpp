@@ -35,6 +35,9 @@ nlohmann::json json_of_state(const detail::StateSummary& summary) {
           {"shard", summary.shard},
           {"shards", summary.shards},
           {"holder", detail::valid_utf8(summary.holder)},
+          {"mail_bytes", summary.mail_bytes},
+          {"next_shards", summary.next_shards},
+          {"is_former", summary.is_former},
           {"nodes", std::move(nodes)}};
 }
 
@@ -51,6 +54,13 @@ std::uint64_t copy_state(const std::string& from, const std::string& to, const S
   return detail::copy_state(from, to, {options.name, options.shard});
 }
 
+nlohmann::json reshard_state(const std::string& address, const std::string& name, const ReshardOptions& options,
+                             const std::function<void(const std::string&)>& tell) {
+  const detail::ReshardResult result =
+      detail::reshard_state(address, {name, options.shards, options.is_forced, options.timeout, tell});
+  return {{"shards", result.shards}, {"is_pending", result.is_pending}};
+}
+
 #else
 
 constexpr const char* kLacksPersist =
@@ -59,6 +69,11 @@ constexpr const char* kLacksPersist =
 nlohmann::json read_states(const std::string&, const StateOptions&) { throw std::runtime_error(kLacksPersist); }
 
 std::uint64_t copy_state(const std::string&, const std::string&, const StateOptions&) {
+  throw std::runtime_error(kLacksPersist);
+}
+
+nlohmann::json reshard_state(const std::string&, const std::string&, const ReshardOptions&,
+                             const std::function<void(const std::string&)>&) {
   throw std::runtime_error(kLacksPersist);
 }
 

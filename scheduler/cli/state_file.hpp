@@ -1,7 +1,9 @@
 // Reads and copies the states of persist(), for `penstock state`.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -14,10 +16,21 @@ struct StateOptions {
   std::optional<std::size_t> shard;
 };
 
-// Both throw if a state cannot be read, or if penstock::persist was not built.
+// The options of `penstock state reshard`.
+struct ReshardOptions {
+  unsigned shards = 0;
+  bool cancels = false;
+  bool is_forced = false;
+  std::chrono::nanoseconds timeout = std::chrono::minutes{2};
+};
+
+// All of these throw if a state cannot be read, or if penstock::persist was not built.
 // Returns an array that describes the snapshot and the nodes of each state.
 nlohmann::json read_states(const std::string& location, const StateOptions& options);
 // Returns the number of the snapshot.
 std::uint64_t copy_state(const std::string& from, const std::string& to, const StateOptions& options);
+// Returns the number of shards that the state has now, and whether the change is still pending. `tell` gets the reasons of a delay.
+nlohmann::json reshard_state(const std::string& address, const std::string& name, const ReshardOptions& options,
+                             const std::function<void(const std::string&)>& tell);
 
 }  // namespace penstock::cli

@@ -31,6 +31,7 @@ penstock_connector(postgres
   source/storage.cpp
   source/texts.cpp
   state/census.cpp
+  state/generations.cpp
   state/handover.cpp
   state/lock.cpp
   state/mail.cpp

@@ -45,6 +45,16 @@ void transfer_part(SavedState& saved, Part& part) {
                 part.last.offset, part.is_closed, part.staged, part.number);
 }
 
+// All files of a former shard are published.
+void drop_former_spool(SavedState& saved, const std::filesystem::path& root) {
+  Spool spool(root);
+  spool.saves(saved);
+  saved.work().when_accepted = [folder = spool.folder()] {
+    std::error_code ignored;
+    std::filesystem::remove_all(folder, ignored);
+  };
+}
+
 }  // namespace
 
 Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& options)
@@ -325,7 +335,9 @@ void Dataset::saves(SavedState& saved) {
   if (saved.is_saving() && work.cut == 0) begin_run(saved);
   std::string layout = layout_;
   saved.text(layout);
-  spool_.saves(saved);
+  if (!target_.is_whole_file) offer_heritage(saved, Heritage::kMerged);
+  if (!parts_.empty()) delay_reshard(saved, "has files to publish");
+  is_merging(saved) ? drop_former_spool(saved, pattern_.root()) : spool_.saves(saved);
   numbers_.saves(saved);
   const auto write = [&saved](Part* part) {
     saved.number(part->id);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/input_end.hpp"
+#include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/formats/rolled/dataset.hpp"
 #include "runtime/graph/shortage.hpp"
@@ -75,10 +76,14 @@ class Output final : public RolledOutput, CommittingSink {
     is_persisted_ = is_persisted_ || !work.is_describing();
     if (saved.is_saving()) {
       driver_.note_save(work);
+      if (work.cut > 0 && node_.saving()->graph().is_draining() && !files_.target().is_whole_file) {
+        files_.close_all();
+        driver_.step_soon();
+      }
       gets_all_rows_again_ = phase().has_seen_last() && files_.is_unused_file() && gets_results_at_end(node_);
       if (!attempt([this] { files_.flush(); })) work.snapshot->spoil(title() + " " + text_of_cause(driver_.cause()));
     }
-    has_flushed_ = saved.flag(has_flushed_);
+    has_flushed_ = saved.flag(has_flushed_) || has_flushed_;
     files_.saves(saved);
     if (work.is_describing()) work.form.remove_output = [this](SavedState* old) { remove_output(old); };
   }

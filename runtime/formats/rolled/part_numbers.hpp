@@ -12,6 +12,7 @@
 
 #include "penstock/detail/state/saved_table.hpp"
 #include "runtime/state/file_identity.hpp"
+#include "runtime/state/reshard/division.hpp"
 
 namespace penstock::detail::rolling {
 
@@ -49,17 +50,24 @@ class PartNumbers {
   }
 
   void saves(SavedState& saved) {
-    saved.numbers(forgotten_time_, forgotten_number_);
+    const std::int64_t earlier = forgotten_time_;
+    saved.numbers(forgotten_time_);
+    forgotten_time_ = std::max(forgotten_time_, earlier);
+    saved.counter(forgotten_number_);
     const auto transfer = [&saved](Count& count) {
       saved.text(count.name);
       saved.numbers(count.time, count.last);
       if (saved.is_loading() ? has_more(saved) : count.foreign > 0) saved.numbers(count.foreign);
     };
-    table_.saves(saved, names_.size(), transfer, [&] {
+    const auto read = [&] {
       Count count;
       transfer(count);
       add(count);
-    });
+      if (!is_merging(saved)) return;
+      Count& own = names_.at(count.name).change();  // continues after the parts of all former shards
+      own.foreign = own.last = std::max(own.last, count.last);
+    };
+    table_.saves(saved, names_.size(), transfer, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
   }
 
  private:

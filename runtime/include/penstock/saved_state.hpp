@@ -31,6 +31,7 @@
 #include "absl/functional/function_ref.h"
 #include "penstock/detail/graph/stamp.hpp"
 #include "penstock/detail/state/saved_rows.hpp"
+#include "penstock/detail/state/stable_hash.hpp"
 #include "penstock/detail/state/stored_type.hpp"
 #include "penstock/loop.hpp"
 #include "penstock/shard.hpp"
@@ -95,11 +96,11 @@ class SavedState {
   detail::SavedValues<T> type() {
     return {*this, declare(detail::stored_type<T>(), nullptr)};
   }
-  // The same for keys whose elements must all be in one shard.
+  // The same for keys whose elements must all be in one shard. A row has the key that it writes or reads with the result.
   template <class K>
   detail::SavedValues<K> keys() {
     const std::size_t slot = declare(detail::stored_type<K>(), nullptr);
-    if (!std::is_empty_v<K>) sample_keys(slot);
+    if (!std::is_empty_v<K>) declare_keys(slot, &detail::hash_key_at<K>);
     return {*this, slot};
   }
   // The same for the elements of an input.
@@ -122,10 +123,13 @@ class SavedState {
   }
   // Returns the saved number, which is `now` unless it loads.
   std::uint64_t number(std::uint64_t now);
-  // The same for the number of entries that follow, each of at least one byte.
+  // A number that only grows. A new shard gets the largest one of the former shards.
+  void counter(std::uint64_t& counter);
+  // Like number(), for the number of entries that follow, each of at least one byte.
   std::size_t count(std::size_t now);
   bool flag(bool now);
-  // A number that the clock can move. If nothing else has changed, no snapshot is written for it.
+  // A number that the clock can move. If nothing else has changed, no snapshot is written for it. A new shard gets the
+  // smallest one of the former shards.
   void watermark(detail::EventNanos& watermark);
   // The file has it as a time of the wall clock.
   void time(TimePoint& time);
@@ -138,13 +142,21 @@ class SavedState {
   // See SavedTable.
   void rows(detail::SavedRows& rows, std::size_t size, absl::FunctionRef<void(detail::SavedRow&)> write,
             absl::FunctionRef<void()> read, detail::EqualKeys equal);
+  // Declares how the keys of the rows are hashed, as keys() does. Null says that they have no real key.
+  void divides_by(detail::KeyHash hash);
+  // Gives the present row its key, if it does not contain that.
+  void row_key(absl::FunctionRef<std::uint64_t()> hash);
+  // Whether the key of the row that is being loaded has moved to another shard. The node must then skip that row.
+  bool is_foreign_row() const;
+  // Throws Error if a new shard has loaded more keys than the node would keep.
+  void require_room(std::size_t keys, std::size_t max_keys) const;
 
   detail::StateWork& work() const { return work_; }
   // For the elements that a snapshot records.
   std::size_t declare(const detail::StoredType& type, detail::Upstreams* inlet);
 
  private:
-  void sample_keys(std::size_t slot);
+  void declare_keys(std::size_t slot, detail::KeyHash hash);
 
   detail::StateWork& work_;
 };

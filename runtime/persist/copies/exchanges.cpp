@@ -126,9 +126,8 @@ void mark_exchanged_sources(Survey& survey) {
 
 }  // namespace
 
-std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server) {
+std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bool warns) {
   std::map<const NodeBase*, Spread> spreads;
-  std::vector<NodePlan*> exchanges;
   std::string problems;
   for (NodePlan& plan : survey.plans) {
     std::vector<Spread> inputs(plan.inlets.size());
@@ -141,7 +140,7 @@ std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server
     auto* const node = dynamic_cast<ExchangeNode*>(plan.node);
     if (node != nullptr && !(all == kInEachShard && ends_only_in_tables(*node))) {
       problem = problem_of_exchange(*node, survey);
-      if ((all & kInEachShard) != 0) warn_of_whole_input(*node);
+      if ((all & kInEachShard) != 0 && warns) warn_of_whole_input(*node);
       plan.name = node->name();
       plan.is_named_by_user = true;
       exchanges.push_back(&plan);
@@ -150,6 +149,12 @@ std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server
     spreads[plan.node] = all;
     if (!problem.empty()) problems += "\n" + plan.title() + " " + problem;
   }
+  return problems;
+}
+
+std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server) {
+  std::vector<NodePlan*> exchanges;
+  std::string problems = find_exchanges(survey, exchanges, true);
   if (exchanges.empty()) return problems;
 
   const std::string first = "\n" + exchanges.front()->title();

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "penstock/persist_options.hpp"
 #include "runtime/persist/survey.hpp"
@@ -12,6 +13,8 @@ namespace penstock::detail {
 
 // Call it with several shards, after the sources were divided. Returns a line for each problem.
 std::string plan_exchanges(Survey& survey, std::size_t shards, bool is_on_server);
+// Its first half, which changes no node. It adds the exchanges that would send mail.
+std::string find_exchanges(Survey& survey, std::vector<NodePlan*>& exchanges, bool warns);
 
 // Throws Error if the program would drop the state of an exchange. Call it before anything is changed.
 void check_exchanges_continue(const std::string& subject, const Survey& survey, const StoredState& stored,

@@ -12,6 +12,10 @@
 
 namespace penstock::detail {
 
+inline constexpr const char* kNoCopyOfOneShard =
+    "the shards of this state exchange elements, so a copy of one shard could never be used. Back all of them up "
+    "together with pg_dump, or reshard the state to one shard first";
+
 // All of these throw Error, which never shows an address.
 
 // False for a file.

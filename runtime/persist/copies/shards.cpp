@@ -157,10 +157,29 @@ std::optional<Shard> divide_sources(const std::string& subject, Survey& survey, 
   return fixed;
 }
 
+std::string problems_with_more_shards(Survey survey, const PersistOptions& options) {
+  if (survey.plans.front().form.shard.count > 1) return "";
+  const std::string problems = mark_divided_sources(survey, options.undivided);
+  std::vector<NodePlan*> exchanges;
+  return problems.empty() ? find_exchanges(survey, exchanges, false) : problems;
+}
+
+std::set<const NodeBase*> sources_of_whole_tables(const Survey& survey) {
+  const SourceRoles roles(survey);
+  std::set<const NodeBase*> sources;
+  for (const NodePlan& plan : survey.plans) {
+    if (plan.is_root && !has_own_shard(plan) && roles.feeds_table(plan) && !roles.feeds_output(plan))
+      sources.insert(plan.node);
+  }
+  return sources;
+}
+
 void check_same_shard(const std::string& subject, const Shard& shard, const StoredState& stored) {
   if (stored.number == 0) return;
   if (shard.count != stored.shard.count)
-    throw Error(subject + ": " + steps_to_reshard(stored.shard.count, shard.count, "give each shard a new state file"));
+    throw Error(subject + ": " +
+                steps_to_reshard(stored.shard.count, shard.count,
+                                 "move the states to PostgreSQL, where `penstock state reshard` changes it"));
   if (shard.index == stored.shard.index) return;
   throw Error(subject + ": the program reads " + text_of_shard(shard.index, shard.count) +
               ", but the file is the state of " + text_of_shard(stored.shard.index, shard.count) +

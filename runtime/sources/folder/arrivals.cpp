@@ -105,8 +105,7 @@ void Arrivals::note_change(const std::string& folder, const std::string& entry, 
 // A file keeps the name under which it was begun. Before that, a symbolic link yields to the real name, in whichever shard that is.
 bool Arrivals::is_second_name(const std::string& name, const FileStamp& version) {
   const FileLedger::File* const known = ledger_.find(name);
-  if (known != nullptr && (known->version.inode == version.inode || known->stage == FileLedger::Stage::kBegun))
-    return false;
+  if (known != nullptr && (known->version.inode == version.inode || known->is_begun())) return false;
   std::string first = ledger_.note_second_name(name, version);
   if (first.empty() && lister_.has_link(name)) {
     first = real_path(pattern_.path_of(name)).lexically_relative(real_path(pattern_.folder()));

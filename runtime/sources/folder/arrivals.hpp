@@ -65,9 +65,7 @@ class Arrivals final : private FileLister::Listener {
     bool looks_unfinished = false;
   };
 
-  bool is_own(std::string_view name) const {
-    return shard_of_file(setup_.shard_by_folder ? name.substr(0, name.find('/')) : name, shard_.count) == shard_.index;
-  }
+  bool is_own(std::string_view name) const { return ledger_.is_in_shard(name, shard_); }
   void note_listing(const FileLister::Listing& listing) override;
   void note_change(const std::string& folder, const std::string& entry, FolderChange::Kind kind) override;
   std::vector<std::string> list(SeenFiles& seen);

@@ -20,7 +20,7 @@ void transfer_ledger_row(SavedState& saved, FileLedger::File& file) {
                 file.stage, file.division, file.records, file.place.records);
   saved.text(file.place.notes);
   file.bad.saves(saved);
-  saved.require(file.stage <= FileLedger::Stage::kLost && file.place.records <= file.records);
+  saved.require(file.stage <= FileLedger::Stage::kInherited && file.place.records <= file.records);
 }
 
 bool feeds_totals(NodeBase& source) {
@@ -224,7 +224,7 @@ bool FileLedger::follow_compression(std::unique_ptr<Row>& row) {
 
 void FileLedger::note_loss(std::unique_ptr<Row> row) {
   const std::string name = (*row)->name;
-  if ((*row)->stage == Stage::kBegun) {
+  if ((*row)->is_begun()) {
     log(LogLevel::kWarning, "stream",
         subject_of(name) + ": the file is gone after " + std::to_string((*row)->records) +
             " of its records were read. To get the others, put it back");
@@ -267,7 +267,7 @@ bool FileLedger::has_news(File& known, const FollowedFile& file) const {
           "away, and put only the records that have not counted into a file with a new name. Or " +
           kStartAfresh);
     }
-    if (known.records > 0 && known.stage == Stage::kBegun) {
+    if (known.records > 0 && known.is_begun()) {
       throw UnreadableFile(
           subject + ": the file was replaced after " + records +
           " of its records were read. Put the old file "
@@ -301,20 +301,32 @@ bool FileLedger::has_news(File& known, const FollowedFile& file) const {
   return true;
 }
 
+bool FileLedger::is_in_shard(std::string_view name, Shard shard) const {
+  return shard_of_file(setup_.shard_by_folder ? name.substr(0, name.find('/')) : name, shard.count) == shard.index;
+}
+
 void FileLedger::saves(SavedState& saved) {
+  offer_heritage(saved, Heritage::kMerged);
   // A path that did not exist was taken for one file, whose state is longer.
   if (saved.is_loading() && saved.work().in->left() > sizeof begun_ + sizeof folder_) {
     load_no_files(saved);
   } else {
-    saved.numbers(begun_, folder_);
+    saved.counter(begun_);
+    saved.numbers(folder_);
   }
   const auto write = [&](File& file) { transfer_ledger_row(saved, file); };
   const auto read = [&] {
     File file;
     transfer_ledger_row(saved, file);
-    if (!rows_.contains(file.name)) put(std::make_unique<Row>(table_, std::move(file)));
+    if (is_merging(saved) && file.is_begun()) file.stage = Stage::kInherited;
+    // Two shards know a file that was compressed into the share of another one.
+    const File* const known = find(file.name);
+    const bool is_wanted =
+        is_merging(saved) ? is_in_shard(file.name, saved.shard()) && (known == nullptr || known->records < file.records)
+                          : known == nullptr;
+    if (is_wanted) put(std::make_unique<Row>(table_, std::move(file)));
   };
-  table_.saves(saved, rows_.size(), write, read);
+  table_.saves(saved, rows_.size(), write, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
   if (saved.is_loading()) {
     has_loaded_ = true;
     is_added_up_ = !setup_.watch && feeds_totals(saved.work().node);

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 
 #include "penstock/detail/state/saved_table.hpp"
@@ -31,8 +32,15 @@ class FileLedger {
   // The same for finished files. They are not saved.
   static constexpr std::size_t kMostAbsent = 10'000;
 
-  enum class Stage : std::uint8_t { kBegun = 0, kFinished = 1, kLost = 2 };
+  enum class Stage : std::uint8_t {
+    kBegun = 0,
+    kFinished = 1,
+    kLost = 2,
+    kInherited = 3,  // a former shard has begun it. That one may have been ahead, so the file does not come first.
+  };
   struct File {
+    bool is_begun() const { return stage == Stage::kBegun || stage == Stage::kInherited; }
+
     std::string name;
     FileStamp version;
     std::uint64_t sample = 0;
@@ -66,6 +74,7 @@ class FileLedger {
   Row* begin(const std::string& name, const FollowedFile& file);
 
   void saves(SavedState& saved);
+  bool is_in_shard(std::string_view name, Shard shard) const;
 
  private:
   using Rows = std::unordered_map<std::string, std::unique_ptr<Row>>;

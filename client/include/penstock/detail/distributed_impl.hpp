@@ -145,7 +145,7 @@ auto DistributedStream<T>::keyed_accumulate(const K& key, const F& function, con
   using Value = detail::accumulate_result_t<Bound, Kept, T, kReturnsState, Form::kWithState>;
   using Out = std::pair<detail::key_result_t<K, T>, Value>;
   return DistributedStream<Out>(this->add_keyed_accumulate(
-      key_stage(key),
+      key_stage(key), &detail::hash_encoded_key_at<detail::key_result_t<K, T>>,
       detail::with_saved_type<Kept>(detail::keyed_batch_stage<Kept, T, kReturnsState, Form::kWithState>(bound)),
       detail::encoded(Kept(start)), options));
 }

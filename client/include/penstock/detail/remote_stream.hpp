@@ -13,6 +13,7 @@
 #include "penstock/detail/block_function.hpp"
 #include "penstock/detail/in_order.hpp"
 #include "penstock/detail/sources/block_taker.hpp"
+#include "penstock/detail/state/stable_hash.hpp"
 #include "penstock/nodes/options.hpp"
 #include "penstock/scatter_options.hpp"
 #include "penstock/stream.hpp"
@@ -115,7 +116,7 @@ class RemoteStream : public NodeHandle {
   RemoteStream add_flatten(const StageSpec& items, BlockFunction::Make in_block) const;
   // `start` is the encoded state.
   RemoteStream add_accumulate(const StageSpec& step, std::optional<std::string> start) const;
-  RemoteStream add_keyed_accumulate(const StageSpec& key, const StageSpec& step, std::string start,
+  RemoteStream add_keyed_accumulate(const StageSpec& key, KeyHash key_hash, const StageSpec& step, std::string start,
                                     const KeyOptions& options) const;
 
   RemoteStream add_slice(Size start, std::optional<Size> end, Size step) const;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "penstock/connectors/kafka_message.hpp"
+#include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::kafka {
@@ -107,7 +108,7 @@ void Fingerprints::saves(SavedState& saved) {
     Known known;
     const PartitionKey partition = transfer_one({}, known);
     if (partition.second < 0 || known.reference.offset < 0 || known.last.offset < 0) saved.work().check_input(false);
-    all_[partition] = known;
+    if (!has_moved_away(saved, partition.second)) all_[partition] = known;
   }
 }
 

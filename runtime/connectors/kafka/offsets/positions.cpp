@@ -7,6 +7,8 @@
 #include "penstock/detail/state/saving.hpp"
 #include "penstock/log.hpp"
 #include "runtime/connectors/kafka/offsets/commit_marks.hpp"
+#include "runtime/connectors/kafka/partitions/partition_key.hpp"
+#include "runtime/connectors/kafka/shards/share.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock::kafka {
@@ -40,6 +42,7 @@ void Positions::saves(SavedState& saved) {
   saved.count(offsets.size());
   if (saved.work().is_describing()) return refuse_patterns(saved);
   for (Commit& next : offsets) transfer(saved, next);
+  if (offsets.empty()) detail::delay_reshard(saved, "has not found its partitions");
   saved.work().changes->position = summary_of(offsets);
   if (commits_) commit_after(saved, std::move(offsets));
 }
@@ -58,6 +61,9 @@ void Positions::load(SavedState& saved) {
     transfer(saved, next);
     // Negative numbers have special meanings for librdkafka.
     if (next.partition < 0 || next.offset < 0) saved.work().check_input(false);
+    if (has_moved_away(saved, next.partition)) continue;
+    if (detail::is_merging(saved))
+      saved.work().inheritance->own_partitions->insert(name_of({next.topic, next.partition}));
     partitions_.insert_or_assign({next.topic, next.partition}, PartitionPosition(next.offset));
   }
   saved.work().when_accepted = [this] { warn_of_other_topics(); };

@@ -30,7 +30,12 @@ std::vector<std::int32_t> partitions_of(Shard shard, std::int32_t partitions) {
   return numbers;
 }
 
+bool has_moved_away(const SavedState& saved, std::int32_t partition) {
+  return detail::is_merging(saved) && saved.shard().index != static_cast<std::size_t>(partition) % saved.shard().count;
+}
+
 void Share::learn(SavedState& saved) {
+  detail::offer_heritage(saved, detail::Heritage::kMerged);
   shard_ = saved.shard(shard_);
   is_exchanged_ = saved.work().form.is_exchanged;
   has_other_shards_ = saved.shard().count > 1;

@@ -18,6 +18,9 @@ namespace penstock::kafka {
 // The numbers of the shard's partitions, in a topic that has so many.
 std::vector<std::int32_t> partitions_of(Shard shard, std::int32_t partitions);
 
+// Whether saves() loads the state of a former shard, and the partition has moved to another one than this.
+bool has_moved_away(const SavedState& saved, std::int32_t partition);
+
 // It outlives stop(). Use it on the loop's thread. Each check returns a warning only once, and otherwise an empty text.
 class Share {
  public:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "penstock/log.hpp"
+#include "runtime/connectors/postgres/state/generations.hpp"
 #include "runtime/connectors/postgres/state/namesakes.hpp"
 #include "runtime/connectors/postgres/state/tables.hpp"
 #include "runtime/sources/interrupts.hpp"
@@ -15,14 +16,19 @@ namespace {
 
 constexpr Duration kStandbyPause = std::chrono::milliseconds{100};
 constexpr Duration kLongestHeartbeatPause = std::chrono::milliseconds{250};
+constexpr Duration kHeartbeatPauseOfDraining = std::chrono::milliseconds{20};
 constexpr int kMostBrokenTransactions = 5;
 
 // A restart of the server frees all locks, although their holders may be well and their leases valid. So these have
 // takeover_after to come back. The shard that has rested longest comes first, so that finite jobs get to all shards.
+// For the same reason, a new shard waits until the copies of all former shards have left.
 constexpr const char* kTakeFreeShard =
     "WITH free AS MATERIALIZED (SELECT s.tableoid::int AS space, id, shard FROM penstock_states s, "
     "greatest(pg_postmaster_start_time(), to_timestamp($3::float8)) AS restart "
-    "WHERE name = $1 AND $2::int IN (shard, -1) AND shards = $4 "
+    "WHERE name = $1 AND $2::int IN (shard, -1) AND shard >= 0 AND shards = $4 "
+    "AND NOT EXISTS (SELECT FROM penstock_states WHERE name = $1 AND shard < 0 AND "
+    "(NOT pg_try_advisory_xact_lock_shared(tableoid::int, CASE WHEN name = $1 AND shard < 0 THEN id END) "
+    "OR (token <> '' AND locked_at <= restart AND now() <= restart + takeover_after))) "
     "AND (token = '' OR locked_at > restart OR now() > restart + takeover_after) "
     "ORDER BY locked_at NULLS FIRST, shard) "
     "SELECT id, shard, space FROM free WHERE pg_try_advisory_lock(space, id) LIMIT 1";
@@ -32,7 +38,7 @@ constexpr const char* kNoteHolder =
     "previous_holder = CASE WHEN is_takeover THEN holder ELSE previous_holder END, "
     "taken_over_at = CASE WHEN is_takeover THEN now() ELSE taken_over_at END "
     "FROM (SELECT token <> '' OR ($5 AND holder <> '') AS is_takeover FROM penstock_states WHERE id = $1) AS earlier "
-    "WHERE id = $1 RETURNING snapshot, is_takeover, previous_holder, substring(key_sample FROM '^since "
+    "WHERE id = $1 AND shard >= 0 RETURNING snapshot, is_takeover, previous_holder, substring(key_sample FROM '^since "
     "([0-9]{1,13})$')";
 
 std::chrono::milliseconds timeout_of_claim(const detail::StateClaim& claim) {
@@ -72,6 +78,7 @@ StateLock::~StateLock() {
   lease_->when_lost(nullptr);
   try {
     if (has_lock_) {
+      note_readiness();
       session_.run("BEGIN; UPDATE penstock_states SET token = '' WHERE token = '" + token_ +
                    "'; COMMIT; SELECT pg_advisory_unlock_all()");
     }
@@ -133,14 +140,15 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
   id_ = number_in_cell(taken, 0, 0);
   shard_ = number_in_cell(taken, 0, 1);
   space_ = cell_of(taken, 0, 2);
-  if (is_reserved()) {
+  const auto let_go = [this] {
     session_.ask("SELECT pg_advisory_unlock($1, $2)", {space_, std::to_string(id_)});
     return false;
-  }
+  };
+  if (is_reserved()) return let_go();
   const Result noted =
       session_.ask(kNoteHolder, {std::to_string(id_), token_, StateSession::name_of_copy(),
                                  std::to_string(timeout_of_claim(claim_).count()) + " ms", has_waited ? "t" : "f"});
-  if (PQntuples(noted.get()) == 0) return false;
+  if (PQntuples(noted.get()) == 0) return let_go();
   committed_ = number_in_cell(noted, 0, 0);
   start_of_shards_.reset();
   if (const std::uint64_t since = number_in_cell(noted, 0, 3))
@@ -150,6 +158,7 @@ bool StateLock::try_to_take(bool has_waited, const std::string& reconnected_at) 
                  "WHERE key < 0 AND pid = pg_backend_pid()");
   }
   hold();
+  drain_order_->set(is_draining_ = generations_of(session_, claim_.name).wanted != 0);
   tell(cell_of(noted, 0, 1) == "t" ? "takes over " + title() + " from " + std::string(cell_of(noted, 0, 2))
                                    : "runs " + title());
   return true;
@@ -166,6 +175,7 @@ bool StateLock::is_reserved() {
 
 // It shows this standby to the other copies, also in a table that was restored meanwhile.
 void StateLock::look_around() {
+  check_number_of_shards(session_, claim_, advance_generations(session_, claim_.name));
   session_.ask(
       "SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0 "
       "AND -id NOT IN (SELECT key FROM " +
@@ -173,8 +183,8 @@ void StateLock::look_around() {
       {claim_.name});
   const Result rows = session_.ask(
       "SELECT shard, CASE WHEN locked_at = taken_over_at THEN 0 ELSE snapshot END, holder FROM penstock_states "
-      "WHERE name = $1 AND $2::int IN (shard, -1)",
-      {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1"});
+      "WHERE name = $1 AND $2::int IN (shard, -1) AND shard >= 0 AND shards = $3",
+      {claim_.name, claim_.shard ? std::to_string(*claim_.shard) : "-1", std::to_string(claim_.shards)});
   std::vector<detail::StateEntry> states;
   for (int row = 0; row < PQntuples(rows.get()); ++row) {
     states.push_back({claim_.name,
@@ -189,13 +199,15 @@ void StateLock::look_around() {
 
 // Loses the lock and throws, unless the row is as this copy has left it. A commit whose answer was lost may have advanced it.
 void StateLock::check_row(bool is_for_update) {
-  if (cell_of(session_.ask("SELECT to_regclass('penstock_states')::int"), 0, 0) == space_) {
-    const Result own = session_.ask(
-        std::string(
-            "SELECT FROM penstock_states WHERE id = $1 AND token = $2 AND snapshot >= $3 AND tableoid::int = $4") +
-            (is_for_update ? " FOR UPDATE" : ""),
-        {std::to_string(id_), token_, std::to_string(committed_.load()), space_});
+  const Result tables = session_.ask("SELECT to_regclass('penstock_states')::int, to_regclass('penstock_reshards')");
+  may_reshard_ = !cell_of(tables, 0, 1).empty();
+  if (cell_of(tables, 0, 0) == space_) {
+    const Result own = session_.ask(std::string("SELECT FROM penstock_states WHERE id = $1 AND token = $2 AND snapshot "
+                                                ">= $3 AND tableoid::int = $4 AND shard >= 0") +
+                                        (is_for_update ? " FOR UPDATE" : ""),
+                                    {std::to_string(id_), token_, std::to_string(committed_.load()), space_});
     if (PQntuples(own.get()) == 1) return;
+    if (lose_if_replaced()) throw Unavailable(lease_->loss());
   }
   lose(
       "its state was deleted or replaced, as when a backup is restored. Restart the program to continue from the "
@@ -203,9 +215,38 @@ void StateLock::check_row(bool is_for_update) {
   throw Unavailable(lease_->loss());
 }
 
+bool StateLock::lose_if_replaced() {
+  const Result now = session_.ask(
+      "SELECT shards FROM penstock_states WHERE name = $1 AND shard = 0 "
+      "AND (shards <> $3 OR EXISTS (SELECT FROM penstock_states WHERE id = $2 AND shard < 0))",
+      {claim_.name, std::to_string(id_), std::to_string(claim_.shards)});
+  if (PQntuples(now.get()) == 0) return false;
+  lose("the state was resharded. Start the program with .shards = " + std::string(cell_of(now, 0, 0)));
+  return true;
+}
+
+void StateLock::follow_reshard() {
+  const std::size_t wanted = may_reshard_ ? advance_generations(session_, claim_.name).wanted : 0;
+  if (is_draining_) check_row(false);  // the sources must stay paused if the request has ended with success
+  if (std::exchange(is_draining_, wanted != 0) == (wanted != 0)) return;
+  tell(is_draining_ ? "pauses its sources, because the number of shards changes to " + std::to_string(wanted)
+                    : "goes on, because the number of shards stays");
+  drain_order_->set(is_draining_);
+}
+
+// The outboxes write their rows after the last snapshot.
+void StateLock::note_readiness() {
+  if (!sent_.readiness || sent_.number != committed_) return;
+  const std::string column = sent_.samples + kBeforeReadiness + sent_.readiness().text();
+  if (column == sent_.column) return;
+  session_.ask("UPDATE penstock_states SET key_sample = $3 WHERE token = $1 AND snapshot = $2",
+               {token_, std::to_string(sent_.number), column});
+}
+
 void StateLock::beat() {
   session_.ping();
   check_row(false);
+  follow_reshard();
   if (census_.is_due()) lease_->set_report(census_.take(session_, shard_));
   if (const std::string why = handover_.call_for_help(session_, id_, lease_->saved()); !why.empty()) lose(why);
 }
@@ -233,7 +274,8 @@ void StateLock::hold() {
 void StateLock::keep() {
   const Duration pause = std::min(kLongestHeartbeatPause, claim_.takeover_after / 5);
   detail::UniqueLock lock(mutex_);
-  while (!closing_.wait_for(lock.native(), pause, [this] { return is_closing_.load(); })) {
+  while (!closing_.wait_for(lock.native(), is_draining_ && has_lock_ ? kHeartbeatPauseOfDraining : pause,
+                            [this] { return is_closing_.load(); })) {
     try {
       if (const std::string loss = lease_->loss(); !loss.empty()) {
         lease_->lose(loss);  // also stops sources that have started since
@@ -263,6 +305,7 @@ void StateLock::take_again() {
       "SELECT pg_try_advisory_lock(tableoid::int, id), tableoid::int FROM penstock_states WHERE id = $1 AND token = $2",
       {id, token_});
   if (PQntuples(locked.get()) == 1 && cell_of(locked, 0, 0) != "t") return session_.close();
+  if (lose_if_replaced()) return;
   const Result row = session_.ask("SELECT snapshot, token, holder FROM penstock_states WHERE id = $1", {id});
   if (PQntuples(row.get()) == 0) return lose("its state was deleted");
   if (number_in_cell(row, 0, 0) < committed_) {
@@ -323,14 +366,17 @@ void StateLock::transact(Work work) {
   }
 }
 
-void StateLock::commit(std::uint64_t number, const detail::SnapshotContent& snapshot, Work work) {
+void StateLock::commit(std::uint64_t number, const detail::SnapshotContent& snapshot,
+                       const std::function<detail::Readiness()>& readiness, Work work) {
   try {
     transact([&](StateSession& session) {
       const std::string id = std::to_string(id_);
       check_row(true);
       work(session);
+      const std::string samples = census_.samples().update(snapshot.nodes);
+      sent_ = {number, samples, readiness, samples + kBeforeReadiness + readiness().text()};
       session.ask("UPDATE penstock_states SET snapshot = $2, locked_at = now(), key_sample = $3 WHERE id = $1",
-                  {id, std::to_string(number), census_.samples().update(snapshot.nodes)});
+                  {id, std::to_string(number), sent_.column});
       if (snapshot.is_at_end && claim_.shards > 1) census_.take(session, shard_, true);
     });
   } catch (const ServerError& error) {

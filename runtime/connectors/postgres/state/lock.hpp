@@ -12,6 +12,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,13 +39,15 @@ class StateLock {
   const detail::StateClaim& claim() const { return claim_; }
   std::uint64_t id() const { return id_; }
   Shard shard() const { return {shard_, claim_.shards}; }
+  const std::shared_ptr<detail::DrainOrder>& drain_order() const { return drain_order_; }
   const std::shared_ptr<detail::Lease>& lease() const { return lease_; }
   std::optional<std::chrono::system_clock::time_point> start_of_shards() const { return start_of_shards_; }
 
   // Runs `work` in a transaction. If the connection breaks, it waits for the lock and runs it again. Throws Error.
   void transact(Work work);
   // The same for the snapshot with this number.
-  void commit(std::uint64_t number, const detail::SnapshotContent& snapshot, Work work);
+  void commit(std::uint64_t number, const detail::SnapshotContent& snapshot,
+              const std::function<detail::Readiness()>& readiness, Work work);
 
  private:
   void wait_as_standby();
@@ -53,6 +56,9 @@ class StateLock {
   void look_around();
   void check_row(bool is_for_update);
   void beat();
+  void follow_reshard();
+  void note_readiness();
+  bool lose_if_replaced();
   void end_stalled_holders();
   void hold();
   void keep();
@@ -66,6 +72,7 @@ class StateLock {
   const detail::StateClaim claim_;
   const std::string token_;
   const std::shared_ptr<detail::Lease> lease_ = std::make_shared<detail::Lease>();
+  const std::shared_ptr<detail::DrainOrder> drain_order_ = std::make_shared<detail::DrainOrder>();
   std::uint64_t id_ = 0;
   std::size_t shard_ = 0;
   std::optional<std::chrono::system_clock::time_point> start_of_shards_;
@@ -78,6 +85,15 @@ class StateLock {
   Census census_{claim_};
   Handover handover_{claim_};
   std::string space_;  // of the lock: the OID that the table had
+  // Of the last snapshot that this copy has sent.
+  struct {
+    std::uint64_t number = 0;
+    std::string samples;
+    std::function<detail::Readiness()> readiness;
+    std::string column;  // key_sample
+  } sent_;
+  bool may_reshard_ = true;  // the tables have format 2
+  bool is_draining_ = false;
   bool has_namesake_ = false;
   bool has_lock_ = false;
   Duration patient_since_ = detail::Lease::now();

@@ -17,13 +17,18 @@ class PostgresStore final : public detail::StateStore {
   detail::StoredState read() override {
     detail::StoredState state;
     knows_pages_ = false;
-    lock_.transact([&](StateSession& session) { state = pages_.read(session); });
+    lock_.transact([&](StateSession& session) {
+      state = pages_.read(session);
+      state.readiness = readiness_of_state(session, lock_.id());
+      if (state.number == 0) state.former = read_former_shards(session, lock_.claim().name);
+    });
     knows_pages_ = true;
     state.shard = lock_.shard();
     state.start_of_shards = lock_.start_of_shards();
     number_ = state.number;
     return state;
   }
+  std::shared_ptr<detail::DrainOrder> drain_order() const override { return lock_.drain_order(); }
   std::uint64_t size() const override { return pages_.bytes(); }
   std::shared_ptr<detail::Lease> lease() const override { return lock_.lease(); }
   std::unique_ptr<detail::Mailbox> open_mailbox() override {
@@ -38,7 +43,7 @@ class PostgresStore final : public detail::StateStore {
   // A commit whose answer was lost may have happened. Writing the same changes again does no harm.
   void commit(const detail::FileHeader& header, const detail::SnapshotContent& snapshot,
               const std::vector<std::size_t>& stored) override {
-    lock_.commit(number_ + 1, snapshot, [&](StateSession& session) {
+    lock_.commit(number_ + 1, snapshot, readiness_, [&](StateSession& session) {
       if (!std::exchange(knows_pages_, false)) pages_.read(session);
       pages_.write(session, number_ + 1, header, snapshot, stored);
       for (const detail::NodeChanges& node : snapshot.nodes) {
@@ -63,6 +68,14 @@ struct StateViewer : StateSession {
   }
 };
 
+// Whether the state `s` has an exchange, its unread mail, and the next number of shards.
+constexpr const char* kFactsOfFormat2 =
+    "id IN (SELECT state FROM penstock_exchanges), "
+    "(SELECT sum(length(bytes)) FROM penstock_mail JOIN penstock_states ON id = state WHERE name = s.name AND target = "
+    "s.shard), "
+    "(SELECT max(CASE WHEN s.shard < 0 THEN first.shards ELSE request.shards END) FROM penstock_states first "
+    "LEFT JOIN penstock_reshards request ON state = first.id WHERE name = s.name AND shard = 0)";
+
 class PostgresStates final : public detail::StateServer {
  public:
   std::unique_ptr<detail::StateStore> take(detail::StateClaim claim) const override {
@@ -72,9 +85,14 @@ class PostgresStates final : public detail::StateServer {
   std::vector<Entry> list(const std::string& address) const override {
     StateViewer session(address);
     if (!has_state_tables(session)) return {};
+    const bool is_format_2 = has_format_2(session);
     const Result rows = session.ask(
-        "SELECT name, shard, shards, snapshot, (SELECT sum(length(bytes)) FROM penstock_pages WHERE state = id), " +
-        present_holder() + "FROM penstock_states ORDER BY name, shard");
+        "SELECT name, greatest(shard, -1 - shard), abs(shards), snapshot, (SELECT sum(length(bytes)) FROM "
+        "penstock_pages "
+        "WHERE state = id), " +
+        present_holder() + ", shard < 0, " + (is_format_2 ? kFactsOfFormat2 : "false, 0, 0") +
+        " FROM penstock_states s WHERE shard >= 0 OR name IN (SELECT name FROM penstock_states WHERE snapshot = 0) "
+        "ORDER BY name, shard >= 0, 2");
     std::vector<Entry> entries;
     for (int row = 0; row < PQntuples(rows.get()); ++row) {
       const auto number = [&](int column) { return number_in_cell(rows, row, column); };
@@ -82,7 +100,12 @@ class PostgresStates final : public detail::StateServer {
                          {number(1), number(2)},
                          number(3),
                          number(4),
-                         std::string(cell_of(rows, row, 5))});
+                         std::string(cell_of(rows, row, 5)),
+                         is_format_2 ? 2U : 1U,
+                         cell_of(rows, row, 7) == "t",
+                         number(8),
+                         number(9),
+                         cell_of(rows, row, 6) == "t"});
     }
     return entries;
   }
@@ -90,12 +113,17 @@ class PostgresStates final : public detail::StateServer {
   detail::StoredState peek(const std::string& address, const Entry& entry,
                            std::function<bool()> is_cancelled) const override {
     StateViewer session(address, std::move(is_cancelled));
+    const auto index = static_cast<int>(std::size_t{entry.shard.index});
     const Result id = session.ask("SELECT id FROM penstock_states WHERE name = $1 AND shard = $2 AND snapshot > 0",
-                                  {entry.name, std::to_string(static_cast<std::size_t>(entry.shard.index))});
+                                  {entry.name, std::to_string(entry.is_former ? -1 - index : index)});
     if (PQntuples(id.get()) == 0) throw Error(session.message("the state '" + entry.name + "' was deleted"));
     detail::StoredState state = StatePages(number_in_cell(id, 0, 0)).read(session);
     state.shard = entry.shard;
     return state;
+  }
+
+  detail::ReshardResult reshard(const std::string& address, const detail::ReshardRequest& request) const override {
+    return run_reshard(address, request);
   }
 };
 

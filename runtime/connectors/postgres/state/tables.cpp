@@ -51,6 +51,9 @@ CREATE TABLE penstock_mail (
   bytes bytea NOT NULL,
   PRIMARY KEY (state, node, target, position)) WITH (vacuum_truncate = false);
 ALTER TABLE penstock_mail ALTER bytes SET STORAGE EXTERNAL;
+CREATE TABLE penstock_reshards (
+  state integer PRIMARY KEY REFERENCES penstock_states ON DELETE CASCADE,
+  shards integer NOT NULL);
 UPDATE penstock_format SET version = 2)";
 
 std::uint64_t format_of_tables(StateSession& session) {
@@ -79,13 +82,23 @@ bool has_state_tables(StateSession& session) {
                               ". Use a newer version of Penstock, or another schema"));
 }
 
+bool has_format_2(StateSession& session) { return format_of_tables(session) >= 2; }
+
 void use_format_2(StateSession& session) {
-  if (format_of_tables(session) >= 2) return;
+  if (has_format_2(session)) return;
   try {
     session.run(kTablesOfFormat2);
   } catch (const ServerError& error) {
     throw Error(error.what() + std::string(". Format 2 has more tables, so its first use needs CREATE on the schema"));
   }
+}
+
+void check_number_of_shards(StateSession& session, const detail::StateClaim& claim, const Generations& now) {
+  if (now.shards == 0 || now.shards == claim.shards || now.wanted == claim.shards) return;
+  throw Error(
+      session.message(detail::steps_to_reshard(now.shards, claim.shards,
+                                               "change it with `penstock state reshard ADDRESS --name " + claim.name +
+                                                   " --shards " + std::to_string(claim.shards) + "`")));
 }
 
 void register_state(StateSession& session, const detail::StateClaim& claim) {
@@ -95,13 +108,11 @@ void register_state(StateSession& session, const detail::StateClaim& claim) {
   }
   session.run("BEGIN; SELECT pg_advisory_xact_lock(x'50656E73'::int, 0)");  // copies start at the same time
   if (!has_state_tables(session)) create_state_tables(session);
-  const Result known = session.ask("SELECT count(*), max(shards) FROM penstock_states WHERE name = $1", {claim.name});
-  if (const std::uint64_t before = number_in_cell(known, 0, 1); before != 0 && before != claim.shards) {
-    throw Error(session.message(
-        detail::steps_to_reshard(before, claim.shards, "choose another .name than '" + claim.name + "'")));
-  }
+  const Generations generations = generations_of(session, claim.name);
+  check_number_of_shards(session, claim, generations);
   if (claim.has_exchange) use_format_2(session);
-  if (number_in_cell(known, 0, 0) < claim.shards) {
+  const Result known = session.ask("SELECT count(*) FROM penstock_states WHERE name = $1 AND shard >= 0", {claim.name});
+  if (generations.wanted == 0 && number_in_cell(known, 0, 0) < claim.shards) {
     const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     session.ask(
         "INSERT INTO penstock_states (name, shard, shards, key_sample) "

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "runtime/connectors/postgres/state/generations.hpp"
 #include "runtime/connectors/postgres/state/session.hpp"
 #include "runtime/state/state_store.hpp"
 
@@ -26,8 +27,11 @@ inline std::string present_holder() {
 // Throws Error if they have an unknown format.
 bool has_state_tables(StateSession& session);
 
+bool has_format_2(StateSession& session);
 // Adds the tables of format 2, unless they exist. Call it in a transaction that has the lock of register_state().
 void use_format_2(StateSession& session);
+// Throws Error unless the state has the claim's number of shards, or is about to get it.
+void check_number_of_shards(StateSession& session, const detail::StateClaim& claim, const Generations& now);
 // Creates the tables, and a row for each shard, unless they exist. Throws Error if the number of shards has changed.
 void register_state(StateSession& session, const detail::StateClaim& claim);
 

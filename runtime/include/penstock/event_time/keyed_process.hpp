@@ -167,11 +167,18 @@ class KeyedProcessNode
     const auto elements = saved.type<T>();
     const auto keys = saved.keys<K>();
     const auto states = saved.type<State>();
-    waiting_.saves(
-        saved, [&](const Item& item) { elements.write(item.value); },
-        [&] {
-          return Item{elements.read(), {}};
-        });
+    const auto note_key = [&](const T& value) {
+      saved.row_key([&] { return hash_as_key<K>(detail::invoke(key_, value)); });
+    };
+    const auto write_waiting = [&](const Item& item) {
+      note_key(item.value);
+      elements.write(item.value);
+    };
+    waiting_.saves(saved, write_waiting, [&] {
+      Item item{elements.read(), {}};
+      note_key(item.value);
+      return item;
+    });
     const auto write = [&](Slot& slot) {
       keys.write(*slot.key);
       states.write(slot.state);
@@ -179,7 +186,7 @@ class KeyedProcessNode
     };
     rows_.saves(saved, slots_.size(), write, [&] {
       const K key = keys.read();
-      if (!slots_.contains(key)) timers_.saves(saved, add_slot(key, states.read()).change());
+      if (!saved.is_foreign_row() && !slots_.contains(key)) timers_.saves(saved, add_slot(key, states.read()).change());
     });
     figures_.saves_losses(saved, {&late_});
   }

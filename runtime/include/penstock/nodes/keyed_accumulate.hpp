@@ -99,6 +99,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
           State state = states.read();
           items_.use(key, [&] { return RunningState<Item>(Item(key, std::move(state))); });
         });
+    saved.require_room(items_.size(), max_keys_);
   }
 
  private:
@@ -156,6 +157,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
           State state = states.read();
           states_.use(key, [&] { return std::move(state); });
         });
+    saved.require_room(states_.size(), max_keys_);
   }
 
  private:

@@ -41,6 +41,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/batch_tokens.hpp"
 #include "penstock/detail/nodes/keyed_partition.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -85,6 +86,7 @@ class PartitionNode : public Operator<PartitionNode<T>, T, std::vector<T>> {
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return tokens_.limit(watermark); }
 
   void saves(SavedState& saved) override {
+    if (options_.timeout) declare_runs_empty(saved);
     saved.elements<T>(*this).all(batch_);
     if (saved.is_loading()) check_restored_batch(batch_.size(), n_);
     tokens_.saves(saved);

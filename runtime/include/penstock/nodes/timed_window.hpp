@@ -39,6 +39,7 @@
 
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/batch.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -92,6 +93,7 @@ class TimedWindowNode : public Operator<TimedWindowNode<T, Elements>, T, std::ve
   }
 
   void saves(SavedState& saved) override {
+    declare_runs_empty(saved);
     window_.saves(saved, *this);
     if (saved.is_loading()) restored_end_.emplace();
     saved.time(restored_end_ ? *restored_end_ : next_);

@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -14,6 +16,7 @@
 namespace penstock::detail {
 
 class Exchange;
+struct RoutedKeys;
 
 // Folds the elements of an exchange for the window after it, and merges the partial results of all shards into that window.
 class PartialResults {
@@ -69,6 +72,11 @@ class ExchangeNode : public NodeBase {
   Exchange& activate(std::size_t shards);
   void offer(PartialResults* partials) { partials_.reset(partials); }
 
+  // With one shard, the node notes the key of each element there from now on.
+  std::shared_ptr<RoutedKeys> show_route();
+  // See KeyHash. It is unknown for a view.
+  virtual std::optional<std::uint64_t> hash_of_empty_key() const = 0;
+
   // "?" if the elements have no encoding.
   virtual std::string element_signature() const = 0;
   // Returns false if the bytes are invalid.
@@ -95,7 +103,10 @@ class ExchangeNode : public NodeBase {
   }
   void input_ends(Delivery& delivery);
 
+  void pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl::FunctionRef<void()> pass);
+
   std::size_t shards_ = 1;
+  std::shared_ptr<RoutedKeys> routed_;
 
  private:
   friend class Exchange;
@@ -123,12 +134,19 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    if (!is_active()) return this->push_down(std::forward<U>(value), delivery);
+    const auto pass = [&] { this->push_down(std::forward<U>(value), delivery); };
+    const auto hash = [&] { return detail::stable_hash(detail::invoke(route_, std::as_const(value))); };
+    if (!is_active()) return routed_ ? pass_with_route(hash, pass) : pass();
     if (!folds(std::addressof(value), delivery)) send(value, delivery.event_time());
   }
   void end_now(Delivery& delivery) override { input_ends(delivery); }
 
   std::string element_signature() const override { return stored_signature<T>(); }
+  std::optional<std::uint64_t> hash_of_empty_key() const override {
+    using K = std::remove_cvref_t<std::invoke_result_t<const Route&, const T&>>;
+    if constexpr (is_storable<K>()) return hash_key_at<K>(nullptr);
+    return std::nullopt;
+  }
 
   bool push_next([[maybe_unused]] Decoder& in, [[maybe_unused]] Delivery& delivery) override {
     if constexpr (is_storable<T>()) {

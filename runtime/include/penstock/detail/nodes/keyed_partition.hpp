@@ -76,12 +76,17 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   // The key of a batch comes from its first element.
   void saves(SavedState& saved) override {
     const auto elements = saved.elements<T>(*this);
+    saved.divides_by(&hash_key_at<K>);
+    const auto note_key = [&](const T& value) {
+      saved.row_key([&] { return hash_as_key<K>(detail::invoke(key_, value)); });
+    };
     const auto transfer = [&](Batch& batch) {
       batch.tokens.saves(saved);
       saved.numbers(batch.number, batch.watermark);
       saved.due_time(batch.due_at, options_.timeout.has_value());
     };
     const auto write = [&](Batch& batch) {
+      if (!batch.elements.empty()) note_key(batch.elements.front());
       elements.all(batch.elements);
       transfer(batch);
     };
@@ -90,15 +95,19 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       elements.all(all);
       check_restored_batch(all.size(), n_);
       const K key = detail::invoke(key_, static_cast<const T&>(std::as_const(all).at(0)));
-      if (by_key_.contains(key)) return;
+      note_key(all.front());
+      if (saved.is_foreign_row() || by_key_.contains(key)) return;
       Batch& batch = begin(key)->change();
       batch.elements.swap(all);
       transfer(batch);
     });
-    saved.numbers(begun_);
+    saved.counter(begun_);
   }
   void on_restored(Delivery&) override {
-    batches_.sort([](const Row& a, const Row& b) { return a->number < b->number; });
+    // The numbers of batches from different shards say nothing about their order.
+    batches_.sort([](const Row& a, const Row& b) {
+      return a->watermark != b->watermark ? a->watermark < b->watermark : a->number < b->number;
+    });
     for (auto batch = batches_.begin(); options_.timeout && batch != batches_.end(); ++batch)
       start_clock(batch, (*batch)->due_at);
   }

@@ -13,6 +13,7 @@
 #include "penstock/detail/nodes/latest_rows.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/nodes/table_load.hpp"
+#include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/time/by_time.hpp"
 
 namespace penstock::detail {
@@ -84,6 +85,8 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     const Change change(*this);
     const auto keys = saved.type<K>();
     const auto elements = saved.type<T>();
+    declare_only_table(saved);
+    if (waiting_.size() > 0) delay_reshard(saved, "has elements that wait for its table");
     rows_.saves(saved, keys);
     const auto write = [&](const Waiting& element) {
       keys.write(element.key);

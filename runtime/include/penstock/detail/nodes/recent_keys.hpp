@@ -79,8 +79,11 @@ class RecentKeys {
       keys.write(*entry.key);
       write(entry.value);
     };
-    rows_.saves(
-        saved, size(), write_entry, [&] { read(static_cast<const Key&>(keys.read())); }, equal);
+    const auto read_entry = [&] {
+      const Key key = keys.read();
+      if (!saved.is_foreign_row()) read(key);
+    };
+    rows_.saves(saved, size(), write_entry, read_entry, equal);
   }
 
  private:

@@ -125,6 +125,7 @@ class WindowOfEachKey {
     windows_.saves(saved, keys, transfer, [&](const Key& key) {
       if (windows_.find(key) == nullptr) transfer(windows_.use(key, [] { return Window(); }));
     });
+    saved.require_room(windows_.size(), max_keys_);
   }
 
  private:

@@ -41,7 +41,7 @@ class SavedTable : public SavedRows {
   };
 
   // Saves the changed rows with write(), or calls read() for each row of the file. read() must create one Row, unless it has
-  // one with that key. `size` is the number of rows that the node has.
+  // one with that key or SavedState::is_foreign_row(). `size` is the number of rows that the node has.
   template <class Write, class Read>
   void saves(SavedState& saved, std::size_t size, const Write& write, const Read& read,
              EqualKeys equal = EqualKeys::kRefuse) {

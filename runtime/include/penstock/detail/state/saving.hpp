@@ -27,6 +27,8 @@ class GraphSaving {
   virtual void set_cut_short(bool is_cut_short) = 0;
   // Whether a snapshot waits for nodes, and not only for the disk.
   virtual bool waits_for_cuts() const = 0;
+  // Whether the sources are paused, because the number of shards is about to change.
+  virtual bool is_draining() const = 0;
   // Takes a snapshot after the sources have stopped, and blocks until it is in the file. Throws Error.
   virtual void save_before_exit() = 0;
   // Adds to the last snapshot what nodes have learned since. The program may exit before its graph is destroyed.

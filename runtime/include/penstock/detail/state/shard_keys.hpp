@@ -18,6 +18,13 @@ void declare_no_key(SavedState& saved);
 // Whether an exchange without a key sends all elements for this node to another shard.
 bool works_in_another_shard(SavedState& saved);
 
+// Says in saves() that the node emits all of its elements after a while, and then needs no state. So new shards start it empty.
+void declare_runs_empty(SavedState& saved);
+// Says in saves() that the state has only the rows of a table, unless the node calls delay_reshard().
+void declare_only_table(SavedState& saved);
+// Says in saves() that new shards cannot continue from this snapshot. `why` follows the name of the node in a message.
+void delay_reshard(SavedState& saved, const char* why);
+
 // For a node whose keys may come and go between two snapshots.
 class PassingKeys {
  public:

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -45,7 +46,7 @@ class StableHasher {
       add_real(static_cast<double>(part));
     } else if constexpr (OneOf<T, std::string, std::string_view, const char*, char*>) {
       add_text(part);
-    } else if constexpr (kIs<T, std::pair> || kIs<T, std::tuple>) {
+    } else if constexpr (!HasCodec<T> && (kIs<T, std::pair> || kIs<T, std::tuple>)) {
       std::apply(*this, part);
     } else {
       add_by_kind<kind_of<T>()>(part);
@@ -109,6 +110,36 @@ std::uint64_t stable_hash(const K& key) {
   StableHasher hasher;
   hasher(key);
   return hasher.hash();
+}
+
+// For null, it hashes a value-initialised key. That tells apart most types whose keys can never be equal.
+using KeyHash = std::uint64_t (*)(const void* key);
+
+// A KeyHash that compiles for any K. It returns 0 unless K can be stored.
+template <class K>
+std::uint64_t hash_key_at([[maybe_unused]] const void* key) {
+  if constexpr (is_storable<K>()) {
+    return key != nullptr ? detail::stable_hash(*static_cast<const K*>(key)) : detail::stable_hash(K());
+  } else {
+    return 0;
+  }
+}
+
+template <class K>
+std::uint64_t hash_as_key(const K& key) {
+  return hash_key_at<K>(std::addressof(key));
+}
+
+// A KeyHash for a std::string that has an encoded K.
+template <class K>
+std::uint64_t hash_encoded_key_at([[maybe_unused]] const void* bytes) {
+  if constexpr (is_storable<K>()) {
+    K key = K();
+    if (bytes != nullptr) Decoder(*static_cast<const std::string*>(bytes)).read(key);
+    return detail::stable_hash(key);
+  } else {
+    return 0;
+  }
 }
 
 inline std::size_t shard_of_hash(std::uint64_t hash, std::size_t shards) { return (hash >> 32U) * shards >> 32U; }

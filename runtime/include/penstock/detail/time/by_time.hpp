@@ -58,7 +58,8 @@ class ByEventTime {
     };
     rows_.saves(saved, size(), write_entry, [&] {
       const auto time = static_cast<EventNanos>(saved.number(0));
-      add(time, read());
+      Item item = read();
+      if (!saved.is_foreign_row()) add(time, std::move(item));
     });
   }
 

@@ -75,9 +75,11 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     };
     rows_.saves(
         saved, this->figures_.open(), write, [&]() __attribute__((cold)) {
-          Pane& pane = pane_of(static_cast<std::int64_t>(saved.number(0)));
-          saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
+          const auto number = static_cast<std::int64_t>(saved.number(0));
           const K key = windows.keys.read();
+          if (saved.is_foreign_row()) return;
+          Pane& pane = pane_of(number);
+          saved.require(pane.end > kUntimed && pane.number < INT64_MAX);
           if (!has_window(pane, key)) open(pane, key, windows.read());
         });
     slices_.saves(saved, grid_, windows);

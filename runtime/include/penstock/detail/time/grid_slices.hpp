@@ -66,6 +66,7 @@ class GridSlices {
         saved, all_.size(), write, [&]() __attribute__((cold)) {
           const Grid::Slice slice = grid.slice_at(static_cast<EventNanos>(saved.number(0)));
           const K key = values.keys.read();
+          if (saved.is_foreign_row()) return;
           Keys& keys = keys_in(slice);
           if (detail::find_out_of_line(keys, key) != keys.end()) return;
           Later& later = add(keys, key, slice.from);

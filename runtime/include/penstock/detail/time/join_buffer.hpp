@@ -74,7 +74,9 @@ class JoinBuffer {
       saved.numbers(item.time);
     };
     rows_.saves(saved, size(), write, [&] {
-      Owner& owner = *keys_.try_emplace(keys.read()).first;
+      K key = keys.read();
+      if (saved.is_foreign_row()) return;
+      Owner& owner = *keys_.try_emplace(std::move(key)).first;
       T value = values.read();
       add(owner, std::move(value), static_cast<EventNanos>(saved.number(0)), {});
     });

@@ -73,7 +73,9 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
       saved.numbers(session.start, session.end);
     };
     rows_.saves(saved, this->figures_.open(), write, [&] {
-      Owner& owner = *keys_.try_emplace(windows.keys.read()).first;
+      K key = windows.keys.read();
+      if (saved.is_foreign_row()) return;
+      Owner& owner = *keys_.try_emplace(std::move(key)).first;
       Session loaded{&owner, 0, 0, windows.read()};
       saved.numbers(loaded.start, loaded.end);
       saved.require(loaded.start < loaded.end);

@@ -82,7 +82,7 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
     const auto write = [&](Total& total) { windows.write(*total.key, total.window); };
     rows_.saves(saved, totals_->size(), write, [&] {
       const K key = windows.keys.read();
-      if (!totals_->contains(key)) open(key, windows.read());
+      if (!saved.is_foreign_row() && !totals_->contains(key)) open(key, windows.read());
     });
     this->end_saving(saved);
   }

@@ -63,6 +63,7 @@ class WatermarkMaker : public NodeBase {
   void advance(EventNanos time, Delivery& delivery);
   void pass_watermark(EventNanos newest, Delivery& delivery);
   void move_watermark(EventNanos newest, Delivery& delivery);
+  void follow_inherited_time();
   void drop_saved_future(SavedState& saved);
   EventNanos wall_time() const;
   // These are in silence.cpp.
@@ -83,8 +84,13 @@ class WatermarkMaker : public NodeBase {
   const std::shared_ptr<ClockFacts> facts_;
   Owned<BacklogWait> backlog_;          // with any_order
   bool may_wait_ = options_.any_order;  // for a backlog
-  EventNanos followed_ = kUntimed;      // the time that the watermark follows
-  std::atomic<bool> sees_all_{false};   // advance() also needs the elements that are not the newest
+
+  // The newest time of all former shards. Without partitions, the watermark follows it when the present input was read.
+  EventNanos inherited_ = kUntimed;
+  std::atomic<bool> awaits_inherited_{false};
+  Owned<BacklogWait> inherited_wait_;
+  EventNanos followed_ = kUntimed;     // the time that the watermark follows
+  std::atomic<bool> sees_all_{false};  // advance() also needs the elements that are not the newest
   EventNanos newest_ = kUntimed;
   EventNanos checked_until_ = kUntimed;
   std::atomic<EventNanos> watermark_{kUntimed};

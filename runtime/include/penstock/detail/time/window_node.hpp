@@ -129,8 +129,10 @@ class EventWindowNode : public Operator<Derived, T, Result> {
     saved.added_setting("aggregate", fold_.name());
     saved.added_setting("allowed_lateness in ns", lateness_);
     figures_.saves(saved);
-    saved.numbers(created_);
-    return {*this, saved, saved.keys<K>(), saved.type<typename F::State>()};
+    saved.counter(created_);
+    const auto keys = saved.keys<K>();
+    if constexpr (std::is_same_v<Key, Unkeyed>) saved.divides_by(nullptr);
+    return {*this, saved, keys, saved.type<typename F::State>()};
   }
   void end_saving(SavedState& saved) { figures_.saves_losses(saved, {&late_}); }
 

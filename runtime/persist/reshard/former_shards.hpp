@@ -1,0 +1,22 @@
+// Loads a new shard from the states of the former shards. Only the program can do that, because only it can decode the keys.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "runtime/persist/survey.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+
+// Gives a state with former shards the headers of the nodes that it inherits, so that they are matched like its own.
+StoredState with_inherited_headers(StoredState state);
+
+// Calls `load` for each former state that the node needs, and loads the watermarks of its inputs. Returns false if it needs none.
+// Throws Error.
+bool inherit_node(NodePlan& plan, const FileNodeHeader& header, const StoredState& state,
+                  std::set<std::string>& own_partitions,
+                  absl::FunctionRef<void(const StoredNode& former, Inheritance& inheritance)> load);
+
+}  // namespace penstock::detail

@@ -1,0 +1,114 @@
+#include "runtime/state/reshard/readiness.hpp"
+
+#include <algorithm>
+#include <array>
+#include <sstream>
+#include <utility>
+
+#include "penstock/detail/utf8.hpp"
+#include "runtime/state/checksum.hpp"
+#include "runtime/state/state_store.hpp"
+
+namespace penstock::detail {
+namespace {
+
+constexpr std::array<std::string_view, 5> kWordsOfReadiness{"unknown", "refused", "waiting", "ready", "paused"};
+
+// A new shard reads all former states with the types of the first one.
+std::string checksum_of_nodes(const FileHeader& header) {
+  std::uint64_t sum = 0;
+  for (const FileNodeHeader& node : header.nodes) {
+    if (node.id == 0 || node.has_row_counts()) continue;
+    const auto heritage = static_cast<std::uint64_t>(node.heritage());
+    sum += Checksum().add(node.name).add(node.kind).add(node.signature).add(heritage).all_bits();
+  }
+  return std::to_string(sum);
+}
+
+// Follows the words "shard N".
+std::string delay_of_shard(const ShardStanding& shard) {
+  if (shard.readiness.kind == Readiness::Kind::kWaiting) return ": " + shard.readiness.detail;
+  if (shard.has_mail) return " has mail to read";
+  if (shard.is_running && shard.readiness.kind != Readiness::Kind::kPaused) return " has not paused its sources yet";
+  return "";
+}
+
+}  // namespace
+
+std::string Readiness::text() const {
+  std::string shown = valid_utf8(detail);
+  std::ranges::replace(shown, '\0', ' ');
+  return std::string(kWordsOfReadiness.at(static_cast<std::size_t>(kind))) + " " + std::to_string(most_shards) + " " +
+         shown;
+}
+
+Readiness Readiness::of_text(std::string_view text) {
+  std::istringstream in{std::string(text)};
+  Readiness readiness;
+  std::string word;
+  std::getline(in >> word >> readiness.most_shards >> std::ws, readiness.detail, '\0');
+  const auto* const found = std::ranges::find(kWordsOfReadiness, word);
+  if (found != kWordsOfReadiness.end()) readiness.kind = static_cast<Kind>(found - kWordsOfReadiness.begin());
+  return readiness;
+}
+
+std::string refusal_of_stray_keys(const std::string& node) {
+  return "'" + node +
+         "' has other keys than the exchange before it, or has not yet got an element that shows otherwise. It needs "
+         "an exchange by its own key";
+}
+
+std::function<Readiness()> readiness_of(const FileHeader& header, const SnapshotContent& snapshot) {
+  if (header.most_shards == 0) return [] { return Readiness(); };
+  std::string refusal = header.refusal_to_reshard;
+  std::vector<ReshardObstacle> delays;
+  for (std::size_t i = 0; i < header.nodes.size(); ++i) {
+    const std::string& name = header.nodes[i].name;
+    ReshardObstacle obstacle = snapshot.nodes[i].obstacle;
+    if (obstacle.has_stray_keys) refusal += "\n" + refusal_of_stray_keys(name);
+    if (!snapshot.nodes[i].recorded.bytes.empty()) obstacle = {.delay = "has elements in flight"};
+    if (!obstacle.delay.empty()) delays.emplace_back(std::move(obstacle)).delay.insert(0, "'" + name + "' ");
+  }
+  Readiness best{snapshot.is_draining || snapshot.is_at_end ? Readiness::Kind::kPaused : Readiness::Kind::kReady,
+                 header.most_shards, checksum_of_nodes(header)};
+  if (!refusal.empty()) best = {Readiness::Kind::kRefused, header.most_shards, refusal.substr(1)};
+  return [best, delays = std::move(delays)] {
+    const auto lasts = [](const ReshardObstacle& each) { return !each.is_over || !each.is_over(); };
+    const auto first = std::ranges::find_if(delays, lasts);
+    if (best.kind == Readiness::Kind::kRefused || first == delays.end()) return best;
+    return Readiness{Readiness::Kind::kWaiting, best.most_shards, first->delay};
+  };
+}
+
+ReshardVerdict judge_shards(const std::vector<ShardStanding>& shards, std::size_t wanted) {
+  ReshardVerdict verdict;
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    const Readiness& readiness = shards[i].readiness;
+    const std::string title = "shard " + std::to_string(i);
+    if (readiness.kind == Readiness::Kind::kRefused) return {readiness.detail};
+    if (readiness.kind == Readiness::Kind::kUnknown)
+      return {"No program with this version of Penstock has run " + title + " in this database. Start its copy first"};
+    if (wanted > readiness.most_shards)
+      return {"This stream can have at most " + std::to_string(readiness.most_shards) + " shards"};
+    const std::string delay = delay_of_shard(shards[i]);
+    if (!delay.empty() && !shards[i].is_running) verdict.delay = title + delay + ", but nobody runs it. Start its copy";
+    if (!delay.empty() && verdict.delay.empty()) verdict.delay = title + delay;
+  }
+  const auto differs = [&](const ShardStanding& each) { return each.readiness.detail != shards[0].readiness.detail; };
+  if (verdict.delay.empty() && std::ranges::any_of(shards, differs))
+    verdict.delay = "the shards have different nodes or types. Run the same program on all of them";
+  return verdict;
+}
+
+void DrainOrder::set(bool must_drain) {
+  const MutexLock lock(mutex_);
+  if (std::exchange(must_drain_, must_drain) != must_drain && notice_) notice_(must_drain);
+}
+
+void DrainOrder::watch(std::function<void(bool)> notice) {
+  const MutexLock lock(mutex_);
+  notice_ = std::move(notice);
+  if (notice_ && must_drain_) notice_(true);
+}
+
+}  // namespace penstock::detail
