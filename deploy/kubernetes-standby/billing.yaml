@@ -58,7 +58,7 @@ spec:
             - name: PENSTOCK_TOKEN
               valueFrom:
                 secretKeyRef: {name: penstock, key: token}
-            - {name: SHARDS, value: "1"}
+            - {name: SHARDS, value: "1"} # to change it, see docs/operate/resharding.md
             - name: DATABASE
               valueFrom:
                 secretKeyRef: {name: billing, key: database}

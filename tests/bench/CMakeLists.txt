@@ -59,6 +59,11 @@ if(TARGET penstock::postgres AND TARGET penstock::persist)
   target_link_libraries(exchange_bench PRIVATE penstock::postgres penstock::persist)
   penstock_program(standby_bench standby_bench.cpp)
   target_link_libraries(standby_bench PRIVATE penstock::postgres penstock::persist)
+  if(TARGET penstock::kafka)
+    penstock_program(reshard_bench ../runtime/postgres/resharded_copy.cpp)
+    target_link_libraries(reshard_bench PRIVATE penstock::postgres penstock::persist penstock::kafka penstock::formats)
+    set_target_properties(reshard_bench PROPERTIES EXCLUDE_FROM_ALL ON)  # the tests compile the same file
+  endif()
 endif()
 
 if(TARGET penstock::parquet)

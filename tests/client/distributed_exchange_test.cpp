@@ -49,5 +49,39 @@ TEST(DistributedExchange, WorkersRunTheFunctionsBeforeAndAfterIt) {
   }
 }
 
+long one_more(const long& count, const long& /*number*/) { return count + 1; }
+
+std::vector<long> running_counts_of_shard(const Client& client, Shard shard) {
+  LoopThread loop;
+  const auto lines = from_textfile("in", {.loop = loop, .shard = shard}).named("in");
+  const auto routed = lines.scatter(client).map(number_in_line).exchange(last_digit_of).named("by_digit");
+  std::vector<long> counts;
+  routed.keyed_accumulate(last_digit_of, one_more, 0L).named("counts").gather().sink([&counts](const auto& count) {
+    counts.push_back(count.second);
+  });
+  lines.persist(MemoryServer::kAddress, {.every = 20ms, .name = "job", .shared_files = true});
+  EXPECT_EQ(run(lines), 0);
+  return counts;
+}
+
+TEST(DistributedExchange, StatesForWorkersMoveToOtherShards) {
+  const InFolder folder;
+  std::filesystem::create_directory("in");
+  const Client client = Client::local({.mode = LocalOptions::Workers::kThreads, .workers = 1, .dashboard = false});
+  MemoryServer server;
+  long runs = 0;
+  for (const std::size_t shards : {1U, 3U, 2U}) {
+    std::ofstream("in/" + std::to_string(++runs)) << "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n";
+    std::vector<std::future<std::vector<long>>> copies;
+    for (std::size_t i = 0; i < shards; ++i)
+      copies.push_back(std::async(std::launch::async, running_counts_of_shard, std::cref(client), Shard{i, shards}));
+    std::vector<long> counts;
+    for (auto& copy : copies) std::ranges::copy(copy.get(), std::back_inserter(counts));
+    EXPECT_EQ(counts, std::vector<long>(10, runs));
+    ASSERT_EQ(server.judge(2).refusal + server.judge(2).delay, "");
+    server.replace_shards();
+  }
+}
+
 }  // namespace
 }  // namespace penstock::persist_tests

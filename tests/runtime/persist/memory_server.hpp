@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "penstock/error.hpp"
+#include "runtime/exchange/letter.hpp"
 #include "runtime/persist/copies/server.hpp"
 
 namespace penstock::persist_tests {
@@ -31,6 +32,8 @@ class MemoryServer final : public detail::StateServer {
     std::uint64_t number = 0;
     std::map<std::uint64_t, Node> nodes;
     std::map<std::string, detail::MailPositions> positions;
+    std::function<detail::Readiness()> readiness = [] { return detail::Readiness(); };
+    std::weak_ptr<detail::DrainOrder> drain_order;  // of the copy that runs it
   };
   // The node, the sender and the target.
   using Channel = std::tuple<std::string, std::size_t, std::size_t>;
@@ -50,6 +53,42 @@ class MemoryServer final : public detail::StateServer {
     return Store(*self_, entry.shard).read();
   }
 
+  // It only makes the request. replace_shards() does the rest.
+  detail::ReshardResult reshard(const std::string& /*address*/, const detail::ReshardRequest& request) const override {
+    if (const std::string refusal = judge(request.shards).refusal; !refusal.empty()) throw Error(refusal);
+    self_->wanted_shards = request.shards;
+    for (const auto& [shard, state] : states) {
+      if (const auto order = state.drain_order.lock()) order->set(wanted_shards != 0);
+    }
+    return {states.size(), wanted_shards != 0};
+  }
+
+  detail::ReshardVerdict judge(std::size_t shards) const {
+    std::vector<detail::ShardStanding> all;
+    for (const auto& [shard, state] : states) all.push_back({state.readiness(), !state.drain_order.expired()});
+    const auto has_records = [](const auto& each) { return !detail::records_of({0, each.first, each.second}).empty(); };
+    const auto says_left = [](const auto& each) {
+      return detail::envelope_of({0, each.first, each.second})->status.has(detail::SenderStatus::kHasLeft);
+    };
+    for (const auto& [channel, letters] : mail) {
+      const auto& [node, sender, target] = channel;
+      const auto own = mail.find({node, target, target});
+      const bool has_left = own != mail.end() && std::ranges::any_of(own->second, says_left);
+      if (has_left ? std::ranges::any_of(letters, has_records) : !letters.empty()) all.at(target).has_mail = true;
+    }
+    return detail::judge_shards(all, shards);
+  }
+
+  // No store may exist. Returns the new number of shards.
+  std::size_t replace_shards() {
+    former_.clear();
+    for (const auto& [shard, state] : states)
+      former_.push_back(std::make_shared<detail::StoredState>(Store(*this, {shard, states.size()}).read()));
+    states.clear();
+    mail.clear();
+    return std::exchange(wanted_shards, 0);
+  }
+
   std::size_t waiting_bytes() const {
     std::size_t bytes = 0;
     for (const auto& [channel, letters] : mail) {
@@ -64,6 +103,7 @@ class MemoryServer final : public detail::StateServer {
   std::map<std::size_t, State> states;
   std::map<Channel, std::map<std::uint64_t, std::string>> mail;
   std::size_t mailed_bytes = 0;
+  std::size_t wanted_shards = 0;
 
  private:
   void check() const {
@@ -113,12 +153,21 @@ class MemoryServer final : public detail::StateServer {
       detail::StoredState all;
       all.number = number_ = state_.number;
       all.shard = shard_;
+      all.readiness = state_.readiness();
+      if (all.number == 0) all.former = server_.former_;
       for (const auto& [id, node] : state_.nodes) {
         detail::StoredNode& stored = all.nodes.emplace_back(node.stored);
         for (const auto& [key, row] : node.rows)
           stored.rows.push_back({key, row.first, all.blocks.emplace_back(row.second)});
       }
       return all;
+    }
+    std::shared_ptr<detail::DrainOrder> drain_order() const override {
+      const std::scoped_lock lock(server_.mutex_);
+      auto order = std::make_shared<detail::DrainOrder>();
+      order->set(server_.wanted_shards != 0);
+      state_.drain_order = order;
+      return order;
     }
     std::uint64_t size() const override { return 0; }
     std::unique_ptr<detail::Mailbox> open_mailbox() override { return std::make_unique<Mailbox>(server_, shard_); }
@@ -143,6 +192,7 @@ class MemoryServer final : public detail::StateServer {
         if (from.mail) write_mail(*from.mail);
       }
       state_.number = number_ + 1;
+      state_.readiness = readiness_;
       server_.check();
     }
 
@@ -165,6 +215,7 @@ class MemoryServer final : public detail::StateServer {
     State& state_;
   };
 
+  std::vector<std::shared_ptr<const detail::StoredState>> former_;
   std::mutex mutex_;
   MemoryServer* const self_ = this;  // the interface is const
 };

@@ -65,6 +65,30 @@ constexpr std::array kShardPrograms = {
     copy.write(sums_by_key(exchanged_parcels(timed.map(with_other_key), "other").tumbling(70ms), "other sums"));
     return sums_by_key(Parcels(exchanged_parcels(timed)).tumbling(40ms)); }},
 };
+// These have further kinds of state to divide.
+constexpr std::array kReshardPrograms = {
+  PROGRAM("timers") {
+    const auto on_element = [](std::int64_t& sum, const Parcel& parcel, auto& context) {
+      sum += parcel.value;
+      context.wake_at(EventTime((parcel.time.time_since_epoch() / 100ms + 1) * 100ms));
+    };
+    const auto on_timer = [](std::int64_t& sum, auto& context) { context.emit(Parcel{context.time(), context.key(), sum}); };
+    return exchanged_parcels(timed_parcels(in)).keyed_process<Parcel>(&Parcel::key, std::int64_t{0}, on_element, on_timer).named("timers"); }},
+  PROGRAM("batches by key") {
+    const auto size_of = [](const std::vector<Parcel>& all) { return Parcel{{}, all.front().key, std::ssize(all)}; };
+    return exchanged_parcels(in).partition(4, &Parcel::key).named("batches").map(size_of); }},
+  PROGRAM("delays") {
+    const Parcels delayed = timed_parcels(in).delay(70ms).named("delay");
+    return sums_by_key(exchanged_parcels(delayed).tumbling(40ms, {.allowed_lateness = 100ms})); }},
+  PROGRAM("union") {
+    const Parcels right = exchanged_parcels(timed_parcels(copy.read(other)), "right");
+    return sums_by_key(queued_parcels(exchanged_parcels(timed_parcels(in))).union_with(right).named("union").tumbling(40ms)); }},
+  PROGRAM("table") {
+    return exchanged_parcels(in).look_up(copy.read(other)).by(&Parcel::key, &Parcel::key).named("table").map([](const auto& both) {
+      const auto& [element, row] = both;
+      return Parcel{element.time, element.key, row ? row->value : -1};
+    }); }},
+};
 #undef PROGRAM
 // clang-format on
 
@@ -137,6 +161,71 @@ TEST(ShardSimulation, RowsAreThoseOfOneUndisturbedShard) {
   }
   std::cout << seeds << " seeds, " << kills << " kills\n";
   EXPECT_GT(kills, 0);
+}
+
+// Runs each shard for a moment, unless it is frozen. Only a calm round has no failure. The shards may be replaced at any point.
+void run_reshard_round(ShardedJob& job, std::mt19937_64& random, bool is_calm) {
+  for (std::size_t shard = 0; shard < job.copies.size() && !job.replace_shards(); ++shard) {
+    auto& copy = job.copies[shard];
+    if (!is_calm && random() % 3 == 0) continue;
+    if (!copy || (is_calm && !copy->errors.empty()))
+      job.start(shard, std::chrono::microseconds(2000 + random() % 12'000));
+    job.server.is_down = [&random, is_calm] { return !is_calm && random() % 12 == 0; };
+    copy->loop.advance(std::chrono::microseconds(random() % 30'000));
+    const bool dies = !is_calm && random() % 10 == 0;
+    std::uint64_t callbacks = random() % 30;
+    if (dies) LoopRef(copy->loop).get()->run_until([&] { return callbacks-- == 0; });
+    job.server.is_down = [] { return false; };
+    if (dies || (copy->has_ended() && !is_calm)) copy.reset();
+  }
+}
+
+void reshard_with_failures(ShardedJob& job, std::mt19937_64& random) {
+  for (auto rounds = random() % 20; rounds > 0; --rounds) run_reshard_round(job, random, false);
+  run_reshard_round(job, random, true);  // each shard needs a snapshot
+  const std::size_t shards = 1 + random() % 5;
+  job.server.reshard("", {"job", shards});
+  for (int round = 0; job.server.wanted_shards != 0; ++round) {
+    ASSERT_LT(round, 1000) << job.server.judge(shards).delay << job.server.judge(shards).refusal;
+    if (round < 30 && random() % 100 == 0) job.server.reshard("", {"job", 0});
+    run_reshard_round(job, random, round >= 30);
+  }
+}
+
+TEST(ShardSimulation, RowsStayTheSameWhenTheNumberOfShardsChanges) {
+  std::vector<ShardProgram> programs(kShardPrograms.begin(), kShardPrograms.end());
+  programs.insert(programs.end(), kReshardPrograms.begin(), kReshardPrograms.end());
+  const std::uint64_t first = from_environment("PENSTOCK_CRASH_FIRST", 0);
+  const std::uint64_t seeds = from_environment("PENSTOCK_SHARD_SEEDS", 4 * programs.size());
+  std::uint64_t changes = 0;  // before the last row
+  for (std::uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+    const LoggedProblems log;
+    const ShardProgram& chosen = programs[seed % programs.size()];
+    SCOPED_TRACE("PENSTOCK_CRASH_FIRST=" + std::to_string(seed) + ", " + chosen.name);
+    std::mt19937_64 random(seed);
+    const ParcelInputs inputs{random_parcels(random), random_parcels(random)};
+    const auto program = [&](ShardCopy& copy) { copy.write(chosen.build(copy.read(inputs[0]), copy, inputs[1])); };
+    auto job = std::make_optional<ShardedJob>(1, program);
+    job->start_all();
+    ASSERT_TRUE(job->advance(20s));
+    const std::vector<std::string> expected = job->rows();
+
+    job.emplace(1 + random() % 4, program);
+    job->options.every = std::chrono::milliseconds(20 + random() % 60);
+    if (random() % 2 == 0)
+      detail::mail_limits() = {
+          .letter = 30 + random() % 150, .unread = 2000 + random() % 6000, .lead = random() % 1000};
+    for (int step = 0; step < 3 && !HasFailure(); ++step) {
+      const std::size_t before = job->copies.size();
+      ASSERT_NO_THROW(reshard_with_failures(*job, random));
+      changes += job->copies.size() != before && job->rows().size() < expected.size() ? 1U : 0U;
+    }
+    job->start_all();
+    EXPECT_TRUE(job->advance(20s)) << log.text;
+    EXPECT_EQ(job->rows(), expected) << log.text;
+  }
+  std::cout << seeds << " seeds, " << changes << " changes\n";
+  EXPECT_GE(changes, seeds / 2);
 }
 
 }  // namespace

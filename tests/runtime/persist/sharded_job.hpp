@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -86,6 +87,9 @@ class ShardCopy {
     const auto saves = [place](SavedState& saved) {
       place->shard = saved.shard({});
       saved.index(place->next);
+      detail::offer_heritage(saved, detail::Heritage::kMerged);
+      for (std::uint64_t& next : place->next_of_partition) saved.counter(next);
+      if (detail::is_merging(saved)) place->next = 0;
     };
     return sources.emplace_back(from_coroutine<Parcel>(body, {.loop = loop, .finite = input.is_finite, .saves = saves})
                                     .named("input " + std::to_string(sources.size())));
@@ -117,8 +121,13 @@ class ShardCopy {
 
  private:
   struct Place {
+    bool wants(std::size_t partition) const {
+      return shard.index == partition % shard.count && next >= next_of_partition.at(partition);
+    }
+
     Shard shard;
     std::uint64_t next = 0;
+    std::array<std::uint64_t, 8> next_of_partition{};  // a former shard may have been ahead
   };
 
   // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine must own its arguments
@@ -126,11 +135,12 @@ class ShardCopy {
                                           Duration pace) {
     while (place->next < input->entries.size() || !input->is_finite) {
       const bool has_next = place->next < input->entries.size();
-      if (has_next && place->shard.index != input->entries[place->next].partition % place->shard.count) {
+      if (has_next && !place->wants(input->entries[place->next].partition)) {
         ++place->next;
         continue;
       }
       co_await detail::wait_for(out.loop(), has_next ? pace : 20ms);
+      if (has_next) place->next_of_partition.at(input->entries[place->next].partition) = place->next + 1;
       if (has_next) co_await out.emit(input->entries[place->next++].parcel);
     }
     if (input->fails_at_end) throw Unavailable("the input is gone");
@@ -181,6 +191,16 @@ class ShardedJob {
       }
     }
     return is_over();
+  }
+
+  // Carries a request out if the shards are at rest. It ends their copies, and starts no new ones.
+  bool replace_shards() {
+    const detail::ReshardVerdict verdict = server.judge(server.wanted_shards);
+    if (server.wanted_shards == 0 || !verdict.refusal.empty() || !verdict.delay.empty()) return false;
+    copies.clear();
+    copies.resize(server.replace_shards());
+    options.shards = copies.size();
+    return true;
   }
 
   std::vector<std::string> rows() const {

@@ -33,6 +33,19 @@ if(TARGET penstock::mqtt AND TARGET penstock::dashboard)
   endforeach()
 endif()
 
+if(TARGET penstock::kafka AND TARGET penstock-cli)
+  penstock_test_program(resharded_copy resharded_copy.cpp)
+  target_link_libraries(resharded_copy PRIVATE penstock::postgres penstock::persist penstock::kafka penstock::formats)
+  list(APPEND programs RESHARDED_COPY=$<TARGET_FILE:resharded_copy>)
+  add_test(NAME reshard COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/reshard_test.py)
+  set_tests_properties(reshard PROPERTIES LABELS integration TIMEOUT 600 COST 40 ENVIRONMENT "${programs}")
+  if(PENSTOCK_ARROW_PYTHON)
+    add_test(NAME reshard_failures COMMAND ${PENSTOCK_ARROW_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/reshard_failures_test.py)
+    set_tests_properties(reshard_failures PROPERTIES LABELS integration TIMEOUT 1200 COST 90 ENVIRONMENT "${programs}")
+    penstock_thorough(TESTS reshard_failures)
+  endif()
+endif()
+
 # The tests of persist() on the other store, without compiling them again. The symbol is PersistDoor::open().
 string(CONCAT symbol _ZN8penstock6detail11PersistDoor4openERKNS_10NodeHandleE
        RKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEERKNS_14PersistOptionsE)

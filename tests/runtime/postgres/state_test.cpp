@@ -232,7 +232,7 @@ TEST_F(StateInPostgres, GivesEachCopyAFreeShardAndReportsTheOthers) {
   EXPECT_EQ(report.own, 2U);
   EXPECT_THAT(report.shards.at(1).holder, HasSubstr(":" + std::to_string(::getpid())));
   EXPECT_THAT(refusal_of([&] { divisible("a").persist(db, {.name = "n", .shards = 4}); }),
-              AllOf(HasSubstr("is 4, but the state was saved with 3"), HasSubstr("stop all copies")));
+              AllOf(HasSubstr("is 4, but the state was saved with 3"), HasSubstr("penstock state reshard")));
 }
 
 TEST_F(StateInPostgres, AJobThatEndsNamesTheShardsThatAreLeftAndTheNextRunTakesOne) {
