@@ -14,6 +14,7 @@ deploy/install-packages.sh build test
 
 # build SOURCE FOLDER [CMAKE OPTIONS...] prints the output only after an error.
 build() {
+  local -x GLIBC_TUNABLES=glibc.malloc.hugetlb=1 CXXFLAGS="${CXXFLAGS:-} --param=ggc-min-heapsize=1048576"  # both compile faster
   mkdir -p "$2"
   { cmake -S "$1" -B "$2" -G Ninja -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 \
     -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold "${@:3}" && cmake --build "$2"; } >"$2.log" 2>&1 || { tail -n 40 "$2.log"; exit 1; }

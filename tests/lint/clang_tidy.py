@@ -113,13 +113,21 @@ def digest(tool: str, unit: Unit) -> str:
     return summary.hexdigest()
 
 
+def as_system_folder(flag: str, unit: Unit) -> str:
+    """clang-tidy skips system headers. So a folder of public headers becomes one if other units check all its files."""
+    is_public = flag.startswith("-I") and flag.endswith("/include")
+    if is_public and not any(header.is_relative_to(Path(flag[2:]).resolve()) for header in unit.headers):
+        return "-isystem" + flag[2:]
+    return flag
+
+
 def prepare(unit: Unit, folder: Path) -> list[str]:
     """Writes the main file of a unit, and returns the arguments that check it.
 
     The analyzer skips included files, except .cpp files that a file named UnifiedSource includes directly. So header
     number N is replaced by a copy, N.cpp, which the main file includes before the headers that need it.
     """
-    included, flags = [], list(unit.flags)
+    included, flags = [], [as_system_folder(flag, unit) for flag in unit.flags]
     for number, header in sorted(enumerate(unit.headers), key=lambda pair: len(unit.reach([pair[1]]))):
         copy, forward = folder / f"{number}.cpp", folder / f"{number}.hpp"
         shutil.copy(header, copy)
