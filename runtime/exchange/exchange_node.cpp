@@ -4,6 +4,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "penstock/detail/graph/graph_report.hpp"
+#include "penstock/log.hpp"
 #include "runtime/exchange/exchange.hpp"
 #include "runtime/state/reshard/division.hpp"
 
@@ -59,6 +60,14 @@ void ExchangeNode::pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl
   } catch (...) {  // one shard needs no key
   }
   pass();
+}
+
+void ExchangeNode::warn_of_spellings() {
+  if (std::exchange(has_warned_, true)) return;
+  log(LogLevel::kWarning, "persist",
+      "'" + name() +
+          "' has keys that compare as equal although their members differ. They may reach different shards, which "
+          "splits their results. Let the key functions return one spelling, such as lower case");
 }
 
 void ExchangeNode::send_partials() { exchange_->send_partials(); }

@@ -69,6 +69,25 @@ TEST_F(ExchangeMail, PartialResultsFollowTheKeyOfTheExchange) {
   EXPECT_EQ(job.rows().size(), 2U);
 }
 
+struct LastDigit {
+  std::int64_t number = 0;
+  bool operator<(const LastDigit& other) const { return number % 10 < other.number % 10; }
+};
+
+TEST_F(ExchangeMail, WarnsOfEqualKeysWithDifferentMembers) {
+  input.is_finite = false;
+  use([](const Parcels& in) -> Parcels {
+    return in.exchange([](const Parcel& parcel) { return LastDigit{parcel.key}; }).named("by_digit");
+  });
+  add(0, 0, 30, 10);
+  job.start_all();
+  job.advance(1s);
+  EXPECT_EQ(log.text, "");
+  add(0, 30, 60, 11);
+  job.advance(1s);
+  EXPECT_THAT(log.text, HasSubstr("'by_digit' has keys that compare as equal"));
+}
+
 TEST_F(ExchangeMail, AShardThatIsDownMakesTheOthersWaitAndIsNamed) {
   input.is_finite = false;
   add(0, 0, 130);

@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/exchange/key_spellings.hpp"
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/state/stable_hash.hpp"
 #include "penstock/detail/time/window_node.hpp"
@@ -102,6 +103,7 @@ class ExchangeNode : public NodeBase {
     return may_fold_ && time >= watermark_ && time >= earlier_watermark_ && partials_->add(element, delivery);
   }
   void input_ends(Delivery& delivery);
+  void warn_of_spellings();
 
   void pass_with_route(absl::FunctionRef<std::uint64_t()> hash, absl::FunctionRef<void()> pass);
 
@@ -115,6 +117,7 @@ class ExchangeNode : public NodeBase {
   const bool has_key_;
   EventNanos earlier_watermark_ = kUntimed;  // of the output in the last run, which may be ahead of the input
   bool may_fold_ = false;
+  bool has_warned_ = false;
   bool holds_emits_ = false;
   EventNanos watermark_ = kUntimed;  // of the input
   Owned<PartialResults> partials_;
@@ -137,13 +140,16 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
     const auto pass = [&] { this->push_down(std::forward<U>(value), delivery); };
     const auto hash = [&] { return detail::stable_hash(detail::invoke(route_, std::as_const(value))); };
     if (!is_active()) return routed_ ? pass_with_route(hash, pass) : pass();
+    if constexpr (MayHaveSpellings<K>) {
+      if (spellings_.wants_next() && spellings_.has_another(detail::invoke(route_, std::as_const(value))))
+        warn_of_spellings();
+    }
     if (!folds(std::addressof(value), delivery)) send(value, delivery.event_time());
   }
   void end_now(Delivery& delivery) override { input_ends(delivery); }
 
   std::string element_signature() const override { return stored_signature<T>(); }
   std::optional<std::uint64_t> hash_of_empty_key() const override {
-    using K = std::remove_cvref_t<std::invoke_result_t<const Route&, const T&>>;
     if constexpr (is_storable<K>()) return hash_key_at<K>(nullptr);
     return std::nullopt;
   }
@@ -160,6 +166,7 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
   }
 
  private:
+  using K = std::remove_cvref_t<std::invoke_result_t<const Route&, const T&>>;
   static constexpr bool kHasKey = !std::is_same_v<Route, Unkeyed>;
 
   void send([[maybe_unused]] const T& element, [[maybe_unused]] EventNanos time) {
@@ -172,6 +179,7 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
   }
 
   const Route route_;
+  KeySpellings<K> spellings_;
 };
 
 }  // namespace penstock::detail

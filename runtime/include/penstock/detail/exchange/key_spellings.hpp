@@ -1,0 +1,48 @@
+// Notices keys that compare as equal although their members differ, such as names that ignore case. An exchange hashes the
+// members, so it would divide such a key between shards.
+#pragma once
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <type_traits>
+#include <unordered_map>
+
+#include "penstock/detail/state/stable_hash.hpp"
+#include "penstock/detail/tables/key_hash.hpp"
+
+namespace penstock::detail {
+
+template <class K>
+concept MayHaveSpellings = !std::is_arithmetic_v<K> && (is_storable<K>()) && (insight_into<K>() != Insight::kFull) &&
+                           std::copyable<K> && (Hashable<K> || Ordered<K>);
+
+template <class K>
+class KeySpellings {};
+
+template <MayHaveSpellings K>
+class KeySpellings<K> {
+ public:
+  // Call it for each element. Checking all of them would double the cost of a key.
+  bool wants_next() { return ++elements_ <= kFirstElements || elements_ % kStride == 0; }
+
+  bool has_another(const K& key) {
+    if constexpr (std::equality_comparable<K>) {
+      if (!(key == key)) return false;  // it has a NaN
+    }
+    if (hashes_.size() == kMostKeys) hashes_.clear();
+    const std::uint64_t hash = detail::stable_hash(key);
+    return hashes_.try_emplace(key, hash).first->second != hash;
+  }
+
+ private:
+  static constexpr std::uint64_t kFirstElements = 100'000;
+  static constexpr std::uint64_t kStride = 61;
+  static constexpr std::size_t kMostKeys = 10'000;
+
+  std::uint64_t elements_ = 0;
+  std::conditional_t<Hashable<K>, std::unordered_map<K, std::uint64_t>, std::map<K, std::uint64_t>> hashes_;
+};
+
+}  // namespace penstock::detail
