@@ -76,6 +76,12 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
       made.shown.event_time->dropped = time->dropped;
       made.shown.event_time->awaits_backlog = time->awaits_backlog;
     }
+    if (node.mail && to.copies) {
+      auto& all = to.copies->mail ? *to.copies->mail : to.copies->mail.emplace(scheduler::StreamCopies::Mail{});
+      all.incoming_bytes += node.mail->incoming_bytes;
+      all.outgoing_bytes += node.mail->outgoing_bytes;
+      if (!all.awaited) all.awaited = node.mail->awaited_shard;
+    }
     if (!node.elements.empty()) made.shown.elements = std::make_shared<const std::string>(node.elements);
     made.taken = node.figures.taken;
     made.emitted = node.figures.emitted;
