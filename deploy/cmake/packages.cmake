@@ -14,6 +14,10 @@ set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME penstock)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SECTION net)
 set(CPACK_COMPONENT_PROGRAMS_DESCRIPTION "Scheduler and workers of a Penstock cluster")
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
+# Profiles and crash reports load libdw with dlopen(), which dpkg-shlibdeps does not see.
+if(PENSTOCK_BUILD_CLUSTER)
+  set(CPACK_DEBIAN_PACKAGE_RECOMMENDS libdw1)
+endif()
 
 # dpkg-shlibdeps finds no dependencies of static libraries.
 set(kinds "dev")

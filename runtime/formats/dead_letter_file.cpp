@@ -55,7 +55,7 @@ void write_letter(const void* record, std::string& line) {
   try {
     std::rethrow_exception(failure.error);
   } catch (const RecordError& error) {
-    write_origin(error.line() > 0 ? ElementOrigin{error.file(), error.line()} : origin, line);
+    write_origin(error.line() > 0 ? ElementOrigin{error.file(), error.line(), origin.row} : origin, line);
     if (!error.column().empty()) line += ",\"column\":" + penstock::to_json(error.column());
   } catch (...) {
     write_origin(origin, line);

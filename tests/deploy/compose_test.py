@@ -116,6 +116,23 @@ def killed_worker(status, shop, start):
     raise AssertionError(f"no job had results before and after a kill: {status()['counters']}")
 
 
+def expect_profile(program):
+    """Repeats `penstock profile`, because the stream must start first, and a busy machine may give no sample."""
+    def names_the_function():
+        assert program.process.poll() is None, program.log()
+        done = subprocess.run(["docker", "exec", *containers("scheduler"), "penstock", "profile", "busy", "--seconds", "1"],
+                              capture_output=True, text=True, timeout=100, check=False)
+        print(done.stderr, end="")
+        return re.search(r"^workers;.*;keep_busy[; ]", done.stdout, re.MULTILINE)
+
+    try:
+        wait_until(names_the_function, "the user's function in the profile of a worker", 180)
+    finally:
+        program.kill()
+    for worker in containers("worker"):
+        assert run(f"docker inspect {worker} -f " + "{{.Config.User}}") == "10001"
+
+
 def from_the_host(cluster):
     shop = Shop("on the host")
     status = log_in(compose("up", PENSTOCK_PORT=str(free_port()), PENSTOCK_DASHBOARD_PORT="0", SUDO_UID=str(USER)))
@@ -150,6 +167,7 @@ def from_the_host(cluster):
     for factor in 3, 4:
         expect_product(products(cluster, factor, env), 7 * factor)
     expect_advice(unfit, "libuv.so.1: cannot open shared object file")
+    expect_profile(products(cluster, 4, env, count="busy"))
 
 
 def end_of_program():

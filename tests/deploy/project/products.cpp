@@ -1,5 +1,7 @@
 // products COUNT [FILE]: prints the different results of COUNT tasks that multiply 7 by the factor in its shared library.
 // With WITH_COMPONENTS, it also writes them to a Parquet FILE and lets workers read that, and a task calls librdkafka.
+// products busy: runs a stream that keeps a worker busy, until it is killed.
+#include <chrono>
 #include <exception>
 #include <iostream>
 #include <penstock/penstock.hpp>
@@ -19,11 +21,23 @@ struct Product {
   int value = 0;
 };
 
+[[gnu::noinline]] int keep_busy(int milliseconds) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(milliseconds);
+  int product = 0;
+  while (std::chrono::steady_clock::now() < end) product = milliseconds * factor();
+  return product;
+}
+
 int main(int argc, char** argv) try {
   penstock::init();
   if (argc < 2) throw penstock::Error("usage: products COUNT [FILE]");
   const auto client = penstock::Client::from_environment({.workers = 1, .dashboard = false});
   client.wait_for_workers(1);  // before any task needs the program
+  if (std::string(argv[1]) == "busy") {
+    const auto durations = penstock::from_iterable(std::vector<int>(1'000'000, 20)).named("busy");
+    durations.scatter().map(keep_busy).gather().sink([](int /*product*/) {});
+    return penstock::run(durations);
+  }
   const auto sevens = client.scatter(std::string(1 << 20, 7));
   const auto multiply = [](int index, const std::string& numbers) { return numbers.at(index) * factor(); };
   const auto all = client.gather(client.map(multiply, std::vector<int>(std::stoul(argv[1])), sevens));

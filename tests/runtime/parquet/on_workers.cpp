@@ -1,4 +1,5 @@
 // on_workers PATH: prints a line for each row and each bad row, and then the number of rows that the client has read itself.
+// on_workers PATH origins: does the same, but prints the origin of each bad row.
 // on_workers PATH LINE: writes the lines to out.txt with persist(), and kills itself at this one.
 // on_workers PATH copy BYTES: copies the rows to files with persist(), and is killed when a file reaches this size.
 #include <sys/resource.h>
@@ -22,7 +23,10 @@ struct Row {
   std::string shop;
 };
 
-std::string text_of(const Row& row) { return row.shop + std::to_string(row.id); }
+std::string text_of(const Row& row) {
+  if (row.id < 0) throw penstock::Error("a negative number");
+  return row.shop + std::to_string(row.id);
+}
 
 // Parquet refuses one row.
 Row with_fault(Row row) {
@@ -49,18 +53,23 @@ int copy(const penstock::Source<Row>& rows, const penstock::Client& client, rlim
 
 int main(int argc, char** argv) {
   using namespace parquet_workers;
+  const bool prints_origins = argc == 3 && std::string(argv[2]) == "origins";
   // Before init(), so that workers have it too. Otherwise the client's share would depend on the speed of the machine.
-  if (argc != 3) penstock::detail::block_sizes().longest_task = std::chrono::hours{1};
+  if (argc != 3 || prints_origins) penstock::detail::block_sizes().longest_task = std::chrono::hours{1};
   penstock::init();
   penstock::detail::block_sizes().suit_all_streams = true;
   const auto client = penstock::Client::local({.workers = 2, .dashboard = false});
   const auto rows = penstock::from_parquet<Row>(argv[1], {{"number", &Row::id}}).named("in");
   const penstock::Stream<penstock::Failure> failures;
-  failures.sink([](const penstock::Failure& failure) { std::cout << "bad: " + failure.message() + "\n"; });
+  failures.sink([prints_origins](const penstock::Failure& failure) {
+    std::cout << "bad: " + (prints_origins ? failure.origin().text() : failure.message()) + "\n";
+  });
   rows.on_error(penstock::ErrorPolicy::dead_letter(failures));
   if (argc > 3) return copy(rows, client, std::stoul(argv[3]));
   const auto lines = rows.scatter(client).map(text_of).gather();
-  if (argc > 2) {
+  if (prints_origins) {
+    lines.on_error(penstock::ErrorPolicy::dead_letter(failures));
+  } else if (argc > 2) {
     const auto survives = [&](const std::string& text) { return text != argv[2] || std::raise(SIGKILL) != 0; };
     lines.filter(survives).sink_to_textfile("out.txt").named("out");
     rows.persist("state.db", {.every = std::chrono::milliseconds{10}});

@@ -28,6 +28,18 @@ class Workers(ParquetCase):
             self.assertEqual([line.split()[3] for line in lines if line[0] != "a"], ["70001,", "150002,"])
             self.assertLess(int(by_client), ROWS / 2)
 
+    def test_a_failed_row_has_its_file_and_its_number_as_origin(self):
+        planted = {1: -1, 5000: -1, 5001: -1, 70_000: None, 70_002: -1, ROWS // 2: -1}  # None fails in the source
+        table = pa.table({"number": [planted.get(row, row) for row in range(1, ROWS // 2 + 1)]})
+        paths = self.path, self.path.with_stem("1")
+        for path, group in zip(paths, (5000, ROWS), strict=True):
+            pq.write_table(table, path, row_group_size=group)
+        done = run("in", "origins")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        *lines, by_client = done.stdout.splitlines()
+        self.assertCountEqual([line for line in lines if line[0] != "a"], [f"bad: {path}, row {row}" for path in paths for row in planted])
+        self.assertLess(int(by_client), ROWS)
+
     def test_each_row_of_many_files_arrives_once_although_the_client_is_killed(self):
         ends = [0, 0, 10, 90_000, 90_000, 90_001, 91_000, 160_000, ROWS]
         for n in range(len(ends) - 1):

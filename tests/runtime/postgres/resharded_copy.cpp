@@ -1,10 +1,12 @@
 // One copy of a program for reshard_test.py and tests/bench/reshard.py. Its input has lines of "KEY SECOND AMOUNT".
 //
-//   resharded_copy DATABASE SHARDS EVERY_MS TIMEOUT_MS kafka|watch|once INPUT tables|stray|ticks|FOLDER
+//   resharded_copy DATABASE SHARDS EVERY_MS TIMEOUT_MS kafka|watch|once INPUT tables|stray|ticks|FOLDER [dashboard]
 #include <chrono>
 #include <iostream>
+#include <optional>
 #include <penstock/connectors/from_kafka.hpp>
 #include <penstock/connectors/postgres.hpp>
+#include <penstock/dashboard.hpp>
 #include <penstock/event_time.hpp>
 #include <penstock/formats.hpp>
 #include <penstock/persist.hpp>
@@ -74,6 +76,11 @@ int main(int argc, char** argv) try {
                 .named("input")
                 .map(sale_in);
   add_output(sales, words[1], words.at(7));
+  std::optional<penstock::Dashboard> dashboard;
+  if (words.back() == "dashboard") {
+    const penstock::DashboardOptions options{.port = 0, .show_elements = true};
+    std::cerr << "own page: " + dashboard.emplace(sales, options).url() + "\n";
+  }
   sales.persist(words[1], {.every = 1ms * std::stoi(words[3]),
                            .name = "sales",
                            .shards = std::stoi(words[2]),
