@@ -366,7 +366,7 @@ TEST_F(RemovedFileSink, TakesTheRowsOfAWaitingParcelBeforeItCloses) {
   old.destroy();
   expect_ids_before(2, {"old"});
   detail::Delivery delivery;
-  parcel->send(*ids.pin(), delivery);
+  parcel->send(*ids.pin(), 0, delivery);
   expect_ids_before(2, {"old", "new"});
   EXPECT_FALSE(parcel->claim_sinks());
 }
@@ -385,10 +385,10 @@ TEST_F(BlockShapes, ANodeThatMissesAParcelGetsOneWarning) {
     Decoder in(sections += 'x');
     const auto parcel = std::make_shared<detail::Parcel>(detail::Parcel::Block{pipeline, nullptr}, 0, 2, in);
     detail::Delivery delivery;
-    parcel->send(*results.pin(), delivery);
+    parcel->send(*results.pin(), 0, delivery);
     const auto added = results.map(marked).named("added");
-    parcel->send(*results.pin(), delivery);
-    parcel->send(*results.pin(), delivery);
+    parcel->send(*results.pin(), 0, delivery);
+    parcel->send(*results.pin(), 0, delivery);
   });
 }
 
