@@ -132,6 +132,7 @@ detail::Stage decode_stage(v1::Stage& from) {
   stage.function = std::move(*from.mutable_function());
   stage.signature = std::move(*from.mutable_signature());
   stage.constants = std::move(*from.mutable_constants());
+  stage.name = std::move(*from.mutable_name());
   return stage;
 }
 
