@@ -62,6 +62,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
             persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
+  set_tests_properties(persist_test PROPERTIES TIMEOUT 600 COST 100)  # it also has the simulations of shards
   if(EXISTS /dev/shm)  # so that the snapshots of the simulation do not wait for a disk
     set_property(TEST persist_test APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
   endif()
