@@ -53,6 +53,7 @@ Duration duration_of(std::uint64_t ns) {
 
 StreamCopies copies_of(const v1::CopiesReport& from, TimePoint now) {
   StreamCopies copies{from.name(), from.own(), {}, {from.standbys().begin(), from.standbys().end()}, from.split_keys()};
+  if (from.age_ns() > 0) copies.read = now - duration_of(from.age_ns());
   if (const auto& mail = from.mail(); from.has_mail()) {
     copies.mail = StreamCopies::Mail{mail.incoming_bytes(), mail.outgoing_bytes(), std::nullopt};
     if (mail.awaited() > 0) copies.mail->awaited = mail.awaited() - 1;

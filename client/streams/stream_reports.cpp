@@ -95,17 +95,19 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
 }
 
 void encode(const detail::CopiesReport& from, detail::NodeMeter::Clock::time_point now, v1::CopiesReport& to) {
+  const auto age_ns = [now](detail::NodeMeter::Clock::time_point then) {
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(std::chrono::nanoseconds(now - then).count(), 1));
+  };
   to.set_name(shortened(from.name));
   to.set_own(from.own);
+  to.set_age_ns(age_ns(from.read));
   to.set_split_keys(shortened(from.split_keys));
   for (const std::string& standby : from.standbys) to.add_standbys(shortened(standby));
   for (const detail::CopiesReport::Shard& shard : from.shards) {
     v1::CopiesReport::Shard& message = *to.add_shards();
     message.set_holder(shortened(shard.holder));
     message.set_previous(shortened(shard.previous));
-    if (!shard.takeover) continue;
-    const std::int64_t age = std::chrono::nanoseconds(now - *shard.takeover).count();
-    message.set_takeover_age_ns(static_cast<std::uint64_t>(std::max<std::int64_t>(age, 1)));
+    if (shard.takeover) message.set_takeover_age_ns(age_ns(*shard.takeover));
   }
 }
 

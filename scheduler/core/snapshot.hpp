@@ -252,6 +252,7 @@ struct StreamCopies {
     std::optional<std::size_t> awaited;  // a shard
   };
   std::optional<Mail> mail = {};
+  std::optional<TimePoint> read = {};  // when the copy has asked the database; older versions do not tell
 };
 
 // The input that waits for a source.

@@ -13,10 +13,10 @@
 namespace penstock::scheduler {
 namespace {
 
-// Each copy reports all shards, but one that is cut off from the database repeats what it saw last.
+// Each copy reports all shards as it saw them last, so the most recent view counts.
 CopyGroup group_of_copies(const std::vector<const StreamSnapshot*>& streams) {
   const auto freshness = [](const StreamSnapshot* one) {
-    return std::pair(one->saving->problem.empty(), one->saving->began);
+    return std::pair(one->saving->problem.empty(), one->copies->read.value_or(one->saving->began));
   };
   const StreamCopies& view = *std::ranges::max(streams, {}, freshness)->copies;
   CopyGroup group{&view, std::vector<const StreamSnapshot*>(view.shards.size())};

@@ -80,6 +80,16 @@ TEST_F(CopiesOfAStream, ShowTheirWaitingMailAndTheShardThatTheyWaitFor) {
   EXPECT_FALSE(shards[0].contains("mail"));
 }
 
+TEST_F(CopiesOfAStream, ALaterReportWithAnOlderViewDoesNotHideAVacantShard) {
+  StreamReport informed = shard(0, {"a", "", "c"});
+  informed.copies->read = now_ + 500ms;
+  report(1, informed);
+  StreamReport outdated = shard(2, {"a", "b", "c"});
+  outdated.copies->read = now_ - 1s;
+  report(2, outdated);
+  EXPECT_EQ(page()["copies"][0]["problem"], "No copy runs shard 1 of billing. Start more copies.");
+}
+
 TEST_F(CopiesOfAStream, OnlyTheSuccessorOfAShardEndsItsAlarm) {
   report(1, shard(0, {"a", "b"}));
   report(2, shard(1, {"a", "b"}));

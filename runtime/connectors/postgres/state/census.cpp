@@ -11,12 +11,12 @@ namespace penstock::postgres {
 detail::CopiesReport Census::take(StateSession& session, std::size_t own, bool is_last) {
   enum Fact : std::uint8_t { kShard, kHolder, kPrevious, kAgeMs, kSample, kSnapshot };
   due_ = Clock::now() + std::chrono::milliseconds(1000 + 20 * claim_.shards);  // each shard reads the rows of all
+  detail::CopiesReport report{claim_.name, own, detail::NodeMeter::Clock::now()};
   const Result rows = session.ask(
       "SELECT shard, " + present_holder() +
           ", previous_holder, (1000 * extract(epoch FROM now() - taken_over_at))::bigint, key_sample, snapshot "
           "FROM penstock_states WHERE name = $1 AND shard BETWEEN 0 AND $2::int - 1 ORDER BY shard",
       {claim_.name, std::to_string(claim_.shards)});
-  detail::CopiesReport report{claim_.name, own};
   report.shards.resize(claim_.shards);
   std::string vacant;
   for (int row = 0; row < PQntuples(rows.get()); ++row) {

@@ -109,6 +109,7 @@ struct CopiesReport {
 
   std::string name;                        // PersistOptions::name
   std::size_t own = 0;                     // the shard of this copy
+  NodeMeter::Clock::time_point read = {};  // when this copy has asked the database
   std::vector<Shard> shards = {};          // one, if the stream has no shards
   std::vector<std::string> standbys = {};  // like `holder`
   std::string split_keys = {};             // says which node has keys that another shard has too, without a full stop
