@@ -78,12 +78,10 @@ TEST(ShownElements, NeverReadAViewAfterItsSink) {
 }
 
 TEST(ShownElements, AreCutAndMayHaveAnyType) {
-  // The precompiled header has a stream of plain lists of texts, but lacks formats.hpp.
-  using Texts = std::vector<std::optional<std::string>>;
-  const Stream<Texts> lists;
-  lists.named("lists").map([](const Texts& list) { return std::make_unique<std::size_t>(list.size()); }).named("sizes");
+  const Stream<Lines> lists;
+  lists.named("lists").map([](const Lines& list) { return std::make_unique<std::size_t>(list.size()); }).named("sizes");
   show_graph_of(lists);
-  lists.emit(Texts(10'000, "\xFF\xC3\xA9"));
+  lists.emit(Lines(10'000, "\xFF\xC3\xA9"));
   const std::string json = shown_at(lists, "lists").good.at(0).json;
   EXPECT_TRUE(json.starts_with("[\"\uFFFD\u00E9\",") && json.ends_with("…")) << json;
   EXPECT_LE(json.size(), detail::kLongestShownJson + 3);

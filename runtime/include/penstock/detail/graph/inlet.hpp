@@ -205,6 +205,8 @@ template <class T, class Self, class U>
                 "a node needs a public function template <class U> void receive(U&& value, penstock::Delivery& "
                 "delivery): see own_node.hpp");
   if constexpr (kReceives && kRetriable<T>) {
+    // A precompiled header without formats.hpp may have instantiated Carefully<T> already.
+    static_cast<void>(requires { learn_type(FailedElement<T>()); });
     if (self.is_careful()) [[unlikely]] {  // with && instead, GCC lets the usual case take a jump
       if (!self.Upstreams::is_attempt()) return Carefully<T>::take(self, value, !std::is_reference_v<U>, delivery);
     }
