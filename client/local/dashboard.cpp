@@ -45,6 +45,8 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
                  .problem = last->problem};
     if (const auto& copies = last->copies) {
       to.copies = {copies->name, copies->own, {}, copies->standbys, copies->split_keys};
+      if (const auto& mail = copies->mail)
+        to.copies->mail = {mail->incoming_bytes, mail->outgoing_bytes, mail->awaited_shard};
       for (const auto& each : copies->shards) to.copies->shards.push_back({each.holder, each.previous, each.takeover});
     }
     for (const auto& each : last->recent) {
@@ -75,12 +77,6 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
                                time->late,      time->partition, static_cast<double>(time->ahead_ns) / 1e9};
       made.shown.event_time->dropped = time->dropped;
       made.shown.event_time->awaits_backlog = time->awaits_backlog;
-    }
-    if (node.mail && to.copies) {
-      auto& all = to.copies->mail ? *to.copies->mail : to.copies->mail.emplace(scheduler::StreamCopies::Mail{});
-      all.incoming_bytes += node.mail->incoming_bytes;
-      all.outgoing_bytes += node.mail->outgoing_bytes;
-      if (!all.awaited) all.awaited = node.mail->awaited_shard;
     }
     if (!node.elements.empty()) made.shown.elements = std::make_shared<const std::string>(node.elements);
     made.taken = node.figures.taken;

@@ -102,6 +102,11 @@ void encode(const detail::CopiesReport& from, detail::NodeMeter::Clock::time_poi
   to.set_own(from.own);
   to.set_age_ns(age_ns(from.read));
   to.set_split_keys(shortened(from.split_keys));
+  if (const auto& mail = from.mail) {
+    to.mutable_mail()->set_incoming_bytes(mail->incoming_bytes);
+    to.mutable_mail()->set_outgoing_bytes(mail->outgoing_bytes);
+    if (mail->awaited_shard) to.mutable_mail()->set_awaited(1 + *mail->awaited_shard);
+  }
   for (const std::string& standby : from.standbys) to.add_standbys(shortened(standby));
   for (const detail::CopiesReport::Shard& shard : from.shards) {
     v1::CopiesReport::Shard& message = *to.add_shards();
@@ -129,16 +134,6 @@ void encode(const detail::SnapshotReport& from, detail::NodeMeter::Clock::time_p
   }
 }
 
-void add_mail(const std::vector<detail::NodeReport>& nodes, v1::CopiesReport& to) {
-  for (const detail::NodeReport& node : nodes) {
-    if (!node.mail) continue;
-    v1::CopiesReport::Mail& all = *to.mutable_mail();
-    all.set_incoming_bytes(all.incoming_bytes() + node.mail->incoming_bytes);
-    all.set_outgoing_bytes(all.outgoing_bytes() + node.mail->outgoing_bytes);
-    if (node.mail->awaited_shard && all.awaited() == 0) all.set_awaited(1 + *node.mail->awaited_shard);
-  }
-}
-
 v1::StreamReport encode(const detail::GraphReport& from) {
   const auto now = detail::NodeMeter::Clock::now();
   v1::StreamReport to;
@@ -148,7 +143,6 @@ v1::StreamReport encode(const detail::GraphReport& from) {
   encode(from.rows_of_removed_nodes, *to.mutable_removed_rows());
   to.set_has_partial_rows(from.has_partial_rows);
   if (from.snapshot) encode(*from.snapshot, now, *to.mutable_snapshot());
-  if (to.snapshot().has_copies()) add_mail(from.nodes, *to.mutable_snapshot()->mutable_copies());
   for (const detail::NodeReport& node : from.nodes) encode(node, now, *to.add_nodes());
   for (const detail::Description::Edge& edge : from.edges) {
     v1::StreamReport::Edge& message = *to.add_edges();

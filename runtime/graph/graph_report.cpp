@@ -42,6 +42,16 @@ std::string failure_of(const NodeReport& node, const NodeLife& life) {
   return node.figures.errors.empty() ? text : text + ": " + node.figures.errors.back().text;
 }
 
+void sum_mail(const std::vector<NodeReport>& nodes, CopiesReport& copies) {
+  for (const NodeReport& node : nodes) {
+    if (!node.mail) continue;
+    MailReport& all = copies.mail ? *copies.mail : copies.mail.emplace();
+    all.incoming_bytes += node.mail->incoming_bytes;
+    all.outgoing_bytes += node.mail->outgoing_bytes;
+    if (!all.awaited_shard) all.awaited_shard = node.mail->awaited_shard;
+  }
+}
+
 // Says for each whether it is ready.
 std::map<std::uint64_t, bool>& standby_graphs() PENSTOCK_REQUIRES(shape_mutex()) {
   static auto* const ids = new std::map<std::uint64_t, bool>;  // clients report during exit()
@@ -72,6 +82,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   if (!nodes.empty() && nodes.front()->saving() != nullptr) report.snapshot = nodes.front()->saving()->graph().report();
   report.is_ready = report.snapshot || (report.is_standby && standby_graphs().at(nodes.front()->life()->id()));
   if (report.failure.empty() && report.snapshot && report.snapshot->copies) report.failure = report.snapshot->problem;
+  if (report.snapshot && report.snapshot->copies) sum_mail(report.nodes, *report.snapshot->copies);
   assign_inner_nodes(nodes, report);
   count_rows(nodes, report);
   return report;

@@ -113,6 +113,7 @@ struct CopiesReport {
   std::vector<Shard> shards = {};          // one, if the stream has no shards
   std::vector<std::string> standbys = {};  // like `holder`
   std::string split_keys = {};             // says which node has keys that another shard has too, without a full stop
+  std::optional<MailReport> mail = {};     // of all exchanges
 };
 
 // Of a persisted graph.
