@@ -68,7 +68,7 @@ std::string peeked_keys(const json& elements) {
 }  // namespace
 
 std::string peek(Dashboard& dashboard, const std::string& stream, const std::string& node, bool as_json) {
-  const std::string path = "/api/v2/rows/" + id_of_peeked_stream(dashboard.ask("/api/v2/overview"), stream);
+  const std::string path = "/api/v2/graphs/" + id_of_peeked_stream(dashboard.ask("/api/v2/overview"), stream);
   const json details = dashboard.ask(path + "/nodes/" + id_of_peeked_node(dashboard.ask(path), node));
   if (!details.contains("elements")) {
     throw std::runtime_error("the program does not show the elements of '" + node +

@@ -216,29 +216,28 @@ class Writer {
   }
 
   json stream(const StreamSnapshot& one, std::size_t history_step = 1) const {
-    json out = {
-        {"id", id_of(one)},
-        {"name", one.name},
-        {"client", {{"id", static_cast<std::uint64_t>(one.client)}, {"name", one.client_name}}},
-        {"nodes", static_cast<std::uint64_t>(std::ranges::count(one.nodes, 0U, &StreamNode::part_of)) + one.left_out},
-        {"state", name_of(one.verdict.state)},
-        {"level", level_of(one.verdict)},
-        {"unhealthy", one.verdict.is_unhealthy()},
-        {"words", one.verdict.words},
-        {"text", one.verdict.text},
-        {"since", three_digits(ms(snapshot_.at - one.since))},
-        {"slowest", shown_id(one, one.verdict.node)},
-        {"in", three_digits(one.in)},
-        {"done", three_digits(one.done)},
-        {"oldest", three_digits(ms(one.oldest))},
-        {"failed", one.failed},
-        {"joined", at(one.joined)},
-        {"total_in", one.total_in},
-        {"total_done", one.total_done},
-        {"row", stream_id(one.row().first, one.row().second)},
-        {"restarts", one.restarts},
-        {"sources", sources_json(one)},
-        {"history", history(one.history, history_step)}};
+    json out = {{"id", id_of(one)},
+                {"name", one.name},
+                {"client", {{"id", static_cast<std::uint64_t>(one.client)}, {"name", one.client_name}}},
+                {"nodes", one.nodes.size() + one.left_out},
+                {"state", name_of(one.verdict.state)},
+                {"level", level_of(one.verdict)},
+                {"unhealthy", one.verdict.is_unhealthy()},
+                {"words", one.verdict.words},
+                {"text", one.verdict.text},
+                {"since", three_digits(ms(snapshot_.at - one.since))},
+                {"slowest", one.verdict.node},
+                {"in", three_digits(one.in)},
+                {"done", three_digits(one.done)},
+                {"oldest", three_digits(ms(one.oldest))},
+                {"failed", one.failed},
+                {"joined", at(one.joined)},
+                {"total_in", one.total_in},
+                {"total_done", one.total_done},
+                {"row", stream_id(one.row().first, one.row().second)},
+                {"restarts", one.restarts},
+                {"sources", sources_json(one)},
+                {"history", history(one.history, history_step)}};
     if (one.rows) {
       out["rows"] = fates_json(one.rows->all);
       out["rows"]["is_partial"] = one.rows->is_partial;
@@ -378,10 +377,11 @@ json find(const Snapshot& snapshot, std::string_view path) {
   if (parts == std::vector<std::string>{"overview"}) return writer.overview();
   if (parts == std::vector<std::string>{"errors"})
     return json::object({{"errors", errors_json(snapshot, kLongestText)}, {"node_errors", node_errors_json(snapshot)}});
-  if (parts.size() < 2 || (parts[0] != "streams" && parts[0] != "rows")) return nullptr;
+  if (parts.size() < 2 || (parts[0] != "streams" && parts[0] != "rows" && parts[0] != "graphs")) return nullptr;
   const auto [stream, end] = last_run_in_row_of(snapshot, parts[1]);
   if (stream == nullptr || (parts[0] == "streams" && (end != nullptr || id_of(*stream) != parts[1]))) return nullptr;
-  const StreamSnapshot shown = user_graph_of(*stream);
+  const bool merges = parts[0] == "graphs";
+  const StreamSnapshot shown = merges ? user_graph_of(*stream) : *stream;
   if (parts.size() == 2) {
     json out = writer.with_graph(shown);
     if (end != nullptr) out["end"] = ended_json(*end, snapshot);
@@ -391,8 +391,8 @@ json find(const Snapshot& snapshot, std::string_view path) {
   const auto node = std::find_if(stream->nodes.begin(), stream->nodes.end(),
                                  [&](const StreamNode& each) { return std::to_string(each.id) == parts[3]; });
   if (node == stream->nodes.end()) return nullptr;
-  StreamNode whole = *std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id);
-  if (whole.errors.empty()) whole.errors = gathered_errors(*stream, whole);
+  StreamNode whole = merges ? *std::ranges::find(shown.nodes, shown_id(*stream, node->id), &StreamNode::id) : *node;
+  if (merges && whole.errors.empty()) whole.errors = gathered_errors(*stream, whole);
   json out = writer.with_details(whole, shown);
   if (json elements = elements_json(*stream, whole); !elements.is_null()) out["elements"] = std::move(elements);
   return out;

@@ -31,12 +31,14 @@
 //     one stream as above, and "graph": {"nodes": [{"id": .., "name": .., "kind": .., "role": ..,
 //       "place": "here|workers", "after_gather": .., "rate": .., "busy": .., "threads": .., "waits": .., "mean": .., "failed": ..,
 //       "queued": .., "tasks": ..}], "edges": [{"from": .., "to": .., "order": .., "input": .., "errors": ..}]}
-//     Inner nodes are merged into those that the user wrote. Each node also has its own "rows" or null, "worker_threads",
+//     Each node also has its own "rows" or null, "worker_threads",
 //     and "worker_share": the part of its elements for which workers have done the work.
 //     Also "history": [[at, lag], ..] in each source, "history": [[at, behind], ..] in "event_time", and
 //     "recent": [{"at": .., "duration": .., "bytes": .., "problem": ..}] in "snapshot", newest first.
 //   GET /api/v2/rows/ID and /api/v2/rows/ID/nodes/NODE
 //     like /streams, but for the last run in the row of this stream. If that has ended, it has "end", as in "ended".
+//   GET /api/v2/graphs/ID and /api/v2/graphs/ID/nodes/NODE
+//     like /rows, but inner nodes are merged into those that the user wrote. A function on workers has the errors of its gather().
 //   GET /api/v2/streams/ID/nodes/NODE
 //     An error may have an "origin". With show_elements, the node has "elements": see elements_json.hpp.
 //     one node as above, and "p50", "p99", "latency": {"upper": [..], "counts": [..]},

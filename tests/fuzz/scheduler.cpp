@@ -154,7 +154,8 @@ class Cluster {
     streams_json(snapshot, wall, "overview");
     streams_json(snapshot, wall, "errors");
     for (const StreamSnapshot& stream : snapshot.streams) {
-      const std::string path = "streams/" + stream_id(stream.client, stream.id);
+      const std::string path = "graphs/" + stream_id(stream.client, stream.id);
+      streams_json(snapshot, wall, "streams/" + stream_id(stream.client, stream.id));
       streams_json(snapshot, wall, path);
       for (const StreamNode& node : stream.nodes)
         streams_json(snapshot, wall, path + "/nodes/" + std::to_string(node.id));

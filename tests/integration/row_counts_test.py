@@ -71,7 +71,7 @@ class Job:
     def stream(self, path=""):
         assert self.program.process.poll() is None, self.program.log()
         [stream] = wait_until(self.streams, "the stream")
-        return json.loads(get(self.cluster, f"/api/v2/streams/{stream['id']}{path}"))
+        return json.loads(get(self.cluster, f"/api/v2/graphs/{stream['id']}{path}"))
 
     def names(self):
         return [one["name"] for one in self.stream()["graph"]["nodes"]]

@@ -51,6 +51,20 @@ TEST(StreamsJson, ShowsTheGraphAndTheNodesOfAStream) {
   EXPECT_NEAR(node["p50"], 0.002, 0.0001);
 }
 
+TEST(StreamsJson, KeepsInnerNodesInTheReleasedRoutes) {
+  Snapshot snapshot = sample_snapshot();
+  auto& nodes = snapshot.streams[0].nodes;
+  nodes.emplace_back().id = 99;
+  nodes.back().part_of = 5;
+  const auto get = [&](const std::string& path) { return json::parse(streams_json(snapshot, kNow, path).value()); };
+  for (const std::string path : {"streams/1-5", "rows/1-5"}) {
+    EXPECT_EQ(get(path)["graph"]["nodes"].size(), nodes.size());
+    EXPECT_EQ(get(path + "/nodes/99")["id"], 99);
+  }
+  EXPECT_EQ(get("graphs/1-5")["graph"]["nodes"].size(), nodes.size() - 1);
+  EXPECT_EQ(get("graphs/1-5/nodes/99")["id"], 5);
+}
+
 TEST(StreamsJson, ShowsTheLastErrors) {
   const json error = page("errors").value()["errors"][0];
   EXPECT_EQ(error, json::parse(R"json({"id": 7, "at": 9000.0, "client": "camera", "task": "blur", "kind": "raised",

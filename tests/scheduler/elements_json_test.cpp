@@ -46,7 +46,7 @@ TEST(ElementsOfNodes, AFunctionOnWorkersHasTheOriginsOfItsGather) {
   gather.kind = "gather";
   gather.errors.push_back({{}, "std::out_of_range", "map::at", "a.csv, line 7"});
   stream.edges.push_back({function.id = 2, gather.id = 3});
-  EXPECT_THAT(streams_json(snapshot, {}, "streams/1-1/nodes/2").value_or(""),
+  EXPECT_THAT(streams_json(snapshot, {}, "graphs/1-1/nodes/2").value_or(""),
               ::testing::HasSubstr(R"("origin":"a.csv, line 7")"));
 }
 

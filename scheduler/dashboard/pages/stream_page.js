@@ -224,7 +224,7 @@ export class StreamPage {
   // The slowest one is known with the first answer.
   paths() {
     const node = this.node ?? (this.slowest || undefined);
-    return ["/v2/rows/" + this.id, ...(node ? [`/v2/rows/${this.id}/nodes/${node}`] : [])];
+    return ["/v2/graphs/" + this.id, ...(node ? [`/v2/graphs/${this.id}/nodes/${node}`] : [])];
   }
 
   choose(id) {
