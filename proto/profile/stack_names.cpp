@@ -1,7 +1,10 @@
 #include "proto/profile/stack_names.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -59,8 +62,19 @@ std::string frame_name(const SourceLine& source, const detail::LoadedModule& mod
   return std::string(proto_text::beginning(name, kLongestFrame));
 }
 
+// libdw does not tell how much it allocates. Mapped files do not count, because the kernel can evict them.
+std::int64_t anonymous_bytes() {
+  std::int64_t size = 0;
+  std::int64_t resident = 0;
+  std::int64_t of_files = 0;
+  std::ifstream("/proc/self/statm") >> size >> resident >> of_files;
+  return (resident - of_files) * sysconf(_SC_PAGESIZE);
+}
+
 class StackNamer {
  public:
+  explicit StackNamer(std::int64_t most_bytes) : memory_limit_(anonymous_bytes() + most_bytes) {}
+
   // Returns the frames and the line, as in Part::Stack.
   std::pair<std::string, std::string> name(const SampledStack& stack) {
     if (stack.frames.empty()) return {kOtherStacks, ""};
@@ -98,12 +112,15 @@ class StackNamer {
     const auto [entry, is_new] = symbols_.try_emplace({frame.module->path, frame.module->build_id});
     if (is_new) entry->second = Symbols::open(frame.module->path, frame.module->build_id);
     if (!entry->second) return {SourceLine{}};
-    const bool has_time = std::chrono::steady_clock::now() < deadline_;
-    if (!has_time) problem_ = "its debug information took too long to read, so rare stacks lack inlined functions";
-    if (has_time && !is_of_system) return entry->second->lines_at(frame.address);
+    if (std::chrono::steady_clock::now() >= deadline_)
+      problem_ = "its debug information took too long to read, so rare stacks lack inlined functions";
+    if (problem_.empty() && anonymous_bytes() > memory_limit_)
+      problem_ = "its debug information took too much memory, so rare stacks lack inlined functions";
+    if (problem_.empty() && !is_of_system) return entry->second->lines_at(frame.address);
     return {SourceLine{entry->second->function_at(frame.address)}};
   }
 
+  const std::int64_t memory_limit_;
   const std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::now() + kLineLookupTime;
   std::map<std::pair<std::string, std::string>, std::unique_ptr<Symbols>> symbols_;
   std::map<Frame, Part::Stack> known_;
@@ -112,10 +129,10 @@ class StackNamer {
 
 }  // namespace
 
-Part with_names(const SampleCounts& counts) {
+Part with_names(const SampleCounts& counts, std::int64_t most_bytes) {
   std::multimap<std::uint64_t, const SampledStack*, std::greater<>> by_samples;
   for (const auto& [stack, samples] : counts) by_samples.emplace(samples, &stack);
-  StackNamer namer;
+  StackNamer namer(most_bytes);
   std::map<std::pair<std::string, std::string>, std::uint64_t> merged;
   std::size_t bytes = 0;
   for (const auto& [samples, stack] : by_samples) {

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "proto/profile/stack_names.hpp"
+#include "proto/profile/symbols.hpp"
 
 namespace penstock::worker {
 namespace {
@@ -21,6 +22,17 @@ TEST(CrashText, ShortensTheNamesOfFunctions) {
   EXPECT_EQ(brief_name("std::vector<int>::operator[](unsigned long)"), "std::vector::operator[]");
   EXPECT_EQ(brief_name("operator delete(void*)"), "operator delete");
   EXPECT_EQ(brief_name("abort@@GLIBC_2.2.5"), "abort");
+}
+
+TEST(StackNames, StillHaveFunctionsBeyondTheMemoryLimit) {
+  if (!proto_profile::Symbols::are_available()) GTEST_SKIP() << "libdw is not installed";
+  const auto* const code = reinterpret_cast<const void*>(&brief_name);
+  const auto file = std::make_shared<const detail::LoadedModule>(detail::module_of(code).value());
+  proto_profile::SampledStack stack;
+  stack.frames.push_back({file, reinterpret_cast<std::uintptr_t>(code) - file->base});
+  const proto_profile::Part part = proto_profile::with_names({{stack, 1}}, -proto_profile::kMostLookupBytes);
+  EXPECT_TRUE(part.problem.starts_with("its debug information took too much memory")) << part.problem;
+  EXPECT_EQ(part.stacks.at(0).frames, "penstock::proto_profile::brief_name");
 }
 
 TEST(CrashText, SurvivesARecordThatTheCrashHasOverwritten) {
