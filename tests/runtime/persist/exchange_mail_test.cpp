@@ -4,6 +4,7 @@
 
 #include <csignal>
 
+#include "runtime/elements/element_samples.hpp"
 #include "tests/runtime/persist/sharded_job.hpp"
 #include "tests/support/matchers.hpp"
 
@@ -37,6 +38,25 @@ struct ExchangeMail : PersistCase {
   ParcelInput input;
   ShardedJob job{2, [this](ShardCopy& copy) { copy.write(windows(copy.read(input))); }};
 };
+
+TEST_F(ExchangeMail, LetsAWindowShowTheKeysOfPartialResults) {
+  add(0, 0, 30);
+  add(1, 0, 40);
+  input.is_finite = false;
+  use([](const Parcels& in) {
+    detail::show_elements(*in.pin()->graph());
+    return windows(in);
+  });
+  job.start_all();
+  job.advance(2s);
+  std::string shown;
+  for (const auto& copy : job.copies) {
+    for (const detail::NodeReport& node : detail::report(*copy->sources.front().pin()->graph()).nodes) {
+      if (node.node.name == "sums") shown += node.elements;
+    }
+  }
+  EXPECT_THAT(shown, HasSubstr(R"("keys":[{"json":"0","count":70}])"));
+}
 
 TEST_F(ExchangeMail, CarriesKeysAndNotElementsBeforeAnAggregate) {
   add(0, 0, 100);
