@@ -53,6 +53,7 @@ RowOrigin TableLoad::origin_of(const Delivery& delivery) {
     if (may_be_restoring_) return kEarlierUnknownRow;
   }
   const RowOrigin origin = delivery.partition();
+  if (origin == kRestoredRow) return kEarlierUnknownRow;  // a queue has delayed it
   if (!is_refreshed_row(origin) || keeps_missing_rows_) return kPlainRow;
   for (const TableSource& source : sources().all) {
     const auto version = source.pace && source.obstacle.empty() ? source.pace->table() : nullptr;

@@ -12,9 +12,11 @@
 #include "penstock/detail/graph/node_meter.hpp"
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/table_paths.hpp"
 #include "runtime/persist/nested_conversion.hpp"
 #include "runtime/persist/participant.hpp"
 #include "runtime/persist/reshard/former_shards.hpp"
+#include "runtime/sources/table_refresh.hpp"
 #include "runtime/state/afresh.hpp"
 
 namespace penstock::detail {
@@ -80,12 +82,14 @@ void RestoredNode::resume(const NodePlan& plan) {
     report_when_over(node, std::move(delivery));
   };
   with_delivery(kUntimed, [&](Delivery& delivery) { node.on_restored(delivery); });
+  const RowOrigin origin = !entries.empty() && feeds_a_table(node) ? kRestoredRow : kPlainRow;
   for (Entry& entry : entries) {
     Upstreams& inlet = *plan.inlets[entry.inlet];
     const auto edge = std::ranges::find(plan.edges, entry.edge, &NodePlan::Edge::label);
     if (entry.element) {
       if (NodeMeter* const meter = node.meter()) meter->taken(1);
       with_delivery(entry.time, [&](Delivery& delivery) {
+        const WithTime marked(delivery, entry.time, origin);
         plan.recorded.slots[entry.inlet].type.push(inlet, entry.element.get(), delivery);
       });
     } else if (edge != plan.edges.end() && edge->inlet == entry.inlet) {

@@ -17,6 +17,9 @@
 
 namespace penstock::detail {
 
+// The partition of a row that was in flight at the last snapshot, which has not saved its origin. Sources count their rows from 1.
+inline constexpr RowOrigin kRestoredRow = kFirstRefreshedRow;
+
 // The rows of one result.
 struct TableVersion {
   // Returns the position of a row in the result, or nothing if it is gone. The rows of later results come last.

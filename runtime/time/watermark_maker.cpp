@@ -7,6 +7,7 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/timing.hpp"
 #include "penstock/log.hpp"
+#include "runtime/sources/table_refresh.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/file_identity.hpp"
 #include "runtime/state/state_work.hpp"
@@ -171,8 +172,9 @@ void WatermarkMaker::advance(EventNanos time, Delivery& delivery) {
   if (options_.idle_after && time >= newest_) note_age(time);
   newest_ = std::max(newest_, time);
   PartitionTimes* const partitions = partitions_;
-  if (partitions != nullptr) partitions->note(delivery.partition(), time);
-  if (partitions != nullptr && delivery.partition() == 0 && !std::exchange(has_warned_of_partitions_, true)) {
+  const std::uint64_t partition = delivery.partition() == kRestoredRow ? 0 : delivery.partition();
+  if (partitions != nullptr) partitions->note(partition, time);
+  if (partitions != nullptr && partition == 0 && !std::exchange(has_warned_of_partitions_, true)) {
     log(LogLevel::kWarning, "stream",
         "'" + name() +
             "' cannot tell the partition of an element, so slow partitions may become late. Put event_time() before "

@@ -251,6 +251,22 @@ TEST_F(TableRows, ARestartDropsOnlyTheRowsOfTheSourcesThatRefresh) {
   EXPECT_EQ(run_with({}), "1p3p");
 }
 
+TEST_F(TableRows, ARestartDropsDeletedRowsThatWereInFlightBetweenTwoQueues) {
+  const auto queued = [](const Stream<std::string>& rows) { return rows.buffer(10).rate_limit(10s); };
+  table = {"1a", "2b", "3c"};
+  for (const char* const right : {"1a2b3c", "1a"}) {
+    TableRun next;
+    const auto both = queued(queued(next.refreshed(table)).union_with(next.refreshed(other, "other")).named("both"));
+    next.join(both);
+    const Persistence state = next.keys.persist("state.db", {.every = 1h});
+    both.start();
+    next.loop.run_pending();
+    state.save();
+    EXPECT_EQ(next.rows(2min), right);
+    table = {"1a"};
+  }
+}
+
 // The sample has the rows 1a and 2b, without their origins.
 TEST_F(TableRows, ARestartDropsRowsThatWereSavedWithoutOrigins) {
   std::filesystem::copy_file(PERSIST_SAMPLES "/format_1_table.db", "state.db");
