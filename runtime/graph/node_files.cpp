@@ -1,10 +1,14 @@
 #include "runtime/graph/node_files.hpp"
 
+#include <fnmatch.h>
+
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "penstock/error.hpp"
+#include "penstock/log.hpp"
+#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -55,17 +59,24 @@ void declare_output(NodeBase& sink, const std::string& path) {
   check_further_output(sink, output);
 }
 
+void declare_further_outputs(NodeBase& sink, std::string glob) {
+  const MutexLock lock(shape_mutex());
+  sink.files()->glob = std::move(glob);
+}
+
 void refuse_own_output(NodeBase& source) {
   std::vector<std::pair<std::string, std::string>> outputs;
   UniqueLock lock(shape_mutex());
   const auto input = source.files() ? source.files()->input : nullptr;
   if (!input) return;
   source.files()->is_checked = true;
+  source.files()->globs_of_graph.clear();
   const NodeFiles::Inputs inputs = checked_inputs_of(*source.graph());
   for (NodeBase* const node : source.graph()->borrowed_nodes()) {
     if (!node->files() || node->files()->output.empty()) continue;
     node->files()->inputs_of_graph = inputs;
     outputs.emplace_back(node->files()->output, node->name());
+    if (!node->files()->glob.empty()) source.files()->globs_of_graph.emplace_back(node->files()->glob, node->name());
   }
   source.files()->outputs_of_graph = outputs;
   lock.unlock();
@@ -80,6 +91,17 @@ std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& 
     if (!leads_to_output(*files.input, path, output)) continue;
     return files.input->subject + " would read the output of '" + sink + "' through a link in the path '" + path +
            "'. Remove the link, or move the output";
+  }
+  for (const auto& [glob, sink] : files.globs_of_graph) {
+    const std::string target = real_path(path);
+    if (::fnmatch(glob.c_str(), target.c_str(), FNM_PATHNAME | FNM_EXTMATCH) != 0) continue;
+    log(LogLevel::kWarning, "stream",
+        files.input->subject + " reads '" + target + "' through a link in the path '" + path +
+            "'. That file is in the dataset of '" + sink +
+            "', so the stream may read its own output. Remove the link, or move the output");
+    const MutexLock again(shape_mutex());
+    source.files()->globs_of_graph.clear();
+    break;
   }
   return std::nullopt;
 }

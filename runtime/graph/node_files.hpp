@@ -25,17 +25,23 @@ struct NodeFiles {
   std::shared_ptr<const DeclaredInput> input = {};
   bool is_checked = false;
   std::vector<std::pair<std::string, std::string>> outputs_of_graph = {};  // each path, and the name of its sink
+  std::vector<std::pair<std::string, std::string>> globs_of_graph = {};    // likewise, until the source has warned
   // Of a sink. It has its own list of the inputs, because a dataset still publishes files while its graph is destroyed.
   std::string output = {};
+  std::string glob = {};
   Inputs inputs_of_graph = {};
 };
 
 void declare_input(NodeBase& source, DeclaredInput input);
 
+// For a sink whose paths depend on its rows. Call it after declare_output(). The glob is for fnmatch() with FNM_EXTMATCH.
+void declare_further_outputs(NodeBase& sink, std::string glob);
+
 // Throws Error if the node has declared an input that includes a declared output of its graph.
 void refuse_own_output(NodeBase& source);
 
 // For a file that the source has found: returns an error message if a link in its path leads to such an output.
+// If the target only matches the glob of a sink, that sink may never write it. Then the source warns once.
 std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& path);
 
 // For a sink whose paths depend on its rows: throws Error if a source would read this further file.

@@ -39,7 +39,8 @@ std::optional<FileStamp> stamp_at(int descriptor, const char* path, int flags) {
                    .modified = static_cast<std::int64_t>(nanoseconds_of_stamp(status.stx_mtime)),
                    .device = std::uint64_t{status.stx_dev_major} << 32U | status.stx_dev_minor,
                    .mode = status.stx_mode,
-                   .deleted = status.stx_nlink == 0};
+                   .deleted = status.stx_nlink == 0,
+                   .has_hard_links = status.stx_nlink > 1};
 }
 
 }  // namespace

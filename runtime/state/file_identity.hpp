@@ -45,6 +45,7 @@ struct FileStamp {
   std::uint64_t device = 0;
   std::uint16_t mode = 0;
   bool deleted = false;
+  bool has_hard_links = false;
 };
 
 std::uint64_t generation_of_open(int descriptor);

@@ -67,6 +67,7 @@ Dataset::Dataset(NodeBase& sink, const RolledTarget& target, const RollOptions& 
       spool_(pattern_.root()),
       open_(options.idle) {
   declare_output(sink, pattern_.example());
+  declare_further_outputs(sink, pattern_.glob());
   const std::string call = std::string(target.format.kind) + "(): ";
   try {
     make_folder(pattern_.root());

@@ -12,6 +12,7 @@
 #include "runtime/formats/folder_columns.hpp"
 #include "runtime/formats/names.hpp"
 #include "runtime/sources/folder/unfinished_names.hpp"
+#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -219,6 +220,25 @@ std::filesystem::path PathPattern::example() const {
   RowLabel label;
   for (const std::string& key : keys_) label.add_text(key);
   return path_of(name_of(label), 1);
+}
+
+std::string PathPattern::glob() const {
+  std::string all;
+  const auto add_text = [&all](std::string_view text) {
+    for (const char c : text) {
+      if (std::string_view("*?[(\\").find(c) != std::string_view::npos) all += '\\';
+      all += c;
+    }
+  };
+  add_text((real_path(root_) / "").native());
+  for (const Piece& piece : pieces_) {
+    add_text(piece.text);
+    if (piece.time != 0) all += "+([0-9])";
+    if (piece.key != 0) all += '*';
+  }
+  const std::size_t number = all.find('\0');
+  if (!has_part_ && all[number - 1] == '*') return all.erase(number, 1);  // glibc does not match "*?(...)" correctly
+  return all.replace(number, 1, has_part_ ? "+([0-9])?(.shard+([0-9]))" : "?(.shard+([0-9]))?(.part+([0-9]))");
 }
 
 bool PathPattern::repeats_names() const {

@@ -35,6 +35,8 @@ class PathPattern {
   std::string name_of(const RowLabel& label) const;
   std::filesystem::path path_of(std::string name, std::uint64_t part) const;
   std::filesystem::path example() const;
+  // For fnmatch() with FNM_EXTMATCH. It matches the real paths of all files, also those of other shards.
+  std::string glob() const;
   // Whether later periods get the names of earlier ones, as with "%H.csv".
   bool repeats_names() const;
 

@@ -69,9 +69,34 @@ std::vector<std::string> Arrivals::list(SeenFiles& seen) {
   for (const std::string& name : listed_) {
     if (is_own(name)) seen[name] = version_at(pattern_.path_of(name));
   }
+  if (shard_.count > 1) warn_of_links_in_other_shards(seen);
   ledger_.add_known(seen);
   std::erase_if(unclosed_, [&](const std::string& name) { return !seen.contains(name); });
   return std::exchange(listed_, {});
+}
+
+// Neither shard may skip the file, because it cannot know whether the other one reads it before that name is removed.
+void Arrivals::warn_of_links_in_other_shards(const SeenFiles& own) {
+  std::map<std::pair<std::uint64_t, std::uint64_t>, std::string> linked;
+  for (const auto& [name, version] : own) {
+    if (!version || !(version->has_hard_links || lister_.has_link(name))) continue;
+    if (real_name_of(name).empty()) linked.emplace(version->id(), name);
+  }
+  if (linked.empty()) return;
+  for (const std::string& other : listed_) {
+    const auto version = is_own(other) ? std::nullopt : FileStamp::of_regular(pattern_.path_of(other));
+    const auto same = version ? linked.find(version->id()) : linked.end();
+    if (same == linked.end() || !real_name_of(other).empty()) continue;
+    skipped_.warn(same->second, "another shard reads the same file as '" + pattern_.path_of(other) +
+                                    "', so its records come twice. Give each input file only one name");
+  }
+}
+
+// Returns the name to which a symbolic link leads, if the pattern matches that too. Otherwise the result is empty.
+std::string Arrivals::real_name_of(const std::string& name) const {
+  if (!lister_.has_link(name)) return {};
+  const std::string real = real_path(pattern_.path_of(name)).lexically_relative(real_path(pattern_.folder()));
+  return real == name || real.starts_with("../") || !pattern_.matches(real) ? std::string() : real;
 }
 
 void Arrivals::note_listing(const FileLister::Listing& listing) {
@@ -107,10 +132,7 @@ bool Arrivals::is_second_name(const std::string& name, const FileStamp& version)
   const FileLedger::File* const known = ledger_.find(name);
   if (known != nullptr && (known->version.inode == version.inode || known->is_begun())) return false;
   std::string first = ledger_.note_second_name(name, version);
-  if (first.empty() && lister_.has_link(name)) {
-    first = real_path(pattern_.path_of(name)).lexically_relative(real_path(pattern_.folder()));
-    if (first == name || first.starts_with("../") || !pattern_.matches(first)) return false;
-  }
+  if (first.empty()) first = real_name_of(name);
   if (first.empty()) return false;
   skipped_.warn(name, "the file is read only once, so this name is skipped. It is a link to '" +
                           pattern_.path_of(first) + "'. To read it twice, make a copy");

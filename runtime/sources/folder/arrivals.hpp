@@ -69,6 +69,8 @@ class Arrivals final : private FileLister::Listener {
   void note_listing(const FileLister::Listing& listing) override;
   void note_change(const std::string& folder, const std::string& entry, FolderChange::Kind kind) override;
   std::vector<std::string> list(SeenFiles& seen);
+  void warn_of_links_in_other_shards(const SeenFiles& own);
+  std::string real_name_of(const std::string& name) const;
   bool add_changes(SeenFiles& seen);
   bool is_second_name(const std::string& name, const FileStamp& version);
   void note_all(SeenFiles& seen);

@@ -155,6 +155,22 @@ TEST_F(ManyFiles, AFileWithSeveralNamesIsReadOnce) {
   EXPECT_EQ(all, "1 ");
 }
 
+TEST_F(ManyFiles, ShardsWarnIfTheyReadOneFileUnderSeveralNames) {
+  const auto warns = [this](const std::string& link) {
+    shell("for name in $(seq 20); do " + link + " in/$name; done");
+    logged.clear();
+    for (int index = 0; index < 2; ++index) lines_of("in", {.shard = {index, 2}});
+    shell("rm in/[0-9]*");
+    return logged.find("another shard reads the same file") != std::string::npos;
+  };
+  put("in/a", "1\n");
+  put("outside", "2\n");
+  shell("ln in/a backup");
+  EXPECT_FALSE(warns("ln -s a"));
+  EXPECT_TRUE(warns("ln in/a"));
+  EXPECT_TRUE(warns("ln -s ../outside"));
+}
+
 TEST_F(ManyFiles, AWatchReadsNoFileAgainThatComesBackOrGetsASecondName) {
   put("in/a", "1\n");
   const auto source = start("in", {.watch = true});

@@ -146,6 +146,16 @@ TEST_P(OwnOutput, ADatasetPublishesNoFileWhoseTimeAndKeyMatchTheInput) {
       << "the input, and a file for each row";
 }
 
+TEST_P(OwnOutput, ALinkToAFileOfADatasetCausesAWarning) {
+  std::filesystem::create_directories("out/b");
+  for (const std::string name : {"0-other.csv", "2024-01-01.part000002.csv"}) {
+    folder.write("out/b/" + name, "day,shop\n2025-01-02,a\n");
+    std::filesystem::create_symlink("../out/b/" + name, "in/" + name);
+  }
+  EXPECT_EQ(problem_of_dataset("in", "out/{shop}/%F.csv"), "none");
+  EXPECT_THAT(problems.text, HasSubstr("part000002.csv'. That file is in the dataset of 'out'"));
+}
+
 TEST_P(OwnOutput, ADatasetMayOverlapWithTheInputForKeysThatDoNotOccur) {
   EXPECT_EQ(problem_of_dataset("in/*.csv", "{shop}/%F.csv"), "none");
 }
