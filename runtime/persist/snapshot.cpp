@@ -68,7 +68,9 @@ void Snapshot::save_node(NodePlan& plan, std::size_t index, SharedByNodes* share
   try {
     plan.node->saves(saved);
     note_obstacles(work);
-    if (plan.form.keys) nodes[index].key_sample = *plan.form.keys;
+    // A step of the clock changes a saved time, which would look like an element in a shard that gets none.
+    if (plan.form.keys && !(plan.form.keys->has_no_key && plan.form.is_only_in_first_shard))
+      nodes[index].key_sample = *plan.form.keys;
     for (std::size_t i = work.next_slot; i < plan.form.slots.size(); ++i) {
       if (!plan.form.slots[i].is_setting) throw Error("its saves() must make the same calls each time");
     }

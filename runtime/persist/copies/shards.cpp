@@ -100,6 +100,12 @@ std::string mark_divided_sources(Survey& survey, const std::vector<std::string>&
   return problems;
 }
 
+// Such a node promises a distance between its results, as throttle() and debounce() do. Several shards cannot keep it.
+bool drops_by_the_clock(const NodePlan& plan) {
+  const NodeFacts facts = plan.node->facts();
+  return facts.role == Role::kBuffer && facts.filters && plan.form.clock_offset.has_value();
+}
+
 // All shards rightly have the keys of an input that they read whole. And streams from the same sources may meet without a key,
 // because the branches of an element stay in its shard.
 void choose_compared_nodes(Survey& survey) {
@@ -117,7 +123,8 @@ void choose_compared_nodes(Survey& survey) {
     for (const NodePlan::Edge& edge : plan.edges)
       inputs[edge.inlet].insert(divided[edge.from].begin(), divided[edge.from].end());
     if (inputs.empty() || std::ranges::count(inputs, Sources()) > 0) continue;
-    const bool has_no_key = plan.form.has_no_key && std::ranges::none_of(plan.form.slots, &StateSlot::is_key);
+    const bool has_no_key =
+        (plan.form.has_no_key || drops_by_the_clock(plan)) && std::ranges::none_of(plan.form.slots, &StateSlot::is_key);
     if (has_no_key && inputs.size() > 1 && std::ranges::count(inputs, inputs.front()) == std::ssize(inputs)) continue;
     plan.form.keys = std::make_shared<KeySample>(KeySample{plan.name, {}, has_no_key});
   }

@@ -153,8 +153,8 @@ class Copies(WithPrograms, WithServer):
     def test_shards_warn_of_nodes_without_a_key_but_not_of_batches_or_of_keys_that_fit(self):
         for side in ("left", "right"):
             self.add_to_folders(side, lambda folder: [f"{folder} k{folder}"])
-        self.assertEqual(self.run_shard(), set())
-        self.assertEqual(self.run_shard(), {"total", "right total", "window", "slice", "pair"})
+        self.assertEqual(self.run_shard(throttle=1), set())
+        self.assertEqual(self.run_shard(throttle=1), {"total", "right total", "window", "slice", "pair", "throttle"})
 
     def test_shards_do_not_warn_of_an_undivided_input(self):
         for side in ("left", "right"):
@@ -165,7 +165,7 @@ class Copies(WithPrograms, WithServer):
     def test_shards_do_not_warn_if_only_one_has_elements(self):
         for side in ("left", "right"):
             self.append(f"{side}/0/first", "1 a")
-        self.assertEqual(self.run_shard() | self.run_shard(), set())
+        self.assertEqual(self.run_shard(throttle=1) | self.run_shard(throttle=1), set())
 
     def test_shards_warn_of_a_join_whose_keys_are_apart_and_in_no_snapshot(self):
         self.add_to_folders("left", lambda folder: [f"{folder}0 k{folder}", f"{folder}5 last{folder}"])

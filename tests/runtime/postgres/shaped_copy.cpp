@@ -56,6 +56,7 @@ void add_nodes(const Lines& left, const Lines& right) {
   end(left.window(5).count(), "window");
   end(left.slice(0, 1000), "slice");
   end(left.partition(number("batch", 7)), "batch");
+  if (has("throttle")) end(left.throttle(1s), "throttle");
   end(left.unique(), "unique");
   end(left.combine_latest(right), "pair");
   end(left.combine_latest(left.map(key_of)), "branches");
