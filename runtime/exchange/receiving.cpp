@@ -9,6 +9,7 @@
 #include "runtime/exchange/exchange.hpp"
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 
@@ -39,7 +40,7 @@ void Exchange::poll() {
   const auto then = [this, answer](const std::exception_ptr& error) {
     is_polling_ = false;
     if (!is_listening()) return;
-    if (!std::exchange(is_in_outage_, is_outage(error)) && is_in_outage_)
+    if (!std::exchange(is_in_outage_, is_outage(error)) && is_in_outage_ && !is_shard_replaced(error))
       log(LogLevel::kWarning, "persist",
           "'" + node_.name() + "' waits for the end of an outage: " + text_of_cause(error));
     if (is_in_outage_) return;

@@ -17,6 +17,7 @@
 #include "runtime/elements/error_origins.hpp"
 #include "runtime/graph/error_log.hpp"
 #include "runtime/graph/unflushed.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 
@@ -262,7 +263,8 @@ void Graph::report(std::exception_ptr error) {
       errors.first_is_logged = remark.has_value();
     }
   }
-  if (remark) log(LogLevel::kError, "stream", "unhandled error: " + message_with_origin(error) + *remark);
+  if (remark && !is_shard_replaced(error))
+    log(LogLevel::kError, "stream", "unhandled error: " + message_with_origin(error) + *remark);
   if (handler) handler(std::move(error));
 }
 

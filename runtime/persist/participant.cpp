@@ -135,7 +135,7 @@ bool Participant::element_enters(Upstreams& inlet, const NodeBase& from, void* e
   if (plan_.is_meeting() && open_edges_ > 0) record(edge_of(inlet, from), delivery.event_time(), element);
   if (!plan_.is_fenced() || plan_.form.lease->is_held() || plan_.form.lease->wait()) return true;
   delivery.token().mark_not_done();
-  if (!snapshots_->step_down()) delivery.fail(std::make_exception_ptr(Unavailable(plan_.form.lease->loss())));
+  if (!snapshots_->step_down()) delivery.fail(plan_.form.lease->error());
   return false;
 }
 

@@ -326,7 +326,7 @@ void Snapshots::watch_lease() {
 
 bool Snapshots::step_down() {
   if (!has_given_up_.exchange(true)) {
-    const auto error = std::make_exception_ptr(Unavailable(lease_->loss()));
+    const std::exception_ptr error = lease_->error();
     writer_->refuse_all(error);
     plans_.front().node->graph()->report(error);
     for (const NodePlan& plan : plans_) {

@@ -23,6 +23,7 @@
 #include "runtime/progress/job_progress.hpp"
 #include "runtime/sources/interrupts.hpp"
 #include "runtime/state/afresh.hpp"
+#include "runtime/state/lease.hpp"
 
 namespace penstock::detail {
 
@@ -108,6 +109,7 @@ class Runner {
     const bool ends_early = signal_ != 0 && cut_short != sources_.end();
     if (ends_early && !cut_short->control->has_failed())
       log(LogLevel::kWarning, "run", "a signal has stopped '" + cut_short->handle.name() + "' before its end");
+    if (is_shard_replaced(error_)) return 1;
     if (error_) {
       errors += take_error_count();
       const std::string of_all = errors > 1 ? " (one of " + std::to_string(errors) + " errors)" : "";

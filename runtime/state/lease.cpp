@@ -11,6 +11,15 @@
 
 namespace penstock::detail {
 
+bool is_shard_replaced(const std::exception_ptr& error) try {
+  if (error) std::rethrow_exception(error);
+  return false;
+} catch (const ShardReplaced&) {
+  return true;
+} catch (...) {
+  return false;
+}
+
 Lease::~Lease() { doubt(""); }
 
 std::chrono::nanoseconds Lease::now() { return LoopTurn::now(); }
@@ -35,6 +44,11 @@ bool Lease::wait() const {
 std::string Lease::loss() const {
   const MutexLock lock(mutex_);
   return loss_;
+}
+
+std::exception_ptr Lease::error() const {
+  const MutexLock lock(mutex_);
+  return is_resharded_ ? std::make_exception_ptr(ShardReplaced(loss_)) : std::make_exception_ptr(Unavailable(loss_));
 }
 
 std::string Lease::problem() const {
@@ -73,10 +87,13 @@ void Lease::doubt(const std::string& why) {
   doubt_ = why;
 }
 
-void Lease::lose(const std::string& why) {
+void Lease::lose(const std::string& why, bool is_resharded) {
   doubt(why);
   UniqueLock lock(mutex_);
-  if (loss_.empty()) loss_ = why;
+  if (loss_.empty()) {
+    loss_ = why;
+    is_resharded_ = is_resharded;
+  }
   changed_.notify_all();
   const std::function<void()> notice = when_lost_;
   lock.unlock();

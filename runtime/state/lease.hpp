@@ -5,13 +5,23 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <string>
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/mutex.hpp"
+#include "penstock/error.hpp"
 
 namespace penstock::detail {
+
+// Other shards have taken the place of this one. The store logs that, so nobody else logs it as a failure or an outage.
+class ShardReplaced : public Unavailable {
+ public:
+  using Unavailable::Unavailable;
+};
+// False for null.
+bool is_shard_replaced(const std::exception_ptr& error);
 
 // A lease is held, in doubt, or lost. It comes into doubt by itself, before the server gives the lock to another copy. Thread-safe.
 class Lease {
@@ -30,6 +40,8 @@ class Lease {
   bool wait() const;
   // Why it is lost, or nothing.
   std::string loss() const;
+  // The loss as an Unavailable.
+  std::exception_ptr error() const;
 
   // ---- for persist() ----
   // Why it is not held, or nothing.
@@ -53,7 +65,7 @@ class Lease {
   // Releases the socket.
   void doubt(const std::string& why);
   // The first reason stays.
-  void lose(const std::string& why);
+  void lose(const std::string& why, bool is_resharded = false);
   void set_report(CopiesReport report);
 
  private:
@@ -66,6 +78,7 @@ class Lease {
   mutable std::condition_variable changed_;
   int socket_ PENSTOCK_GUARDED_BY(mutex_) = -1;
   std::string loss_ PENSTOCK_GUARDED_BY(mutex_);
+  bool is_resharded_ PENSTOCK_GUARDED_BY(mutex_) = false;
   std::string doubt_ PENSTOCK_GUARDED_BY(mutex_);
   CopiesReport report_ PENSTOCK_GUARDED_BY(mutex_);
   std::function<void()> when_lost_ PENSTOCK_GUARDED_BY(mutex_);

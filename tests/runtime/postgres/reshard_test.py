@@ -102,7 +102,9 @@ class Reshard(WithSales):
         self.assertIn("pg_dump", self.state("copy", self.db, self.input / "state.db", "--shard", 1, code=1))
         self.reshard("--shards", 1)
         self.are_replaced(copies, 1)
-        standby.says("was saved with 1")
+        standby.says("has changed to 1, so this copy ends. Start the program with .shards = 1")
+        for copy in (*copies, standby):
+            self.assertNotRegex(copy.log(), "unhandled error|has failed|outage|penstock state reshard")
         self.feed()
         self.counts_are_right(self.shards(1))
         self.sums_are_right()

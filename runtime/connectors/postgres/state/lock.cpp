@@ -51,6 +51,14 @@ Address address_of_claim(const detail::StateClaim& claim) {
   return address;
 }
 
+std::string news_of_reshard(const detail::StateClaim& claim, std::size_t shards) {
+  const std::string number = std::to_string(shards);
+  const std::string change = shards == claim.shards
+                                 ? "the shards of '" + claim.name + "' were replaced"
+                                 : "the number of shards of '" + claim.name + "' has changed to " + number;
+  return change + ", so this copy ends. Start the program with .shards = " + number;
+}
+
 }  // namespace
 
 // The lease is a fifth shorter than the timeout, because a sink needs time after its check.
@@ -175,7 +183,10 @@ bool StateLock::is_reserved() {
 
 // It shows this standby to the other copies, also in a table that was restored meanwhile.
 void StateLock::look_around() {
-  check_number_of_shards(session_, claim_, advance_generations(session_, claim_.name));
+  const Generations now = advance_generations(session_, claim_.name);
+  const bool had_own_number = std::exchange(has_own_number_, now.shards == claim_.shards);
+  if (had_own_number && !has_own_number_ && now.shards != 0) throw Error(news_of_reshard(claim_, now.shards));
+  check_number_of_shards(session_, claim_, now);
   session_.ask(
       "SELECT pg_advisory_lock_shared(tableoid::int, -id) FROM penstock_states WHERE name = $1 AND shard = 0 "
       "AND -id NOT IN (SELECT key FROM " +
@@ -207,12 +218,12 @@ void StateLock::check_row(bool is_for_update) {
                                         (is_for_update ? " FOR UPDATE" : ""),
                                     {std::to_string(id_), token_, std::to_string(committed_.load()), space_});
     if (PQntuples(own.get()) == 1) return;
-    if (lose_if_replaced()) throw Unavailable(lease_->loss());
+    if (lose_if_replaced()) std::rethrow_exception(lease_->error());
   }
   lose(
       "its state was deleted or replaced, as when a backup is restored. Restart the program to continue from the "
       "present one");
-  throw Unavailable(lease_->loss());
+  std::rethrow_exception(lease_->error());
 }
 
 bool StateLock::lose_if_replaced() {
@@ -221,7 +232,11 @@ bool StateLock::lose_if_replaced() {
       "AND (shards <> $3 OR EXISTS (SELECT FROM penstock_states WHERE id = $2 AND shard < 0))",
       {claim_.name, std::to_string(id_), std::to_string(claim_.shards)});
   if (PQntuples(now.get()) == 0) return false;
-  lose("the state was resharded. Start the program with .shards = " + std::string(cell_of(now, 0, 0)));
+  const std::string news = news_of_reshard(claim_, number_in_cell(now, 0, 0));
+  detail::log(LogLevel::kWarning, "persist", news);
+  has_lock_ = false;
+  lease_->lose(news, true);
+  session_.close();
   return true;
 }
 
@@ -347,7 +362,7 @@ bool StateLock::is_out_of_patience() {
 
 void StateLock::transact(Work work) {
   for (int broken = 0;;) {
-    if (!lease_->wait()) throw Unavailable(lease_->loss());
+    if (!lease_->wait()) std::rethrow_exception(lease_->error());
     const detail::MutexLock lock(mutex_);
     if (!has_lock_) continue;
     try {

@@ -94,6 +94,7 @@ class StateLock {
   } sent_;
   bool may_reshard_ = true;  // the tables have format 2
   bool is_draining_ = false;
+  bool has_own_number_ = false;  // of shards, at the last look of a standby
   bool has_namesake_ = false;
   bool has_lock_ = false;
   Duration patient_since_ = detail::Lease::now();

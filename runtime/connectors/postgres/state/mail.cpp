@@ -81,7 +81,8 @@ class PostgresMailbox final : public detail::Mailbox {
 
   detail::MailPositions look(const std::string& node) override {
     const Result rows = ask("EXECUTE look(" + state_ + ", '" + absl::BytesToHexString(node) + "')", {}, false);
-    if (PQntuples(rows.get()) == 0) throw Unavailable(session_.message("the state of this shard was replaced"));
+    if (PQntuples(rows.get()) == 0)
+      throw detail::ShardReplaced(session_.message("the state of this shard was replaced"));
     return positions_in(rows, shards_);
   }
 
@@ -105,7 +106,9 @@ class PostgresMailbox final : public detail::Mailbox {
  private:
   // To a copy that was replaced, the work of its successor would look like damage. The lock reports that loss itself.
   void check_lease() const {
-    if (!lease_->is_held()) throw Unavailable(session_.message("this copy may have lost its lock"));
+    if (lease_->is_held()) return;
+    if (!lease_->loss().empty()) std::rethrow_exception(lease_->error());
+    throw Unavailable(session_.message("this copy may have lost its lock"));
   }
 
   // The look is prepared, because it runs several times in each snapshot interval.

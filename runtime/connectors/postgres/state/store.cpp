@@ -37,7 +37,7 @@ class PostgresStore final : public detail::StateStore {
 
  private:
   void check_owned() override {
-    if (!lease()->wait()) throw Unavailable(lease()->loss());
+    if (!lease()->wait()) std::rethrow_exception(lease()->error());
   }
 
   // A commit whose answer was lost may have happened. Writing the same changes again does no harm.
