@@ -6,6 +6,7 @@
 #include "runtime/connectors/kafka/sink/exactly_once.hpp"
 #include "runtime/connectors/kafka/sink_setup.hpp"
 #include "tests/runtime/connectors/mock_kafka.hpp"
+#include "tests/runtime/persist/sharded_job.hpp"
 #include "tests/runtime/persist/support.hpp"
 
 namespace penstock::testing {
@@ -201,6 +202,40 @@ TEST(KafkaCrashes, AFencedSinkTakesItsNameBackButEndsADuel) {
   fences = 4;
   EXPECT_EQ(site.finish({"a"}, "state", "name", fence), 0);
   site.expect({"a"});
+}
+
+// With a given name, new shards find the markers of former ones. Every third commit loses its answer.
+TEST(KafkaCrashes, EachRowArrivesOnceWhileTheNumberOfShardsChanges) {
+  const persist_tests::LoggedProblems logged;
+  for (const char* const name : {"", "name"}) {
+    ModelTopic topic;
+    Values expected;
+    int commits = 0;
+    const auto disturb = [&commits](std::string_view moment) {
+      if (moment == "after commit" && ++commits % 3 == 0) throw Unavailable("no answer");
+    };
+    persist_tests::ParcelInput input{.entries = {}, .is_finite = false};
+    persist_tests::ShardedJob job(2, [&](persist_tests::ShardCopy& copy) {
+      const auto sink = std::make_shared<kafka::ExactlyOnceSink<std::string>>(
+          std::make_unique<DisturbedClient>(std::make_unique<ModelClient>(topic), disturb), name);
+      copy.read(input).map(persist_tests::text_of_parcel).pipe(transactional(sink)).named("out");
+    });
+    for (const std::size_t next : {3U, 1U, 3U, 2U}) {
+      for (std::size_t partition = 0; partition < 6; ++partition) {
+        input.entries.push_back({partition, persist_tests::parcel_at(0, std::ssize(expected))});
+        expected.push_back(persist_tests::text_of_parcel(input.entries.back().parcel));
+      }
+      job.start_all();
+      job.start_all();  // a restart must accept the former marker too
+      job.advance(50ms);
+      job.server.reshard("", {"job", next});
+      for (int round = 0; !job.replace_shards(); ++round) {
+        ASSERT_LT(round, 400) << job.server.judge(next).delay << logged.text;
+        job.advance(25ms);
+      }
+      EXPECT_THAT(topic.values, ::testing::UnorderedElementsAreArray(expected));
+    }
+  }
 }
 
 }  // namespace
