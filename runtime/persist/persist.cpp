@@ -98,7 +98,7 @@ Persistence detail::PersistDoor::open(const NodeHandle& node, const std::string&
     survey.counts =
         std::make_shared<SavedCounts>(survey.plans, restoration.stored(), fresh_start.is_wanted(), header, *first);
     header.most_shards = limits.most_shards;
-    header.refusal_to_reshard = limits.refusal;
+    header.refusal_to_reshard += limits.refusal;
     store->write(header, *first);
     remove_unused_journals(file, *first);
     if (fresh_start.is_wanted()) fresh_start.finish();

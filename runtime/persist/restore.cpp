@@ -72,6 +72,12 @@ std::string or_forget(const std::string& name, std::uint64_t flags) {
              : "give the node a new name and use " + option + ", which acts only once for each name";
 }
 
+// New shards would take only the state of shard 0.
+bool is_stranded(const NodeForm& form, const FileNodeHeader& stored) {
+  return form.division.heritage == Heritage::kOnlyFirst && form.shard.index != 0 &&
+         (stored.heritage() != Heritage::kOnlyFirst || (stored.flags & FileNodeHeader::kIsStranded) != 0);
+}
+
 }  // namespace
 
 void RestoredNode::resume(const NodePlan& plan) {
@@ -256,6 +262,12 @@ void Restoration::make_header() {
                   (is_forgotten(plan.name) ? FileNodeHeader::kWasForgotten : 0)};
     const Division& division = plan.form.division;
     header.flags |= static_cast<std::uint64_t>(division.heritage) << FileNodeHeader::kHeritageShift;
+    if (chosen_[i] != nullptr && is_stranded(plan.form, chosen_[i]->header)) {
+      header.flags |= FileNodeHeader::kIsStranded;
+      header_.refusal_to_reshard += "\n" + plan.title() +
+                                    " ran in several shards before its exchange was added, and their states cannot be "
+                                    "combined. Start again under another .name";
+    }
     if (!division.placement || chosen_[i] == nullptr) continue;
     header.flags |= chosen_[i]->header.flags & FileNodeHeader::kWasDivided;
     if (plan.form.shard.count == 1 && chosen_[i]->keys > 0 && chosen_[i]->header.heritage() != Heritage::kKeys)

@@ -9,7 +9,7 @@ namespace penstock::detail {
 // The advice that ends a message.
 inline constexpr const char* kStartAfresh =
     "start afresh if all input still exists: run the program once with PENSTOCK_START_AFRESH=1, and persist() drops "
-    "its state and its output files";
+    "its state and its output files. Shards that use exchange() need a new .name and an empty output instead";
 
 inline bool is_asked_to_start_afresh() {
   const char* const value =

@@ -23,6 +23,7 @@ std::string KeySamples::update(const std::vector<NodeChanges>& nodes) {
   for (const NodeChanges& node : nodes) {
     const KeySample& sample = node.key_sample;
     for (const std::uint64_t hash : sample.hashes) samples_[sample.node].add_hash(hash);
+    if (!sample.hashes.empty()) samples_[sample.node].exchanges = sample.exchanges;
     if (!sample.has_no_key || samples_.contains(sample.node)) continue;
     const std::size_t state = std::hash<std::string>()(node.state.bytes);
     if (first_states_.try_emplace(sample.node, state).first->second != state) (samples_[sample.node] = sample).add("");
@@ -42,6 +43,11 @@ void KeySamples::compare(std::size_t other_shard, std::string_view its_text) {
   for (const auto& [node, sample] : samples_) {
     if (std::ranges::none_of(sample.hashes, is_shared) || !warned_.insert(node).second) continue;
     const std::string other = "shard " + std::to_string(other_shard);
+    const std::string remedy =
+        sample.exchanges.empty()
+            ? "put exchange(key) with the key of that node before it"
+            : "give " + sample.exchanges +
+                  " the key of that node. Saved keys do not move, so also start again under another .name";
     const std::string text =
         "'" + node + "' " +
         (sample.has_no_key ? "has no key, and gets elements in " + other +
@@ -49,7 +55,8 @@ void KeySamples::compare(std::size_t other_shard, std::string_view its_text) {
                                  "of the input. Unless you combine these parts later, put exchange() before that node"
                            : "has keys that " + other +
                                  " has too, so each shard computes only a part of their results. Unless you "
-                                 "combine these parts later, put exchange(key) with the key of that node before it");
+                                 "combine these parts later, " +
+                                 remedy);
     log(LogLevel::kWarning, "persist", text);
     if (finding_.empty()) finding_ = text;
   }

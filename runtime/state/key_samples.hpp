@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -28,6 +29,8 @@ struct KeySample {
   std::string node;
   std::vector<std::uint64_t> hashes;  // sorted
   bool has_no_key = false;
+  std::string exchanges = {};                               // names those before the node, for the warning
+  std::function<void(const void* key)> check_passing = {};  // tells KeyPlacement about the keys of PassingKeys
 };
 
 // Of one shard. Not thread-safe.

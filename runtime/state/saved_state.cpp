@@ -82,6 +82,7 @@ void PassingKeys::sample(const void* key) const {
   std::string encoded;
   encode_(key, encoded);
   sample_->add(encoded);
+  if (sample_->check_passing) sample_->check_passing(key);
 }
 
 // The flight is from the end of the snapshot on, because the elements that hold a snapshot up may wait for a drain().

@@ -78,6 +78,12 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
     return plan.title() +
            " has keys, but no exchange decides their shards. Put exchange() by its key before each of its inputs";
   }
+  if (plan.form.keys) {
+    for (const ExchangeNode* const exchange : input.exchanges) {
+      std::string& names = plan.form.keys->exchanges;
+      names += (names.empty() ? "the exchange '" : " and the exchange '") + exchange->name() + "'";
+    }
+  }
   std::string refusal = refusal_of_stray_keys(plan.name);
   const auto differs = [&](const ExchangeNode* each) {
     const std::optional<std::uint64_t> hash = each->hash_of_empty_key();
@@ -86,6 +92,12 @@ std::string plan_keys(NodePlan& plan, const Distribution& input, const Readiness
   if (std::ranges::any_of(input.exchanges, differs)) return refusal;
   division.heritage = Heritage::kKeys;
   division.placement = std::make_shared<KeyPlacement>();
+  if (plan.form.keys) {
+    plan.form.keys->check_passing = [placement = division.placement, hash = division.key_hash,
+                                     shard = plan.form.shard](const void* key) {
+      if (shard.index != shard_of_hash(hash(key), shard.count)) placement->has_stray_key = true;
+    };
+  }
   if (plan.form.shard.count > 1) return "";
   division.placement->is_direct = input.is_direct;
   for (ExchangeNode* const exchange : input.exchanges) {

@@ -54,8 +54,9 @@ Readiness Readiness::of_text(std::string_view text) {
 
 std::string refusal_of_stray_keys(const std::string& node) {
   return "'" + node +
-         "' has other keys than the exchange before it, or has not yet got an element that shows otherwise. It needs "
-         "an exchange by its own key";
+         "' has other keys than the exchange before it, or keys that are older than that exchange. Give both the same "
+         "key. If you have just added the exchange to a stream with one shard, let it process an element, and try "
+         "again";
 }
 
 std::function<Readiness()> readiness_of(const FileHeader& header, const SnapshotContent& snapshot) {

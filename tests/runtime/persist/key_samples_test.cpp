@@ -32,6 +32,14 @@ TEST(KeySamples, FindSharedKeysOfTheSameNodeAlsoAfterTheyHaveStoppedChanging) {
   EXPECT_THAT(own.finding(), ::testing::StartsWith("'sum' has keys that shard 4 has too"));
 }
 
+TEST(KeySamples, NameTheExchangeThatHasAnotherKey) {
+  std::vector<NodeChanges> nodes = snapshot_with_keys("sum", 0, 1);
+  nodes[1].key_sample.exchanges = "the exchange 'by_shop'";
+  KeySamples own;
+  own.compare(1, own.update(nodes));
+  EXPECT_THAT(own.finding(), ::testing::HasSubstr("give the exchange 'by_shop' the key of that node"));
+}
+
 TEST(KeySamples, KeepTheirStoredFormat) {
   EXPECT_EQ(KeySamples().update(snapshot_with_keys("sum", 0, 1)), "2434490041358024240 ");
 }

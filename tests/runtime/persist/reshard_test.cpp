@@ -110,10 +110,38 @@ TEST_F(Resharding, ComparesKeysAfterAQueueAndAfterANewExchange) {
   run(1, distinct);
   job->program = [this](ShardCopy& copy) { copy.write(by_key(copy.read(input))); };
   job->start_all();
-  EXPECT_THAT(job->server.judge(2).refusal, HasSubstr("has not yet got an element"));
+  EXPECT_THAT(job->server.judge(2).refusal, HasSubstr("let it process an element"));
   add(1);
   job->advance(300ms);
   reshard(2);
+}
+
+TEST_F(Resharding, IsRefusedIfTheStatesWereSplitBeforeTheExchangeCame) {
+  for (const bool has_key : {true, false}) {
+    run(3, distinct);  // each key is in two shards
+    job->program = [this, has_key](ShardCopy& copy) {
+      const Parcels in = copy.read(input);
+      copy.write(has_key ? by_key(in) : distinct(in.exchange().named("to_first")));
+    };
+    for (int start = 0; start < 2; ++start) {
+      job->start_all();
+      job->advance(300ms);
+      EXPECT_THAT(job->server.judge(2).refusal,
+                  HasSubstr(has_key ? "older than that exchange" : "'distinct' ran in several shards"));
+    }
+  }
+}
+
+TEST_F(Resharding, SeesTheKeysThatPassAJoinBetweenTwoSnapshots) {
+  add(40);
+  for (const std::size_t partition : {0U, 1U}) input.entries.push_back({partition, parcel_at(10'000, 1, 1)});
+  const auto join = [](const Parcels& in) {
+    const Parcels timed = timed_parcels(in);
+    const Parcels right = timed.exchange(&Parcel::value).named("right");
+    const auto pairs = by_value(timed).interval_join(right, 0ms, 1ms).by(&Parcel::key, &Parcel::key).named("join");
+    return pairs.map([](const auto& /*pair*/) { return Parcel(); });
+  };
+  EXPECT_THAT(refusal(2, join), HasSubstr("'join' has other keys"));
 }
 
 TEST_F(Resharding, EvictsNoKey) {
