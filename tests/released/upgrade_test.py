@@ -9,6 +9,7 @@ import contextlib
 import itertools
 import json
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -82,14 +83,19 @@ def expect_profiles():
         return subprocess.run([WORK / "new/bin/penstock", "--dashboard", f"127.0.0.1:{DASHBOARD}", *arguments],
                               capture_output=True, text=True, timeout=DEADLINE, check=False)
 
-    def stream_of_each_client():
+    def last_stream_of_each_client():
         return {one["client"]["id"]: one["id"] for one in json.loads(ask("streams", "--json").stdout)}.values()
 
-    wait_until("both clients report their streams", lambda: len(stream_of_each_client()) == 2)
-    profiles = [ask("profile", stream, "--seconds", "1") for stream in stream_of_each_client()]
-    too_old = sum("could not be profiled: its version of Penstock is too old" in one.stderr for one in profiles)
-    assert too_old == (0 if (WORK / "source/proto/profile").exists() else 1), profiles
-    assert sum(one.returncode == 0 for one in profiles) == 2 - too_old, profiles
+    wait_until("both clients report their streams", lambda: len(last_stream_of_each_client()) == 2)
+    # These streams have the named task, so workers of both versions take part in each profile.
+    profiles = [ask("profile", stream, "--seconds", "1") for stream in last_stream_of_each_client()]
+    assert [one.returncode for one in profiles] == [0, 0], profiles
+    too_old = re.findall(r"(program|worker) '.*' could not be profiled: its version of Penstock is too old",
+                         "".join(one.stderr for one in profiles))
+    if (WORK / "source/proto/profile").exists():
+        assert not too_old, profiles
+    else:
+        assert too_old.count("program") == 1 and "worker" in too_old, profiles
 
 
 def main():
@@ -101,6 +107,8 @@ def main():
                 "--scheduler", ADDRESS, "--app", WORK / f"{program}-stream/stream", "--threads", 1))
         clients = {version: running.enter_context(started(f"{version}-client", WORK / f"{version}-stream/stream",
                                                           ADDRESS, 250)) for version in VERSIONS}
+        for client in clients.values():
+            running.callback(client.kill)  # after a failed check, it would wait for the scheduler that has stopped
         expect_progress("old")
         if not (WORK / "source/proto/features.hpp").exists():
             wait_until("the new client says what to upgrade for its many streams",
