@@ -58,6 +58,7 @@ class PartialResultsOf final : public PartialResults {
       }
     } catch (...) {
       if (!has_changed) return false;  // it fails again, in the node whose function has thrown
+      count(exchange_, {time, time, 1});
       window_.handle_error(std::current_exception(), delivery);
     }
     if (groups_ >= kMostGroups || (!std::is_trivially_copyable_v<State> && ++elements_ >= kMostElements)) [[unlikely]]
