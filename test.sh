@@ -51,4 +51,5 @@ say "building (dev)"
 # Huge pages save the compilers page faults, and the depend mode saves ccache a run of the preprocessor.
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 CCACHE_DEPEND=1 cmake --build --preset dev --target "${targets[@]}"
 say "testing"
+PATH=$(pg_config --bindir):$PATH  # Debian's wrapper of psql takes more processor time than psql itself
 PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev "$@" | python3 tests/report.py

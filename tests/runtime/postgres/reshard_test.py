@@ -12,8 +12,6 @@ import unittest
 from standby_test import DOOR, LONG_MS, WithServer, wait_until
 
 SAMPLE = pathlib.Path(__file__).resolve().parent / "samples/format_2.sql"
-# Debian's wrapper of psql would take most of the CPU time of these tests.
-os.environ["PATH"] = ":".join([*map(str, sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))[-1:]), os.environ["PATH"]])
 
 
 class WithSales(WithServer):
