@@ -23,8 +23,7 @@ struct FileNodeHeader {
   static constexpr std::uint64_t kMayVanish = 1;     // Penstock has given it its name
   static constexpr std::uint64_t kWasForgotten = 2;  // so PersistOptions::forget has done its work
   static constexpr std::uint64_t kWasDivided = 4;    // see KeyPlacement
-  static constexpr std::uint64_t kIsStranded =
-      8;  // an exchange without a key came later, and has left this state outside shard 0
+  static constexpr std::uint64_t kIsStranded = 8;    // outside shard 0, and older than an exchange without a key
   static constexpr unsigned kHeritageShift = 8;
   static constexpr const char* kRowCounts = "row counts";  // a kind: see persist/saved_counts.hpp
 

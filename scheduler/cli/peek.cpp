@@ -34,7 +34,7 @@ std::string id_of_peeked_node(const json& stream, const std::string& name) {
     all += (all.empty() ? "" : ", ") + node.at("name").get<std::string>() + " (" + id + ")";
   }
   if (found.size() == 1) return found.front();
-  const std::string why = name.empty()    ? "no node was given"
+  const std::string why = name.empty()    ? "`penstock peek STREAM NODE` needs a node"
                           : found.empty() ? "the stream has no node '" + name + "'"
                                           : "several nodes have the name '" + name + "'";
   throw std::runtime_error(why + ". Give the name or the ID of one of these: " + all);
@@ -76,7 +76,8 @@ std::string peek(Dashboard& dashboard, const std::string& stream, const std::str
   }
   const json& elements = details.at("elements");
   if (as_json) return elements.dump(1) + "\n";
-  const std::string out = peeked_samples("Good elements", elements.at("good")) +
+  const bool has_dead_letters = details.at("rows").is_object() && details.at("rows").at("set_aside") > 0;
+  const std::string out = peeked_samples(has_dead_letters ? "Dead letters" : "Good elements", elements.at("good")) +
                           peeked_samples("Failed elements", elements.at("failed")) +
                           peeked_samples("Late elements", elements.at("late")) + peeked_keys(elements);
   if (!out.empty()) return out.substr(1);

@@ -12,6 +12,7 @@ struct RowFates {
   static constexpr std::array kNames = {"read",       "filtered", "late",    "failed",
                                         "aggregated", "waiting",  "written", "set_aside"};
   static constexpr std::size_t kWaiting = 5;
+  static constexpr std::size_t kSetAside = 7;
 
   RowFates() = default;
   // A client subtracts counters that it reads one after the other, so a count can be negative for a moment.

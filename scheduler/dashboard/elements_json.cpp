@@ -33,6 +33,7 @@ void add_samples(const json& samples, json& out) {
                    {"origin", shown_text(sample, "origin")},
                    {"error", shown_text(sample, "error")}});
   }
+  std::stable_sort(out.begin(), out.end(), [](const json& a, const json& b) { return a["unix_ms"] > b["unix_ms"]; });
 }
 
 void set_keys(const json& sent, json& out) {
@@ -77,16 +78,22 @@ std::vector<StreamError> gathered_errors(const StreamSnapshot& stream, const Str
   return errors;
 }
 
-// The good elements of a node pass its inner nodes too, so one of them is enough.
+// The good elements of a node pass its inner nodes too, so one of them is enough. But a file of dead letters has
+// a chain of inner nodes for each node that writes to it.
 json elements_json(const StreamSnapshot& stream, const StreamNode& node) try {
   const NextGather gather = gather_after(stream, node);
+  const bool has_dead_letters = node.rows.counts[RowFates::kSetAside] > 0;
+  std::string kind_with_good;
   json out;
   for (const StreamNode& part : stream.nodes) {
     const bool is_own = part.id == node.id || part.part_of == node.id;
     if (!part.elements || (!is_own && &part != gather.node)) continue;
     const json sent = json::parse(*part.elements);
     for (const char* list : {"good", "failed", "late", "keys"}) out.emplace(list, json::array());
-    if (out["good"].empty() && (is_own || gather.is_adjacent)) add_samples(sent.at("good"), out["good"]);
+    if (out["good"].empty() ? is_own || gather.is_adjacent : has_dead_letters && part.kind == kind_with_good) {
+      add_samples(sent.at("good"), out["good"]);
+      kind_with_good = part.kind;
+    }
     if (is_own || node.failed > 0) add_samples(sent.at("failed"), out["failed"]);
     add_samples(sent.at("late"), out["late"]);
     if (out["keys"].empty()) set_keys(sent, out);

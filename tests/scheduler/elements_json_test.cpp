@@ -50,6 +50,24 @@ TEST(ElementsOfNodes, AFunctionOnWorkersHasTheOriginsOfItsGather) {
               ::testing::HasSubstr(R"("origin":"a.csv, line 7")"));
 }
 
+TEST(ElementsOfNodes, AFileOfDeadLettersHasThoseOfAllNodesNewestFirst) {
+  Snapshot snapshot;
+  StreamSnapshot& stream = snapshot.streams.emplace_back();
+  stream.client = ClientId{1};
+  stream.id = 1;
+  for (const std::uint64_t id : {2, 3}) {
+    StreamNode& sink = stream.nodes.emplace_back();
+    sink.id = id;
+    sink.part_of = id == 2 ? 0 : 2;
+    sink.rows.counts[RowFates::kSetAside] = 1;
+    sink.elements = std::make_shared<const std::string>(R"({"failed":[],"late":[],"keys":[],"keyed":0,"is_exact":true,)"
+                                                        R"("good":[{"json":"0","origin":"","error":"","unix_ms":)" +
+                                                        std::to_string(id) + "}]}");
+  }
+  EXPECT_THAT(streams_json(snapshot, {}, "graphs/1-1/nodes/2").value_or(""),
+              ::testing::ContainsRegex(R"("unix_ms":3.*"unix_ms":2)"));
+}
+
 TEST(ElementsOfNodes, AreLeftOutIfTheyAreInvalid) {
   const std::string deep = R"({"good":)" + std::string(50'000, '[') + std::string(50'000, ']') + "}";
   for (const char* sent : {"{", "7", "\xFF", R"({"good":[{"unix_ms":"a"}]})", deep.c_str()}) {

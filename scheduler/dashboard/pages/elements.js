@@ -66,26 +66,28 @@ export class ElementCards {
     this.failed = listing("failed-elements", "Failed", sample_item);
     this.late = listing("late-elements", "Late", sample_item);
     this.good = listing("good-elements", "Good", sample_item);
+    this.set_aside = listing("dead-letters", "Set aside", sample_item);
     this.advice = make("p", "quiet");
     this.pause = make("input");
     this.pause.type = "checkbox";
     this.pause_label = make("label", "", this.pause, " Pause");
     this.element = card("Elements", "recent samples", this.pause_label,
-                        make("div", "listings", this.keys, this.failed, this.late, this.good), this.advice);
+                        make("div", "listings", this.keys, this.failed, this.late, this.good, this.set_aside), this.advice);
     this.element.classList.add("elements");
     this.node = 0;
   }
 
-  /** @param {{id: number, place: string, elements?: Elements}} node */
-  update({id, place, elements}) {
+  /** @param {{id: number, place: string, rows?: {set_aside: number}, elements?: Elements}} node */
+  update({id, place, rows, elements}) {
     if (id !== this.node) this.pause.checked = false;
     this.node = id;
     if (this.pause.checked) return;
     const {good, failed, late, keys, keyed, is_exact} = elements ?? kNoElements;
     this.keys.update(keys, `of the last ${counted(keyed, "element")}` + (is_exact ? "" : "; the counts may be a little too low"));
     this.failed.update(failed);
-    this.late.update(late);
-    this.good.update(good);
+    this.late.update(late, "inputs");
+    this.good.update(rows?.set_aside ? [] : good);
+    this.set_aside.update(rows?.set_aside ? good : []);
     this.pause_label.hidden = this.element.note.hidden = !elements;
     set_text(this.advice, advice_for(elements, place));
     this.advice.hidden = !this.advice.textContent;

@@ -80,7 +80,7 @@ export class ProfileCard {
     this.result = make("div", "", make("label", "quiet", this.shows_all, " Show all frames of Penstock and the system"), this.flame.element,
                        make("table", "", make("thead", "", head), this.functions), this.advice);
     this.result.hidden = true;
-    this.element = card("Profile", "which functions take the time", make("div", "controls", this.button, this.seconds, this.status),
+    this.element = card("Profile", "which functions of the whole stream take the time", make("div", "controls", this.button, this.seconds, this.status),
                         this.problems, this.result);
     this.element.classList.add("profile");
     /** @type {Profile | undefined} */

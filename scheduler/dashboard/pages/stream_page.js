@@ -58,7 +58,7 @@ function window_legend([part]) {
 function legend() {
   const entry = (kind, text) => make("span", "", make("i", kind), text);
   return make("div", "legend", entry("busy", "busy"), entry("waits", "waits for downstream nodes"), entry("idle", "has nothing to do"),
-              entry("shared", "workers do its work"), make("span", "unit", "numbers are elements per second"));
+              entry("shared", "workers do its work"), make("span", "unit", "numbers are elements per second, ▲ marks errors, and dashed arrows carry them"));
 }
 
 function error_row(error) {
@@ -156,7 +156,7 @@ class NodePanel {
     this.workers.closest(".scroll").hidden = node.workers.length === 0;
     this.local.hidden = node.workers.length > 0;
     const rest = node.worker_share > 0 ? `Workers have done its work for ${share(node.worker_share)} of the elements. The rest` : "It";
-    set_text(this.here, is_here ? `${rest} runs in ${stream.client.name}. So do these nodes:` : "No worker has finished an element yet.");
+    set_text(this.here, is_here ? `${rest} runs in ${stream.client.name}. The busiest other nodes there:` : "No worker has finished an element yet.");
     const others = stream.graph.nodes.filter((one) => is_here && one.place === "here" && one.id !== node.id).sort((a, b) => b.busy - a.busy);
     keep_list(this.same_thread, others.slice(0, 4).map((one, i) => ({...one, i})), (one) => one.i, thread_row);
     keep_list(this.errors, node.errors.map((one, i) => ({...one, i, now: node.at})), (one) => one.id ?? one.text + one.i, error_row);

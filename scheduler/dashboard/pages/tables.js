@@ -102,7 +102,7 @@ export function functions_table() {
   return new TableCard("plan-table", "Tasks by function", [
     text("Function", (one) => one.label, "wrap"), wide_only(progress), wide_only(number("Waiting", (one) => one.waiting)),
     wide_only(number("On workers", (one) => one.assigned)), wide_only(number("Done", (one) => one.done)), number("Calls", (one) => one.calls),
-    failures("Failed", (one) => one.errors), text("Mean run time", (one) => duration(one.calls > 0 ? one.time / one.calls : one.mean_run), "r"),
+    failures("Failed calls", (one) => one.errors), text("Mean run time", (one) => duration(one.calls > 0 ? one.time / one.calls : one.mean_run), "r"),
   ], "No connected program has tasks.");
 }
 

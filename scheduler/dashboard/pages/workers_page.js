@@ -133,7 +133,7 @@ export class WorkersPage {
     this.title = "Workers";
     this.figures = make("dl", "figures card",
         figure("tasks-waiting", "Waiting", "tasks in the queue"), figure("tasks-running", "Running", "tasks"),
-        figure("throughput", "Throughput", "tasks per second"), figure("tasks-done", "Done", "tasks"), figure("tasks-failed", "Failed", "tasks"),
+        figure("throughput", "Throughput", "tasks per second"), figure("tasks-done", "Done", "tasks"), figure("tasks-failed", "Failed", "whole tasks"),
         figure("latency-p50", "Latency p50", "of the last 10 s"), figure("latency-p99", "Latency p99", "of the last 10 s"));
     this.workers = make("tbody", "links");
     this.worker_table = table("workers", this.workers, "Worker", "State", "Load", ">Tasks", ">Memory", "Last 10 min", ">Losses");
