@@ -14,6 +14,8 @@ import re
 import shlex
 import shutil
 import subprocess
+import tempfile
+import threading
 import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -23,6 +25,7 @@ import tools
 
 CONFIG = Path(__file__).resolve().with_name("clang-tidy.yaml")
 OPTIONAL = "examples/embed"  # it needs a library that Debian does not have
+LARGE_HEADERS = ("include/penstock/penstock.hpp", "include/penstock/runtime.hpp", "include/penstock/stream.hpp")
 MAX_JOBS = 8  # each needs up to 2 GB of memory
 MAX_LENGTH = 0x800000  # of a string, as in bugprone-string-constructor
 MAX_UNUSED = 200  # results of other units stay, because a run may check only some files
@@ -121,6 +124,36 @@ def as_system_folder(flag: str, unit: Unit) -> str:
     return flag
 
 
+class PrecompiledHeaders:
+    """Saves half of the time of a small unit. A unit gets only headers that it includes anyway, and that it does not check."""
+
+    def __init__(self, tool: str, folder: Path) -> None:
+        self.compiler = Path(tool).resolve().with_name("clang++")
+        self.folder = folder
+        self.files: dict[tuple[str, ...], Path | None] = {}
+        self.lock = threading.Lock()
+
+    def flags_for(self, unit: Unit) -> list[str]:
+        reached = unit.reach(unit.sources)
+        header = next((file for name in LARGE_HEADERS for file in reached if file.match(name)), None)
+        if not header or not self.compiler.exists() or (inside := unit.reach([header])) & set(unit.headers):
+            return []
+        folders = {f"-isystem{parent}" for file in inside for parent in file.parents if parent.name == "include"}
+        macros = {flag for flag in unit.flags if flag.startswith(("-DASIO", "-DNDEBUG", "-std="))}
+        names = [str(header), *{"gmock/gmock.h"}.intersection(name for file in reached for name in included_names(file))]
+        options = (*sorted(folders | macros), *(word for name in names for word in ("-include", name)))
+        with self.lock:
+            if options not in self.files:
+                self.files[options] = self.compile(options, self.folder / f"{len(self.files)}.pch")
+        return ["-pthread", "-include-pch", str(file)] if (file := self.files[options]) else []
+
+    def compile(self, options: Iterable[str], output: Path) -> Path | None:
+        """After an error, the units parse the header themselves, and report that error."""
+        (source := output.with_suffix(".hpp")).touch()
+        command = [self.compiler, "-w", "-pthread", "-DASIO_HAS_CO_AWAIT", "-fpch-instantiate-templates", *options, source]
+        return output if subprocess.run([*command, "-o", output], capture_output=True, check=False).returncode == 0 else None
+
+
 def prepare(unit: Unit, folder: Path) -> list[str]:
     """Writes the main file of a unit, and returns the arguments that check it.
 
@@ -149,14 +182,15 @@ def is_usual_length(finding: str) -> bool:
     return not number or int(number[0], 0) <= MAX_LENGTH
 
 
-def check_unit(tool: str, root: Path, folder: Path, unit: Unit) -> list[str]:
+def check_unit(tool: str, root: Path, folder: Path, unit: Unit, precompiled: PrecompiledHeaders) -> list[str]:
     if (folder / "passed").exists():
         return []
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     files = unit.sources + unit.headers
     start = time.monotonic()
-    command = [tool, "--quiet", "--experimental-custom-checks", f"--config-file={CONFIG}", *prepare(unit, folder)]
+    command = [tool, "--quiet", "--experimental-custom-checks", f"--config-file={CONFIG}", *prepare(unit, folder),
+               *precompiled.flags_for(unit)]
     result = subprocess.run(command, env=os.environ | {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"},  # as in test.sh
                             capture_output=True, text=True, errors="replace", check=False)
     print(f"{time.monotonic() - start:5.1f} s: {files[0].relative_to(root)} and {len(files) - 1} more", flush=True)
@@ -178,6 +212,7 @@ def check(tool: str, root: Path, build: Path, files: list[Path]) -> list[str]:
     unused = sorted(set(cache.glob("*")) - set(units), key=lambda folder: -folder.stat().st_mtime)
     for outdated in unused[MAX_UNUSED:]:
         shutil.rmtree(outdated)
-    with ThreadPoolExecutor(min(len(os.sched_getaffinity(0)), MAX_JOBS)) as pool:
-        results = pool.map(lambda folder: check_unit(tool, root, folder, units[folder]), units)
+    with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(min(len(os.sched_getaffinity(0)), MAX_JOBS)) as pool:
+        precompiled = PrecompiledHeaders(tool, Path(scratch))
+        results = pool.map(lambda folder: check_unit(tool, root, folder, units[folder], precompiled), units)
         return [finding for findings in results for finding in findings]

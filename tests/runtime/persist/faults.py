@@ -136,12 +136,18 @@ FAULTS = [
 ]
 
 
+def without_files(entry):
+    words = shlex.split(entry["command"])
+    return words[:words.index("-o")]
+
+
 def compile_command(build, source):
-    """The command for the unit that has this source, without its files."""
-    for entry in json.loads((build / "compile_commands.json").read_text()):
+    """The command for the unit that has this source, with the precompiled header of the test programs if there is one."""
+    entries = json.loads((build / "compile_commands.json").read_text())
+    quick = next((without_files(entry)[1:] for entry in entries if "program_header.dir/Unity" in entry["file"]), [])
+    for entry in entries:
         if entry["file"] == str(source) or f'"{source}"' in pathlib.Path(entry["file"]).read_text():
-            words = shlex.split(entry["command"])
-            return [*words[:words.index("-o")], "-O0", "-w"]
+            return [*without_files(entry), *quick, "-O0", "-w"]
     sys.exit(f"{build} does not compile {source}")
 
 
@@ -155,7 +161,8 @@ def link_command(build, program, patched, output):
 def is_noticed(build, fault, work, timeout):
     source = ROOT / fault.file
     (work / "patched.cpp").write_text(source.read_text().replace(fault.old, fault.new))
-    subprocess.run([*compile_command(build, source), "-c", "patched.cpp"], cwd=work, check=True)
+    subprocess.run([*compile_command(build, source), "-c", "patched.cpp"], cwd=work, check=True,
+                   env=os.environ | {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})  # as in test.sh
     subprocess.run(link_command(build, fault.test[0], work / "patched.o", work / "test"), cwd=build, check=True)
     try:
         return subprocess.run([work / "test", f"--gtest_filter={fault.test[1]}", "--gtest_fail_fast"], timeout=timeout,
