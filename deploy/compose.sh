@@ -105,6 +105,8 @@ else
   refuse "Docker Compose is not installed. On Debian, install the packages docker.io and docker-compose"
 fi
 compose+=(-f "$deploy/compose.yaml")
+# BuildKit is much faster than the default builder of Debian's Docker. Later versions use it anyway.
+[[ $(docker --version) != "Docker version 20."* ]] || export DOCKER_BUILDKIT=${DOCKER_BUILDKIT:-1}
 
 read_dotenv
 if [ -n "${PENSTOCK_PROJECT:-}" ]; then

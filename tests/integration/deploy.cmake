@@ -18,3 +18,12 @@ if(TARGET example_sales)
            COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/deploy/compose_test.py ${PROJECT_BINARY_DIR})
   set_tests_properties(deploy_compose PROPERTIES LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 1500 COST 100 FIXTURES_REQUIRED images)
 endif()
+
+# BuildKit halves the time of these tests. Debian's Docker 20 has it, but does not use it by default, and a newer client in
+# another folder may lack its plugin.
+execute_process(COMMAND /usr/bin/docker --version OUTPUT_VARIABLE docker_version ERROR_QUIET)
+foreach(test deploy_base deploy_test deploy_compose)
+  if(TEST ${test} AND docker_version MATCHES "^Docker version 20\\.")
+    set_property(TEST ${test} PROPERTY ENVIRONMENT_MODIFICATION DOCKER_BUILDKIT=set:1 PATH=path_list_prepend:/usr/bin)
+  endif()
+endforeach()
