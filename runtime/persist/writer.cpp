@@ -39,6 +39,7 @@ std::shared_ptr<Writer> Writer::start(std::unique_ptr<StateStore> file, FileHead
 
 // The graph may be destroyed by a callback on the writer's own thread.
 void Writer::stop() {
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): this leak is intended
   if (stayed_in_parent(maker_)) return never_free(new auto(shared_from_this()));
   {
     const MutexLock lock(mutex_);

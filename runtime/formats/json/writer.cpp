@@ -50,6 +50,7 @@ void write_parts(const Shape& shape, const void* value, std::string& out) {
       write_as_string(shape.key(), key, out);
       out += ':';
     }
+    // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): a shape with `each` or `count` also has `item`
     kWrite(shape.item(), item, out);
     out += ',';
   };
