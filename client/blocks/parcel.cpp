@@ -1,6 +1,7 @@
 #include "client/blocks/parcel.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "client/blocks/block_results.hpp"
@@ -138,8 +139,9 @@ void Parcel::send(NodeBase& source, OriginId origin, Delivery& delivery) {
 void Parcel::note_slow_paths() const {
   for (std::size_t i = first_; i < first_ + sections_.size(); ++i) {
     const std::size_t elements = section(i).elements;
-    if (!step(i).slow_node || step(i).slow_elements >= block_sizes().large_input) continue;
-    if ((step(i).slow_elements += elements) < block_sizes().large_input) continue;
+    const std::atomic_ref slow_elements(step(i).slow_elements);
+    if (!step(i).slow_node || slow_elements >= block_sizes().large_input) continue;
+    if ((slow_elements += elements) < block_sizes().large_input) continue;
     if (const NodePtr slow = step(i).slow_node->pin()) note_slow_path(*slow, step(i).slow_path);
   }
 }

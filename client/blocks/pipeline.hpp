@@ -36,7 +36,7 @@ struct BlockPipeline {
     // The window that is slow if many elements come here, and the text for note_slow_path().
     Shared<NodeLife> slow_node = {};
     std::string slow_path = {};
-    mutable std::size_t slow_elements = 0;    // on the thread that counts the step
+    mutable std::size_t slow_elements = 0;    // two threads count them, through std::atomic_ref
     mutable std::uint64_t checked_shape = 0;  // on the thread that passes its parcels on
   };
 
