@@ -106,6 +106,10 @@ penstock_public_library(penstock_runtime
   progress/job_figures.cpp
   progress/job_progress.cpp
   progress/progress_text.cpp
+  sequence/branch_order.cpp
+  sequence/sequence_plan.cpp
+  sequence/sequence_tracker.cpp
+  sequence/sequencer.cpp
   sources/blocks/block.cpp
   sources/inputs/byte_stream.cpp
   sources/change_watch.cpp
@@ -201,7 +205,7 @@ penstock_public_library(penstock_runtime
 target_link_libraries(penstock_runtime PUBLIC
   penstock_runtime_headers penstock_asio absl::status absl::statusor absl::any_invocable
   absl::function_ref ${CMAKE_DL_LIBS}
-  PRIVATE absl::time)
+  PRIVATE absl::inlined_vector absl::time)
 # A task is identified by the build-id of its module.
 target_link_options(penstock_runtime PUBLIC LINKER:--build-id)
 

@@ -21,7 +21,8 @@ constinit std::uint64_t survivor = 0;
 
 constinit std::atomic<std::uint64_t> cluster{0};  // the thread number at first use; 0: never used
 
-constexpr Mutex& (*kLocks[])() = {shape_mutex, domains_mutex, names_mutex, log_mutex, links_mutex, guards_mutex};
+constexpr Mutex& (*kLocks[])() = {shape_mutex, sequence_mutex, domains_mutex, names_mutex,
+                                  log_mutex,   links_mutex,    guards_mutex};
 
 // The analysis cannot follow locks in a loop.
 void lock_all() PENSTOCK_NOT_ANALYSED {

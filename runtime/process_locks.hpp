@@ -7,11 +7,12 @@
 
 namespace penstock::detail {
 
-Mutex& shape_mutex();    // the edges and the lifetime of all graphs
-Mutex& domains_mutex();  // the event loops of graphs
-Mutex& names_mutex();    // the names of nodes
-Mutex& log_mutex();      // the log handler
-Mutex& links_mutex();    // which loops wait for one another
-Mutex& guards_mutex();   // the pipes to the guards of child processes
+Mutex& shape_mutex();     // the edges and the lifetime of all graphs
+Mutex& sequence_mutex();  // the order of the elements before joins
+Mutex& domains_mutex();   // the event loops of graphs
+Mutex& names_mutex();     // the names of nodes
+Mutex& log_mutex();       // the log handler
+Mutex& links_mutex();     // which loops wait for one another
+Mutex& guards_mutex();    // the pipes to the guards of child processes
 
 }  // namespace penstock::detail

@@ -209,6 +209,7 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
           origins.push_back(read_origin(in));
           if (!in.view(values.emplace_back())) refuse_results(in);
         }
+        const RunScope run(values.size());
         dynamic_cast<Inlet<RemoteElement>&>(*node).push(
             BlockResults::run_of(ticket, std::move(values), origins, block_.owner, block_.each), delivery);
       });
@@ -223,7 +224,7 @@ void Parcel::enter(std::size_t index, NodeBase& from, const Ticket& ticket, Deli
       count_work_of_worker(*node, section(index).elements);
       // The cut of the table may have passed before the table had ended, and nothing records a parcel.
       if (from.saving() != nullptr)
-        from.saving()->spoil_until(node->saving()->last_cut(), "a block was in flight to '" + node->name() + "'");
+        node->saving()->spoil_since(from.saving()->last_cut(), "a block was in flight to '" + node->name() + "'");
       [[fallthrough]];
     default:
       return pass_on(index, ticket, delivery);

@@ -15,6 +15,8 @@
 #include "proto/values/shared_bytes.hpp"
 #include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -80,6 +82,10 @@ class PipelineFinder {
     step.node = node.life();
     if (!describe(node, before, step)) return false;
     const bool is_end = step.kind == StepKind::kFold || step.kind == StepKind::kSink;
+    if (!is_end && forks_before_sequencer(node)) {
+      return refuse("the branches of " + shown_name(node) +
+                    " meet again at a join, which takes their elements one by one. Branch after gather() instead");
+    }
     found_.steps.push_back(std::move(step));
     for (const NodePtr& next : is_end ? std::vector<NodePtr>() : downstreams_of(node)) {
       if (!add_branch(node, *next, before)) return false;
@@ -180,6 +186,8 @@ class PipelineFinder {
       found_.open_tables.push_back(node.life());
       return refuse("the table of " + shown_name(node) + " can still change. Read it from a source that ends");
     }
+    if (const Sequencer* const sequencer = sequencer_of(node); sequencer != nullptr && sequencer->is_needed())
+      return refuse(needs_each_element(node));
     if (!table.describe(port_, step.description)) {
       return refuse("the table of " + shown_name(node) +
                     " cannot be sent. Keep it below 256 MiB and free of tokens, "

@@ -14,6 +14,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/tasks/keyed_batch.hpp"
 #include "runtime/nodes/write_burst.hpp"
+#include "runtime/sequence/sequence_tracker.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -39,6 +40,7 @@ class KeyedRounds::Queue {
     Duration clock = {};
     std::optional<bool> advances = {};  // set when the node has seen the watermark
     Delivery held = {};
+    Reservation reservation = {};
   };
 
   Queue(KeyedRounds& typed, const Bases& self, const KeyTimers* timers, const Client& client, const StageSpec& stage,
@@ -48,6 +50,7 @@ class KeyedRounds::Queue {
         node_(self.node),
         outlet_(self.outlet),
         timers_(timers),
+        sequence_(track_sequence(node_)),
         tasks_(typed, node_, present_, timers, client, stage, options),
         most_steps_(kLeastStepsPerThread * tasks_.threads()) {
     node_.need_loop({});
@@ -74,6 +77,7 @@ class KeyedRounds::Queue {
   }
 
   void enter(Input input, Delivery& delivery) {
+    input.reservation = sequence_->reserve(1);
     if (!inputs_.empty() || !admit(input)) inputs_.emplace_back(std::move(input)).held = delivery.hold();
     if (is_busy() || (inputs_.empty() && next_.steps.empty())) return;
     flight_.emplace(node_.graph());
@@ -105,6 +109,7 @@ class KeyedRounds::Queue {
 
   StepBatch::Step& add(StepBatch::Step step) {
     next_.until = std::max(next_.until, step.element.until);
+    ++added_steps_;
     return next_.steps.emplace_back(std::move(step));
   }
   bool is_full() const { return next_.steps.size() >= most_steps_ || next_.elements.size() >= kMostBytesOfStepBatch; }
@@ -113,9 +118,22 @@ class KeyedRounds::Queue {
   // Returns false if the input must wait.
   bool admit(Input& input) {
     if (is_full() || input.kind == Input::Kind::kOtherMark) return false;
-    if (input.kind != Input::Kind::kElement) return admit_watermark(input);
-    typed_.admit(std::move(input.stamp), input.clock);
+    if (input.kind == Input::Kind::kElement) {
+      typed_.admit(std::move(input.stamp), input.clock);
+    } else if (!admit_watermark(input)) {
+      return false;
+    }
+    if (input.reservation) admitted_.emplace_back(added_steps_, std::move(input.reservation));
+    release_done_inputs();
     return true;
+  }
+
+  // Joins downstream wait for an input until all steps that it has caused are done. The step that is running counts as done
+  // already, so an input that enters meanwhile must not release it.
+  void release_done_inputs() {
+    if (is_in_step_) return;
+    while (!admitted_.empty() && admitted_.front().first <= steps_of_earlier_batches_ + present_.done_steps)
+      admitted_.pop_front();
   }
 
   bool admit_watermark(Input& input) {
@@ -147,6 +165,7 @@ class KeyedRounds::Queue {
   // Returns false if there is nothing to do.
   bool turn_batch() {
     if (!present_.steps.empty()) fit_size();
+    steps_of_earlier_batches_ += present_.done_steps;
     present_.done_steps = present_.done_bytes = element_ = 0;
     present_.steps.clear();
     present_.steps.reserve(most_steps_ + 1);
@@ -186,8 +205,12 @@ class KeyedRounds::Queue {
     }
     WriteBurst burst(node_.loop());
     bool continues = true;
-    for (int turn = 0; continues && turn < kStepsInTurn && present_.done_steps < present_.steps.size(); ++turn)
+    for (int turn = 0; continues && turn < kStepsInTurn && present_.done_steps < present_.steps.size(); ++turn) {
+      is_in_step_ = true;
       continues = take_step();
+      is_in_step_ = false;
+      release_done_inputs();
+    }
     if (std::exception_ptr error = burst.end()) node_.graph()->report(std::move(error));
     if (continues) pump_later();
   }
@@ -271,14 +294,19 @@ class KeyedRounds::Queue {
   NodeBase& node_;
   OutletBase& outlet_;
   const KeyTimers* const timers_;
+  const Shared<SequenceTracker> sequence_;
   std::optional<Flight> flight_;
-  std::deque<Input> inputs_;  // their deliveries wait
+  std::deque<Input> inputs_;                                    // their deliveries wait
+  std::deque<std::pair<std::uint64_t, Reservation>> admitted_;  // each with added_steps_ after its last step
+  std::uint64_t added_steps_ = 0;
+  std::uint64_t steps_of_earlier_batches_ = 0;
   StepBatch next_;
   StepBatch present_;
   RoundTasks tasks_;
   std::size_t most_steps_;
   std::size_t element_ = 0;
   TimePoint began_;
+  bool is_in_step_ = false;
   bool drops_calls_ = false;  // for the rest of the present batch, after an early end
 };
 

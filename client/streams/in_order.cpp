@@ -33,6 +33,21 @@ void each_scatter_before(NodeBase& last, absl::FunctionRef<void(Scatter&)> visit
   }
 }
 
+// The result is equal for nodes whose errors arrive at one place. Each node has a sink of its own for a dead-letter file.
+std::string destination_of_errors(const NodeBase& node) {
+  const ErrorPolicy::Kind kind = node.life()->error_kind();
+  if (kind != ErrorPolicy::Kind::kDeadLetter) return kind == ErrorPolicy::Kind::kSkip ? "nowhere" : "the graph";
+  const MutexLock lock(shape_mutex());
+  Inlet<Failure>* const letters = node.dead_letter();
+  if (letters == nullptr) return "the graph";
+  for (const NodeBase* const next : neighbours_of(letters->node(), Direction::kDown)) {
+    NodeReport report{};
+    next->report(report);
+    if (!report.dead_letter_file.empty()) return "the file " + report.dead_letter_file;
+  }
+  return "the node " + std::to_string(letters->node().life()->id());
+}
+
 }  // namespace
 
 // The elements of the run that the node is delivering, or an element that waits for the watermark before it.
@@ -53,6 +68,7 @@ InOrder::InOrder(NodeContext context, const char* kind, NodeFacts facts, PortPtr
       rest_(std::make_shared<Rest>()) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
+      *this,
       [loop = this->context().domain->shared_loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); },
       order);
 }
@@ -129,9 +145,10 @@ bool InOrder::deliver_of_run() {
     return true;
   }
   const Values left = run.values();
-  const Values values = left.first(at_once(left));
+  const Values values = left.first(run.reservation ? 1 : at_once(left));
   const CellPtr last = values.size() == left.size() ? std::move(run.cell) : nullptr;
   Ticket ticket = run.ticket.take(values.size());
+  const Reservation reservation = run.reservation.take(values.size());
   run.first += values.size();
   rest_->elements.store(left.size() - values.size(), std::memory_order_relaxed);
   for (const std::string_view value : values) {
@@ -150,6 +167,7 @@ bool InOrder::deliver_plain_values() {
   bool goes_on = true;
   for (const Ticket none; goes_on && done < most && !is_unneeded(); ++done) {
     const Values one = left.subspan(done, 1);
+    const Reservation reservation = run.reservation.take(1);
     const auto emit = [&](Delivery& delivery) {
       const OutcomeDelivery scope(delivery);
       delivery.set_origin(run.ticket.stamp(done).partition);
@@ -192,7 +210,7 @@ void InOrder::emit_values(const Ticket& ticket, Values values, const CellPtr&, D
 // ---- gather -------------------------------------------------------------------------------------
 
 Gather::Gather(NodeContext context, PortPtr port, Order order)
-    : InOrder(std::move(context), "gather", kTransportNode, std::move(port), order) {}
+    : InOrder(std::move(context), "gather", kTransparentNode, std::move(port), order) {}
 
 Gather::~Gather() {
   const std::size_t left = in_flight();
@@ -230,8 +248,11 @@ void Gather::fail(const Ticket& ticket, Delivery& delivery) {
   } catch (...) {  // it names no node
   }
   const std::exception_ptr error = std::current_exception();
-  give_up(saving() != nullptr ? in_persisted_graph(error) : error, element ? *element : std::any(), delivery,
-          std::move(node));
+  const std::exception_ptr judged = saving() != nullptr ? in_persisted_graph(error) : error;
+  // An outage must reach each branch, whose nodes then know that their input is incomplete.
+  if (is_fault_of_element(judged) && !ticket.note_report(error, [this] { return destination_of_errors(*this); }))
+    return;
+  give_up(judged, element ? *element : std::any(), delivery, std::move(node));
 }
 
 // window() of a distributed stream is a gather(), the local window, and a scatter() that has its name.

@@ -40,6 +40,7 @@ void OrderedQueue::push(Ticket ticket, CellPtr cell, std::uint64_t key) {
     if (abandoned_) return;
     Item item{std::move(ticket), cell};
     if (order_ == Order::kArrival) {
+      if (sequence_) item.reservation = sequence_->reserve(item.ticket.size());
       items_.push_back(std::move(item));
     } else if (behind_cut_) {
       behind_cut_->emplace_back(std::move(item), key);
@@ -191,7 +192,10 @@ void OrderedQueue::push_mark(Mark mark, Delivery delivery) {
   {
     const MutexLock lock(mutex_);
     if (abandoned_) return;
-    add_mark({{}, nullptr, std::move(delivery), mark}, replaced);
+    Item item{{}, nullptr, std::move(delivery), mark};
+    if (sequence_ && !mark.is_probe() && (!mark.is_watermark() || sequence_->orders_watermarks()))
+      item.reservation = sequence_->reserve(1);
+    add_mark(std::move(item), replaced);
   }
   look();
 }
@@ -212,7 +216,7 @@ void OrderedQueue::add_mark(Item item, std::vector<Item>& replaced) {
     if (!turns_.empty()) {
       if (auto earlier = std::exchange(turns_.rbegin()->second.watermark, std::move(item)))
         replaced.push_back(*std::move(earlier));
-    } else if (!items_.empty() && is_watermark(items_.back())) {
+    } else if (!items_.empty() && is_watermark(items_.back()) && !items_.back().reservation) {
       replaced.push_back(std::exchange(items_.back(), std::move(item)));
     } else {
       items_.push_back(std::move(item));
@@ -264,7 +268,9 @@ std::vector<CellPtr> OrderedQueue::divide_first() {
   std::vector<CellPtr> cells;
   Item& whole = items_.front();
   for (const Run::Part& part : parts_of(whole.cell, whole.ticket.size())) {
-    items.push_back({whole.ticket.take(part.elements), part.cell});
+    items.push_back({.ticket = whole.ticket.take(part.elements),
+                     .cell = part.cell,
+                     .reservation = whole.reservation.take(part.elements)});
     cells.push_back(part.cell);
   }
   if (cells.empty()) return cells;

@@ -20,6 +20,7 @@
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
 #include "penstock/scatter_options.hpp"
+#include "runtime/sequence/sequence_tracker.hpp"
 
 namespace penstock::detail {
 
@@ -37,6 +38,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
     std::size_t first = 0;   // the ticket begins with this element of the cell's run
     std::uint64_t turn = 0;  // its entry in turns_, if it has one
     bool overtakes = false;  // it may have overtaken earlier elements
+    Reservation reservation = {};
 
     bool is_run() const { return cell != nullptr && cell->outcome().many != nullptr; }
     RunValues values() const { return RunValues(cell->outcome().many->values).subspan(first, ticket.size()); }
@@ -45,12 +47,18 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
       return {.ticket = ticket.take(elements),
               .cell = cell,
               .first = std::exchange(first, first + elements),
-              .overtakes = overtakes};
+              .overtakes = overtakes,
+              .reservation = reservation.take(elements)};
     }
   };
 
   explicit OrderedQueue(std::function<void()> ready, Order order = Order::kArrival)
       : ready_(std::move(ready)), order_(order) {}
+  // For the queue of this node. In the order kArrival, joins downstream wait for the items until these are destroyed.
+  OrderedQueue(NodeBase& node, std::function<void()> ready, Order order = Order::kArrival)
+      : ready_(std::move(ready)),
+        order_(order),
+        sequence_(order == Order::kArrival ? track_sequence(node) : Shared<SequenceTracker>()) {}
 
   // The cell is that of one element or a run. `key` is used with Order::kKey only, and a run has the keys of its ticket.
   void push(Ticket ticket, CellPtr cell, std::uint64_t key = 0);
@@ -117,6 +125,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
 
   std::function<void()> ready_;
   const Order order_;
+  const Shared<SequenceTracker> sequence_;  // may be null
   mutable Mutex mutex_;
   std::deque<Item> items_ PENSTOCK_GUARDED_BY(mutex_);
   // In the orders kKey and kCompletion: elements and runs that wait for their cell or for an earlier element. Each element has

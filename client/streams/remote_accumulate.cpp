@@ -49,7 +49,7 @@ RemoteAccumulateNode::RemoteAccumulateNode(NodeContext context, PortPtr port, St
       state_(std::move(start)) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
-      [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
+      *this, [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
 }
 
 RemoteAccumulateNode::~RemoteAccumulateNode() {
@@ -211,6 +211,7 @@ void RemoteAccumulateNode::finish_batch(std::exception_ptr error, AccumulateOutp
     return failed_cell(own);
   };
   for (auto& item : std::exchange(batch_, {})) {
+    const RunScope scope(item.ticket.size(), std::move(item.reservation));
     if (!item.cell) {
       pass_down(item.mark, item.delivery);
     } else if (item.is_run()) {

@@ -26,7 +26,7 @@ RemoteBatchNode::RemoteBatchNode(const NodeContext& context, PortPtr port, std::
   cannot_be_destroyed();
   stage_.node = life()->id();
   queue_ = std::make_shared<OrderedQueue>(
-      [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
+      *this, [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
 }
 
 RemoteBatchNode::~RemoteBatchNode() { cancel_all(port_, queue_->abandon()); }
@@ -90,6 +90,7 @@ void RemoteBatchNode::pump() {
       }
       continue;
     }
+    const Reservation reservation = std::move(item->reservation);  // a batch leaves in the turn of its last element
     add(*std::move(item));
     if (batch_.empty() || batch_.size() == options_.size || waiting_.size() >= slots) close_batch();
   }

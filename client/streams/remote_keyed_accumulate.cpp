@@ -53,7 +53,7 @@ RemoteKeyedAccumulateNode::RemoteKeyedAccumulateNode(const NodeContext& context,
       plan_(accumulate_plan(port_, std::move(stage), options, *this)) {
   cannot_be_destroyed();
   queue_ = std::make_shared<OrderedQueue>(
-      [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
+      *this, [loop = port_->loop(), pump = while_alive([this] { pump(); })] { loop->post(pump); });
 }
 
 // Settles all results, because other nodes may wait for them.
@@ -107,7 +107,7 @@ void RemoteKeyedAccumulateNode::saves(SavedState& saved) {
     saved.text(key.state);
     key.state = saved.upgraded(states, std::move(key.state));
     key.is_readable = true;
-    note_idle(row);
+    note_use(row);
   });
   saved.counter(uses_);
   saved.require_room(keys_.size(), max_keys_);
@@ -149,23 +149,30 @@ void RemoteKeyedAccumulateNode::mark_now(Mark mark, Delivery& delivery) {
 
 void RemoteKeyedAccumulateNode::pump() {
   for (std::size_t taken = 0; taken < kKeyedTurn;) {
-    auto item = queue_->pop();
+    auto item = stalled_ ? std::exchange(stalled_, std::nullopt) : queue_->pop();
     if (!item) return submit_ready();
     taken += item->ticket.size();
-    take(*std::move(item));
+    if (take(*item)) continue;
+    stalled_ = std::move(item);
+    return submit_ready();
   }
   submit_ready();
   port_->loop()->post(while_alive([this] { pump(); }));
 }
 
-// A slow element leaves without the others, so that their results do not wait for it.
-void RemoteKeyedAccumulateNode::take(OrderedQueue::Item item) {
-  if (!item.cell) return pass_down(item.mark, item.delivery);
+// A slow element leaves without the others, so that their results do not wait for it. Returns false if the rest of the item
+// must wait for a task.
+bool RemoteKeyedAccumulateNode::take(OrderedQueue::Item& item) {
+  if (!item.cell) {
+    pass_down(item.mark, item.delivery);
+    return true;
+  }
   const Outcome& outcome = item.cell->outcome();
   item.ticket.observe(outcome);
   if (outcome.error) {
     outages_.see(*this, outcome.error);
-    return pass_on(std::move(item.ticket), item.cell, 1);
+    pass_on(std::move(item.ticket), item.cell, 1);
+    return true;
   }
   const std::string_view single = outcome.bytes();
   ElementSamples* const samples = samples_of(*this);
@@ -175,11 +182,17 @@ void RemoteKeyedAccumulateNode::take(OrderedQueue::Item item) {
     std::string_view value;
     if (!keyed.empty() && !read_keyed(keyed, key, value)) {
       pass_run(item);
+      const Reservation reservation = item.reservation.take(1);
       pass_on(item.ticket.take(1), failed_cell(bad_result("key", "it is not a key and a value")), 1);
+      ++item.first;
       continue;
     }
-    if (samples != nullptr && !keyed.empty()) samples->count_key(key, signatures_.key);
-    Row* const row = keyed.empty() ? nullptr : &use(key);
+    Row* const row = keyed.empty() ? nullptr : use(key);
+    if (row == nullptr && !keyed.empty()) {
+      pass_run(item);
+      return false;
+    }
+    if (samples != nullptr && row != nullptr) samples->count_key(key, signatures_.key);
     const bool is_slow = row != nullptr && batching_.is_slow((*row)->pace);
     if (is_slow) pass_run(item);
     bytes = (values_.empty() ? 0 : bytes) + (row != nullptr ? (*row)->state.size() : 0);
@@ -188,12 +201,15 @@ void RemoteKeyedAccumulateNode::take(OrderedQueue::Item item) {
     if (is_slow || bytes >= client::kRunBytes) pass_run(item);
   }
   pass_run(item);
+  return true;
 }
 
 // Passes on the elements in values_, which are the first ones of the item.
 void RemoteKeyedAccumulateNode::pass_run(OrderedQueue::Item& item) {
   if (values_.empty()) return;
   Ticket ticket = item.ticket.take(values_.size());
+  item.first += values_.size();
+  const RunScope scope(ticket.size(), item.reservation.take(ticket.size()));
   KeyedRun& run = runs_.emplace_back(values_, item.cell);
   run.position = std::prev(runs_.end());
   std::size_t inputs = 0;
@@ -221,23 +237,26 @@ void RemoteKeyedAccumulateNode::pass_on(Ticket ticket, CellPtr cell, std::size_t
 
 // ---- keys ---------------------------------------------------------------------------------------
 
-// Counts an element. Above max_keys, a new key evicts the least recently used keys that have no elements in flight.
-RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::use(std::string_view key) {
+// Counts an element. Above max_keys, a new key evicts the least recently used one, as in the local node. Returns null while
+// that key has elements in flight.
+RemoteKeyedAccumulateNode::Row* RemoteKeyedAccumulateNode::use(std::string_view key) {
   const Change change(*this);
   const auto found = keys_.find(key);
-  while (found == keys_.end() && keys_.size() >= max_keys_ && !idle_.empty()) {
+  while (found == keys_.end() && keys_.size() >= max_keys_) {
+    if ((*by_use_.begin()->second)->unfinished > 0) return nullptr;
     warn_of_evicted_key(*this, max_keys_);
-    keys_.erase(keys_.find(*(*idle_.extract(idle_.begin()).value().second)->bytes));
+    keys_.erase(keys_.find(*(*by_use_.extract(by_use_.begin()).value().second)->bytes));
   }
   Row& row = found != keys_.end() ? found->second : add_key(std::string(key), start_);
   Key& used = row.change();
+  by_use_.erase({used.last_use, &row});
   if (used.unfinished++ == 0) {
-    idle_.erase({used.last_use, &row});
     ready_.push_back(&row);
     ++busy_keys_;
   }
   used.last_use = ++uses_;
-  return row;
+  note_use(row);
+  return &row;
 }
 
 RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::add_key(std::string key, std::string state) {
@@ -246,8 +265,8 @@ RemoteKeyedAccumulateNode::Row& RemoteKeyedAccumulateNode::add_key(std::string k
   return row;
 }
 
-void RemoteKeyedAccumulateNode::note_idle(Row& row) {
-  if (max_keys_ != SIZE_MAX) idle_.emplace(row->last_use, &row);
+void RemoteKeyedAccumulateNode::note_use(Row& row) {
+  if (max_keys_ != SIZE_MAX) by_use_.emplace(row->last_use, &row);
 }
 
 // ---- tasks --------------------------------------------------------------------------------------
@@ -326,6 +345,7 @@ void RemoteKeyedAccumulateNode::finished(const Task& task) {
     }
     warn_if_travel_dominates(travel_, *this, *plan_, task.cell->outcome(), elements);
   }
+  if (stalled_) pump();
   if (!runs_.empty()) look_later();
   // After the other results that have arrived, so that their keys can share tasks again.
   if (ready_.empty() || std::exchange(is_submit_posted_, true)) return;
@@ -417,7 +437,6 @@ void RemoteKeyedAccumulateNode::end_share(const Share& share) {
     key.owed.front().state.set(key.state);
   if (key.unfinished > 0) return ready_.push_back(share.row);
   --busy_keys_;
-  note_idle(*share.row);
 }
 
 WorkerNamePtr RemoteKeyedAccumulateNode::shared(std::string_view name) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -105,12 +106,12 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
 
   void cancel_work() override;
   void pump();
-  void take(OrderedQueue::Item item);
+  bool take(OrderedQueue::Item& item);
   void pass_run(OrderedQueue::Item& item);
   void pass_on(Ticket ticket, CellPtr cell, std::size_t elements);
-  Row& use(std::string_view key);
+  Row* use(std::string_view key);
   Row& add_key(std::string key, std::string state);
-  void note_idle(Row& row);
+  void note_use(Row& row);
 
   void submit_ready();
   void add_ready(Row& row, OpenTask& task, std::size_t threads);
@@ -138,7 +139,8 @@ class RemoteKeyedAccumulateNode : public Operator<RemoteKeyedAccumulateNode, Rem
   PlanPtr plan_;
   SavedTable<Key> rows_;
   std::unordered_map<std::string, Row, Hash, std::equal_to<>> keys_;
-  std::set<std::pair<std::uint64_t, Row*>> idle_;  // only with max_keys: keys without elements, by their last use
+  std::set<std::pair<std::uint64_t, Row*>> by_use_;  // only with max_keys: all keys, by their last use
+  std::optional<OrderedQueue::Item> stalled_;        // its first element evicts a key that is still busy
   std::uint64_t uses_ = 0;
   std::size_t busy_keys_ = 0;  // that have unfinished elements
   std::vector<Row*> ready_;    // those of them that are in no task

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/log.hpp"
 #include "client/streams/remote_outcome.hpp"
 #include "client/streams/unneeded.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/elements/element_samples.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -165,36 +167,54 @@ void RemoteMapNode::mark_now(Mark mark, Delivery& delivery) {
 void RemoteHopNode::receive(RemoteElement element, Delivery& delivery) {
   if (is_unneeded()) return drop_unneeded(*this, port_, std::move(element.ticket), std::move(element.cell));
   element.cell = settle_later(port_, element, Want::kAnywhere);
-  port_->loop()->post(while_alive([this, element = std::move(element), held = delivery.hold()]() mutable {
-    const std::size_t elements = element.ticket.size();
-    for (CellPtr& cell : elements == 1 ? std::vector{element.cell} : cells_of_each(element.cell, elements)) {
-      if (is_unneeded()) {
-        drop_unneeded(*this, port_, element.ticket.take(1), std::move(cell));
-        continue;
-      }
-      if (const auto before = watermarks_.before(element.ticket, *this)) pass_down(*before, held);
-      const WithStamp own(held, elements == 1 && held.token() ? held.stamp() : element.ticket.stamp());
-      push_down(RemoteElement{element.ticket.take(1), {}, std::move(cell), nullptr}, held);
-    }
-  }));
+  Reservation all = sequence_->reserve(element.ticket.size());
+  port_->loop()->post(
+      while_alive([this, element = std::move(element), all = std::move(all), held = delivery.hold()]() mutable {
+        const std::size_t elements = element.ticket.size();
+        for (CellPtr& cell : elements == 1 ? std::vector{element.cell} : cells_of_each(element.cell, elements)) {
+          const Reservation reservation = all.take(1);
+          if (is_unneeded()) {
+            drop_unneeded(*this, port_, element.ticket.take(1), std::move(cell));
+            continue;
+          }
+          if (const auto before = watermarks_.before(element.ticket, *this)) pass_down(*before, held);
+          const WithStamp own(held, elements == 1 && held.token() ? held.stamp() : element.ticket.stamp());
+          push_down(RemoteElement{element.ticket.take(1), {}, std::move(cell), nullptr}, held);
+        }
+      }));
 }
 
 void RemoteHopNode::report(NodeReport& report) const { report.part = NodePart::kOfNext; }
 
 void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
+  Reservation reserved = mark.is_probe() ? Reservation() : sequence_->reserve(1);
   port_->loop()->post(
-      while_alive([this, mark, held = hold_of(mark, *this, delivery)]() mutable { pass_down(mark, held); }));
+      while_alive([this, mark, reserved = std::move(reserved), held = hold_of(mark, *this, delivery)]() mutable {
+        const Reservation reservation = std::move(reserved);
+        pass_down(mark, held);
+      }));
 }
 
 // ---- settled ------------------------------------------------------------------------------------
 
-// The cut of another input of a join may have passed already, and nothing records this way.
 void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery) {
   outages_.see(*this, failed->outcome().error);
-  if (saving() != nullptr)
-    saving()->spoil_until(around_->node().saving()->last_cut(),
-                          "a failed element was in flight to '" + around_->node().name() + "'");
-  around_->push_down(RemoteElement{ticket, {}, std::move(failed), nullptr}, delivery);
+  if (std::exchange(warns_of_shift_, false)) {
+    client::log().warn(
+        "an element has failed before a zip(). Unless its partners fail too, later elements get other partners, as in "
+        "a local stream. "
+        "To keep the pairs, return a std::optional instead of throwing");
+  }
+  const std::int64_t cut_before = saving() != nullptr ? saving()->last_cut() : 0;
+  auto push = [this, cut_before,
+               failure = RemoteElement{ticket, {}, std::move(failed), nullptr}](Delivery& own) mutable {
+    // The cut of another input of a join may have passed already, and nothing records this way.
+    NodeBase& after = around_->node();
+    if (saving() != nullptr)
+      after.saving()->spoil_since(cut_before, "a failed element was in flight to '" + after.name() + "'");
+    around_->push_down(std::move(failure), own);
+  };
+  run_in_sequence(*this, std::move(push), delivery);
 }
 
 void BeforeLocal::report(NodeReport& report) const {
@@ -261,6 +281,7 @@ void RemoteFlattenNode::push_items(std::vector<std::string_view> items, std::vec
     return;
   }
   count_more(count - 1);
+  const RunScope run(count);
   push_down({std::move(ticket), {}, std::make_shared<Cell>(outcome_of(std::move(items), owner)), nullptr}, delivery);
 }
 

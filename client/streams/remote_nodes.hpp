@@ -75,7 +75,10 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
                       public Cancellable {
  public:
   RemoteHopNode(NodeContext context, const ElementForm& form)
-      : Operator(std::move(context), Stateless{"hop"}, kTransportNode), SavedElements(form), port_(form.port) {
+      : Operator(std::move(context), Stateless{"hop"}, kTransportNode),
+        SavedElements(form),
+        port_(form.port),
+        sequence_(track_sequence(*this)) {
     cannot_be_destroyed();
   }
 
@@ -86,6 +89,7 @@ class RemoteHopNode : public Operator<RemoteHopNode, RemoteElement, RemoteElemen
 
  private:
   const PortPtr port_;
+  const Shared<SequenceTracker> sequence_;
   InnerWatermarks watermarks_;
 };
 
@@ -142,6 +146,8 @@ class RemoteAccumulateNode : public Operator<RemoteAccumulateNode, RemoteElement
 class BeforeLocal : public InOrder, public SavedElements {
  public:
   void pass_errors_to(RemoteOutlet& around) { around_ = &around; }
+  // For an input of a zip(): the first failed element causes a warning.
+  void warn_of_shifted_pairs() { warns_of_shift_ = true; }
   void report(NodeReport& report) const override;
 
  protected:
@@ -155,6 +161,7 @@ class BeforeLocal : public InOrder, public SavedElements {
 
  private:
   RemoteOutlet* around_ = nullptr;
+  bool warns_of_shift_ = false;
   OutageWatch outages_;
 };
 

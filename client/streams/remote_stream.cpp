@@ -9,6 +9,7 @@
 #include "penstock/client.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -27,8 +28,10 @@ Stage stage_of(const StageSpec& spec) {
 
 // The gate of a scatter(), and those of the inner ones after it. They have the same limits.
 struct RemoteStream::Gates {
-  explicit Gates(const Scatter& first) : options(first.first_options()), all{first.gate()} {}
+  explicit Gates(const Scatter& first)
+      : first_scatter(first.life()->id()), options(first.first_options()), all{first.gate()} {}
 
+  const std::uint64_t first_scatter;  // its id
   Mutex mutex;
   ScatterOptions options PENSTOCK_GUARDED_BY(mutex);
   std::vector<std::weak_ptr<ScatterGate>> all PENSTOCK_GUARDED_BY(mutex);
@@ -147,8 +150,13 @@ RemoteStream RemoteStream::add_accumulate(const StageSpec& step, std::optional<s
 
 void RemoteStream::reset_state(std::string state) const {
   const auto pinned = pin();
+  auto& node = static_cast<RemoteAccumulateNode&>(*pinned);
   gate()->flush();
-  static_cast<RemoteAccumulateNode&>(*pinned).reset(std::move(state));
+  // Elements that have passed the gate are in the node's queue, unless they wait in another one. A loop must not block.
+  if (Loop::current() != nullptr || queues_before(node).size() == 1) return node.reset(std::move(state));
+  run_blocking("reset()", "", {}, [&](const NodeLife&, Delivery& delivery) {
+    after_earlier_elements(node, delivery, [&](Delivery&) { node.reset(std::move(state)); });
+  });
 }
 
 void RemoteStream::set_options(TaskOptions options) const {
@@ -286,8 +294,14 @@ std::pair<RemoteStream, Collected<RemoteElement>> RemoteStream::add_collect() co
   return {std::move(made), *std::move(collected)};
 }
 
+// A failed element has no number, so the node waits for the results of the functions before it.
 RemoteStream RemoteStream::add_slice(Size start, std::optional<Size> end, Size step) const {
-  return after(singles().slice(start, end, step).outlet());
+  if (in_client_ || life()->id() == gates_->first_scatter) return after(singles().slice(start, end, step).outlet());
+  auto& settled = make_node<RemoteSettledNode>(outlet().node().context(), form(true));
+  RemoteOutlet& sliced = Futures(hold_, &settled).slice(start, end, step).outlet();
+  settled.pass_errors_to(sliced);
+  connect_to(settled);
+  return after(sliced);
 }
 RemoteStream RemoteStream::add_delay(Interval interval, const DelayOptions& options) const {
   return after(singles().delay(interval, options).outlet());
@@ -317,9 +331,10 @@ RemoteStream::Input RemoteStream::join_input() const {
   return {&outlet(), &settled, {hold_, &settled}};
 }
 
-void RemoteStream::connect_inputs(const std::vector<Input>& inputs, RemoteAssemble& made, JoinErrors errors) {
+void RemoteStream::connect_inputs(const std::vector<Input>& inputs, RemoteAssemble& made, Pairing pairing) {
   for (const Input& input : inputs) {
-    if (errors == JoinErrors::kAround) input.node->pass_errors_to(made);
+    input.node->pass_errors_to(made);
+    if (pairing == Pairing::kByNumber && inputs.size() > 1) input.node->warn_of_shifted_pairs();
     input.from->connect(input.node);
   }
 }

@@ -11,6 +11,7 @@
 #include "penstock/detail/fork.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/remote_stream.hpp"
+#include "runtime/sequence/node_sequence.hpp"
 #include "runtime/sources/blocks/read_ahead.hpp"
 #include "runtime/state/checksum.hpp"
 
@@ -33,7 +34,7 @@ NodeContext Scatter::context_for(const Client& client, const Shared<Graph>& grap
 }
 
 Scatter::Scatter(const NodeContext& context, const Client& client, const ScatterOptions& options)
-    : NodeBase(context, Stateless{"scatter"}, kTransportNode),
+    : NodeBase(context, Stateless{"scatter"}, kTransparentNode),
       port_(client.port()),
       first_options_(options),
       gate_(ScatterGate::create(
@@ -47,7 +48,7 @@ Scatter::Scatter(const NodeContext& context, const Client& client, const Scatter
             push_down(std::move(element), delivery);
           },
           [this](Mark mark, Delivery& delivery) { pass_down(mark, delivery); },
-          [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); })) {
+          [this, watch = CycleWatch()]() mutable { return watch.is_in_cycle(*this); }, track_sequence(*this))) {
   check_stream_options(client.options());
   cannot_be_destroyed();
   if (!client.options().worker.empty()) gate_->fit_one_worker();
@@ -88,6 +89,7 @@ std::shared_ptr<const std::any> Scatter::kept(std::any element) {
 void Scatter::enter(absl::FunctionRef<void(std::string&)> encode, Origin&& origin, Delivery& delivery) {
   keep_pace();
   count_single();
+  tracker_of(*this)->hold_if_paused(delivery);
   origin.watermark = watermark_.load(std::memory_order_relaxed);
   // Saves an allocation for each element that the gate copies into a run. Several threads may emit at the same time.
   const bool has_spare = !spare_is_taken_.exchange(true, std::memory_order_acquire);
@@ -115,8 +117,10 @@ void Scatter::enter(Mark mark, Delivery& delivery) {
   if (const EventNanos last = watermark_.load(std::memory_order_relaxed); mark.is_cut() && last != kUntimed)
     gate_->enter(Mark::watermark(last), delivery);
   if (!mark.is_watermark()) return gate_->enter(mark, delivery);
-  watermark_.store(mark.time, std::memory_order_relaxed);
-  gate_->enter_watermark(mark.time);
+  // A join downstream needs the position of each watermark among the elements of its other inputs. A run cannot tell that.
+  const bool ends_run = tracker_of(*this)->orders_watermarks();
+  watermark_.store(ends_run ? kUntimed : mark.time, std::memory_order_relaxed);
+  ends_run ? gate_->enter(mark, delivery) : gate_->enter_watermark(mark.time);
 }
 
 std::shared_ptr<BlockRoute> Scatter::block_route(NodeBase& source, const FileSetup& setup) {
@@ -149,6 +153,7 @@ void Scatter::count_single() {
 
 void Scatter::enter(std::shared_ptr<BlockResults> results, std::size_t slots, std::size_t bytes, Delivery& delivery) {
   keep_pace();
+  tracker_of(*this)->hold_if_paused(delivery);
   auto element = [results = std::move(results), gate = std::weak_ptr(gate_), slots, bytes,
                   watermark = watermark_.load(std::memory_order_relaxed)] {
     return results->admitted(gate.lock(), slots, bytes, watermark);

@@ -20,14 +20,18 @@ constexpr std::size_t kMostOfOneWorker = 2048;
 // Stores the elements, locks, reads the clock, and executes the steps of the core.
 class GateDriver final : public ScatterGate, public std::enable_shared_from_this<GateDriver> {
  public:
-  GateDriver(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass, InCycle in_cycle)
+  GateDriver(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass, InCycle in_cycle,
+             Shared<SequenceTracker> sequence)
       : port_(std::move(port)),
         loop_(port_->loop()),
         graph_(std::move(graph)),
         push_(std::move(push)),
         pass_(std::move(pass)),
         in_cycle_(std::move(in_cycle)),
-        core_({limits.elements, limits.bytes}) {}
+        sequence_(std::move(sequence)),
+        core_({limits.elements, limits.bytes}) {
+    sequence_->set_capacity(core_.in_flight().capacity());
+  }
 
   bool join_run(std::string_view bytes, Origin& origin, const Delivery& delivery) override {
     const std::size_t size = bytes.size();
@@ -37,6 +41,7 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
     if (!core_.join_run(size) && !(collect_freed() && core_.join_run(size))) return false;
     if (pacer_) pacer_->enter(1);
     open_.add_copy(bytes, delivery.stamp(), std::move(origin));
+    if (sequence_->is_used()) open_reservation_.append(sequence_->reserve(1));
     return true;
   }
 
@@ -180,11 +185,18 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
     std::optional<Mark> mark = {};        // instead of an element
     std::optional<Results> results = {};  // the same
     Delivery held = {};                   // while it waits
+    Reservation reservation = {};
+  };
+
+  // An element or a run that has its slots.
+  struct Ready {
+    RemoteElement element;
+    Reservation reservation;
   };
 
   // The result of the steps, which is passed on without the lock.
   struct Passing {
-    std::optional<RemoteElement> element;
+    std::optional<Ready> ready;
     std::optional<Mark> mark;
     bool was_waiting = false;
   };
@@ -198,6 +210,7 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
   void change_limit(const Change& change) {
     const MutexLock lock(mutex_);
     core_.change_limit(change);
+    sequence_->set_capacity(core_.in_flight().capacity());
   }
 
   // Returns false if no slot was freed.
@@ -232,10 +245,12 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
       const MutexLock lock(mutex_);
       collect_freed();
       if (!entry.mark) take_off();
+      entry.reservation = sequence_->reserve(1);
       passes = note_passer(core_.enter(form, Clock::now(), steps_));
       execute(entry, delivery, passing);
     }
     pass_on(passing, delivery);
+    entry.reservation = {};  // of a mark that has passed
     if (passes) pass();
   }
 
@@ -264,12 +279,13 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
         case Step::kJoinRun:
           if (pacer_) pacer_->enter(1);
           open_.add(std::move(entry.bytes), delivery.stamp(), std::move(entry.origin));
+          open_reservation_.append(std::move(entry.reservation));
           break;
         case Step::kCloseRun:
-          ready_.push_back(std::exchange(open_, {}).close(shared_from_this()));
+          ready_.push_back({std::exchange(open_, {}).close(shared_from_this()), std::move(open_reservation_)});
           break;
         case Step::kMakeReady:
-          ready_.push_back(alone(entry, delivery));
+          ready_.push_back({alone(entry, delivery), std::move(entry.reservation)});
           expect_task();
           break;
         case Step::kRemind:
@@ -277,10 +293,10 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
           break;
         case Step::kPassEntry:
           passing.mark = entry.mark;
-          if (!entry.mark) passing.element = alone(entry, delivery);
+          if (!entry.mark) passing.ready = {alone(entry, delivery), std::move(entry.reservation)};
           break;
         case Step::kPassReady:
-          passing.element = std::move(ready_.front());
+          passing.ready = std::move(ready_.front());
           ready_.pop_front();
           break;
         case Step::kPassWatermark:
@@ -301,7 +317,8 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
 
   // The thread that passes, or the next one that frees a slot, checks afterwards whether it may pass.
   void wait(Entry& entry, Delivery& delivery) PENSTOCK_REQUIRES(mutex_) {
-    entry.held = entry.mark || may_wait(delivery) ? delivery.hold() : Delivery(delivery.stamp());
+    const bool must_wait = entry.mark && !entry.mark->is_watermark();
+    entry.held = must_wait || may_wait(delivery) ? delivery.hold() : Delivery(delivery.stamp());
     if (waiting_.empty()) times_.set_blocked(true, Clock::now());
     waiting_.push_back(std::move(entry));
     any_waits_ = true;
@@ -416,7 +433,10 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
 
   void pass_on(Passing& passing, Delivery& delivery) {
     if (passing.mark) pass_(*passing.mark, delivery);
-    if (passing.element) push_(*std::exchange(passing.element, std::nullopt), delivery);
+    if (!passing.ready) return;
+    Ready ready = *std::exchange(passing.ready, std::nullopt);
+    const RunScope run(ready.element.ticket.size(), std::move(ready.reservation));
+    push_(std::move(ready.element), delivery);
   }
 
   const PortPtr port_;
@@ -425,6 +445,7 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
   const Push push_;
   const Pass pass_;
   const InCycle in_cycle_;
+  const Shared<SequenceTracker> sequence_;
 
   mutable Mutex mutex_;
   client::Gate core_ PENSTOCK_GUARDED_BY(mutex_);
@@ -434,7 +455,8 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
 
   std::deque<Entry> waiting_ PENSTOCK_GUARDED_BY(mutex_);
   OpenRun open_ PENSTOCK_GUARDED_BY(mutex_);
-  std::deque<RemoteElement> ready_ PENSTOCK_GUARDED_BY(mutex_);
+  Reservation open_reservation_ PENSTOCK_GUARDED_BY(mutex_);
+  std::deque<Ready> ready_ PENSTOCK_GUARDED_BY(mutex_);
   EventNanos watermark_ PENSTOCK_GUARDED_BY(mutex_) = kUntimed;
 
   std::thread::id passer_ PENSTOCK_GUARDED_BY(mutex_);
@@ -451,12 +473,10 @@ class GateDriver final : public ScatterGate, public std::enable_shared_from_this
 
 }  // namespace
 
-constinit thread_local const Delivery* OutcomeDelivery::current = nullptr;
-
 std::shared_ptr<ScatterGate> ScatterGate::create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push,
-                                                 Pass pass, InCycle in_cycle) {
+                                                 Pass pass, InCycle in_cycle, Shared<SequenceTracker> sequence) {
   return std::make_shared<GateDriver>(limits, std::move(port), std::move(graph), std::move(push), std::move(pass),
-                                      std::move(in_cycle));
+                                      std::move(in_cycle), std::move(sequence));
 }
 
 }  // namespace penstock::detail

@@ -16,30 +16,16 @@
 
 #include "client/core/in_flight.hpp"
 #include "client/streams/pacer.hpp"
-#include "penstock/detail/export.hpp"
 #include "penstock/detail/graph/delivery.hpp"
 #include "penstock/detail/graph/graph.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/mark.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/remote_element.hpp"
+#include "runtime/graph/outcome_delivery.hpp"
+#include "runtime/sequence/sequence_tracker.hpp"
 
 namespace penstock::detail {
-
-// While it exists, this thread delivers an element's outcome into the local stream with this delivery.
-class OutcomeDelivery {
- public:
-  explicit OutcomeDelivery(const Delivery& delivery) : before_(std::exchange(current, &delivery)) {}
-  ~OutcomeDelivery() { current = before_; }
-  OutcomeDelivery(const OutcomeDelivery&) = delete;
-  OutcomeDelivery& operator=(const OutcomeDelivery&) = delete;
-  // Null if there is none.
-  static const Delivery* in_progress() { return current; }
-
- private:
-  PENSTOCK_EXPORT static constinit thread_local const Delivery* current;
-  const Delivery* const before_;
-};
 
 struct GateLimits {
   std::size_t elements = 0;  // 0 adapts the limit to the cluster and the run time of tasks
@@ -57,7 +43,8 @@ class ScatterGate : public SlotOwner {
   // `push` and `pass` refer to the node, which belongs to `graph`. in_cycle() returns whether elements can come back to
   // the node.
   static std::shared_ptr<ScatterGate> create(GateLimits limits, PortPtr port, Shared<Graph> graph, Push push, Pass pass,
-                                             InCycle in_cycle);
+                                             InCycle in_cycle,
+                                             Shared<SequenceTracker> sequence = Shared(new SequenceTracker));
 
   // The usual case under load: copies a small element into the open run, if it has a slot and the run stays open after
   // it. Otherwise returns false, and the caller uses enter().

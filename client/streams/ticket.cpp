@@ -1,8 +1,11 @@
 #include "penstock/detail/ticket.hpp"
 
+#include <algorithm>
 #include <atomic>
+#include <map>
 #include <span>
 
+#include "penstock/detail/mutex.hpp"
 #include "penstock/error.hpp"
 
 namespace penstock::detail {
@@ -11,6 +14,12 @@ struct Ticket::Slots {
   struct Notice {
     absl::AnyInvocable<void()> call;
     Notice* next;
+  };
+  struct Report {
+    std::exception_ptr error;
+    std::string destination;
+
+    bool operator==(const Report&) const = default;
   };
 
   Slots(std::shared_ptr<SlotOwner> of, std::vector<Element> all)
@@ -26,6 +35,8 @@ struct Ticket::Slots {
   std::vector<Element> elements;
   std::atomic<std::size_t> taken;         // the elements that a ticket refers to
   std::atomic<Notice*> notices{nullptr};  // an owned list
+  Mutex mutex;
+  std::multimap<std::uint32_t, Report> reports PENSTOCK_GUARDED_BY(mutex);  // by the index of the element
 };
 
 Ticket::Ticket(std::shared_ptr<SlotOwner> owner, std::vector<Element> elements)
@@ -80,6 +91,16 @@ void Ticket::when_unused(absl::AnyInvocable<void()> notice) const {
   if (!slots_) return;
   auto* const added = new Slots::Notice{std::move(notice), nullptr};
   added->next = slots_->notices.exchange(added);  // nothing reads the list while this ticket exists
+}
+
+bool Ticket::note_report(const std::exception_ptr& error, absl::FunctionRef<std::string()> destination) const {
+  if (!slots_) return true;
+  Slots::Report report{error, destination()};
+  const MutexLock lock(slots_->mutex);
+  const auto [first, end] = slots_->reports.equal_range(first_);
+  if (std::any_of(first, end, [&](const auto& earlier) { return earlier.second == report; })) return false;
+  slots_->reports.emplace(first_, std::move(report));
+  return true;
 }
 
 bool Ticket::has_token() const {

@@ -14,6 +14,7 @@
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/probe.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/sequence/node_sequence.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -44,10 +45,11 @@ class CycleEnd : public std::enable_shared_from_this<CycleEnd> {
         for (OutletBase* const from : inlet->from()) {
           is_head = is_head || from->downstreams().closes_cycle(inlet);
           if (inside.contains(&from->node())) continue;
-          if (!from->downstreams().ended()) return nullptr;
+          if (!from->downstreams().ended() || is_end_delayed(from->node(), *inlet)) return nullptr;
           is_fed_by_stream = true;
         }
         for (NodeBase* const failing : inlet->dead_letters_of()) {
+          if (is_end_delayed(*failing, *inlet)) return nullptr;
           if (inside.contains(failing) || has_passed_end(*failing)) continue;
           if (!is_ended_sink(*failing)) return nullptr;
           sinks.insert(failing);

@@ -1,6 +1,12 @@
 #include "penstock/detail/graph/decoupled.hpp"
 
+#include "runtime/graph/outcome_delivery.hpp"
+#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
+
 namespace penstock::detail {
+
+constinit thread_local const Delivery* OutcomeDelivery::current = nullptr;
 
 void guarded(NodeBase& node, Delivery& delivery, absl::FunctionRef<void()> action) {
   try {
@@ -17,7 +23,8 @@ void report_when_over(NodeBase& node, Delivery delivery) {
 }
 
 Delivery hold_of(Mark mark, NodeBase& node, Delivery& delivery) {
-  if (!mark.is_watermark()) return delivery.hold();
+  const SequenceTracker* const tracker = tracker_of(node);
+  if (!mark.is_watermark() || (tracker != nullptr && tracker->is_crowded())) return delivery.hold();
   Delivery own;
   Delivery held = own.hold();
   report_when_over(node, std::move(own));
@@ -37,6 +44,15 @@ void run_on_behalf_of_nobody(NodeBase& node, absl::AnyInvocable<void(Delivery&)>
     const InlineEmit scope;
     run();
   }
+}
+
+void after_earlier_elements(NodeBase& node, Delivery& delivery, absl::AnyInvocable<void(Delivery&)> action) {
+  NodeLives queues = node.loop() != nullptr ? queues_before(node) : NodeLives();
+  if (queues.empty()) return action(delivery);
+  auto then = [&node, action = std::move(action), held = delivery.hold()]() mutable {
+    guarded(node, held, [&] { action(held); });
+  };
+  send_probe(node, {.nodes = std::move(queues), .visit = [](NodeBase&, Delivery&) {}, .then = std::move(then)});
 }
 
 bool report_if_over(NodeBase& node, Delivery& delivery) {

@@ -15,10 +15,13 @@
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/cycle_end.hpp"
+#include "runtime/graph/edge.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/peers.hpp"
 #include "runtime/graph/unflushed.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 
@@ -125,6 +128,8 @@ void Downstreams::connect(Upstreams* inlet, OutletBase& outlet) {
     inlet->add_upstream(outlet, counted);
     add(inlet, counted, closes_cycle);
     note_new_shape();
+    note_branch(outlet, *inlet);
+    replan_sequences_at(inlet->node());
   }
   tell_sources(outlet);
 }
@@ -162,8 +167,12 @@ void Downstreams::watch() {
 }
 
 void Downstreams::show_to_saving() {
-  need_several().watched = true;
   is_recorded_ = true;
+  show_to_sequencer();
+}
+
+void Downstreams::show_to_sequencer() {
+  need_several().watched = true;
   is_inspected_ = true;
   only_.store(nullptr);
 }
@@ -194,8 +203,12 @@ bool Downstreams::remove(Upstreams* inlet, OutletBase& outlet) {
     if (only_.load() != inlet) return false;
     only_.store(nullptr);
   }
-  inlet->remove_upstream(outlet, counted, ended_);
+  Sequencer* const sequencer = sequencer_of(inlet->node());
+  const bool is_end_withdrawn = sequencer != nullptr && sequencer->withdraw_end(outlet.node(), *inlet);
+  inlet->remove_upstream(outlet, counted, ended_ && !is_end_withdrawn);
   note_new_shape();
+  forget_branch(outlet.node(), *inlet);
+  replan_sequences_at(inlet->node());
   return true;
 }
 
@@ -243,10 +256,16 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   // A sink may hold the end until the next snapshot, whose cut may wait behind the element that has ended the stream.
   std::optional<Delivery> apart;
   Delivery& waiting = is_early_end && node.saving() != nullptr && node.loop() != nullptr ? apart.emplace() : delivery;
-  each([&](Upstreams& inlet, bool, bool closes_cycle) {
-    if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, waiting);
-    if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
-  });
+  {
+    BranchVisit visit(node, false);
+    each([&](Upstreams& inlet, bool, bool closes_cycle) {
+      visit.next_branch();
+      Sequencer* const sequencer = is_inspected() && !closes_cycle ? sequencer_of(inlet.node()) : nullptr;
+      if (sequencer != nullptr) return sequencer->take_mark(node, inlet, mark, false, waiting);
+      if (mark.is_end() || !closes_cycle) return inlet.pass(mark, node, waiting);
+      if (mark.is_cut()) pass_in_next_round(inlet, node, mark, delivery);
+    });
+  }
   node.pass_to_dead_letter(mark, waiting);
   if (apart) report_when_over(node, *std::move(apart));
   if (mark.is_end() && !is_early_end) tell_sources(outlet);
@@ -332,15 +351,15 @@ void OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& 
   const bool watched = downstreams_.watched();
   ElementSamples* const samples = watched ? from.meter()->samples.load() : nullptr;
   if (samples != nullptr) samples->add(ElementSamples::Fate::kGood, {calls.type, value}, delivery.origin());
+  BranchVisit visit(from, true);
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
+    visit.next_branch();
     if (closes_cycle) return push_in_next_round(inlet, from, value, last && may_move, calls, delivery);
-    NodeBase& to = inlet.node();
-    if (downstreams_.is_recorded() && !to.saving()->element_enters(inlet, from, value, delivery)) return;
-    NodeMeter* const meter = watched ? to.meter() : nullptr;
-    if (meter == nullptr) return calls.push(inlet, value, last && may_move, delivery);
-    const NodeRun run(*meter);
-    samples != nullptr ? push_and_sample(inlet, value, last && may_move, calls, delivery)
-                       : calls.push(inlet, value, last && may_move, delivery);
+    const EdgeUse use{downstreams_.is_recorded(), watched, samples != nullptr};
+    const ElementOnEdge element{value, last && may_move, calls, use};
+    Sequencer* const sequencer = sequencer_of(inlet.node());
+    sequencer != nullptr ? sequencer->take_element(from, inlet, element, delivery)
+                         : enter_element(from, inlet, element, delivery);
   });
 }
 
@@ -457,8 +476,12 @@ void Upstreams::end_if_all_had_ended() {
 }
 
 void Upstreams::while_deserted(void (*action)(Upstreams& inlet, Delivery& delivery)) {
-  run_on_behalf_of_nobody(node(), [this, action](Delivery& delivery) {
+  const auto if_deserted = [this, action](Delivery& delivery) {
     if (deserted()) action(*this, delivery);
+  };
+  run_on_behalf_of_nobody(node(), [this, if_deserted](Delivery& delivery) {
+    Sequencer* const sequencer = sequencer_of(node());
+    sequencer != nullptr ? sequencer->after_waiting(if_deserted, delivery) : if_deserted(delivery);
   });
 }
 

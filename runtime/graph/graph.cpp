@@ -59,6 +59,8 @@ void wake_all(const std::vector<std::weak_ptr<GraphWatcher>>& watchers) {
 
 // Nodes that join a watched graph are measured from their first element on.
 struct Graph::Nodes : absl::btree_set<NodePtr, ById> {
+  bool have_sequence_trackers = false;
+
   bool are_watched() const { return !empty() && (*begin())->meter() != nullptr; }
   bool show_their_elements() const { return !empty() && samples_of(**begin()) != nullptr; }
   void show_first_ones() const PENSTOCK_REQUIRES(shape_mutex()) {
@@ -112,6 +114,10 @@ bool Graph::shows_elements() {
   return root().nodes_->show_their_elements();
 }
 
+bool Graph::has_sequence_trackers() { return root().nodes_->have_sequence_trackers; }
+
+void Graph::note_sequence_tracker() { root().nodes_->have_sequence_trackers = true; }
+
 NodePtr Graph::remove_node(NodeBase& node) {
   const MutexLock lock(shape_mutex());
   Nodes& nodes = *root().nodes_;
@@ -149,6 +155,7 @@ void Graph::join(Graph& other) {
   if (nodes->show_their_elements() != to.nodes_->show_their_elements())
     (nodes->show_their_elements() ? to.nodes_ : nodes)->show_first_ones();
   to.nodes_->merge(*nodes);
+  to.nodes_->have_sequence_trackers |= nodes->have_sequence_trackers;
   if (from.holds_.any()) to.holds_.add();
   if (from.in_flight_.any()) to.in_flight_.add();
   if (!errors) return;

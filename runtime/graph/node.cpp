@@ -12,10 +12,13 @@
 #include "runtime/elements/error_origins.hpp"
 #include "runtime/elements/origins.hpp"
 #include "runtime/graph/cycle_end.hpp"
+#include "runtime/graph/edge.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/row_counts.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/sequence/node_sequence.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 #include "runtime/state/state_work.hpp"
 
 namespace penstock {
@@ -54,6 +57,7 @@ void NodeBase::saves(SavedState& saved) { saved.work().form.is_declared = life_-
 
 NodeBase::~NodeBase() {
   forget_error_origins(*this);
+  delete sequence_.load();
   delete saving_.load();
   delete care_.load();
   delete meter_.load();
@@ -62,6 +66,11 @@ NodeBase::~NodeBase() {
 NodeMeter& NodeBase::need_meter() {
   if (meter() == nullptr) meter_ = new NodeMeter(has_read_rows(*this));
   return *meter();
+}
+
+NodeSequence& NodeBase::need_sequence() {
+  if (sequence() == nullptr) sequence_ = new NodeSequence;
+  return *sequence();
 }
 
 void NodeBase::start() {}
@@ -173,7 +182,8 @@ NodeBase::Care& NodeBase::need_care() {
 }
 
 void NodeBase::replace_dead_letter(Inlet<Failure>* inlet) {
-  if (auto* before = dead_letter()) before->remove_dead_letter_of(*this);
+  Inlet<Failure>* const before = dead_letter();
+  if (before != nullptr) before->remove_dead_letter_of(*this);
   note_new_shape();
   if (inlet != nullptr) {
     Care& care = need_care();
@@ -184,6 +194,8 @@ void NodeBase::replace_dead_letter(Inlet<Failure>* inlet) {
   } else if (Care* care = care_.load()) {
     care->dead_letter = nullptr;
   }
+  if (before != nullptr) replan_sequences_at(before->node());
+  if (inlet != nullptr) replan_sequences_at(inlet->node());
 }
 
 Inlet<Failure>* NodeBase::dead_letter() const {
@@ -203,10 +215,10 @@ void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
   if (errors == nullptr) return;
   if (dead_letter_closes_cycle()) {
     if (mark.is_cut()) pass_in_next_round(*errors, *this, mark, delivery);
-  } else if (mark.is_end()) {
-    if (!end_cycle(errors->node(), this, delivery)) errors->stop_counting(*this, delivery);
-  } else if (mark.is_watermark() || mark.is_cut()) {
-    errors->pass(mark, *this, delivery);
+  } else if (!mark.is_probe()) {
+    Sequencer* const sequencer = sequencer_of(errors->node());
+    sequencer != nullptr ? sequencer->take_mark(*this, *errors, mark, true, delivery)
+                         : enter_mark(*this, *errors, mark, true, delivery);
   }
 }
 
@@ -259,9 +271,11 @@ void NodeBase::send_dead_letter(Failure failure, Delivery& delivery) {
   if (care_.load()->closes_cycle) {
     return push_in_next_round(*inlet, *this, &failure, true, kElementCalls<Failure>, delivery);
   }
-  Saving* const next = inlet->node().saving();
-  if (next != nullptr && !next->element_enters(*inlet, *this, &failure, delivery)) return;
-  inlet->push(std::move(failure), delivery);
+  const ElementOnEdge element{
+      &failure, true, kElementCalls<Failure>, {.is_recorded = inlet->node().saving() != nullptr}};
+  Sequencer* const sequencer = sequencer_of(inlet->node());
+  sequencer != nullptr ? sequencer->take_element(*this, *inlet, element, delivery)
+                       : enter_element(*this, *inlet, element, delivery);
 }
 
 bool NodeBase::leads_back(NodeBase& errors) {

@@ -11,12 +11,6 @@ namespace {
 bool is_any_edge(const GraphEdge& /*edge*/) { return true; }
 bool is_any_node(NodeBase& /*node*/) { return true; }
 
-bool closes_no_cycle(const GraphEdge& edge) {
-  shape_mutex().assume_held();
-  return !(edge.has_dead_letters ? edge.from.dead_letter_closes_cycle()
-                                 : dynamic_cast<OutletBase&>(edge.from).downstreams().closes_cycle(&edge.inlet));
-}
-
 std::vector<NodeBase*> neighbours_along(NodeBase& node, Direction direction, EdgeChoice follows)
     PENSTOCK_REQUIRES(shape_mutex()) {
   std::vector<NodeBase*> found;
@@ -53,6 +47,24 @@ std::vector<NodeBase*> search_graph(const std::vector<NodeBase*>& from, Directio
 }
 
 }  // namespace
+
+bool closes_no_cycle(const GraphEdge& edge) {
+  shape_mutex().assume_held();
+  return !(edge.has_dead_letters ? edge.from.dead_letter_closes_cycle()
+                                 : dynamic_cast<OutletBase&>(edge.from).downstreams().closes_cycle(&edge.inlet));
+}
+
+std::vector<GraphEdge> edges_into(NodeBase& node) {
+  std::vector<GraphEdge> edges;
+  for (Upstreams* const inlet : node.inlets()) {
+    std::unordered_set<const OutletBase*> seen;
+    for (OutletBase* const from : inlet->from()) {
+      if (seen.insert(from).second) edges.push_back({from->node(), *inlet, false});
+    }
+    for (NodeBase* const failing : inlet->dead_letters_of()) edges.push_back({*failing, *inlet, true});
+  }
+  return edges;
+}
 
 std::vector<NodeBase*> neighbours_of(NodeBase& node, Direction direction) {
   return neighbours_along(node, direction, is_any_edge);

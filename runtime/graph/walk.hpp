@@ -19,6 +19,10 @@ struct GraphEdge {
 using EdgeChoice = absl::FunctionRef<bool(const GraphEdge&)>;
 inline bool carries_elements(const GraphEdge& edge) { return !edge.has_dead_letters; }
 
+bool closes_no_cycle(const GraphEdge& edge);
+
+// A stream that is connected to an inlet several times is one edge.
+std::vector<GraphEdge> edges_into(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex());
 std::vector<NodeBase*> neighbours_of(NodeBase& node, Direction direction) PENSTOCK_REQUIRES(shape_mutex());
 
 // Returns these nodes and all that can be reached from them, each once. It leaves out nodes that `enters` rejects.

@@ -11,6 +11,7 @@
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/passage.hpp"
 #include "runtime/nodes/write_burst.hpp"
+#include "runtime/sequence/node_sequence.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -48,7 +49,7 @@ void InputTimes::refresh(Upstreams& inlet) {
   for (NodeBase* const node : nodes) {
     const std::uint64_t id = node->life()->id();
     const auto* const outlet = dynamic_cast<OutletBase*>(node);
-    if (outlet != nullptr && outlet->downstreams().ended()) continue;
+    if (outlet != nullptr && outlet->downstreams().ended() && !is_end_delayed(*node, inlet)) continue;
     if (nodes.size() > 1 && !walk.of_output(*node).some_timed) continue;
     const auto known = std::ranges::find(before, id, &Feeder::node);
     feeders_.push_back({id, known != before.end() ? known->watermark : kUntimed});
@@ -150,7 +151,10 @@ void Upstreams::end_early(Delivery& delivery) {
 // loop.
 void Upstreams::take_probe(Mark probe, Delivery& delivery) {
   if (!node().can_be_destroyed()) return mark_now(probe, delivery);
-  if (node().loop() != nullptr) pass_after_retries(probe, delivery);
+  if (node().loop() == nullptr) return;
+  const auto pass = [this, probe](Delivery& same) { pass_after_retries(probe, same); };
+  Sequencer* const sequencer = sequencer_of(node());
+  sequencer != nullptr ? sequencer->after_waiting(pass, delivery) : pass(delivery);
 }
 
 void Upstreams::stop_counting(NodeBase& from, Delivery& delivery) {

@@ -158,8 +158,8 @@ void Participant::record(std::size_t edge, EventNanos time, void* element) {
   }
 }
 
-void Participant::spoil_until(std::int64_t cut, const std::string& why) {
-  for (std::int64_t open = left_ + 1; open <= cut; ++open) snapshots_->of(open)->spoil(why);
+void Participant::spoil_since(std::int64_t cut, const std::string& why) {
+  for (std::int64_t open = cut + 1; open <= left_; ++open) snapshots_->of(open)->spoil(why);
 }
 
 // A source that reports a gap has nothing to deliver again.

@@ -30,7 +30,7 @@ class Participant final : public Saving {
   std::int64_t last_cut() const override { return left_; }
   bool element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) override;
   void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) override;
-  void spoil_until(std::int64_t cut, const std::string& why) override;
+  void spoil_since(std::int64_t cut, const std::string& why) override;
   void element_is_lost(const std::exception_ptr& error) override;
   void set_awaits_input(bool awaits) override;
   void set_position(Position position) override;

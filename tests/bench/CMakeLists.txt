@@ -13,6 +13,8 @@ if(PENSTOCK_BUILD_CLUSTER)
   target_link_libraries(profile_bench PRIVATE penstock_profile penstock_runtime)
   penstock_program(trivial_bench trivial_bench.cpp)
   target_link_libraries(trivial_bench PRIVATE penstock::penstock)
+  penstock_program(frames_bench frames_bench.cpp)
+  target_link_libraries(frames_bench PRIVATE penstock::penstock)
 endif()
 
 if(TARGET penstock_formats)

@@ -21,14 +21,15 @@
 //   auto fits = prices.scatter().map(parse).sliding_window(20).map(fit);   // fit(const std::vector<Price>&)
 //   auto both = a.zip(b).starmap(compare);                                 // compare(const A&, const B&)
 //
+// A join takes its elements in the order in which a local graph would, however long their tasks take.
+//
 // emit() blocks while the in-flight limit is reached (back-pressure). By default the limit adapts, so that every worker
 // is busy. An element is in flight until gather() has delivered its result or error. Elements that wait in a partition,
 // a sliding window, a join or collect() do not count. The guide lists all limits and guarantees:
 // docs/look-up/limits.md and docs/look-up/guarantees.md.
 //
 // Errors: if a function throws, its element fails and the others continue. The error skips windows and joins and
-// arrives at gather(), so call on_error() after gather(). In a zip(), the tuple that contains the element fails. The
-// constructor and scatter() throw Error if there is no client.
+// arrives at gather(), so call on_error() after gather(). The constructor and scatter() throw Error if there is no client.
 //
 // Thread safety: any thread may call emit() and close(). User functions run on the workers, on several threads at once.
 // gather() delivers on the loop of the stream before scatter(), or on the client's loop if that stream has none.
@@ -320,20 +321,20 @@ class DistributedStream : public detail::NotOnFutures<T> {
   template <class... Others>
   auto zip(const Others&... others) const {
     return joined(
-        detail::JoinErrors::kInPlace, [](const auto&... parts) { return penstock::zip(parts...); }, others...);
+        detail::Pairing::kByNumber, [](const auto&... parts) { return penstock::zip(parts...); }, others...);
   }
   // Emits the latest elements of all streams whenever one of them emits. See nodes/combine_latest.hpp.
   template <class... Others>
   auto combine_latest(const Others&... others) const {
     return joined(
-        detail::JoinErrors::kAround,
+        detail::Pairing::kLatest,
         [](const auto& first, const auto&... parts) { return first.combine_latest(parts...); }, others...);
   }
   // Emits each element in a tuple with the latest elements of the other streams. See nodes/zip_latest.hpp.
   template <class... Others>
   auto zip_latest(const Others&... others) const {
     return joined(
-        detail::JoinErrors::kAround, [](const auto& first, const auto&... parts) { return first.zip_latest(parts...); },
+        detail::Pairing::kLatest, [](const auto& first, const auto&... parts) { return first.zip_latest(parts...); },
         others...);
   }
 
@@ -457,7 +458,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
 
   // `join` makes a stream of tuples of futures.
   template <class Join, class... Others>
-  auto joined(detail::JoinErrors errors, const Join& join, const Others&... others) const;
+  auto joined(detail::Pairing pairing, const Join& join, const Others&... others) const;
 
   Stream<T> gather_from_workers(GatherOptions options) const;
 

@@ -55,7 +55,7 @@ auto DistributedStream<T>::flatten() const {
 template <class T>
 template <class... Others>
 DistributedStream<T> DistributedStream<T>::union_with(const Others&... others) const {
-  constexpr bool kOneType = (std::is_same_v<Others, DistributedStream> && ...);
+  constexpr bool kOneType = (std::is_base_of_v<DistributedStream, Others> && ...);
   static_assert(kOneType,
                 "union_with() needs distributed streams of one element type: map() the others to that type, and "
                 "scatter() local streams");
@@ -82,20 +82,28 @@ DistributedStream<T> DistributedStream<T>::dropping(const char* kind, const F& p
 
 template <class T>
 template <class Join, class... Others>
-auto DistributedStream<T>::joined(detail::JoinErrors errors, const Join& join, const Others&... others) const {
+auto DistributedStream<T>::joined(detail::Pairing pairing, const Join& join, const Others&... others) const {
   std::vector<typename DistributedStream::Input> inputs;
   const auto part = [&inputs]<class Part>(const Part& given) {
     if constexpr (detail::kDistributed<Part>) {
-      return inputs.emplace_back(given.join_input()).futures;
+      return inputs.emplace_back(detail::as_distributed(given).join_input()).futures;
     } else {
       return given;
     }
   };
-  const auto futures = join(part(*this), part(others)...);
+  const std::tuple parts{part(*this), part(others)...};  // only braces evaluate them from left to right
+  const auto futures = detail::apply(join, parts);
   using Parts = typename std::remove_const_t<decltype(futures)>::Element;
   auto& made = futures.template attach<typename detail::AssembleOf<Parts>::Type>(this->gate());
-  this->connect_inputs(inputs, made, errors);
+  this->connect_inputs(inputs, made, pairing);
   return DistributedStream<detail::JoinedParts<DistributedStream, Others...>>(this->after(made));
+}
+
+// Emits a tuple of the first elements of all streams, then one of the second elements, and so on. See nodes/zip.hpp.
+template <class First, class... Others>
+  requires detail::kDistributed<First>
+auto zip(const First& first, const Others&... others) {
+  return first.zip(others...);
 }
 
 // The result of accumulate(): a DistributedStream whose state can be reset.
@@ -157,8 +165,7 @@ class DistributedCollected : public DistributedStream<std::vector<T>> {
   explicit DistributedCollected(std::pair<detail::RemoteStream, Collected<detail::RemoteElement>> collected)
       : DistributedStream<std::vector<T>>(std::move(collected.first)), futures_(std::move(collected.second)) {}
 
-  // Emits the elements whose tasks have finished since the last flush(), as one vector. Blocks while downstream is
-  // busy.
+  // Waits for the elements in flight, and emits all since the last flush() as one vector. See nodes/collect.hpp.
   void flush() const { futures_.flush(); }
   // Flushes without blocking. Completes with void(std::exception_ptr) when flush() would return.
   template <class CompletionToken = asio::use_awaitable_t<>>
@@ -256,7 +263,7 @@ template <class T>
 class PassingGather : public Operator<PassingGather<T>, T, T> {
  public:
   explicit PassingGather(const NodeContext& context)
-      : Operator<PassingGather, T, T>(context, Stateless{"gather"}, kTransportNode) {
+      : Operator<PassingGather, T, T>(context, Stateless{"gather"}, kTransparentNode) {
     this->life()->set_names_upstream();
   }
 

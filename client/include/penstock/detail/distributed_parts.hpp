@@ -14,6 +14,14 @@ namespace penstock {
 
 namespace detail {
 
+// Also takes the handles that derive from a stream, such as the result of accumulate().
+template <class U>
+const DistributedStream<U>& as_distributed(const DistributedStream<U>& stream) {
+  return stream;
+}
+template <class Part>
+inline constexpr bool kDistributed = requires(const Part& part) { detail::as_distributed(part); };
+
 // The types in the tuples of a join: the element type of a stream, or the type of a constant. Options add none.
 template <class Part>
 struct JoinedPart {
@@ -21,9 +29,10 @@ struct JoinedPart {
                 "a distributed stream can only be joined with distributed streams: scatter() the local one first");
   using Type = std::tuple<Stored<Part>>;
 };
-template <class U>
-struct JoinedPart<DistributedStream<U>> {
-  using Type = std::tuple<U>;
+template <class Part>
+  requires kDistributed<Part>
+struct JoinedPart<Part> {
+  using Type = std::tuple<typename Part::Element>;
 };
 template <>
 struct JoinedPart<ZipOptions> {
@@ -33,10 +42,6 @@ template <>
 struct JoinedPart<CombineLatestOptions> {
   using Type = std::tuple<>;
 };
-template <class Part>
-inline constexpr bool kDistributed = false;
-template <class U>
-inline constexpr bool kDistributed<DistributedStream<U>> = true;
 
 template <class... Part>
 using JoinedParts = decltype(std::tuple_cat(std::declval<typename JoinedPart<Part>::Type>()...));

@@ -89,8 +89,8 @@ class Scatter : public NodeBase, public RemoteOutlet, public BlockTaker {
   std::string spare_;
 };
 
-// Failed elements skip a join (kAround) or, where elements are counted, make their tuple fail (kInPlace).
-enum class JoinErrors { kAround, kInPlace };
+// Says which elements a join puts into one tuple.
+enum class Pairing { kLatest, kByNumber };
 
 class RemoteStream : public NodeHandle {
  public:
@@ -154,8 +154,8 @@ class RemoteStream : public NodeHandle {
   };
   // Makes the input without connecting it to this stream.
   Input join_input() const;
-  // Connects the inputs of a join whose output is `made`.
-  static void connect_inputs(const std::vector<Input>& inputs, RemoteAssemble& made, JoinErrors errors);
+  // Connects the inputs of a join whose output is `made`. Failed elements skip the join.
+  static void connect_inputs(const std::vector<Input>& inputs, RemoteAssemble& made, Pairing pairing);
 
   void set_options(TaskOptions options) const;
   void set_max_in_flight(Size n) const;

@@ -4,10 +4,13 @@
 #include <any>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "penstock/detail/cell.hpp"
 #include "penstock/detail/graph/stamp.hpp"
 
@@ -80,6 +83,9 @@ class Ticket {
   // Tells the owner how long the task ran and how large its result is, so that it can adapt its limit. After an outage,
   // it marks the token, because a node may drop the failed element before it reaches gather().
   void observe(const Outcome& outcome) const;
+
+  // A failed element takes all branches. Returns false if its error was reported to this destination through another one.
+  bool note_report(const std::exception_ptr& error, absl::FunctionRef<std::string()> destination) const;
 
   // Calls `notice` when no ticket refers to any element that has entered together with these. An empty ticket never calls it.
   void when_unused(absl::AnyInvocable<void()> notice) const;

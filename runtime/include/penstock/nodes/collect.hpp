@@ -8,7 +8,8 @@
 // all its elements. There is no limit: memory grows until the next flush().
 //
 // Returns: a Stream<std::vector<T>> with two more functions. flush() emits the collected elements, also if there are
-// none. async_flush() does the same without blocking and takes an Asio completion token.
+// none. async_flush() does the same without blocking and takes an Asio completion token. After scatter(), both first wait for
+// the elements that are on workers, except for a flush() that is called on an event loop.
 //
 // Errors: flush() throws the exceptions of nodes downstream.
 //
@@ -25,6 +26,7 @@
 //   batches.flush();  // emits [1, 2]
 #pragma once
 
+#include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/nodes/batch.hpp"
 #include "penstock/detail/stream_class.hpp"
 
@@ -84,11 +86,11 @@ class Collected : public Stream<std::vector<T>> {
       : Stream<std::vector<T>>(std::move(stream)), collect_(node) {}
 
   // Emits the elements collected since the last flush. Blocks and throws like emit().
-  void flush() const { this->run_blocking("flush()", "async_flush()", {}, flushing()); }
+  void flush() const { this->run_blocking("flush()", "async_flush()", {}, flushing(Loop::current() == nullptr)); }
   // Like flush(), but does not block: calls an Asio completion token with a std::exception_ptr.
   template <class CompletionToken = asio::use_awaitable_t<>>
   auto async_flush(CompletionToken&& completion = {}) const {
-    return this->run_async(std::forward<CompletionToken>(completion), {}, false, flushing());
+    return this->run_async(std::forward<CompletionToken>(completion), {}, false, flushing(true));
   }
 
   // Sets what happens to elements that fail: see failure.hpp. Returns the same stream.
@@ -101,8 +103,12 @@ class Collected : public Stream<std::vector<T>> {
   Collected& named(std::string name) & { return this->with_name(*this, std::move(name)); }
 
  private:
-  auto flushing() const {
-    return [node = collect_](const detail::NodeLife&, detail::Delivery& delivery) { node->flush_on_demand(delivery); };
+  // A blocked loop could not deliver the results of workers, so a flush() on a loop does not wait for them.
+  auto flushing(bool waits_for_workers) const {
+    return [node = collect_, waits_for_workers](const detail::NodeLife&, detail::Delivery& delivery) {
+      if (!waits_for_workers) return node->flush_on_demand(delivery);
+      detail::after_earlier_elements(*node, delivery, [node](detail::Delivery& held) { node->flush_on_demand(held); });
+    };
   }
 
   detail::CollectNode<T>* collect_;

@@ -25,6 +25,10 @@ Delivery hold_of(Mark mark, NodeBase& node, Delivery& delivery);
 // Calls action(delivery) on the node's thread, immediately if possible.
 void run_on_behalf_of_nobody(NodeBase& node, absl::AnyInvocable<void(Delivery&)> action);
 
+// Calls the action when the elements that are on workers now have reached the node, which a local graph would have done
+// already. Call it on the node's thread. The delivery waits for the action.
+void after_earlier_elements(NodeBase& node, Delivery& delivery, absl::AnyInvocable<void(Delivery&)> action);
+
 // Returns whether the delivery is complete. Then its error goes to the graph.
 bool report_if_over(NodeBase& node, Delivery& delivery);
 // Calls then() on the node's loop when the delivery is complete, unless the node was destroyed. Until then the element

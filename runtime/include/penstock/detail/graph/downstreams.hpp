@@ -56,7 +56,9 @@ class Downstreams {
   bool is_recorded() const { return is_recorded_.load(std::memory_order_acquire); }
   // The same for show_elements, after watch().
   void show_to_samples() { is_inspected_ = true; }
-  // Whether either of these needs the elements.
+  // The same for a stream whose elements may have to wait in a Sequencer.
+  void show_to_sequencer() PENSTOCK_REQUIRES(shape_mutex());
+  // Whether one of these needs the elements.
   bool is_inspected() const { return is_inspected_.load(std::memory_order_acquire); }
 
   // Calls visit(inlet, is_last, closes_cycle) for each downstream. If closes_cycle is true, the element must enter in

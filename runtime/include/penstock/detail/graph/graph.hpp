@@ -151,6 +151,10 @@ class Graph : public Counted {
   // Whether its nodes keep samples for the option show_elements.
   bool shows_elements();
 
+  // Whether one of its nodes has a SequenceTracker, so that the order at its joins needs a plan.
+  bool has_sequence_trackers() PENSTOCK_REQUIRES(shape_mutex());
+  void note_sequence_tracker() PENSTOCK_REQUIRES(shape_mutex());
+
   // Passes an error that no emit() reports to the error handler and to the next drain(). Without a handler, logs it.
   void report(std::exception_ptr error);
   void set_error_handler(ErrorHandler handler);

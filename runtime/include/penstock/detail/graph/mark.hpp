@@ -5,6 +5,7 @@
 // - when it passes an input with several upstreams, a cycle or a join: graph/watermarks.cpp, graph/downstreams.cpp,
 //   nodes/port.hpp
 // - whether waiting marks merge: graph/backlog.cpp
+// - whether its sender waits while it is put in order before a join: sequence/sequencer.cpp
 // - whether it waits for unfinished batches, windows and tuples, which have no Backlog: the node's header
 // - whether it reaches dead-letter streams: graph/node.cpp
 // - whether it waits for a sink's confirmations: nodes/sending_sink.hpp

@@ -34,6 +34,7 @@ class NodeMeter;
 class Saving;
 struct NodeFiles;
 struct NodeReport;
+struct NodeSequence;
 struct Timing;
 
 // The kind of a node that persist() need not save, because it stores no elements or makes cuts wait behind them. It
@@ -118,6 +119,9 @@ class NodeBase {
   // Null unless somebody watches the node.
   NodeMeter* meter() const { return meter_.load(std::memory_order_acquire); }
   NodeMeter& need_meter() PENSTOCK_REQUIRES(shape_mutex());
+  // Null unless the node helps to keep the order of a local graph: see runtime/sequence/.
+  NodeSequence* sequence() const { return sequence_.load(std::memory_order_acquire); }
+  NodeSequence& need_sequence() PENSTOCK_REQUIRES(shape_mutex());
   // Null unless the node has declared files: see runtime/graph/node_files.hpp.
   Owned<NodeFiles>& files() PENSTOCK_REQUIRES(shape_mutex()) { return declared_files_; }
 
@@ -214,9 +218,10 @@ class NodeBase {
   bool leads_back(NodeBase& errors);
 
   const Shared<NodeLife> life_;
-  std::atomic<Care*> care_{nullptr};        // owned; never replaced once created
-  std::atomic<NodeMeter*> meter_{nullptr};  // the same
-  std::atomic<Saving*> saving_{nullptr};    // the same
+  std::atomic<Care*> care_{nullptr};              // owned; never replaced once created
+  std::atomic<NodeMeter*> meter_{nullptr};        // the same
+  std::atomic<Saving*> saving_{nullptr};          // the same
+  std::atomic<NodeSequence*> sequence_{nullptr};  // the same
   Owned<NodeFiles> declared_files_ PENSTOCK_GUARDED_BY(shape_mutex());
 };
 
@@ -315,7 +320,7 @@ class OutletBase {
   Downstreams downstreams_;
 
  private:
-  // For push_to_all(), if snapshots or samples need the element.
+  // For push_to_all(), if snapshots, samples or a sequencer need the element.
   [[gnu::noinline]] void push_inspected(void* value, bool may_move, const ElementCalls& calls, Delivery& delivery);
 
   virtual bool can_copy() const = 0;  // whether the elements can be copied

@@ -31,6 +31,7 @@ struct NodeFacts {
   bool filters : 1 = false;            // the elements that it neither emits nor fails count as filtered
   bool queues : 1 = false;             // they count as waiting
   bool borrows_origin : 1 = false;     // it combines elements, but its results have the origin of the newest one
+  bool is_transparent : 1 = false;     // it is a scatter() or a gather(), which the local graph does not have
 };
 static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
 
@@ -43,5 +44,7 @@ inline constexpr NodeFacts kFilteringNode{.elements = ElementUse::kPasses, .filt
 inline constexpr NodeFacts kAwaitingNode{.elements = ElementUse::kConsumes, .queues = true};
 inline constexpr NodeFacts kWindowingNode{Role::kWindow, ElementUse::kStores};
 inline constexpr NodeFacts kTransportNode{Role::kRemote, ElementUse::kPasses};
+inline constexpr NodeFacts kTransparentNode{
+    .role = Role::kRemote, .elements = ElementUse::kPasses, .is_transparent = true};
 
 }  // namespace penstock::detail

@@ -57,6 +57,7 @@ class NodeMeter {
 
   Figures figures() const;
   void emitted(std::uint64_t elements = 1) { add(emitted_, elements); }
+  std::uint64_t emitted_so_far() const { return emitted_.load(std::memory_order_relaxed); }
   void taken(std::uint64_t elements) { add(taken_, elements); }
   void did_in_block(std::uint64_t elements) { add(in_blocks_, elements); }
   void set_unwritten(std::uint64_t elements) { unwritten_.store(elements, std::memory_order_relaxed); }

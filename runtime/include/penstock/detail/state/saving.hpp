@@ -66,8 +66,9 @@ class Saving {
   // Returns false if the node must not get the element, because another copy of the program has taken over.
   virtual bool element_enters(Upstreams& inlet, const NodeBase& from, void* element, Delivery& delivery) = 0;
   virtual void watermark_enters(Upstreams& inlet, const NodeBase& from, EventNanos watermark) = 0;
-  // An element has bypassed the recording. The snapshots that this node has not reached yet cannot be used.
-  virtual void spoil_until(std::int64_t cut, const std::string& why) = 0;
+  // An element has bypassed the recording. The snapshots after the cut before it cannot be used, up to the last one
+  // that this node has passed on.
+  virtual void spoil_since(std::int64_t cut, const std::string& why) = 0;
   // An element has failed because of an outage.
   virtual void element_is_lost(const std::exception_ptr& error) = 0;
   // Whether elements wait in the node for input that the sources have still to give, or that is in flight. If they do when the last

@@ -1,0 +1,42 @@
+// The last step of an element or a mark on its way along an edge, after any wait in a Sequencer.
+#pragma once
+
+#include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/state/saving.hpp"
+#include "runtime/elements/element_samples.hpp"
+#include "runtime/graph/cycle_end.hpp"
+
+namespace penstock::detail {
+
+// Says who must see the elements of an edge, besides its node.
+struct EdgeUse {
+  bool is_recorded = false;  // by the snapshots
+  bool is_measured = false;
+  bool is_sampled = false;
+};
+
+struct ElementOnEdge {
+  void* value;
+  bool may_move;  // otherwise the value is const
+  const ElementCalls& calls;
+  EdgeUse use;
+};
+
+inline void enter_element(const NodeBase& from, Upstreams& inlet, const ElementOnEdge& element, Delivery& delivery) {
+  NodeBase& to = inlet.node();
+  if (element.use.is_recorded && !to.saving()->element_enters(inlet, from, element.value, delivery)) return;
+  NodeMeter* const meter = element.use.is_measured ? to.meter() : nullptr;
+  if (meter == nullptr) return element.calls.push(inlet, element.value, element.may_move, delivery);
+  const NodeRun run(*meter);
+  element.use.is_sampled ? push_and_sample(inlet, element.value, element.may_move, element.calls, delivery)
+                         : element.calls.push(inlet, element.value, element.may_move, delivery);
+}
+
+// A dead-letter stream does not end with the nodes whose errors it gets.
+inline void enter_mark(NodeBase& from, Upstreams& inlet, Mark mark, bool has_dead_letters, Delivery& delivery) {
+  if (!has_dead_letters || !mark.is_end()) return inlet.pass(mark, from, delivery);
+  if (!end_cycle(inlet.node(), &from, delivery)) inlet.stop_counting(from, delivery);
+}
+
+}  // namespace penstock::detail

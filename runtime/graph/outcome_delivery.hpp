@@ -1,0 +1,26 @@
+// Tells a scatter() whether an element is a result of an earlier one, or was emitted by a function that handles such a result.
+#pragma once
+
+#include <utility>
+
+#include "penstock/detail/export.hpp"
+#include "penstock/detail/graph/delivery.hpp"
+
+namespace penstock::detail {
+
+// While it exists, this thread delivers an element's outcome into the local stream with this delivery.
+class OutcomeDelivery {
+ public:
+  explicit OutcomeDelivery(const Delivery& delivery) : before_(std::exchange(current, &delivery)) {}
+  ~OutcomeDelivery() { current = before_; }
+  OutcomeDelivery(const OutcomeDelivery&) = delete;
+  OutcomeDelivery& operator=(const OutcomeDelivery&) = delete;
+  // Null if there is none.
+  static const Delivery* in_progress() { return current; }
+
+ private:
+  PENSTOCK_EXPORT static constinit thread_local const Delivery* current;
+  const Delivery* const before_;
+};
+
+}  // namespace penstock::detail

@@ -1,0 +1,221 @@
+// Remembers when a local graph would have passed on the elements that wait for workers. A Sequencer restores that order.
+//
+// A local graph takes each element through all of its branches, depth first, before the next one. So its calls form a tree,
+// and a sequence number is a path in that tree. An element that enters a queue gets the next number below that of the element
+// from which it was made:
+//
+//   emit(x) --> scatter 7 --+--> map(slow) --> queue 7.0 --+
+//                           +----------------> queue 7.1 --+--> join: takes 7.0.0 before 7.1.0, and both before 8.0.0
+//
+// Elements do not carry their numbers. Each queue passes its elements on in order, and keeps the number of an element until it
+// has been pushed. So the parent of a new number is the earliest number in the nearest queue upstream that has any. That rule
+// also serves an element that a timer emits: it comes before all that is still upstream, so it never waits for its own queue.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "penstock/detail/graph/delivery.hpp"
+#include "penstock/detail/mutex.hpp"
+#include "penstock/detail/shared.hpp"
+
+namespace penstock::detail {
+
+class NodeBase;
+class Reservation;
+class SequenceTracker;
+
+// Protects all trackers, so that a sequencer sees them at one moment. No other lock may be taken while it is held.
+Mutex& sequence_mutex();
+
+// Sequence numbers are compared like words in a dictionary. The last part counts the children.
+using SequenceNumber = absl::InlinedVector<std::uint64_t, 6>;
+using SequenceTrackers = std::vector<Shared<SequenceTracker>>;
+
+// The queues from which elements can come to some point of a graph.
+struct UpstreamQueues {
+  SequenceTrackers all;
+  SequenceTrackers nearest;  // that of the last queue, or those of the inputs of the last sequencer
+};
+
+// Lets a tracker tell a sequencer that the element for which it has waited has moved on.
+struct SequenceWaiter {
+  std::function<void()> wake;                                   // runs on any thread, without the lock
+  bool is_woken PENSTOCK_GUARDED_BY(sequence_mutex()) = false;  // until the sequencer has looked again
+};
+
+// Has the sequence numbers of the elements and marks in one queue. It does nothing unless a sequencer downstream needs them.
+// Thread-safe.
+class SequenceTracker : public Counted {
+ public:
+  // Says what the sequencers downstream put in order.
+  enum class Use : std::uint8_t {
+    kNothing,
+    kDeadLetters,  // watermarks need no numbers, so they may merge and travel within runs
+    kResults,
+  };
+
+  // Returns the tracker with the earliest number, or null if all are empty.
+  static SequenceTracker* earliest_of(const SequenceTrackers& trackers) PENSTOCK_REQUIRES(sequence_mutex());
+
+  bool is_used() const { return use_.load(std::memory_order_relaxed) != Use::kNothing; }
+  bool orders_watermarks() const { return use_.load(std::memory_order_relaxed) == Use::kResults; }
+  void plan(Use use, UpstreamQueues upstream) PENSTOCK_REQUIRES(sequence_mutex());
+  const SequenceTrackers& upstream() const PENSTOCK_REQUIRES(sequence_mutex()) { return upstream_.all; }
+
+  // Gives numbers to so many elements or marks that enter the queue. The result is empty if the tracker is not used.
+  Reservation reserve(std::size_t count);
+  // The same with the lock, and also if it is not used.
+  Reservation reserve_locked(std::size_t count) PENSTOCK_REQUIRES(sequence_mutex());
+  // Whether it has so many numbers that watermarks, which take no slot of an in-flight limit, must make their emit() wait.
+  bool is_crowded() const;
+
+  // Wakes the waiter once, when the earliest number has been released.
+  void notify_later(const std::shared_ptr<SequenceWaiter>& waiter) PENSTOCK_REQUIRES(sequence_mutex());
+
+  // The in-flight limit of the queue, if it is the gate of a scatter(). Otherwise 0.
+  std::size_t capacity() const { return capacity_.load(std::memory_order_relaxed); }
+  void set_capacity(std::size_t elements) { capacity_.store(elements, std::memory_order_relaxed); }
+
+  // A tracker without upstream ones can be paused. Elements still enter, but hold_if_paused() makes their emit() wait.
+  void pause() { ++pauses_; }
+  void resume();
+  void hold_if_paused(Delivery& delivery) {
+    if (pauses_.load(std::memory_order_relaxed) > 0) hold(delivery);
+  }
+
+ private:
+  friend class Reservation;
+  friend class RunScope;
+
+  SequenceNumber& at(std::uint64_t index) PENSTOCK_REQUIRES(sequence_mutex()) { return numbers_[index - first_]; }
+  SequenceTracker* find_parent() const PENSTOCK_REQUIRES(sequence_mutex());
+  void add_child_of(const SequenceTracker* owner, SequenceNumber& parent) PENSTOCK_REQUIRES(sequence_mutex());
+  void release(std::uint64_t first, std::uint64_t end);
+  void hold(Delivery& delivery);
+
+  std::atomic<Use> use_{Use::kNothing};
+  std::atomic<std::size_t> capacity_{0};
+  std::atomic<std::size_t> pauses_{0};
+  UpstreamQueues upstream_ PENSTOCK_GUARDED_BY(sequence_mutex());
+  // They increase. A released number is empty, and stays until those before it are released too.
+  std::deque<SequenceNumber> numbers_ PENSTOCK_GUARDED_BY(sequence_mutex());
+  std::uint64_t first_ PENSTOCK_GUARDED_BY(sequence_mutex()) = 0;  // the index of the first one
+  std::vector<std::shared_ptr<SequenceWaiter>> waiters_ PENSTOCK_GUARDED_BY(sequence_mutex());
+  std::vector<Delivery> paused_ PENSTOCK_GUARDED_BY(sequence_mutex());
+};
+
+// Owns the numbers of consecutive elements of a queue. Joins downstream take nothing later while it exists. So destroy it
+// after its elements were pushed or dropped, and before the queue pushes the next ones.
+class Reservation {
+ public:
+  Reservation() = default;
+  Reservation(Reservation&& other) noexcept = default;
+  Reservation& operator=(Reservation&& other) noexcept {
+    const Reservation replaced = std::move(*this);
+    tracker_ = std::move(other.tracker_);
+    first_ = other.first_;
+    end_ = other.end_;
+    return *this;
+  }
+  Reservation(const Reservation&) = delete;
+  Reservation& operator=(const Reservation&) = delete;
+  ~Reservation() {
+    if (tracker_) tracker_->release(first_, end_);
+  }
+
+  explicit operator bool() const { return static_cast<bool>(tracker_); }
+
+  // Moves the numbers of the first elements into a reservation of their own.
+  Reservation take(std::size_t count) {
+    if (!tracker_ || count >= end_ - first_) return std::move(*this);
+    first_ += count;
+    return {tracker_, first_ - count, first_};
+  }
+  // Adds a later reservation of the same tracker.
+  void append(Reservation later) {
+    if (!later) return;
+    if (!tracker_) first_ = later.first_;
+    tracker_ = std::move(later.tracker_);
+    end_ = later.end_;
+  }
+
+ private:
+  friend class SequenceTracker;
+  friend class RunScope;
+
+  Reservation(Shared<SequenceTracker> tracker, std::uint64_t first, std::uint64_t end)
+      : tracker_(std::move(tracker)), first_(first), end_(end) {}
+
+  Shared<SequenceTracker> tracker_;
+  std::uint64_t first_ = 0;
+  std::uint64_t end_ = 0;
+};
+
+inline Reservation SequenceTracker::reserve(std::size_t count) {
+  if (!is_used()) return {};
+  const MutexLock lock(sequence_mutex());
+  return reserve_locked(count);
+}
+
+// Exists while this thread pushes a run, which takes each branch as a whole. It numbers the elements as if each had taken all
+// branches before the next one.
+class RunScope {
+ public:
+  // Without a reservation, the elements were made of the one that is being pushed, as in flatten().
+  explicit RunScope(std::size_t elements, Reservation reservation = {});
+  ~RunScope();
+  RunScope(const RunScope&) = delete;
+  RunScope& operator=(const RunScope&) = delete;
+
+  // Of the run that this thread pushes, or 1.
+  static std::size_t current_elements();
+
+ private:
+  friend class SequenceTracker;
+
+  void number_branch(SequenceTracker& branch) PENSTOCK_REQUIRES(sequence_mutex());
+
+  RunScope* const outer_;
+  const std::size_t elements_;
+  const Reservation reservation_;
+  // These describe the common parent, for a run without numbers of its own.
+  SequenceNumber parent_;
+  Shared<SequenceTracker> parent_tracker_;
+  std::uint64_t parent_index_ = 0;
+  std::uint64_t branches_ = 0;
+};
+
+// Exists while this thread passes the first element of a tracker to the branches of a fork: see branch_order.hpp.
+class BranchScope {
+ public:
+  explicit BranchScope(SequenceTracker* tracker);
+  ~BranchScope();
+  BranchScope(const BranchScope&) = delete;
+  BranchScope& operator=(const BranchScope&) = delete;
+
+  // Null if this thread is in no fork.
+  static SequenceTracker* current_tracker();
+  // The children of the element get this rank. With 0, the next queue is a part of the fork, and gets the element's own number.
+  void set_rank(std::uint64_t rank) { rank_ = rank; }
+
+ private:
+  friend class SequenceTracker;
+
+  BranchScope* const outer_;
+  SequenceTracker* const tracker_;
+  std::uint64_t rank_ = 0;
+};
+
+// Declares that the node has a queue which keeps the order of its elements, but takes time that a local graph does not.
+// Call it in the node's constructor.
+Shared<SequenceTracker> track_sequence(NodeBase& node);
+
+}  // namespace penstock::detail
