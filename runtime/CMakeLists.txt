@@ -94,6 +94,7 @@ penstock_public_library(penstock_runtime
   nodes/table_sweep.cpp
   nodes/text_file.cpp
   nodes/truncation.cpp
+  nodes/unused_values.cpp
   nodes/window_tokens.cpp
   nodes/write_burst.cpp
   outbox/commit_driver.cpp

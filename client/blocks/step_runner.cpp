@@ -147,6 +147,7 @@ Value* StepRunner::call(Step& step, Value* value, bool& is_shared) {
 void StepRunner::expand(Step& step, Value& value, bool is_shared) {
   const std::size_t first = made_.size();
   const bool are_shared = step.function->apply(value, is_shared, made_);
+  if (made_.size() == first) ++step.filtered;
   for (std::size_t i = first, end = made_.size(); i < end; ++i) visit_after(step, made_[i], are_shared);
 }
 

@@ -255,6 +255,7 @@ class KeyedRounds::Queue {
     present_.done_bytes += step.bytes;
     const std::size_t index = element_++;
     if (drops_calls_ && (element.key != kNoKeyNumber || element.error)) {
+      note_dropped(node_);
       if (typed_.has_stopped_source()) element.stamp.token.mark_not_done();
       element.stamp = {};
       return true;

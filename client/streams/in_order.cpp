@@ -83,7 +83,7 @@ std::size_t InOrder::in_flight() const { return queue_->size() + rest_->elements
 std::int64_t InOrder::filtered_rows() const { return rest_->filtered.count(); }
 
 void InOrder::report(NodeReport& report) const {
-  rest_->filtered.report(*this, report);
+  rest_->filtered.report(report);
   report.rest = [queue = queue_, rest = rest_](NodeReport& to) {
     const OrderedQueue::Settled settled = queue->settled();
     const std::size_t of_run = rest->elements;

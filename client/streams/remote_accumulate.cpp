@@ -37,7 +37,7 @@ std::size_t inputs_of(const OrderedQueue::Item& item) {
 
 void RemoteAccumulateNode::report(NodeReport& report) const {
   report.on_workers = true;
-  filtered_.report(*this, report);
+  filtered_.report(report);
 }
 
 RemoteAccumulateNode::RemoteAccumulateNode(NodeContext context, PortPtr port, Stage stage, const TaskOptions& options,
@@ -115,10 +115,7 @@ bool RemoteAccumulateNode::collect() {
     }
     if (item->cell) {
       bytes += item->cell->outcome().size() + item->ticket.size() * state;
-      for (const std::string_view value : values_of(*item)) {
-        bytes += value.size();
-        if (value.empty()) filtered_.add(1);
-      }
+      for (const std::string_view value : values_of(*item)) bytes += value.size();
       item->ticket.observe(item->cell->outcome());
     }
     elements += item->ticket.size();

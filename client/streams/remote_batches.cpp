@@ -46,7 +46,7 @@ void RemoteBatchNode::mark_now(Mark mark, Delivery& delivery) {
 
 void RemoteBatchNode::report(NodeReport& report) const {
   report.on_workers = true;
-  filtered_.report(*this, report);
+  filtered_.report(report);
   if (!life()->is_named()) report.node.name = function_;
 }
 

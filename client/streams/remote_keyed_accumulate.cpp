@@ -67,7 +67,7 @@ RemoteKeyedAccumulateNode::~RemoteKeyedAccumulateNode() {
 
 void RemoteKeyedAccumulateNode::report(NodeReport& report) const {
   report.on_workers = true;
-  filtered_.report(*this, report);
+  filtered_.report(report);
   report.rest = [queue = queue_](NodeReport& to) {
     const OrderedQueue::Settled settled = queue->settled();
     (settled.can_leave ? to.ready : to.held) = settled.elements;
@@ -220,7 +220,7 @@ void RemoteKeyedAccumulateNode::pass_run(OrderedQueue::Item& item) {
     key.last = &run[i];
     ++inputs;
   }
-  filtered_.add(values_.size() - inputs);
+  if (inputs == 0) filtered_.add(values_.size());  // otherwise the run keeps its empty values
   values_.clear();
   rows_of_values_.clear();
   if (inputs == 0) return runs_.pop_back();

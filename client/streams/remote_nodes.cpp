@@ -255,7 +255,7 @@ void RemoteFlattenNode::emit_values(const Ticket& ticket, Values values, const C
     if (values[i].empty()) continue;  // dropped
     Decoder in(values[i]);
     std::size_t count = 0;
-    in.length(count, sizeof(std::uint64_t));
+    if (in.length(count, sizeof(std::uint64_t)) && count == 0) note_dropped(*this);
     while (count > 0 && in.view(items.emplace_back())) --count;
     if (const std::string error = in.error(); !error.empty()) {
       items.resize(elements.size());

@@ -1,7 +1,7 @@
 // Counts the rows between scatter() and gather() that were filtered or still wait.
 //
-// Workers cannot count them, because a task may run twice. A filtered element comes back as an empty value, so the node that takes
-// the results counts it, in order with the cuts of snapshots.
+// Workers cannot count them, because a task may run twice. A filtered element comes back as an empty value, so the node that removes
+// this value counts it, in order with the cuts of snapshots.
 #pragma once
 
 #include <atomic>
@@ -18,8 +18,8 @@ class FilteredRows {
  public:
   void add(std::size_t rows) { rows_.store(count() + static_cast<std::int64_t>(rows), std::memory_order_relaxed); }
   std::int64_t count() const { return rows_.load(std::memory_order_relaxed); }
-  // For NodeBase::report(). Each branch after a filter gets its empty values, so it reports 0 if another one counts them.
-  void report(const NodeBase& taker, NodeReport& report) const;
+  // For NodeBase::report(). Each branch after a filter gets its empty values, so count_rows() moves their count to the filter.
+  void report(NodeReport& report) const;
 
  private:
   std::atomic<std::int64_t> rows_{0};

@@ -70,6 +70,7 @@ NodeMeter::Figures NodeMeter::figures() const {
   for (std::size_t i = 0; i < kBuckets; ++i) figures.run_times[i] = run_times_[i];
   figures.in_blocks = in_blocks_;
   figures.unwritten = unwritten_;
+  figures.dropped = dropped_;
   figures.rowless = std::min(rowless_.load(), figures.failed);
   figures.longest_ns = longest_ns_;
   figures.shortest_ns = std::min(shortest_ns_.load(), figures.longest_ns);

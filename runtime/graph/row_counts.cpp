@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <optional>
+#include <unordered_map>
 
 #include "penstock/detail/graph/source_control.hpp"
 #include "penstock/detail/sources/source_pace.hpp"
@@ -11,6 +13,40 @@
 #include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
+namespace {
+
+// Each branch after a filter on workers counts its rows. The part that all of them have counted moves to the filter.
+void move_counts_to_filters(const std::vector<NodeBase*>& nodes, GraphReport& report) {
+  struct Step {
+    NodeReport* node = nullptr;
+    bool follows_filter = false;            // it runs on workers, and it or an earlier function there is a filter
+    std::optional<std::int64_t> rows = {};  // that may move further
+    std::vector<Step*> next = {};
+  };
+  std::unordered_map<std::uint64_t, Step> steps;
+  for (NodeReport& node : report.nodes) steps[node.node.id].node = &node;
+  for (const Description::Edge& edge : report.edges) {
+    if (!edge.errors) steps.at(edge.from).next.push_back(&steps.at(edge.to));
+  }
+  // Between scatter() and gather(), each node is newer than its input.
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    Step& step = steps.at(report.nodes[i].node.id);
+    step.follows_filter = step.node->on_workers && (step.follows_filter || nodes[i]->facts().filters);
+    for (Step* const next : step.next) next->follows_filter = step.follows_filter && next->node->on_workers;
+  }
+  for (std::size_t i = nodes.size(); i-- > 0;) {
+    Step& step = steps.at(report.nodes[i].node.id);
+    if (step.node->takes_results) step.rows = step.node->rows.filtered;
+    std::erase_if(step.next, [](const Step* next) { return !next->rows; });
+    if (!step.follows_filter || step.next.empty()) continue;
+    const std::int64_t shared = std::ranges::min(step.next, {}, &Step::rows)->rows.value_or(0);
+    for (const Step* const next : step.next) next->node->rows += {.filtered = -shared};
+    step.node->rows += {.filtered = shared};
+    step.rows = step.rows.value_or(0) + shared;
+  }
+}
+
+}  // namespace
 
 RowCounts& RowCounts::operator+=(const RowCounts& more) {
   for (const auto count : {&RowCounts::read, &RowCounts::filtered, &RowCounts::late, &RowCounts::failed,
@@ -24,6 +60,10 @@ RowCounts& RowCounts::operator+=(const RowCounts& more) {
 
 void note_unwritten(const NodeBase& sink, std::size_t elements) {
   if (NodeMeter* const meter = sink.meter()) meter->set_unwritten(elements);
+}
+
+void note_dropped(const NodeBase& node, std::size_t elements) noexcept {
+  if (NodeMeter* const meter = node.meter()) meter->add_dropped(elements);
 }
 
 void note_rowless_error(const NodeBase& node) {
@@ -82,11 +122,14 @@ RowCounts rows_of_run(NodeBase& node, const NodeReport& report, bool is_aside) {
     return rows;
   }
   if (is_aside) return rows;  // its rows have counted as late or failed
-  rows.filtered = report.rows.filtered;
+  const auto dropped = static_cast<std::int64_t>(report.figures.dropped);
+  rows.filtered = report.rows.filtered + dropped;
   if (is_source(node)) {
     rows.read = emitted - taken + rows.failed;
   } else if (facts.role == Role::kWindow) {
-    rows.aggregated = accepted;
+    rows.aggregated = accepted - dropped;
+  } else if (facts.has_table) {
+    rows.aggregated = accepted - emitted;  // each element of the first input gives one result
   } else if (facts.filters) {
     rows.filtered += accepted - emitted;
   } else if (facts.queues) {
@@ -105,12 +148,19 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
     RowCounts rows = rows_of_run(*nodes[i], node, is_aside);
     if (const auto found = earlier.of_nodes.find(node.node.id); found != earlier.of_nodes.end()) rows += found->second;
     const auto unwritten = static_cast<std::int64_t>(node.figures.unwritten);
-    if (!is_aside) rows += {.waiting = node.rows.waiting + unwritten};
-    if (!is_aside && nodes[i]->facts().filters) rows += {.filtered = -unwritten};
+    if (!is_aside) {
+      const NodeFacts facts = nodes[i]->facts();
+      const std::int64_t held = node.rows.waiting + unwritten;
+      // A join keeps its last values after its end, but no tuple will use them.
+      const bool is_in_vain = facts.role == Role::kJoin && has_passed_end(*nodes[i]);
+      rows += is_in_vain ? RowCounts{.filtered = held} : RowCounts{.waiting = held};
+      rows += {.filtered = facts.filters ? -unwritten : 0, .aggregated = facts.has_table ? -unwritten : 0};
+    }
     if (node.node.role == Role::kSink)
       rows += is_aside ? RowCounts{.set_aside = -unwritten} : RowCounts{.written = -unwritten};
     node.rows = rows;
   }
+  move_counts_to_filters(nodes, report);
   report.rows_of_removed_nodes = earlier.of_removed_nodes;
   const auto began_late = [](const NodeBase* node) { return node->meter() != nullptr && node->meter()->began_late(); };
   report.has_partial_rows = earlier.is_partial || report.left_out > 0 || std::ranges::any_of(nodes, began_late);

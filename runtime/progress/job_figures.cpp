@@ -1,17 +1,22 @@
 #include "runtime/progress/job_figures.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
+#include <numeric>
 #include <unordered_set>
 #include <utility>
 
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/source_control.hpp"
+#include "penstock/detail/row_totals.hpp"
 #include "runtime/graph/row_counts.hpp"
 #include "runtime/graph/walk.hpp"
 
 namespace penstock::detail {
 namespace {
+
+constexpr std::array kJobCounts = {&JobCounts::read, &JobCounts::written, &JobCounts::failed, &JobCounts::late};
 
 JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_mutex()) {
   watch(node);
@@ -24,6 +29,29 @@ JobCounts job_counts_of(NodeBase& node, bool is_aside) PENSTOCK_REQUIRES(shape_m
           .written = writes ? figures.taken - std::min(figures.taken, figures.failed) : 0,
           .failed = figures.failed,
           .late = report.time ? report.time->late : 0};
+}
+
+// Each error counts, but a row that is written or late in several branches counts once.
+JobCounts total_of_job(const std::vector<NodeBase*>& nodes, const std::vector<JobCounts>& of_nodes, JobCounts total)
+    PENSTOCK_REQUIRES(shape_mutex()) {
+  const Description graph = describe(nodes);
+  std::vector<RowTotals::Node> steps;
+  steps.reserve(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    steps.push_back({graph.nodes[i].id, of_nodes[i].read > 0, graph.nodes[i].role == Role::kWindow});
+  std::vector<RowTotals::Edge> edges;
+  for (const Description::Edge& edge : graph.edges) {
+    if (!edge.errors) edges.emplace_back(edge.from, edge.to);
+  }
+  const RowTotals totals(steps, edges);
+  std::vector<std::uint64_t> counts(nodes.size());
+  for (const auto member : kJobCounts) {
+    std::ranges::transform(of_nodes, counts.begin(), member);
+    total.*member += member == &JobCounts::read || member == &JobCounts::failed
+                         ? std::accumulate(counts.begin(), counts.end(), std::uint64_t{0})
+                         : totals.limited(totals.with_results(counts), counts, total.read, true);
+  }
+  return total;
 }
 
 // A source may have emitted all of its elements long before their tasks end.
@@ -45,16 +73,15 @@ long double share_that_has_returned(NodeBase& source) {
 
 JobMeter::JobMeter(std::vector<NodePtr> sources) : sources_(std::move(sources)) {
   count();
-  sum_ = {};
+  at_start_ = std::exchange(of_nodes_, {});
 }
 
 JobFigures JobMeter::figures() {
   const auto read_so_far = input();
-  count();
-  return {sum_, read_so_far};
+  return {count(), read_so_far};
 }
 
-void JobMeter::count() {
+JobCounts JobMeter::count() {
   std::vector<NodeBase*> roots;
   for (const NodePtr& source : sources_) roots.push_back(source.get());
   const MutexLock lock(shape_mutex());
@@ -63,13 +90,23 @@ void JobMeter::count() {
     return !sets_aside(node);
   });
   const std::unordered_set<NodeBase*> of_results(path.begin(), path.end());
+  const std::vector<NodeBase*> nodes = walk(roots, Direction::kDown);
   auto earlier = std::exchange(of_nodes_, {});
-  for (NodeBase* const node : walk(roots, Direction::kDown)) {
+  std::vector<JobCounts> counts;
+  for (NodeBase* const node : nodes) {
     const std::uint64_t id = node->life()->id();
-    const JobCounts& now = of_nodes_[id] = job_counts_of(*node, !of_results.contains(node));
-    for (const auto member : {&JobCounts::read, &JobCounts::written, &JobCounts::failed, &JobCounts::late})
-      sum_.*member += now.*member - earlier[id].*member;
+    JobCounts& own = counts.emplace_back(job_counts_of(*node, !of_results.contains(node)));
+    if (const auto start = at_start_.find(id); start != at_start_.end()) {
+      for (const auto member : kJobCounts) own.*member -= std::min(own.*member, start->second.*member);
+    }
+    of_nodes_[id] = own;
+    earlier.erase(id);
   }
+  for (const auto& [id, last] : earlier) {
+    for (const auto member : kJobCounts) destroyed_.*member += last.*member;
+    for (const auto member : kJobCounts) at_start_[id].*member += last.*member;  // it may be connected again
+  }
+  return total_of_job(nodes, counts, destroyed_);
 }
 
 // Bytes and elements cannot be added, so the unit that is further from its end counts.

@@ -13,7 +13,7 @@ namespace penstock::detail {
 
 struct JobCounts {
   std::uint64_t read = 0;
-  std::uint64_t written = 0;  // by all sinks, except those of dead letters and late elements
+  std::uint64_t written = 0;  // without dead letters and late elements
   std::uint64_t failed = 0;
   std::uint64_t late = 0;
 };
@@ -31,12 +31,13 @@ class JobMeter {
   JobFigures figures();
 
  private:
-  void count();
+  JobCounts count();
   std::optional<SourceProgress::Figures> input() const;
 
   const std::vector<NodePtr> sources_;
-  std::map<std::uint64_t, JobCounts> of_nodes_;  // by id, at the last look
-  JobCounts sum_;                                // includes nodes that were destroyed since
+  std::map<std::uint64_t, JobCounts> at_start_;  // by the ids of the nodes
+  std::map<std::uint64_t, JobCounts> of_nodes_;  // since then, at the last look
+  JobCounts destroyed_;                          // of the nodes that have left the graph
 };
 
 }  // namespace penstock::detail

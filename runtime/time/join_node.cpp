@@ -2,6 +2,9 @@
 
 #include <string>
 
+#include "penstock/detail/time/join_buffer.hpp"
+#include "runtime/state/file_identity.hpp"
+
 namespace penstock::detail {
 
 JoinSetup::JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Duration its_lower, Duration its_upper,
@@ -14,6 +17,10 @@ JoinSetup::JoinSetup(const char* its_kind, NodeBase& left, NodeBase& right, Dura
   if (lower > upper) throw Error(std::string(kind) + "(): the lower bound must not be above the upper bound");
   require_times(kind, left);
   require_times(kind, right);
+}
+
+bool saves_lack_of_partner(SavedState& saved, bool is_alone) {
+  return (saved.is_loading() ? has_more(saved) : is_alone) && saved.flag(is_alone);
 }
 
 }  // namespace penstock::detail

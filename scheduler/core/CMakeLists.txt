@@ -27,6 +27,7 @@ penstock_library(penstock_scheduler_core
   statistics.cpp
   stream_flow.cpp
   stream_losses.cpp
+  stream_rows.cpp
   stream_tasks.cpp
   stream_time.cpp
   streams.cpp

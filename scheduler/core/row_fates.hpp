@@ -11,7 +11,11 @@ namespace penstock::scheduler {
 struct RowFates {
   static constexpr std::array kNames = {"read",       "filtered", "late",    "failed",
                                         "aggregated", "waiting",  "written", "set_aside"};
+  static constexpr std::size_t kRead = 0;
+  static constexpr std::size_t kFailed = 3;
+  static constexpr std::size_t kAggregated = 4;
   static constexpr std::size_t kWaiting = 5;
+  static constexpr std::size_t kWritten = 6;
   static constexpr std::size_t kSetAside = 7;
 
   RowFates() = default;
@@ -35,7 +39,7 @@ struct StreamRows {
   RowFates removed;         // of nodes that only earlier versions of the program had
   bool is_partial = false;  // some runs or nodes were not counted
   RowFates destroyed = {};  // of nodes that this run has destroyed, as of their last report
-  RowFates all = {};
+  RowFates all = {};        // in which a row that takes several branches counts once
 };
 
 }  // namespace penstock::scheduler

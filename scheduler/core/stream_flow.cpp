@@ -5,6 +5,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "scheduler/core/stream_rows.hpp"
+
 namespace penstock::scheduler {
 namespace {
 
@@ -70,20 +72,21 @@ std::optional<StreamRows> sum_rows(StreamReport& report, const StreamSnapshot& b
   StreamRows rows = *report.rows;
   const std::set<std::uint64_t> in_flight = between_scatter_and_gather(report);
   std::set<std::uint64_t> present;
+  std::vector<const StreamNode*> nodes;
   for (StreamReport::Node& each : report.nodes) {
     StreamNode& node = each.shown;
     present.insert(node.id);
-    if (node.kind != "scatter" && in_flight.contains(node.id))
-      node.rows.counts[RowFates::kWaiting] = 0;  // scatter() has them
-    rows.all += node.rows;
+    // scatter() has the waiting rows, except those that have given up their slots in a join.
+    if (node.kind != "scatter" && node.role != "join" && in_flight.contains(node.id))
+      node.rows.counts[RowFates::kWaiting] = 0;
+    nodes.push_back(&node);
   }
   if (before.rows) rows.destroyed = before.rows->destroyed;
   for (const StreamNode& node : before.nodes) {
     if (!present.contains(node.id)) rows.destroyed += node.rows;
   }
   rows.destroyed.counts[RowFates::kWaiting] = 0;
-  rows.all += rows.removed;
-  rows.all += rows.destroyed;
+  add_up(nodes, report.edges, rows);
   return rows;
 }
 

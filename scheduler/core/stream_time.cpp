@@ -5,6 +5,8 @@
 #include <set>
 #include <vector>
 
+#include "scheduler/core/stream_rows.hpp"
+
 namespace penstock::scheduler {
 namespace {
 
@@ -53,14 +55,23 @@ class Ancestors {
 
 std::optional<StreamTime> event_time_of(const StreamSnapshot& stream) {
   std::optional<StreamTime> all;
+  std::vector<const StreamNode*> nodes;
   for (const StreamNode& node : stream.nodes) {
+    nodes.push_back(&node);
     if (!node.event_time) continue;
     if (!all) all = {.watermark = INT64_MAX, .clock = node.event_time->clock};
     all->watermark = std::min(all->watermark, node.event_time->watermark);
     all->open += node.event_time->open;
-    all->late += node.event_time->late;
-    all->dropped += node.event_time->dropped;
     all->awaits_backlog = all->awaits_backlog || node.event_time->awaits_backlog;
+  }
+  if (!all) return all;
+  const detail::RowTotals totals = totals_of(nodes, stream.edges);
+  std::vector<std::uint64_t> counts(nodes.size());
+  for (const auto count : {&StreamTime::late, &StreamTime::dropped}) {
+    std::ranges::transform(nodes, counts.begin(),
+                           [count](const StreamNode* node) { return node->event_time ? *node->event_time.*count : 0; });
+    // Their metrics are counters, so they must not fall when another branch becomes the largest.
+    *all.*count = std::max(totals.with_results(counts), stream.event_time ? *stream.event_time.*count : 0);
   }
   return all;
 }

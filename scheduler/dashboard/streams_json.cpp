@@ -241,6 +241,9 @@ class Writer {
     if (one.rows) {
       out["rows"] = fates_json(one.rows->all);
       out["rows"]["is_partial"] = one.rows->is_partial;
+      RowFates former = one.rows->removed;
+      former += one.rows->destroyed;
+      if (former != RowFates()) out["former_rows"] = fates_json(former);
     }
     if (one.event_time) out["event_time"] = event_time_json(*one.event_time);
     if (one.saving) out["snapshot"] = saving_json(*one.saving, one.name, snapshot_.at);

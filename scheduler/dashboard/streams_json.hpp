@@ -17,6 +17,7 @@
 //                   "row": "1-17", "restarts": ..,           row: the id of its first run, which stays after restarts
 //                   "rows": {"read": .., "filtered": .., "late": .., "failed": .., "aggregated": .., "waiting": ..,
 //                            "written": .., "set_aside": .., "is_partial": ..},   older clients have none
+//                   "former_rows": {"read": .., ..},         if nodes that the stream no longer has have counted any
 //                   "shard": {"name": .., "index": .., "count": ..},   if its state is in PostgreSQL
 //                   "sources": [{"node": .., "name": .., "lag": .., "unit": "messages|bytes",
 //                                "trend": "unknown|steady|grows|shrinks", "per_second": ..}]}],

@@ -257,6 +257,9 @@ if(TARGET penstock_persist AND TARGET penstock_formats)
       counts_folded_rows_across_kills
       counts_encoded_rows_of_two_branches_across_kills
       counts_the_rows_before_a_blocked_sink
+      counts_a_filter_once_before_filtering_branches
+      counts_the_rows_that_nodes_on_workers_drop
+      counts_the_rows_that_wait_or_end_in_joins_on_workers
       counts_local_rows_across_changes_of_the_program
       hides_inner_nodes_and_times_keyed_calls)
     penstock_cluster_test(${case} integration row_counts_test.py)

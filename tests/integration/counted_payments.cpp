@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "penstock/dashboard.hpp"
 #include "penstock/distributed_keyed_process.hpp"
@@ -40,6 +41,13 @@ Payment in_euros(Payment payment) {
 
 bool is_paid(const Payment& payment) { return payment.cents > 0; }
 
+bool is_domestic(const Payment& payment) { return payment.currency == "EUR"; }
+bool is_foreign(const Payment& payment) { return !is_domestic(payment); }
+std::vector<Payment> if_domestic(const Payment& payment) {
+  return std::vector<Payment>(is_domestic(payment) ? 1 : 0, payment);
+}
+Payment newer(const Payment& /*before*/, const Payment& payment) { return payment; }
+
 Payment with_balance(long& balance, const Payment& payment) {
   balance += payment.cents;
   return {payment.id, payment.time, payment.currency, balance};
@@ -65,6 +73,17 @@ void build(const std::string& shape, const Payments& scattered, const penstock::
   } else if (shape == "copies") {
     paid.gather().pipe(penstock::to_csv("out.csv")).named("out");
     paid.gather().pipe(penstock::to_csv("copy.csv")).named("copy");
+  } else if (shape == "split") {
+    paid.filter(is_domestic).gather().pipe(penstock::to_csv("out.csv")).named("out");
+    paid.filter(is_foreign).gather().pipe(penstock::to_csv("copy.csv")).named("copy");
+  } else if (shape == "running") {
+    paid.accumulate(newer, Payment()).filter(is_domestic).gather().pipe(penstock::to_csv("out.csv")).named("out");
+  } else if (shape == "flat") {
+    paid.map(if_domestic).flatten().gather().pipe(penstock::to_csv("out.csv")).named("out");
+  } else if (shape == "unique") {
+    paid.unique(&Payment::currency).named("once").latest().gather().pipe(penstock::to_csv("out.csv")).named("out");
+  } else if (shape == "joined") {
+    paid.combine_latest(scattered.filter(is_foreign)).named("join").gather().sink([](const auto&) {}).named("out");
   } else if (shape == "keyed") {
     paid.keyed_process(&Payment::currency, 0L, with_balance)
         .named("balance")

@@ -137,7 +137,7 @@ def counts_folded_rows_across_kills(cluster):
 def counts_encoded_rows_of_two_branches_across_kills(cluster):
     start_cluster(cluster)
     job = started(cluster, "copies", 20_000)
-    job.expect(("out.csv", "copy.csv"), written=2 * job.paid())
+    job.expect(("out.csv", "copy.csv"), written=job.paid())
     assert job.node("out")["worker_share"] > 0
 
     def gathers_have_rates():
@@ -145,8 +145,48 @@ def counts_encoded_rows_of_two_branches_across_kills(cluster):
         return all(0 < one["rate"] < 1000 for one in job.stream()["graph"]["nodes"] if one["kind"] == "gather")
     wait_until(gathers_have_rates, "the rate of single elements after blocks")
     job.restart_while_busy()
-    job.expect(("out.csv", "copy.csv"), written=2 * job.paid())
-    assert job.node("copy")["rows"]["written"] == job.paid()
+    job.expect(("out.csv", "copy.csv"), written=job.paid())
+    wait_until(lambda: job.node("copy")["rows"]["written"] == job.node("out")["rows"]["written"] == job.paid(), "the rows of both sinks")
+
+
+def counts_a_filter_once_before_filtering_branches(cluster):
+    start_cluster(cluster)
+    job = started(cluster, "split", 20_000)
+    job.restart_while_busy()
+    job.append(1000)
+    domestic = job.paid() - job.kinds["foreign"]
+    job.expect(filtered=job.kinds["free"] + domestic, written=domestic)
+    assert len(job.lines("out.csv")) == domestic + 1
+
+
+def counts_the_rows_that_nodes_on_workers_drop(cluster):
+    start_cluster(cluster)
+    for shape in "running", "flat":
+        job = started(cluster, shape, 20_000)
+        job.restart_while_busy()
+        job.append(1000)
+        job.expect(filtered=job.kinds["free"] + job.kinds["foreign"])
+        job.stop()
+    job = started(cluster, "unique", 498)
+    job.expect(filtered=497, written=1)
+
+
+def counts_the_rows_that_wait_or_end_in_joins_on_workers(cluster):
+    start_cluster(cluster)
+    job = Job(cluster, "joined")
+    job.append(10, only="good")
+    job.start()
+
+    def expect_in_join(filtered, waiting):
+        def is_counted():
+            rows = job.node("join")["rows"] or {}
+            return (rows.get("filtered"), rows.get("waiting"), job.stream()["rows"]["waiting"]) == (filtered, waiting, waiting)
+        wait_until(is_counted, "the rows of the join")
+    expect_in_join(9, 1)
+    job.stop(signal.SIGINT)
+    job.append(5, only="good")
+    job.start()
+    expect_in_join(14, 1)
 
 
 def counts_the_rows_before_a_blocked_sink(cluster):

@@ -78,8 +78,8 @@ def check_include_graph():
                     breach(path, f"{room} must not include {header}")
 
 
-def check_scheduler_sees_only_checks_locks_and_utf8():
-    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/utf8.hpp")
+def check_scheduler_sees_only_small_headers_of_the_runtime():
+    allowed = ("penstock/detail/check.hpp", "penstock/detail/mutex.hpp", "penstock/detail/row_totals.hpp", "penstock/detail/utf8.hpp")
     for path in sources("scheduler"):
         for header in includes(path):
             if room_of(header) == "runtime" and header not in allowed:
@@ -88,7 +88,7 @@ def check_scheduler_sees_only_checks_locks_and_utf8():
 
 # Headers without state that a core may include.
 PURE = ("penstock/detail/check.hpp", "penstock/detail/few.hpp", "proto/failure.hpp", "proto/limits.hpp",
-        "proto/peer_clock.hpp", "absl/strings/cord.h")
+        "proto/peer_clock.hpp", "penstock/detail/row_totals.hpp", "absl/strings/cord.h")
 
 
 def check_cores_are_pure():

@@ -11,11 +11,11 @@ import {count} from "./words.js";
 
 const kFates = [
   ["read", "Read", "Rows of all sources, including bad records"],
-  ["filtered", "Filtered", "Rows that filter(), unique() and similar nodes have dropped"],
+  ["filtered", "Filtered", "Rows that filter(), unique(), a join or a similar node has dropped without an error"],
   ["late", "Late", "Rows that came after the watermark"],
   ["failed", "Failed", "Rows that have failed after all retries"],
-  ["aggregated", "Aggregated", "Rows that windows, totals and batches have taken"],
-  ["waiting", "Waiting", "Rows in queues, on workers, or in a sink that has no confirmation yet"],
+  ["aggregated", "Aggregated", "Rows that windows, totals, batches and tables have taken"],
+  ["waiting", "Waiting", "Rows in queues, in joins, on workers, or in a sink that has no confirmation yet"],
   ["written", "Written", "Rows and results that sinks have taken, without dead letters and late rows"],
 ];
 const kCounts = [...kFates.map(([fate]) => fate), "set_aside"];
@@ -31,16 +31,15 @@ function sum_of(nodes) {
 /**
  * Functions on workers share a line, because the client sees only the result of their whole task.
  * @param {Node[]} nodes
- * @param {Rows} all
+ * @param {Rows} former
  * @returns {Line[]}
  */
-function lines_of(nodes, all) {
+function lines_of(nodes, former) {
   const remote = nodes.filter((one) => one.place === "workers" || one.role === "remote");
   const lines = nodes.filter((one) => remote.indexOf(one) <= 0).map((one) => one === remote[0] ?
     {id: one.id, name: "on the workers", rows: sum_of(remote)} : {id: one.id, name: one.name, rows: sum_of([one])});
   lines.sort((a, b) => Math.sign(a.rows.set_aside) - Math.sign(b.rows.set_aside));
-  const present = sum_of(nodes);
-  const removed = {id: "removed", name: "former nodes", rows: Object.fromEntries(kCounts.map((fate) => [fate, all[fate] - present[fate]]))};
+  const removed = {id: "removed", name: "former nodes", rows: former};
   return [...lines, removed].filter((one) => one.id === remote[0]?.id || Object.values(one.rows).some(Boolean));
 }
 
@@ -65,15 +64,18 @@ export class RowsCard {
     this.element.hidden = true;
   }
 
-  /** @param {{rows?: Rows, snapshot?: object, graph: {nodes: Node[]}}} stream */
-  update({rows, snapshot, graph}) {
+  /** @param {{rows?: Rows, former_rows?: Rows, snapshot?: object, graph: {nodes: Node[]}}} stream */
+  update({rows, former_rows = {}, snapshot, graph}) {
     this.element.hidden = !rows;
     if (!rows) return;
-    set_text(this.element.note, rows.is_partial ? "some runs or nodes were not counted" : snapshot ? "in all runs with this state" : "in this run");
+    const period = rows.is_partial ? "some runs or nodes were not counted" : snapshot ? "in all runs with this state" : "in this run";
+    const of_nodes = sum_of(graph.nodes);
+    const repeats = kFates.some(([fate]) => of_nodes[fate] > rows[fate]);
+    set_text(this.element.note, period + (repeats ? "; the totals follow the largest branch, and count each row once" : ""));
     for (const [fate, value] of this.values) {
       set_text(value, count(rows[fate]));
       value.classList.toggle("bad-text", rows[fate] > 0 && (fate === "late" || fate === "failed"));
     }
-    keep_list(this.lines, lines_of(graph.nodes, rows), (/** @type {Line} */ one) => one.id, line_item);
+    keep_list(this.lines, lines_of(graph.nodes, former_rows), (/** @type {Line} */ one) => one.id, line_item);
   }
 }

@@ -83,7 +83,18 @@ TEST_F(RunProgress, TheSummaryDoesNotCountFailedAndLateElementsAsWritten) {
   ::testing::internal::CaptureStderr();
   EXPECT_EQ(run({.progress = true}, seconds), 0);
   EXPECT_THAT(::testing::internal::GetCapturedStderr(),
-              ::testing::HasSubstr("run: 7 read, 7 written, 2 failed, 1 late in "));
+              ::testing::HasSubstr("run: 7 read, 4 written, 2 failed, 1 late in "));
+}
+
+TEST_F(RunProgress, TheSummaryCountsARowOnceThatIsLateInTwoBranches) {
+  const auto seconds = from_iterable({1, 11, 2, 12, 21, 22});
+  const auto timed = seconds.event_time([](int x) { return EventTime(x * 1s); });
+  timed.tumbling(10s).count().sink_to_vector();
+  timed.tumbling(5s).count().sink_to_vector();
+  ::testing::internal::CaptureStderr();
+  EXPECT_EQ(run({.progress = true}, seconds), 0);
+  EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+              ::testing::HasSubstr("run: 6 read, 6 written, 0 failed, 1 late in "));
 }
 
 }  // namespace

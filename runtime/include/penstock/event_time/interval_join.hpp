@@ -74,7 +74,7 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
         set_match(matches, count++, other, value).stamp = std::move(stamp);
       }
     });
-    std::get<kSide>(buffers_).add(owner, std::forward<T>(value), time, delivery.token());
+    std::get<kSide>(buffers_).add(owner, std::forward<T>(value), time, delivery.token(), count == 0);
     if (count == 0) return;
     for (std::size_t i = 0; i < count; ++i) {
       const WithStamp own(delivery, std::move(matches[i].stamp));
@@ -86,8 +86,10 @@ class IntervalJoinNode : public EventJoinNode<IntervalJoinNode<A, B, KeyA, KeyB>
 
   void close_until(EventNanos watermark, Delivery& /*delivery*/) {
     const bool is_end = watermark == kEndOfTime;
-    std::get<0>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, -this->setup_.upper));
-    std::get<1>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, this->setup_.lower));
+    std::size_t alone =
+        std::get<0>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, -this->setup_.upper));
+    alone += std::get<1>(buffers_).drop_before(is_end ? watermark : time_plus(watermark, this->setup_.lower));
+    if (alone > 0) note_dropped(*this, alone);
   }
 
   void saves(SavedState& saved) override {

@@ -37,6 +37,7 @@
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/latest.hpp"
+#include "penstock/detail/nodes/unused_values.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -58,6 +59,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   template <std::size_t kIndex, class U>
   void receive(U&& value, Delivery& delivery) {
     const Stamp before = std::get<kIndex>(latest_).set(std::forward<U>(value), delivery);
+    unused_.note_value(*this, kIndex);
     if (causes_[kIndex]) emit(delivery, Indices{});
   }
 
@@ -74,6 +76,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   }
 
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = watermark; }
+  void report(NodeReport& report) const override { unused_.report(report); }
 
   void saves(SavedState& saved) override {
     declare_no_key(saved);
@@ -81,6 +84,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
       (std::get<kIndex>(latest_).saves(saved, this->template port<kIndex>()), ...);
     }(Indices{});
     saved.numbers(watermark_);
+    unused_.saves(saved);
   }
 
  private:
@@ -93,6 +97,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   template <std::size_t... kIndex>
   void emit(Delivery& delivery, std::index_sequence<kIndex...>) {
     if (!(std::get<kIndex>(latest_).has_one(this->template port<kIndex>().deserted()) && ...)) return;
+    unused_.note_tuple();
     Stamp stamps;
     (stamps.add(std::get<kIndex>(latest_).stamp), ...);
     stamps.time = time_of_tuple(delivery.event_time(), stamps.time, watermark_);
@@ -113,6 +118,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   }
 
   std::tuple<Latest<T>...> latest_;
+  UnusedValues unused_;
   EventNanos watermark_ = kUntimed;
   std::array<bool, sizeof...(T)> causes_;
 };

@@ -37,9 +37,15 @@ class FlattenNode : public Operator<FlattenNode<T, Item>, T, Item> {
     if constexpr (std::is_lvalue_reference_v<U> && !std::ranges::range<const T>) {
       receive(T(value), delivery);  // some views change while they are iterated
     } else if constexpr (std::is_same_v<U, std::vector<std::string>>) {
+      if (value.empty()) note_dropped(*this);
       for (std::string& item : value) this->push_down(std::move(item), delivery);  // moving a short string copies it
     } else {
-      for (auto&& item : value) this->push_down(own<U>(item), delivery);
+      bool is_empty = true;  // some ranges can be read only once
+      for (auto&& item : value) {
+        is_empty = false;
+        this->push_down(own<U>(item), delivery);
+      }
+      if (is_empty) note_dropped(*this);
     }
   }
 

@@ -81,6 +81,7 @@ class KeyedStepNode
     } else {
       step(value, now, context);
       if (context.forgets()) forget(key);
+      if (context.emitted().empty()) note_dropped(*this);
       for (auto&& result : context.emitted()) this->push_down(std::move(result), delivery);
     }
   }

@@ -61,7 +61,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
 
   template <std::size_t kIndex, class U>
   void receive(U&& value, Delivery& delivery) {
-    if (over_) return;
+    if (over_) return note_dropped(*this);
     if (completes<kIndex>(Indices{})) return emit<kIndex>(std::forward<U>(value), delivery, Indices{});
     std::get<kIndex>(sides_).push(std::forward<U>(value), delivery, options_.maxsize, *this, wait_);
     detail::note_waiting(*this, sides_);
@@ -181,7 +181,7 @@ class ZipNode : public Join<ZipNode<Parts...>, std::tuple<PartValueOf<Parts>...>
   void end_if_over(Delivery& delivery) {
     if (!any_over(Indices{}) || std::exchange(over_, true)) return;
     this->end_down(delivery);
-    detail::apply([](auto&... sides) { (sides.drop(), ...); }, sides_);
+    detail::apply([&](auto&... sides) { (sides.drop(*this), ...); }, sides_);
     detail::note_waiting(*this, sides_);
   }
 

@@ -35,6 +35,7 @@
 #include "penstock/detail/nodes/join.hpp"
 #include "penstock/detail/nodes/latest.hpp"
 #include "penstock/detail/nodes/side.hpp"
+#include "penstock/detail/nodes/unused_values.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/nodes/options.hpp"
 
@@ -51,7 +52,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
 
   template <std::size_t kIndex, class U>
   void receive(U&& value, Delivery& delivery) {
-    if (over_) return;
+    if (over_) return note_dropped(*this);
     if constexpr (kIndex == 0) {
       if (all_have_one() && lossless_.empty()) {
         return emit(std::forward<U>(value), delivery.stamp(), delivery);
@@ -60,6 +61,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
       note_waiting();
     } else {
       const Stamp before = std::get<kIndex - 1>(latest_).set(std::forward<U>(value), delivery);
+      unused_.note_value(*this, kIndex);
       if (all_have_one()) emit_waiting(delivery);
     }
   }
@@ -89,6 +91,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     return {.why = lossless_.any_waits(options_.maxsize) ? "waits for a first element of its other inputs" : nullptr};
   }
   EventNanos on_watermark(EventNanos watermark, Delivery&) override { return watermark_ = lossless_.limit(watermark); }
+  void report(NodeReport& report) const override { unused_.report(report); }
 
   bool refuse_vain_waits() override {
     const bool any = lossless_.refuse_waiting(options_.maxsize, *this);
@@ -103,6 +106,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
       (std::get<kOther>(latest_).saves(saved, this->template port<kOther + 1>()), ...);
     }(std::index_sequence_for<Others...>{});
     saved.numbers(watermark_);
+    unused_.saves(saved);
     if (saved.is_loading()) note_waiting();
   }
 
@@ -156,6 +160,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
 
   template <class U>
   void emit(U&& value, const Stamp& stamp, Delivery& delivery) {
+    unused_.note_tuple();
     detail::apply(
         [&](const auto&... latest) {
           Stamp stamps = stamp;
@@ -174,7 +179,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
     if (std::exchange(over_, true)) return;
     if (!lossless_.empty()) warn_of_unpaired(*this);
     this->end_down(delivery);
-    lossless_.drop();
+    lossless_.drop(*this);
     note_waiting();
   }
 
@@ -182,6 +187,7 @@ class ZipLatestNode : public Join<ZipLatestNode<T, Others...>, std::tuple<T, Oth
   Side<T> lossless_;
   JoinWait wait_;
   std::tuple<Latest<Others>...> latest_;
+  UnusedValues unused_;
   EventNanos watermark_ = kUntimed;
   bool emitting_ = false;
   bool over_ = false;

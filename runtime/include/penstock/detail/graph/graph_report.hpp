@@ -97,6 +97,7 @@ struct NodeReport {
   std::uint64_t part_of = 0;          // the id of the node that shows it; 0: it is shown itself
   std::string title = {};             // replaces its name in the drawing
   RowCounts rows = {};                // a node sets only those that its meter cannot tell
+  bool takes_results = false;         // of tasks, so it counts the rows that the filters before it have dropped
 };
 
 // The copies of a program that share a state, as their database sees them.

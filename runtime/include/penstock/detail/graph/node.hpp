@@ -235,6 +235,8 @@ void destroy(NodeBase& node);
 
 // For the dashboard: so many of the elements that a sink has taken have not arrived yet, or wait in another node.
 void note_unwritten(const NodeBase& sink, std::size_t elements);
+// For the dashboard: so many elements end in the node without a result or an error. Nodes with the fact `filters` need not call it.
+[[gnu::cold]] void note_dropped(const NodeBase& node, std::size_t elements = 1) noexcept;
 // For the dashboard: the next error of the node belongs to none of the elements that it has taken.
 void note_rowless_error(const NodeBase& node);
 

@@ -50,6 +50,7 @@ class NodeMeter {
     std::uint64_t in_blocks = 0;  // elements for which a worker has done the node's work
     std::uint64_t unwritten = 0;  // see note_unwritten()
     std::uint64_t rowless = 0;    // the part of `failed` that belongs to no element
+    std::uint64_t dropped = 0;    // see note_dropped()
   };
 
   explicit NodeMeter(bool began_late = false) : began_late_(began_late) {}
@@ -64,6 +65,7 @@ class NodeMeter {
   void failed(const std::exception_ptr& error, std::string origin = {});
   bool has_failed() const { return failed_ > 0; }
   void add_rowless() { add(rowless_, 1); }
+  void add_dropped(std::uint64_t elements) { dropped_.fetch_add(elements, std::memory_order_relaxed); }
   // Whether its node is a source that had emitted elements before it was watched.
   bool began_late() const { return began_late_; }
 
@@ -107,6 +109,7 @@ class NodeMeter {
   std::atomic<std::uint64_t> in_blocks_{0};
   std::atomic<std::uint64_t> unwritten_{0};
   std::atomic<std::uint64_t> rowless_{0};
+  std::atomic<std::uint64_t> dropped_{0};
   std::array<std::atomic<std::uint64_t>, kBuckets> run_times_{};
   std::atomic<std::uint64_t> shortest_ns_{UINT64_MAX};
   std::atomic<std::uint64_t> longest_ns_{0};

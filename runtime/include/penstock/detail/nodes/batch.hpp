@@ -68,7 +68,7 @@ class DistinctElements {
   bool add(NodeBase& node, U&& value, Delivery& delivery) {
     bool added = false;
     call_key(node, delivery, key_, std::as_const(value),
-             [&](const K& key) { added = add_with(key, std::forward<U>(value), delivery.token()); });
+             [&](const K& key) { added = add_with(key, std::forward<U>(value), delivery.token(), &node); });
     if (added) tokens_.add({}, delivery.event_time());
     return added;
   }
@@ -98,7 +98,7 @@ class DistinctElements {
     }
     for (; saved.is_loading() && count > 0; --count) {
       T value = elements.read();
-      add_with(K(detail::invoke(key_, std::as_const(value))), std::move(value), {});
+      add_with(K(detail::invoke(key_, std::as_const(value))), std::move(value), {}, nullptr);
     }
     tokens_.saves(saved);
   }
@@ -107,9 +107,11 @@ class DistinctElements {
   using Item = ElementWithToken<T>;
   using Items = std::list<Item>;
 
+  // `counter` counts the element that a duplicate drops or replaces.
   template <class U>
-  bool add_with(const K& key, U&& value, const Token& token) {
+  bool add_with(const K& key, U&& value, const Token& token, const NodeBase* counter) {
     const auto known = by_key_.find(key);
+    if (known != by_key_.end() && counter != nullptr) note_dropped(*counter);
     if (known != by_key_.end() && keep_ == Keep::kFirst) return false;
     Items replaced;  // destroyed last
     Items added;

@@ -99,6 +99,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
   }
   void on_restored(Delivery& delivery) override {
     load_.watch_sources();
+    note_unwritten(*this, waiting_.size());
     if (waiting_.size() > 0) release(delivery);
   }
 

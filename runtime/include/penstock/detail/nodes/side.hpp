@@ -63,7 +63,8 @@ class Side {
   }
 
   // The elements will never get partners. They are not at fault, so a source that commits must emit them again.
-  void drop() {
+  void drop(const NodeBase& join) {
+    note_dropped(join, items_.size());
     for (const Item& item : std::exchange(items_, {})) item.stamp.token.mark_not_done();
   }
 
@@ -119,7 +120,7 @@ class Side<Literal<V>> {
   V front() const { return value_; }
   Stamp take_stamp() { return {}; }
   Delivery pop(std::size_t) { return {}; }
-  void drop() {}
+  void drop(const NodeBase& /*join*/) {}
   bool any_waits(std::size_t) const { return false; }
   EventNanos limit(EventNanos watermark) const { return watermark; }
   bool refuse_waiting(std::size_t, NodeBase&) { return false; }

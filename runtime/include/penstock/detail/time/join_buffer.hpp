@@ -26,6 +26,9 @@ struct JoinChain {
 template <class K>
 using JoinKeys = KeyMap<K, std::array<JoinChain, 2>>;
 
+// Saves or loads the last part of an element's row. The row of an element that has had a partner lacks it.
+bool saves_lack_of_partner(SavedState& saved, bool is_alone);
+
 template <class K, class T>
 class JoinBuffer {
  public:
@@ -35,8 +38,8 @@ class JoinBuffer {
 
   std::size_t size() const { return by_time_.size(); }
 
-  void add(Owner& owner, T&& value, EventNanos time, const Token& token) {
-    const SlabId id = items_.emplace(rows_, time, &owner, kNoSlabId, token, std::move(value));
+  void add(Owner& owner, T&& value, EventNanos time, const Token& token, bool is_alone) {
+    const SlabId id = items_.emplace(rows_, time, &owner, kNoSlabId, is_alone, token, std::move(value));
     try {
       by_time_.insert({time, id});
       link(owner.second[side_], {time, id});
@@ -47,23 +50,32 @@ class JoinBuffer {
     }
   }
 
-  // Calls visit(value, stamp) for the times from `first` to `last`.
+  // Calls visit(value, stamp) for the times from `first` to `last`. These elements have had a partner from now on.
   template <class Visit>
-  void each(const Owner& owner, EventNanos first, EventNanos last, Visit visit) const {
+  void each(const Owner& owner, EventNanos first, EventNanos last, Visit visit) {
     const JoinChain& chain = owner.second[side_];
-    const auto goes_on = [&](const Item& item) {
+    const auto goes_on = [&](Row& row) {
+      const Item& item = *row;
       if (item.time > last) return false;
-      if (item.time >= first) visit(item.value, Stamp(item.token, item.time));
+      if (item.time < first) return true;
+      visit(item.value, Stamp(item.token, item.time));
+      if (item.is_alone) row.change().is_alone = false;
       return true;
     };
-    for (SlabId id = chain.first; id != kNoSlabId && goes_on(*items_[id]);) id = items_[id]->next;
+    for (SlabId id = chain.first; id != kNoSlabId && goes_on(items_[id]);) id = items_[id]->next;
     if (!chain.many) return;
     chain.many->each_from([first](const TimedId& entry) { return entry.time < first; },
-                          [&](const TimedId& entry) { return goes_on(*items_[entry.id]); });
+                          [&](const TimedId& entry) { return goes_on(items_[entry.id]); });
   }
 
-  void drop_before(EventNanos time) {
-    while (!by_time_.empty() && by_time_.front().time < time) drop_oldest();
+  // Returns how many of these elements have had no partner.
+  std::size_t drop_before(EventNanos time) {
+    std::size_t alone = 0;
+    while (!by_time_.empty() && by_time_.front().time < time) {
+      alone += items_[by_time_.front().id]->is_alone ? 1 : 0;
+      drop_oldest();
+    }
+    return alone;
   }
 
   void saves(SavedState& saved, const SavedValues<K>& keys) {
@@ -72,13 +84,15 @@ class JoinBuffer {
       keys.write(item.owner->first);
       values.write(item.value);
       saved.numbers(item.time);
+      saves_lack_of_partner(saved, item.is_alone);
     };
     rows_.saves(saved, size(), write, [&] {
       K key = keys.read();
       if (saved.is_foreign_row()) return;
       Owner& owner = *keys_.try_emplace(std::move(key)).first;
       T value = values.read();
-      add(owner, std::move(value), static_cast<EventNanos>(saved.number(0)), {});
+      const auto time = static_cast<EventNanos>(saved.number(0));
+      add(owner, std::move(value), time, {}, saves_lack_of_partner(saved, false));
     });
   }
 
@@ -87,6 +101,7 @@ class JoinBuffer {
     EventNanos time;
     Owner* owner;
     mutable SlabId next;  // in its chain; it is not saved
+    bool is_alone;        // it has had no partner
     Token token;
     T value;
   };

@@ -93,14 +93,21 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
 
  protected:
   void saves_watermark(SavedState& saved) { figures_.saves(saved); }
-  void saves_losses(SavedState& saved) { figures_.saves_losses(saved, {&late_.front(), &late_.back()}); }
+  void saves_losses(SavedState& saved) {
+    figures_.saves_losses(saved, {&late_.front(), &late_.back()});
+    if (saved.is_loading()) note_waiting();
+  }
 
   const JoinSetup setup_;
 
  private:
-  void look_for_stall(std::optional<std::size_t> side_of_element = {}) {
+  void note_waiting() const {
     const auto& self = static_cast<const Derived&>(*this);
     note_unwritten(*this, self.template stored<0>() + (setup_.right_is_table ? 0 : self.template stored<1>()));
+  }
+  void look_for_stall(std::optional<std::size_t> side_of_element = {}) {
+    const auto& self = static_cast<const Derived&>(*this);
+    note_waiting();
     watch_.look({self.template stored<0>(), self.template stored<1>()}, side_of_element);
   }
 

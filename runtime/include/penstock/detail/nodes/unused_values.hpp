@@ -1,0 +1,33 @@
+// Knows which of the latest values of a join have not been in any tuple, so that the dashboard can count them.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "penstock/detail/graph/node.hpp"
+
+namespace penstock::detail {
+
+// Any thread may call report().
+class UnusedValues {
+ public:
+  // Call it when the input has a new value. The one before counts as dropped, unless a tuple has used it.
+  void note_value(const NodeBase& join, std::size_t input) {
+    const std::uint64_t own = std::uint64_t{1} << input % 64;
+    const std::uint64_t before = inputs_.load(std::memory_order_relaxed);
+    if ((before & own) != 0) note_dropped(join);
+    inputs_.store(before | own, std::memory_order_relaxed);
+  }
+  void note_tuple() { inputs_.store(0, std::memory_order_relaxed); }
+
+  // Reports the unused values as waiting.
+  void report(NodeReport& report) const;
+  // It must be the last part of the node's state, because it saves nothing if all values were used.
+  void saves(SavedState& saved);
+
+ private:
+  std::atomic<std::uint64_t> inputs_{0};  // one bit for each
+};
+
+}  // namespace penstock::detail

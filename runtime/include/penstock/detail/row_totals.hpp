@@ -1,0 +1,128 @@
+// Adds up a count of the nodes of a graph, so that a row that takes several branches counts once.
+//
+// The counts do not tell which rows they mean, so the total follows the branch with the largest count. The scheduler and the
+// summary of run() share this header.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace penstock::detail {
+
+class RowTotals {
+ public:
+  struct Node {
+    std::uint64_t id = 0;
+    bool has_read = false;   // rows enter the graph here, even if the node has an input
+    bool is_window = false;  // its results are new rows
+  };
+  using Edge = std::pair<std::uint64_t, std::uint64_t>;
+  using Counts = std::span<const std::uint64_t>;  // one for each node
+
+  // It ignores edges with unknown ids, and those that close a cycle.
+  RowTotals(const std::vector<Node>& nodes, const std::vector<Edge>& edges) {
+    std::unordered_map<std::uint64_t, std::size_t> indices;
+    for (const Node& node : nodes) {
+      indices.emplace(node.id, steps_.size());
+      steps_.push_back({node});
+    }
+    for (const auto& [from, to] : edges) {
+      if (!indices.contains(from) || !indices.contains(to)) continue;
+      steps_[indices[from]].next.push_back(indices[to]);
+      steps_[indices[to]].has_input = true;
+      has_branches_ = has_branches_ || steps_[indices[from]].next.size() > 1;
+    }
+    // A cycle must be opened at the edge that leads back, so the search begins where the rows do.
+    for (const bool at_source : {true, false}) {
+      for (std::size_t i = 0; i < steps_.size(); ++i) {
+        if (steps_[i].is_source() == at_source) sort_from(i);
+      }
+    }
+  }
+
+  // Counts the rows of the sources up to their first window.
+  std::uint64_t of_input(Counts counts) const { return along_largest_branches(counts, false); }
+  // Also counts the results of each window.
+  std::uint64_t with_results(Counts counts) const { return along_largest_branches(counts, true); }
+
+  // Branches that meet again can still repeat a row, so this limits a total to the rows read. With `may_add_rows`, the counts
+  // of a single path may exceed those.
+  std::uint64_t limited(std::uint64_t total, Counts counts, std::uint64_t read, bool may_add_rows) const {
+    if (!has_branches_) return total;
+    if (may_add_rows) {
+      for (const std::uint64_t path : largest_paths(counts, true)) read = std::max(read, path);
+    }
+    return std::min(total, read);
+  }
+
+ private:
+  struct Step {
+    bool is_source() const { return node.has_read || !has_input; }
+
+    Node node;
+    std::vector<std::size_t> next = {};
+    bool has_input = false;
+    bool is_seen = false;
+    bool is_sorted = false;
+  };
+
+  // The graph may come from another process, so the search must not depend on the size of the stack.
+  void sort_from(std::size_t first) {
+    if (std::exchange(steps_[first].is_seen, true)) return;
+    std::vector<std::pair<std::size_t, std::size_t>> path{{first, 0}};  // with the number of edges that were followed
+    while (!path.empty()) {
+      const auto [index, followed] = path.back();
+      Step& step = steps_[index];
+      if (followed < step.next.size()) {
+        ++path.back().second;
+        if (!std::exchange(steps_[step.next[followed]].is_seen, true)) path.emplace_back(step.next[followed], 0);
+        continue;
+      }
+      std::erase_if(step.next, [this](std::size_t next) { return !steps_[next].is_sorted; });
+      step.is_sorted = true;
+      last_first_.push_back(index);
+      path.pop_back();
+    }
+  }
+
+  static std::size_t largest_branch(const Step& step, Counts paths) {
+    return std::ranges::max(step.next, {}, [paths](std::size_t next) { return paths[next]; });
+  }
+
+  // Returns the largest sum of a path that begins at each node.
+  std::vector<std::uint64_t> largest_paths(Counts counts, bool through_windows) const {
+    std::vector<std::uint64_t> paths(counts.begin(), counts.end());
+    for (const std::size_t index : last_first_) {
+      const Step& step = steps_[index];
+      if (!step.next.empty() && (through_windows || !step.node.is_window))
+        paths[index] += paths[largest_branch(step, paths)];
+    }
+    return paths;
+  }
+
+  std::uint64_t along_largest_branches(Counts counts, bool has_results) const {
+    const std::vector<std::uint64_t> paths = largest_paths(counts, false);
+    std::vector<bool> is_reached(steps_.size());
+    std::uint64_t total = 0;
+    for (std::size_t i = last_first_.size(); i-- > 0;) {
+      const std::size_t index = last_first_[i];
+      const Step& step = steps_[index];
+      const bool is_counted = is_reached[index] || step.is_source();
+      if (is_counted) total += counts[index];
+      if (!step.next.empty() && (step.node.is_window ? has_results : is_counted))
+        is_reached[largest_branch(step, paths)] = true;
+    }
+    return total;
+  }
+
+  std::vector<Step> steps_;
+  std::vector<std::size_t> last_first_;  // each node comes before its inputs
+  bool has_branches_ = false;
+};
+
+}  // namespace penstock::detail
