@@ -59,6 +59,7 @@ void wait_for_door(const Payment& payment) {
 
 void build(const std::string& shape, const Payments& scattered, const penstock::ErrorPolicy& aside) {
   const auto paid = scattered.filter(is_paid).named("is_paid");
+  const auto write = [](const Payments& rows) { rows.gather().pipe(penstock::to_csv("out.csv")).named("out"); };
   if (shape == "income") {
     paid.map(in_euros)
         .named("in_euros")
@@ -74,14 +75,17 @@ void build(const std::string& shape, const Payments& scattered, const penstock::
     paid.gather().pipe(penstock::to_csv("out.csv")).named("out");
     paid.gather().pipe(penstock::to_csv("copy.csv")).named("copy");
   } else if (shape == "split") {
-    paid.filter(is_domestic).gather().pipe(penstock::to_csv("out.csv")).named("out");
+    write(paid.filter(is_domestic));
     paid.filter(is_foreign).gather().pipe(penstock::to_csv("copy.csv")).named("copy");
   } else if (shape == "running") {
-    paid.accumulate(newer, Payment()).filter(is_domestic).gather().pipe(penstock::to_csv("out.csv")).named("out");
+    write(paid.accumulate(newer, Payment()).named("last").filter(is_domestic));
+  } else if (shape == "running_by_key") {
+    const auto last = paid.keyed_accumulate(&Payment::currency, newer, Payment()).named("last");
+    write(last.map([](const auto& keyed) { return keyed.second; }).filter(is_domestic));
   } else if (shape == "flat") {
-    paid.map(if_domestic).flatten().gather().pipe(penstock::to_csv("out.csv")).named("out");
+    write(paid.map(if_domestic).flatten());
   } else if (shape == "unique") {
-    paid.unique(&Payment::currency).named("once").latest().gather().pipe(penstock::to_csv("out.csv")).named("out");
+    write(paid.unique(&Payment::currency).named("once").latest().named("newest"));
   } else if (shape == "joined") {
     paid.combine_latest(scattered.filter(is_foreign)).named("join").gather().sink([](const auto&) {}).named("out");
   } else if (shape == "keyed") {

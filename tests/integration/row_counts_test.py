@@ -92,7 +92,7 @@ class Job:
         while True:
             files = {"set_aside": len(self.lines("bad.jsonl"))}
             if outputs:
-                files["written"] = sum(len(self.lines(name)[1:]) for name in outputs)
+                files["written"] = max(len(self.lines(name)[1:]) for name in outputs)
             expected = {**dict.fromkeys(FATES, 0), "is_partial": False, "read": self.kinds.total(), "filtered": self.kinds["free"],
                         "failed": self.kinds["broken"], **files, **counts}
             rows = self.stream()["rows"]
@@ -146,7 +146,8 @@ def counts_encoded_rows_of_two_branches_across_kills(cluster):
     wait_until(gathers_have_rates, "the rate of single elements after blocks")
     job.restart_while_busy()
     job.expect(("out.csv", "copy.csv"), written=job.paid())
-    wait_until(lambda: job.node("copy")["rows"]["written"] == job.node("out")["rows"]["written"] == job.paid(), "the rows of both sinks")
+    for sink in "out", "copy":
+        wait_until(lambda sink=sink: job.node(sink)["rows"]["written"] == len(job.lines(f"{sink}.csv")) - 1 == job.paid(), f"the rows of {sink}")
 
 
 def counts_a_filter_once_before_filtering_branches(cluster):
@@ -161,7 +162,7 @@ def counts_a_filter_once_before_filtering_branches(cluster):
 
 def counts_the_rows_that_nodes_on_workers_drop(cluster):
     start_cluster(cluster)
-    for shape in "running", "flat":
+    for shape in "running", "running_by_key", "flat":
         job = started(cluster, shape, 20_000)
         job.restart_while_busy()
         job.append(1000)
