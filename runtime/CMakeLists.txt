@@ -130,6 +130,7 @@ penstock_public_library(penstock_runtime
   sources/folder/file_reader.cpp
   sources/folder/file_version.cpp
   sources/folder/folder_input.cpp
+  sources/folder/settling_files.cpp
   sources/folder/skipped_files.cpp
   sources/followed_file.cpp
   sources/from_iterable.cpp

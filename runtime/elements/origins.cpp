@@ -10,7 +10,7 @@ namespace penstock {
 std::string ElementOrigin::text() const {
   if (!topic.empty())
     return "topic " + topic + ", partition " + std::to_string(partition) + ", offset " + std::to_string(offset);
-  if (file.empty()) return "";
+  if (file.empty() || (line == 0 && row == 0)) return file;
   return file + (row > 0 ? ", row " + std::to_string(row) : ", line " + std::to_string(line));
 }
 
@@ -55,6 +55,9 @@ void OriginMaker::reserve(const std::string& name, Unit unit, std::uint64_t firs
   end_ = first + needed * kPositionsOfSpan;
   renews_at_ = next_span + kMostOriginSpans / 2;
 }
+
+// Lines are counted from 1, so the line 0 is free to mean the file itself.
+OriginId origin_of_file(const std::string& path) { return OriginMaker().make(path, OriginMaker::Unit::kLine, 0); }
 
 ElementOrigin find_origin(OriginId id) {
   const std::deque<OriginSpan>& spans = origin_spans();

@@ -14,7 +14,8 @@
 namespace penstock::detail {
 
 inline constexpr std::uint64_t kPositionsOfSpan = std::uint64_t{1} << 16U;
-inline constexpr std::uint64_t kMostOriginSpans = 16'384;
+// Each path of filenames() takes a span, so there must be more spans than scatter() has elements in flight by default.
+inline constexpr std::uint64_t kMostOriginSpans = 32'768;
 // It stays unknown if a number below kPositionsOfSpan is added.
 inline constexpr OriginId kUnknownOrigin = kOriginBit;
 
@@ -41,6 +42,9 @@ class OriginMaker {
   std::uint64_t end_ = 0;
   std::uint64_t renews_at_ = 0;  // busier sources would otherwise push its span out
 };
+
+// Returns the origin of an element that stands for a whole file. It takes one span. Thread-safe.
+OriginId origin_of_file(const std::string& path);
 
 // Returns both for Stamp::partition, or only the partition if its id does not fit.
 inline OriginId with_partition(OriginId origin, std::uint64_t partition) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "penstock/sources/from_coroutine.hpp"
+#include "runtime/elements/origins.hpp"
 #include "runtime/graph/node_files.hpp"
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/names/name_finder.hpp"
@@ -19,9 +20,15 @@ namespace {
 // State that survives stop(). The finder is made at the first start(), because it takes an inotify instance.
 struct NamesFound {
   NamesFound(std::string chosen, const FilenamesOptions& options)
-      : pattern(std::move(chosen)), poll_interval(options.poll_interval), disposal{options.remove, options.move_to} {}
+      : pattern(std::move(chosen)),
+        poll_interval(options.poll_interval),
+        disposal{options.remove, options.move_to},
+        settle_time(options.settle_time),
+        watches(options.watch) {}
 
-  detail::NameFinder& need_finder() { return finder ? *finder : finder.emplace(pattern, disposal); }
+  detail::NameFinder& need_finder() {
+    return finder ? *finder : finder.emplace(pattern, detail::NameFinder::Options{disposal, settle_time, watches});
+  }
 
   void saves(SavedState& saved) {
     if (saved.work().is_describing()) describe(saved.work());
@@ -44,6 +51,8 @@ struct NamesFound {
   const std::string pattern;
   const Duration poll_interval;
   const detail::Disposal disposal;
+  const std::optional<Duration> settle_time;
+  const bool watches;
   std::atomic<bool> is_persisted{false};
   std::optional<detail::NameFinder> finder;
 };
@@ -51,16 +60,24 @@ struct NamesFound {
 asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<NamesFound> names) {
   auto& finder = names->need_finder();
   detail::ChangeWait changes(out.loop(), finder.watch());
+  const auto show_progress = [&](std::size_t in_hand) {
+    if (!names->watches) out.set_progress(finder.listed() - finder.waiting() - in_hand, finder.listed());
+  };
+  // The source has caught up when it has emitted the files of this time. In a steady flow, some newer file is always settling.
+  std::optional<TimePoint> behind_since;
   for (;;) {
     // A file counts as emitted from next() on, so emit() must not throw before it has sent the element.
     const auto state = co_await asio::this_coro::cancellation_state;
     if (state.cancelled() != asio::cancellation_type::none) throw std::system_error(asio::error::operation_aborted);
-    finder.look();
+    finder.look(*out.loop());
+    if (!behind_since) behind_since = finder.looked_at();
     while (auto path = finder.next()) {
       if (const auto refusal = detail::refusal_of_link(out.node(), *path)) {
         finder.note_failure();
         throw Error(*refusal);
       }
+      show_progress(1);
+      out.node().set_partition(detail::origin_of_file(*path));
       std::exception_ptr stopped;
       try {
         co_await out.emit(std::move(*path));
@@ -71,8 +88,18 @@ asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<N
       if (out.failure() || !out.node().has_delivered()) finder.note_failure();
       if (stopped) std::rethrow_exception(stopped);
     }
-    out.set_caught_up(true);
-    co_await changes.wait(names->poll_interval);
+    show_progress(0);
+    if (!names->watches && finder.waiting() == 0) co_return;
+    if (names->watches && !finder.expects_file_from(*behind_since)) {
+      behind_since.reset();
+      out.set_caught_up(true);
+    }
+    // With a settle time, each write to a file would end the wait for changes.
+    if (names->settle_time) {
+      co_await detail::wait_for(out.loop(), names->poll_interval);
+    } else {
+      co_await changes.wait(names->poll_interval);
+    }
     out.set_caught_up(false);
   }
 }
@@ -82,6 +109,7 @@ asio::awaitable<void> emit_filenames(Emitter<std::string> out, std::shared_ptr<N
 Source<std::string> filenames(const std::string& pattern, FilenamesOptions options) {
   options.poll_interval.positive("filenames(): poll_interval");
   options.max_names.at_least(1, "filenames(): max_names");
+  if (options.settle_time) options.settle_time->not_negative("filenames(): settle_time");
   if (pattern.empty()) throw Error("filenames(): the pattern is empty: name a folder, or a path with * and ?");
   if (pattern.find("**") != std::string::npos) {
     throw Error("filenames(): ** is not supported: * matches any name in one folder, as in \"/data/*/*.csv\"");
@@ -96,9 +124,10 @@ Source<std::string> filenames(const std::string& pattern, FilenamesOptions optio
                                                    return emit_filenames(out, names);
                                                  },
                                                  {.loop = loop,
+                                                  .finite = !options.watch,
                                                   .on_start = [names] { names->check_start(); },
                                                   .saves = [names](SavedState& saved) { names->saves(saved); },
-                                                  .lists_input = true});
+                                                  .lists_input = options.watch});
   const auto finds = [pattern](const std::string& path) { return detail::FilePattern::of_names(pattern).finds(path); };
   declare_input(*source.pin(), {"filenames('" + pattern + "')", finds});
   return source;

@@ -95,6 +95,26 @@ TEST_F(Origins, PassQueuesAndWorkers) {
   EXPECT_EQ(bad_lines(from_textfile(compressed(path))), (Lines{path + ".gz, line 2", path + ".gz, line 5"}));
 }
 
+TEST_F(Origins, NameTheFileOfAPathAlsoOnWorkers) {
+  std::filesystem::create_directory(folder / "images");
+  for (const char* name : {"a", "bad", "c"}) std::ofstream(folder / "images" / name) << name;
+  const auto refuse_bad_file = [](const std::string& path) {
+    std::string line;
+    std::ifstream(path) >> line;
+    refuse_bad_line(line);
+    return line;
+  };
+  const auto paths = filenames(folder / "images", {.watch = false});
+  paths.map(refuse_bad_file).on_error(noting());
+  paths.scatter(client).map(refuse_bad_file).gather().on_error(dead_letter_file(folder / "bad.jsonl"));
+  EXPECT_EQ(run(paths), 0);
+  const std::string bad = folder / "images" / "bad";
+  EXPECT_EQ(origins, Lines{bad});
+  std::string letter;
+  std::getline(std::ifstream(folder / "bad.jsonl"), letter);
+  EXPECT_NE(letter.find(R"("file":")" + bad + R"(","element":)"), std::string::npos) << letter;
+}
+
 TEST_F(Origins, AreUnknownAfterNodesThatCombineOrReorderElements) {
   const std::string path = write("bad\na\n");
   const auto after = [&](Text (*through)(const Text&)) { return bad_lines(from_textfile(path), through); };

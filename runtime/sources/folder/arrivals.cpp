@@ -24,7 +24,9 @@ Arrivals::Arrivals(const FileSetup& setup, const FilePattern& pattern, Shard sha
       ledger_(ledger),
       loop_(loop),
       now_(loop.now()),
-      watch_(setup.watch ? std::make_unique<ChangeWatch>() : nullptr) {
+      watch_(setup.watch ? std::make_unique<ChangeWatch>() : nullptr),
+      settling_({setup.kind, setup.settle_time, [this](const auto& file) { return looks_unfinished(file); }}, pattern,
+                loop) {
   if (pattern.is_one_file()) FollowedFile::open(setup.path, false);  // for its error
   if (!pattern.is_one_file()) skipped_.check_above();
   SeenFiles seen;
@@ -66,12 +68,13 @@ std::vector<std::string> Arrivals::list(SeenFiles& seen) {
   may_list_ = now_ + pause;
   must_list_ = now_ + (is_local_ && is_watched_ ? std::min<Duration>(pause, std::chrono::hours{1}) * kTrust : pause);
   lacks_folders_ = false;
+  settling_.set_is_local(is_local_);
   for (const std::string& name : listed_) {
     if (is_own(name)) seen[name] = version_at(pattern_.path_of(name));
   }
   if (shard_.count > 1) warn_of_links_in_other_shards(seen);
   ledger_.add_known(seen);
-  std::erase_if(unclosed_, [&](const std::string& name) { return !seen.contains(name); });
+  settling_.forget_writers([&](const std::string& name) { return !seen.contains(name); });
   return std::exchange(listed_, {});
 }
 
@@ -112,7 +115,7 @@ void Arrivals::note_listing(const FileLister::Listing& listing) {
 // Returns false if no file has changed.
 bool Arrivals::add_changes(SeenFiles& seen) {
   for (const FolderChange& change : watch_->take()) {
-    if (change.kind == FolderChange::Kind::kOverflow) unclosed_.clear();
+    if (change.kind == FolderChange::Kind::kOverflow) settling_.forget_writers();
     if (lister_.apply(change)) lacks_folders_ = true;
   }
   for (const std::string& name : changed_) seen[name] = version_at(pattern_.path_of(name));
@@ -122,8 +125,7 @@ bool Arrivals::add_changes(SeenFiles& seen) {
 void Arrivals::note_change(const std::string& folder, const std::string& entry, FolderChange::Kind kind) {
   const std::string name = folder + entry;
   if (!is_own(name)) return;
-  unclosed_.erase(name);
-  if (kind == FolderChange::Kind::kWritten) unclosed_.insert(name);
+  settling_.note_change(name, kind);
   changed_.insert(name);
 }
 
@@ -151,20 +153,22 @@ void Arrivals::note_all(SeenFiles& seen) {
   }
   ledger_.follow(seen);
   for (const auto& [name, version] : seen) note(name, version);
-  promote();
+  settling_.promote(now_, [this](const std::string& name, const FileStamp& version) {
+    if (version.size > 0) add_ready(name, version);
+    return true;
+  });
   if (!lacks_folders_) looked_at_ = now_;
 }
 
 std::vector<std::string> Arrivals::pending() const {
   std::vector<std::string> names(taken_.begin(), taken_.end());
   for (const auto& [name, version] : ready_) names.push_back(name);
-  for (const auto& [name, file] : settling_) names.push_back(name);
+  settling_.for_each([&](const std::string& name) { names.push_back(name); });
   return names;
 }
 
 bool Arrivals::is_pending(const std::string& name) const {
-  const auto settling = settling_.find(name);
-  return settling != settling_.end() ? !settling->second.has_warned : ready_.contains(name) || taken_.contains(name);
+  return settling_.contains(name) ? !settling_.has_stalled(name) : ready_.contains(name) || taken_.contains(name);
 }
 
 void Arrivals::note(const std::string& name, const std::optional<FileStamp>& version) {
@@ -185,68 +189,11 @@ void Arrivals::note(const std::string& name, const std::optional<FileStamp>& ver
   }
   if (known != nullptr && known->stage == FileLedger::Stage::kBegun) begun_ = name;
   if (!watch_ || is_unchanged) return add_ready(name, *version);
-  const auto [file, is_new] = settling_.try_emplace(name, Settling{.seen = now_});
-  if (is_new || file->second.version != *version) set_version(file->second, *version);
-}
-
-// The time of a file on a server is from another clock.
-void Arrivals::set_version(Settling& file, const FileStamp& version) const {
-  const bool is_first = std::exchange(file.version, version) == FileStamp();
-  file.changed = loop_.now();
-  file.looks_unfinished = false;
-  if (!is_first || !is_local_ || loop_.has_virtual_time() || version.modified < 0) return;
-  file.changed -= std::max<Duration>(
-      std::chrono::system_clock::now().time_since_epoch() - std::chrono::nanoseconds(version.modified),
-      Duration::zero());
+  settling_.note(name, *version, now_);
 }
 
 void Arrivals::add_ready(const std::string& name, const FileStamp& version) {
   if (ready_.emplace(name, version).second) ready_bytes_ += version.size;
-}
-
-// A file waits only for those that were there when it came. So a steady flow of new files holds none back for long.
-void Arrivals::promote() {
-  TimePoint held_from = TimePoint::max();
-  for (auto next = settling_.begin(); next != settling_.end();) {
-    const auto at = next++;
-    Settling& file = at->second;
-    if (file.seen >= held_from) continue;
-    if (is_complete(at->first, file)) {
-      if (file.version.size > 0) add_ready(at->first, file.version);
-      settling_.erase(at);
-    } else if ((now_ - file.seen) / kPatience <= setup_.settle_time) {
-      held_from = file.seen;
-    }
-  }
-  expects_more_ = held_from != TimePoint::max();
-}
-
-// A file that is gone counts as complete and empty.
-bool Arrivals::is_complete(const std::string& name, Settling& file) const {
-  const Duration quiet = loop_.now() - file.changed;
-  if (quiet < setup_.settle_time) return false;
-  const bool is_overdue = quiet / kPatience >= setup_.settle_time;
-  if (file.looks_unfinished && !is_overdue) return false;
-  std::shared_ptr<FollowedFile> open;
-  try {
-    open = FollowedFile::open(pattern_.path_of(name), true);
-  } catch (const FileError&) {  // a copy may get its permissions last
-    return is_overdue && !unclosed_.contains(name);
-  }
-  if (const FileStamp version = open ? open->status() : FileStamp(); version != file.version) {
-    set_version(file, version);
-    return !open;
-  }
-  if (!is_written(name, *open)) {
-    file.looks_unfinished = !is_overdue && looks_unfinished(open);
-    return !file.looks_unfinished;
-  }
-  if (std::min<Duration>(quiet, now_ - file.seen) >= kStallWarning && !std::exchange(file.has_warned, true)) {
-    warn_of_input(
-        setup_.subject_of(open->path()) +
-        ": the file has not changed for a minute, but is still open for writing. It is read when it is closed");
-  }
-  return false;
 }
 
 bool Arrivals::looks_unfinished(const std::shared_ptr<FollowedFile>& file) const {
@@ -261,10 +208,6 @@ bool Arrivals::looks_unfinished(const std::shared_ptr<FollowedFile>& file) const
   } catch (const Error&) {
     return true;
   }
-}
-
-bool Arrivals::is_written(const std::string& name, const FollowedFile& file) const {
-  return (is_local_ ? has_writer(file) : std::nullopt).value_or(unclosed_.contains(name));
 }
 
 std::optional<ArrivedFile> Arrivals::take() {
@@ -285,13 +228,13 @@ bool Arrivals::confirm(const ArrivedFile& taken, const FollowedFile* file) {
   }
   // Another name of the file may have been begun since this one was found.
   if (ledger_.knows(file->status()) && is_second_name(taken.name, file->status())) return false;
-  const bool is_open = is_written(taken.name, *file);
+  const bool is_open = settling_.is_written(taken.name, *file);
   if (is_open && !watch_)
     warn_of_input(
         setup_.subject_of(file->path()) +
         ": the file is still open for writing, so it may be incomplete. The option watch waits for such files");
   if (!watch_ || (!is_open && file->status() == taken.version)) return true;
-  settling_[taken.name] = {file->status(), now_, loop_.now()};
+  settling_.put_back(taken.name, file->status(), now_);
   return false;
 }
 

@@ -1,4 +1,4 @@
-// Finds the files that a source has yet to read, and decides when they are complete.
+// Finds the files that a source has yet to read, and passes them on when they are complete.
 #pragma once
 
 #include <chrono>
@@ -12,6 +12,7 @@
 
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/folder/file_ledger.hpp"
+#include "runtime/sources/folder/settling_files.hpp"
 #include "runtime/sources/folder/skipped_files.hpp"
 
 namespace penstock::detail {
@@ -24,9 +25,6 @@ struct ArrivedFile {
 // Without the option watch, it lists the files once, and all of them are ready. Not thread-safe. Throws FileError.
 class Arrivals final : private FileLister::Listener {
  public:
-  // A file that looks unfinished settles for so many settle times. An incomplete file holds later names back as long.
-  static constexpr int kPatience = 5;
-  static constexpr Duration kStallWarning = std::chrono::minutes{1};
   // The pause between two listings grows with the folder.
   static constexpr Duration kPausePerEntry = std::chrono::microseconds{50};
   // It is so many times longer if the kernel reports changes. The listing then finds those behind symbolic links.
@@ -43,7 +41,7 @@ class Arrivals final : private FileLister::Listener {
   bool confirm(const ArrivedFile& taken, const FollowedFile* file);
 
   // Whether a file will probably be ready soon.
-  bool expects_more() const { return expects_more_; }
+  bool expects_more() const { return settling_.held_from() != TimePoint::max(); }
   // The time of the last look that has seen all folders.
   TimePoint looked_at() const { return looked_at_; }
   // The files that are known, and not yet confirmed.
@@ -57,14 +55,6 @@ class Arrivals final : private FileLister::Listener {
   bool has_link(const std::string& name) const { return lister_.has_link(name); }
 
  private:
-  struct Settling {
-    FileStamp version;
-    TimePoint seen;
-    TimePoint changed;
-    bool has_warned = false;
-    bool looks_unfinished = false;
-  };
-
   bool is_own(std::string_view name) const { return ledger_.is_in_shard(name, shard_); }
   void note_listing(const FileLister::Listing& listing) override;
   void note_change(const std::string& folder, const std::string& entry, FolderChange::Kind kind) override;
@@ -75,12 +65,8 @@ class Arrivals final : private FileLister::Listener {
   bool is_second_name(const std::string& name, const FileStamp& version);
   void note_all(SeenFiles& seen);
   void note(const std::string& name, const std::optional<FileStamp>& version);
-  void set_version(Settling& file, const FileStamp& version) const;
   void add_ready(const std::string& name, const FileStamp& version);
-  void promote();
-  bool is_complete(const std::string& name, Settling& file) const;
   bool looks_unfinished(const std::shared_ptr<FollowedFile>& file) const;
-  bool is_written(const std::string& name, const FollowedFile& file) const;
 
   const FileSetup& setup_;
   const FilePattern& pattern_;
@@ -91,23 +77,21 @@ class Arrivals final : private FileLister::Listener {
   TimePoint looked_at_ = TimePoint::min();
 
   const std::unique_ptr<ChangeWatch> watch_;
-  FileLister lister_{pattern_, watch_.get(), *this};
+  FileLister lister_{pattern_, watch_.get(), *this, true};
   SkippedFiles skipped_{setup_, pattern_};
   std::vector<std::string> listed_;  // by the listing in progress
   std::size_t entries_ = 0;          // that it has looked at
   std::set<std::string> changed_;    // files that the watch has just reported
-  std::set<std::string> unclosed_;   // files that were written, as the watch has seen
   bool is_local_ = true;
   bool is_watched_ = true;
   TimePoint may_list_;
   TimePoint must_list_;
   bool lacks_folders_ = false;  // they have changed since the last listing
 
-  std::map<std::string, Settling> settling_;
+  SettlingFiles settling_;
   std::map<std::string, FileStamp> ready_;
   std::set<std::string> taken_;  // and not yet confirmed
   std::string begun_;
-  bool expects_more_ = false;
   std::uint64_t ready_bytes_ = 0;
   std::uint64_t earlier_bytes_ = 0;
 };

@@ -37,8 +37,8 @@ FileLister::Listing FileLister::read(const FilePattern& pattern, const std::stri
   return listing;
 }
 
-FileLister::FileLister(const FilePattern& pattern, ChangeWatch* watch, Listener& listener)
-    : pattern_(pattern), watch_(watch), listener_(listener) {
+FileLister::FileLister(const FilePattern& pattern, ChangeWatch* watch, Listener& listener, bool with_writes)
+    : pattern_(pattern), watch_(watch), listener_(listener), with_writes_(with_writes) {
   reset();
 }
 
@@ -88,7 +88,7 @@ void FileLister::poll() {
 void FileLister::visit(const std::string& name, bool reads_all) {
   Folder& folder = folders_.at(name);
   const std::string path = pattern_.path_of(name);
-  const int watch = watch_ != nullptr ? watch_->note_folder(path, !pattern_.is_of_names()) : ChangeWatch::kNoWatch;
+  const int watch = watch_ != nullptr ? watch_->note_folder(path, with_writes_) : ChangeWatch::kNoWatch;
   if (std::exchange(folder.watch, watch) != watch || reads_all) folder.polls_left = 0;
   const auto is_trusted = [&folder] { return folder.is_local && folder.watch != ChangeWatch::kNoWatch; };
   if (folder.polls_left == 0 || (!is_trusted() && (--folder.polls_left == 0 || time_of_change(path) != folder.changed)))

@@ -47,8 +47,8 @@ class FileLister {
     virtual void note_gone(const std::string& /*folder*/) {}
   };
 
-  // All must outlive it. `watch` may be null.
-  FileLister(const FilePattern& pattern, ChangeWatch* watch, Listener& listener);
+  // All must outlive it. `watch` may be null. With `with_writes`, the listener also learns of writes to files.
+  FileLister(const FilePattern& pattern, ChangeWatch* watch, Listener& listener, bool with_writes);
 
   // Passes a change of a file on. Returns true if folders have changed instead, which poll() or list() must then read.
   bool apply(const FolderChange& change);
@@ -87,6 +87,7 @@ class FileLister {
   const FilePattern& pattern_;
   ChangeWatch* const watch_;
   Listener& listener_;
+  const bool with_writes_;
   std::map<std::string, Folder> folders_;
   std::set<std::string> polled_;
 };

@@ -203,7 +203,7 @@ std::function<bool()> FolderInput::present_files() {
     }
     while (!left->empty() && left->back() != open && !arrivals_->is_pending(left->back())) left->pop_back();
     if (left->empty()) return true;
-    if (arrivals_->is_settling(left->back()) && arrivals_->looked_at() - since > Arrivals::kStallWarning &&
+    if (arrivals_->is_settling(left->back()) && arrivals_->looked_at() - since > SettlingFiles::kStallWarning &&
         !std::exchange(has_warned, true)) {
       warn_of_input(setup_.subject_of(pattern_.path_of(left->back())) +
                     ": the file is still being written, and any_order keeps all windows open until it was read. To "

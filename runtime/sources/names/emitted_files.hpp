@@ -43,6 +43,8 @@ class EmittedFiles {
   void note_failure(Row* row);
   // Forgets the files of earlier runs that no longer exist.
   void drop_restored();
+  // Whether this run or an earlier one has emitted a file.
+  bool has_any() const { return count_ > 0 || !restored_.empty(); }
 
   // Throws Error if it cannot tell whether a file is a copy of an emitted one.
   void saves(SavedState& saved);

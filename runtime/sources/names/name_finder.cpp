@@ -4,29 +4,71 @@
 #include <utility>
 
 #include "penstock/log.hpp"
+#include "runtime/sources/folder/unfinished_names.hpp"
 
 namespace penstock::detail {
 
-NameFinder::NameFinder(std::filesystem::path pattern, Disposal disposal)
+NameFinder::NameFinder(std::filesystem::path pattern, Options options)
     : path_(std::move(pattern)),
+      options_(std::move(options)),
       pattern_(FilePattern::of_names(path_, FilePattern::MissingPath::kIsFile)),
-      emitted_(path_, std::move(disposal)) {}
+      emitted_(path_, options_.disposal) {}
 
-void NameFinder::look() {
+void NameFinder::look(const Loop& loop) {
   last_ = nullptr;
+  now_ = loop.now();
+  if (options_.settle_time && !settling_) {
+    const auto is_empty = [](const std::shared_ptr<FollowedFile>& file) { return file->status().size == 0; };
+    settling_.emplace(SettlingFiles::Rules{"filenames", *options_.settle_time, is_empty}, pattern_, loop);
+  }
   auto changes = watch_.take();
-  if (choose_root()) changes.clear();
-  for (const auto& change : changes) lister_.apply(change);
-  lister_.poll();
+  if (takes_new_files_ && choose_root()) changes.clear();
+  for (const auto& change : changes) {
+    if (settling_ && change.kind == FolderChange::Kind::kOverflow) settling_->forget_writers();
+    lister_.apply(change);
+  }
+  if (options_.watches) {
+    lister_.poll();
+  } else if (takes_new_files_) {
+    list_once();
+  }
+}
+
+void NameFinder::list_once() {
+  listed_ = 0;
+  lister_.list();
+  if (listed_ == 0) {
+    const std::filesystem::path folder = FilePattern::of_names(path_).folder();
+    const std::string text = "filenames('" + path_.string() + "'): no file matches";
+    const std::string where = "'" + real_path(folder).string() + "'";
+    if (!FileStamp::of(folder)) throw UnreadableFile(text + ", because " + where + " does not exist");
+    if (!emitted_.has_any())
+      throw UnreadableFile(text + " in " + where + ". Check the path, or set the option watch to wait for files");
+    warn_of_input(text + " in " + where);
+  }
+  takes_new_files_ = false;
+}
+
+// It takes one complete file at a time, so each file is checked at its turn.
+bool NameFinder::has_found() {
+  if (!found_.empty() || !settling_) return !found_.empty();
+  const RepeatedWarnings::Scope limited(warnings_);
+  settling_->promote(now_, [this](const std::string& name, const FileStamp& /*version*/) {
+    const std::size_t start = name.rfind('/') + 1;
+    add_found(name.substr(0, start), name.substr(start));
+    return false;
+  });
+  return !found_.empty();
 }
 
 // The stamp is taken here, so a file that is replaced while it waits is emitted once.
 std::optional<std::string> NameFinder::next() {
-  while (!found_.empty()) {
+  while (has_found()) {
     const std::string folder = found_.begin()->first;
     auto& names = found_.begin()->second;
     const std::string name = std::move(names.extract(names.begin()).value());
     if (names.empty()) found_.erase(found_.begin());
+    --found_count_;
     std::string path = pattern_.path_of(folder + name);
     if (const auto stamp = FileStamp::of(path)) {
       auto& emitted = folders_.at(folder).emitted[name] = emitted_.take_restored(path, *stamp);
@@ -35,6 +77,7 @@ std::optional<std::string> NameFinder::next() {
       last_ = emitted.get();
       return path;
     }
+    note_vanished(path);
   }
   if (!std::exchange(has_dropped_restored_, true)) emitted_.drop_restored();
   return std::nullopt;
@@ -54,18 +97,29 @@ bool NameFinder::choose_root() {
 void NameFinder::note_listing(const FileLister::Listing& listing) {
   Folder& folder = folders_[listing.folder];
   const bool failed = listing.error && !listing.is_missing();
-  if (!std::exchange(folder.complained, failed) && failed) {
+  if (failed && !folder.complained) {
     const std::filesystem::path path = pattern_.path_of(listing.folder);
-    log(LogLevel::kWarning, "stream",
-        "filenames(): cannot read the folder '" + path.parent_path().string() + "': " + listing.error.message() +
-            "; trying again");
+    const std::string text =
+        "filenames(): cannot read the folder '" + path.parent_path().string() + "': " + listing.error.message();
+    if (!options_.watches) throw UnreadableFile(text);
+    log(LogLevel::kWarning, "stream", text + "; trying again");
   }
-  if (!listing.error)
+  folder.complained = failed;
+  if (!listing.error) {
     std::erase_if(folder.emitted, [&](const auto& file) { return !listing.files.contains(file.first); });
-  for (const auto& name : listing.files) note_change(listing.folder, name, FolderChange::Kind::kAdded);
+    if (settling_ && !lister_.is_local(listing.folder)) settling_->set_is_local(false);
+  }
+  for (const auto& name : listing.files) note_name(listing.folder, name, FolderChange::Kind::kAdded);
 }
 
 void NameFinder::note_change(const std::string& folder, const std::string& name, FolderChange::Kind kind) {
+  if (settling_) settling_->note_change(folder + name, kind);
+  if (takes_new_files_ || (settling_ && settling_->contains(folder + name))) note_name(folder, name, kind);
+}
+
+void NameFinder::note_name(const std::string& folder, const std::string& name, FolderChange::Kind kind) {
+  if (settling_ && !pattern_.parts().back().ends_with(unfinished_ending(name, false))) return;
+  if (takes_new_files_) ++listed_;
   ByName& all = folders_[folder].emitted;
   if (const auto emitted = all.find(name); emitted != all.end()) {
     if (const auto now = FileStamp::of(pattern_.path_of(folder + name))) {
@@ -82,12 +136,39 @@ void NameFinder::note_change(const std::string& folder, const std::string& name,
   // If the pattern has just become a folder, the next look() finds the files in it.
   std::error_code ignored;
   if (pattern_.is_folder() || name != path_.filename() || !std::filesystem::is_directory(path_, ignored))
-    found_[folder].insert(name);
+    add_name(folder, name);
+}
+
+// The files of earlier runs do not settle again, so they hold no other file back.
+void NameFinder::add_name(const std::string& folder, const std::string& name) {
+  if (!settling_) return add_found(folder, name);
+  const std::string path = pattern_.path_of(folder + name);
+  const auto stamp = FileStamp::of(path);
+  if (!stamp) {
+    settling_->erase(folder + name);
+    note_vanished(path);
+  } else if (auto row = emitted_.take_restored(path, *stamp)) {
+    settling_->erase(folder + name);
+    folders_[folder].emitted[name] = std::move(row);
+  } else {
+    settling_->note(folder + name, FileStamp::of_regular(path).value_or(FileStamp()), now_);
+  }
+}
+
+void NameFinder::add_found(const std::string& folder, const std::string& name) {
+  if (found_[folder].insert(name).second) ++found_count_;
+}
+
+// A finder that watches will see the new name of a file. One that does not would lose the file without a word.
+void NameFinder::note_vanished(const std::string& path) {
+  if (!options_.watches)
+    warnings_.warn("filenames('" + path + "'): the file was moved or deleted before its turn, and is skipped");
 }
 
 void NameFinder::note_gone(const std::string& folder) {
   folders_.erase(folder);
-  found_.erase(folder);
+  if (const auto names = found_.extract(folder)) found_count_ -= names.mapped().size();
+  if (settling_) settling_->erase_folder(folder);
 }
 
 }  // namespace penstock::detail

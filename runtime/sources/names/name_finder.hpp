@@ -1,6 +1,7 @@
 // Finds the files that match a pattern, each file once.
 #pragma once
 
+#include <cstddef>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -11,7 +12,9 @@
 
 #include "runtime/sources/change_watch.hpp"
 #include "runtime/sources/folder/file_lister.hpp"
+#include "runtime/sources/folder/settling_files.hpp"
 #include "runtime/sources/names/emitted_files.hpp"
+#include "runtime/sources/text/file_parser.hpp"
 
 namespace penstock::detail {
 
@@ -19,12 +22,28 @@ namespace penstock::detail {
 // remembers the files that exist. Not thread-safe.
 class NameFinder final : private FileLister::Listener {
  public:
-  explicit NameFinder(std::filesystem::path pattern, Disposal disposal = {});
+  struct Options {
+    Disposal disposal;
+    std::optional<Duration> settle_time;
+    bool watches = true;
+  };
 
-  // Finds the files that have appeared since the last call.
-  void look();
-  // Returns the first path in sorted order that was found and still exists, or nothing.
+  NameFinder(std::filesystem::path pattern, Options options);
+
+  // Finds the files that have appeared since the last call. If it does not watch, only the first call finds files, and it
+  // throws UnreadableFile if there are none. The loop must always be the same.
+  void look(const Loop& loop);
+  // Returns the first path in sorted order that was found, still exists and need not settle any longer, or nothing.
   std::optional<std::string> next();
+
+  // The number of files that were found, and that next() has neither returned nor skipped.
+  std::size_t waiting() const { return found_count_ + (settling_ ? settling_->size() : 0); }
+  // The number of files that a finder which does not watch has found.
+  std::size_t listed() const { return listed_; }
+  // The time of the last look().
+  TimePoint looked_at() const { return now_; }
+  // Whether a file that was found at this time or before will probably be complete soon. Ask when next() has returned nothing.
+  bool expects_file_from(TimePoint time) const { return settling_ && settling_->held_from() <= time; }
 
   // The element of the last next() has failed. Call it before the next look().
   void note_failure() { emitted_.note_failure(last_); }
@@ -43,11 +62,18 @@ class NameFinder final : private FileLister::Listener {
   };
 
   bool choose_root();
+  void list_once();
+  bool has_found();
+  void note_name(const std::string& folder, const std::string& name, FolderChange::Kind kind);
+  void add_name(const std::string& folder, const std::string& name);
+  void add_found(const std::string& folder, const std::string& name);
+  void note_vanished(const std::string& path);
   void note_listing(const FileLister::Listing& listing) override;
   void note_change(const std::string& folder, const std::string& name, FolderChange::Kind kind) override;
   void note_gone(const std::string& folder) override;
 
   const std::filesystem::path path_;
+  const Options options_;
   FilePattern pattern_;
   ChangeWatch watch_;
   EmittedFiles emitted_;
@@ -55,7 +81,14 @@ class NameFinder final : private FileLister::Listener {
   bool has_dropped_restored_ = false;
   std::map<std::string, Folder> folders_;
   std::map<std::filesystem::path, std::set<std::string>> found_;  // the names that next() has not returned, by folder
-  FileLister lister_{pattern_, &watch_, *this};
+  std::size_t found_count_ = 0;
+  std::optional<SettlingFiles> settling_;  // with a settle time, names are here before they are in found_
+  TimePoint now_;
+  bool takes_new_files_ = true;
+  std::size_t listed_ = 0;
+  RepeatedWarnings warnings_;
+  FileLister lister_{pattern_, options_.watches || options_.settle_time ? &watch_ : nullptr, *this,
+                     options_.settle_time.has_value()};
 };
 
 }  // namespace penstock::detail

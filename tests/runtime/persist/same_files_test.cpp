@@ -156,6 +156,42 @@ TEST_F(SameFiles, TheNextRunRemovesAFileThatTheLastSnapshotHas) {
   EXPECT_EQ(content_of("out"), "a\nb\n");
 }
 
+TEST_F(SameFiles, AnIncompleteFileIsNeitherSavedNorMoved) {
+  put("in/a", "a");
+  std::ofstream writer("in/b");
+  writer << "b" << std::flush;
+  const Job job{.options = {.move_to = "done", .settle_time = 100ms}};
+  run_job(job);
+  EXPECT_EQ(content_of("out"), "a\n");
+  writer << "b";
+  writer.close();
+  run_job(job);
+  EXPECT_EQ(content_of("out"), "a\nbb\n");
+  EXPECT_EQ(content_of("done/a") + content_of("done/b"), "abb");
+  EXPECT_THAT(logged, IsEmpty());
+}
+
+TEST_F(SameFiles, EachRunWithoutWatchEmitsTheNewFilesAndEnds) {
+  const auto run_once = [](FilenamesOptions options) {
+    options.watch = false;
+    const auto files = filenames("in", options).named("in");
+    files.map(checked_content).sink_to_textfile("out").named("out");
+    files.persist("state.db");
+    return run(files);
+  };
+  put("in/b", "b");
+  EXPECT_EQ(run_once({}), 0);
+  put("in/a", "a");
+  EXPECT_EQ(run_once({.settle_time = 0s}), 0);
+  put("in/c", "c");
+  EXPECT_EQ(run_once({.move_to = "done"}), 0);
+  EXPECT_TRUE(std::filesystem::is_empty("in"));
+  EXPECT_THAT(logged, IsEmpty());
+  EXPECT_EQ(run_once({.move_to = "done"}), 0);
+  EXPECT_THAT(logged, HasSubstr("no file matches"));
+  EXPECT_EQ(content_of("out"), "b\na\nc\n");
+}
+
 TEST_F(SameFiles, AFileStaysIfItsTargetExistsOrItHasGrownOrFailed) {
   for (const std::string name : {"taken", "grows", "fails"}) put("in/" + name, name);
   put("done/taken", "other");

@@ -1,0 +1,85 @@
+// Holds new files back until they are complete.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "runtime/sources/change_watch.hpp"
+#include "runtime/sources/folder/file_pattern.hpp"
+#include "runtime/sources/followed_file.hpp"
+
+namespace penstock::detail {
+
+// A file is complete when no process has it open for writing, and it has not changed for the settle time. Names are
+// relative to the folder of the pattern. Not thread-safe.
+class SettlingFiles {
+ public:
+  // A file that looks unfinished settles for so many settle times. An incomplete file holds later names back as long.
+  static constexpr int kPatience = 5;
+  static constexpr Duration kStallWarning = std::chrono::minutes{1};
+
+  struct Rules {
+    const char* kind;  // of the source, for warnings
+    Duration settle_time;
+    std::function<bool(const std::shared_ptr<FollowedFile>&)> looks_unfinished;
+  };
+
+  // The references must outlive it.
+  SettlingFiles(Rules rules, const FilePattern& pattern, const Loop& loop);
+
+  // Whether all folders are on local file systems. Only then does it trust the times and the leases of files.
+  void set_is_local(bool is_local) { is_local_ = is_local; }
+
+  // Adds the file, or notes its present version. `now` is the time of the look that has found it.
+  void note(const std::string& name, const FileStamp& version, TimePoint now);
+  // Adds a file that seemed complete, but has just changed.
+  void put_back(const std::string& name, const FileStamp& version, TimePoint now);
+  void erase(const std::string& name) { files_.erase(name); }
+  // Forgets all files in the folder and below it.
+  void erase_folder(const std::string& folder);
+
+  // Passes the complete files to `take` in the order of their names, and forgets them. It stops when `take` returns false.
+  // A file that is gone, or is no regular file, counts as complete and has an empty version.
+  void promote(TimePoint now, absl::FunctionRef<bool(const std::string& name, const FileStamp& version)> take);
+  // When the oldest file was found that will probably be complete soon, or TimePoint::max(). promote() sets it.
+  TimePoint held_from() const { return held_from_; }
+
+  bool contains(const std::string& name) const { return files_.contains(name); }
+  bool has_stalled(const std::string& name) const { return files_.at(name).has_warned; }
+  std::size_t size() const { return files_.size(); }
+  void for_each(absl::FunctionRef<void(const std::string& name)> visit) const;
+
+  // ---- Linux names the writers of a file only to its owner. For other files, the changes of their folder tell them.
+  void note_change(const std::string& name, FolderChange::Kind kind);
+  void forget_writers() { unclosed_.clear(); }
+  void forget_writers(absl::FunctionRef<bool(const std::string& name)> is_gone) { std::erase_if(unclosed_, is_gone); }
+  bool is_written(const std::string& name, const FollowedFile& file) const;
+
+ private:
+  struct File {
+    FileStamp version;
+    TimePoint seen;
+    TimePoint changed;
+    bool has_warned = false;
+    bool looks_unfinished = false;
+  };
+
+  void set_version(File& file, const FileStamp& version) const;
+  bool is_complete(const std::string& name, File& file, TimePoint now) const;
+
+  const Rules rules_;
+  const FilePattern& pattern_;
+  const Loop& loop_;
+  bool is_local_ = true;
+  std::map<std::string, File> files_;
+  std::set<std::string> unclosed_;  // files that were written, as the watch has seen
+  TimePoint held_from_ = TimePoint::max();
+};
+
+}  // namespace penstock::detail
