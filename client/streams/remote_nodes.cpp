@@ -10,6 +10,7 @@
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/elements/element_samples.hpp"
 #include "runtime/sequence/sequence_plan.hpp"
+#include "runtime/elements/error_origins.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -198,6 +199,7 @@ void RemoteHopNode::mark_now(Mark mark, Delivery& delivery) {
 // ---- settled ------------------------------------------------------------------------------------
 
 void BeforeLocal::push_around(const Ticket& ticket, CellPtr failed, Delivery& delivery) {
+  note_passing_error(*this, failed->outcome().error, delivery);
   outages_.see(*this, failed->outcome().error);
   if (std::exchange(warns_of_shift_, false)) {
     client::log().warn(

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <string_view>
 #include "penstock/detail/sources/file_source.hpp"
+#include "runtime/elements/origins.hpp"
 
 namespace penstock {
 namespace detail {
@@ -42,6 +43,7 @@ struct ErrorOrigins {
     const NodeBase* node;
     ElementOrigin origin;
     std::size_t bytes;
+    bool is_passing = false;
   };
   using List = std::list<Entry>;
 
@@ -83,6 +85,23 @@ void note_error_origin(const NodeBase& node, const std::exception_ptr& error, co
   all.bytes += bytes;
   has_error_origins = true;
   all.by_address[address_of_exception(error)] = &all.entries.back();
+}
+
+void note_passing_error(NodeBase& node, const std::exception_ptr& error, const Delivery& delivery) {
+  const ElementOrigin origin = origin_at(node, delivery);
+  if (!origin) return;
+  note_error_origin(node, error, origin);
+  const MutexLock lock(shape_mutex());
+  const auto& all = error_origins().by_address;
+  if (const auto found = all.find(address_of_exception(error)); found != all.end()) found->second->is_passing = true;
+}
+
+ElementOrigin origin_of_failure(NodeBase& node, const std::exception_ptr& error, const Delivery& delivery) {
+  if (ElementOrigin origin = origin_at(node, delivery); origin || !has_error_origins) return origin;
+  const MutexLock lock(shape_mutex());
+  const auto& all = error_origins().by_address;
+  const auto found = all.find(address_of_exception(error));
+  return found != all.end() && found->second->is_passing ? found->second->origin : ElementOrigin();
 }
 
 void forget_error_origins(const NodeBase& node) {

@@ -10,6 +10,7 @@
 
 namespace penstock::detail {
 
+class Delivery;
 class NodeBase;
 
 inline constexpr std::size_t kMostErrorOrigins = 4096;
@@ -19,6 +20,10 @@ inline constexpr std::size_t kBytesOfCustomError = kMostBytesOfErrors / 64;
 
 // Call it for an empty origin too, because the exception may have been that of another element before.
 void note_error_origin(const NodeBase& node, const std::exception_ptr& error, const ElementOrigin& origin);
+// For the error of a task that goes around a window or a join. After that node, its delivery no longer tells its origin.
+void note_passing_error(NodeBase& node, const std::exception_ptr& error, const Delivery& delivery);
+// Returns the origin of the element that enters the node, or else the one that note_passing_error() has got.
+ElementOrigin origin_of_failure(NodeBase& node, const std::exception_ptr& error, const Delivery& delivery);
 // An exception must not outlive its stream here, because the program may unload the library that has its type.
 void forget_error_origins(const NodeBase& node);
 

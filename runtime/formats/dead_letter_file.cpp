@@ -13,7 +13,7 @@
 #include "penstock/formats/json.hpp"
 #include "penstock/log.hpp"
 #include "runtime/elements/element_json.hpp"
-#include "runtime/elements/origins.hpp"
+#include "runtime/elements/error_origins.hpp"
 #include "runtime/formats/json/json_start.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -77,7 +77,7 @@ class DeadLetterSink : public Operator<DeadLetterSink, Failure, Nothing> {
   }
 
   void receive(const Failure& failure, Delivery& delivery) {
-    const DeadLetter letter{failure, origin_at(*this, delivery)};
+    const DeadLetter letter{failure, origin_of_failure(*this, failure.error, delivery)};
     const MutexLock lock(letters_mutex());
     file_.write(&letter, delivery.token(), nullptr);
   }

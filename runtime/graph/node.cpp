@@ -239,7 +239,7 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
   if (cause == Cause::kNoMemory) release_spare_memory();
   const bool is_skipped = life_->error_kind() == ErrorPolicy::Kind::kSkip;
   const bool needs_origin = cause != Cause::kOutage && cause != Cause::kNoMemory && (!is_skipped || meter() != nullptr);
-  const ElementOrigin origin = needs_origin ? origin_at(*this, delivery) : ElementOrigin();
+  const ElementOrigin origin = needs_origin ? origin_of_failure(*this, error, delivery) : ElementOrigin();
   if (!is_skipped) note_error_origin(*this, error, origin);
   sample_failure(*this, error, element, delivery);
   if (meter() != nullptr && !element.has_value() && is_error_of_input(*this, error)) note_rowless_error(*this);

@@ -115,6 +115,24 @@ TEST_F(Origins, NameTheFileOfAPathAlsoOnWorkers) {
   EXPECT_NE(letter.find(R"("file":")" + bad + R"(","element":)"), std::string::npos) << letter;
 }
 
+TEST_F(Origins, StayWithTheErrorOfATaskThatGoesAroundAJoinOrAWindow) {
+  const std::string path = write("a\nbad\nb\n");
+  const auto lines = from_textfile(path);
+  const auto checked = [&] {
+    return lines.scatter(client).map([](const std::string& line) {
+      refuse_bad_line(line);
+      return line;
+    });
+  };
+  checked().combine_latest(lines.scatter(client)).gather().on_error(noting());
+  checked().sliding_window(2).gather().on_error(dead_letter_file(folder / "bad.jsonl"));
+  EXPECT_EQ(run(lines), 0);
+  EXPECT_EQ(origins, Lines{path + ", line 2"});
+  std::string letter;
+  std::getline(std::ifstream(folder / "bad.jsonl"), letter);
+  EXPECT_NE(letter.find(R"("file":")" + path + R"(","line":2,)"), std::string::npos) << letter;
+}
+
 TEST_F(Origins, AreUnknownAfterNodesThatCombineOrReorderElements) {
   const std::string path = write("bad\na\n");
   const auto after = [&](Text (*through)(const Text&)) { return bad_lines(from_textfile(path), through); };

@@ -2,7 +2,7 @@
 //
 // The sources of files and from_kafka() give each element an origin. It stays with the element and with the values that are made of
 // it, also in queues and on workers. A running value, such as that of accumulate(), has the origin of the element that caused it.
-// The log, the dashboard and dead_letter_file() show it too.
+// The log, the dashboard and dead_letter_file() show it too. For an element of filenames(), it is only the path.
 //
 // Returns: an empty origin if it is not known:
 // - A node has combined several elements, as batches, joins and windows in event time do.
@@ -36,7 +36,7 @@ struct ElementOrigin {
 
   // Whether it is known.
   explicit operator bool() const { return !file.empty() || !topic.empty(); }
-  // Returns "orders.csv, line 7", "topic orders, partition 2, offset 41", or an empty text.
+  // Returns "orders.csv, line 7", "scan/7.tif", "topic orders, partition 2, offset 41", or an empty text.
   std::string text() const;
 };
 

@@ -3,6 +3,7 @@
 // A line has the keys "time", "node", "message" and "element". For a bad record of from_csv() or from_jsonl(), the element
 // is the text of the record, and the line also has "file", "line" and "column".
 // Other elements with an origin (origin.hpp) have "file" and "line" or "row", or else "topic", "partition" and "offset".
+// An element of filenames() has only "file".
 //
 // The element is written like to_json() of json.hpp. A member that JSON has no form for becomes the name of its type, such
 // as "<cv::Mat>". The element is null if failure.hpp says that there is none. The source file that creates the node must
