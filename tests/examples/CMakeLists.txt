@@ -90,6 +90,14 @@ if(TARGET example_shield)
   set_tests_properties(example_shield_converges PROPERTIES LABELS integration TIMEOUT 400)
   penstock_sanitized_test(example_shield_converges)
 endif()
+if(PENSTOCK_ARROW_PYTHON)  # it has NumPy
+  foreach(mode local workers)
+    add_test(NAME example_frames_equals_numpy_${mode}
+             COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/frames_test.py $<TARGET_FILE:example_frames> ${mode})
+    set_tests_properties(example_frames_equals_numpy_${mode} PROPERTIES LABELS integration TIMEOUT 180)
+    penstock_sanitized_test(example_frames_equals_numpy_${mode})
+  endforeach()
+endif()
 if(TARGET example_backfill AND PENSTOCK_ARROW_PYTHON)
   add_test(NAME example_backfill_writes_each_row_once
            COMMAND ${PENSTOCK_ARROW_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/backfill_test.py $<TARGET_FILE:example_backfill>)
