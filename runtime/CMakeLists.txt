@@ -84,6 +84,7 @@ penstock_public_library(penstock_runtime
   nodes/join.cpp
   nodes/join_pause.cpp
   nodes/join_wait.cpp
+  nodes/lambda_location.cpp
   nodes/sliding_aggregate.cpp
   nodes/sorted_window.cpp
   nodes/key_expiry.cpp

@@ -101,6 +101,7 @@ StreamReport::Node node_of(v1::NodeReport& from, TimePoint now) {
   shown.on_workers = from.on_workers();
   shown.part_of = from.part_of();
   shown.title = std::move(*from.mutable_title());
+  shown.location = std::move(*from.mutable_location());
   shown.rows = fates_of(from.rows());
   node.in_blocks = from.in_blocks();
   shown.failed = from.failed();

@@ -61,6 +61,7 @@ scheduler::StreamReport report_of(const detail::GraphReport& from) {
     made.shown.kind = node.node.kind;
     made.shown.part_of = node.part_of;
     made.shown.title = node.title;
+    made.shown.location = node.location;
     made.shown.rows = fates_of(node.rows);
     made.in_blocks = node.figures.in_blocks;
     made.shown.role = detail::word_of(node.node.role);

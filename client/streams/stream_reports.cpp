@@ -46,6 +46,7 @@ void encode(const detail::NodeReport& from, detail::NodeMeter::Clock::time_point
   to.set_on_workers(from.on_workers);
   to.set_part_of(from.part_of);
   to.set_title(shortened(from.title));
+  to.set_location(shortened(from.location));
   to.set_in_blocks(from.figures.in_blocks);
   if (from.rows != detail::RowCounts()) encode(from.rows, *to.mutable_rows());
   to.set_taken(from.figures.taken);

@@ -10,6 +10,7 @@
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/mutex.hpp"
 #include "penstock/detail/state/saving.hpp"
+#include "penstock/detail/utf8.hpp"
 #include "runtime/elements/element_samples.hpp"
 #include "runtime/graph/inner_nodes.hpp"
 #include "runtime/graph/row_counts.hpp"
@@ -71,6 +72,7 @@ GraphReport report_with_lock(Graph& graph) PENSTOCK_REQUIRES(shape_mutex()) {
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     NodeReport& node = report.nodes.emplace_back(NodeReport{std::move(description.nodes[i])});
     nodes[i]->report(node);
+    if (const char* const location = nodes[i]->life()->location()) node.location = valid_utf8(location);
     if (!node.on_workers) node.figures = meter_of(*nodes[i], node.is_scatter).figures();
     if (const NodeMeter* const meter = nodes[i]->meter()) node.slow_path = meter->slow_path;
     if (ElementSamples* const samples = samples_of(*nodes[i])) node.elements = samples->report(*nodes[i]);

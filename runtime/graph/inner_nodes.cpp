@@ -35,7 +35,10 @@ void assign_inner_nodes(const std::vector<NodeBase*>& nodes, GraphReport& report
     for (std::size_t left = nodes.size(); whole->part_of != 0 && left > 0; --left) whole = by_id.at(whole->part_of);
     node.part_of = whole->node.id;
     // The program has a handle only to the last part.
-    if (node.part == NodePart::kOfPrevious && nodes[i]->life()->is_named()) whole->title = node.node.name;
+    if (node.part != NodePart::kOfPrevious) continue;
+    const bool is_named = nodes[i]->life()->is_named();
+    if (is_named) whole->title = node.node.name;
+    if (is_named || !node.location.empty()) whole->location = node.location;
   }
 }
 

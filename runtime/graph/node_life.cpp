@@ -93,6 +93,7 @@ void NodeLife::set_name(std::string name) {
   const MutexLock lock(names_mutex());
   std::swap(name_, own);
   notes_ |= kIsNamed;
+  location_ = nullptr;
 }
 
 void NodeLife::set_default_name(const char* name) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "penstock/detail/nodes/lambda_location.hpp"
 #include "penstock/detail/tasks/module.hpp"
 #include "penstock/detail/tasks/registration.hpp"
 #include "penstock/error.hpp"
@@ -77,17 +78,6 @@ std::string name_of_gnu_lambda(const std::string& name, std::size_t lambda) {
   return arguments + " in " + without_arguments(name.substr(0, lambda - 2));
 }
 
-// clang names them only in __PRETTY_FUNCTION__: "... [F = (lambda at folder/file.cpp:12:3)]".
-std::string name_of_clang_lambda(std::string_view pretty, const std::string& fallback) {
-  constexpr std::string_view kStart = "(lambda at ";
-  const std::size_t start = pretty.find(kStart);
-  if (start == std::string_view::npos) return fallback;
-  std::string_view location = pretty.substr(start + kStart.size());
-  location = location.substr(0, location.find(')'));
-  location = location.substr(0, location.rfind(':'));
-  return "lambda at " + std::string(location.substr(location.rfind('/') + 1));
-}
-
 }  // namespace
 
 std::string demangle(const char* mangled) {
@@ -97,12 +87,12 @@ std::string demangle(const char* mangled) {
 }
 
 std::string name_of_class(const std::type_info& type, std::string_view pretty) {
+  if (const std::string location = location_of_lambda(type, pretty); !location.empty()) {
+    return tidy("lambda at " + location);
+  }
   const std::string name = demangle(type.name());
   if (const std::size_t at = name.rfind("{lambda("); at != std::string::npos) {
     return tidy(name_of_gnu_lambda(name, at));
-  }
-  if (name.find("$_") != std::string::npos || pretty.find("(lambda at ") != std::string::npos) {
-    return tidy(name_of_clang_lambda(pretty, name));
   }
   return tidy(name);
 }

@@ -306,6 +306,7 @@ struct StreamNode {
   std::uint64_t part_of = 0;  // see user_graph.hpp
   std::string title = {};
   RowFates rows = {};
+  std::string location = {};  // of its lambda, such as "main.cpp:12"
 };
 
 struct StreamEdge {

@@ -302,6 +302,7 @@ class Writer {
             {"name", one.name},
             {"kind", one.kind},
             {"role", one.role},
+            {"location", one.location.empty() ? json() : json(one.location)},
             {"place", one.on_workers ? "workers" : "here"},
             {"worker_share", one.on_workers ? 1 : three_digits(one.worker_share)},
             {"worker_threads", three_digits(one.on_workers ? one.busy : one.worker_busy)},

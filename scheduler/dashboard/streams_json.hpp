@@ -32,7 +32,7 @@
 //     one stream as above, and "graph": {"nodes": [{"id": .., "name": .., "kind": .., "role": ..,
 //       "place": "here|workers", "after_gather": .., "rate": .., "busy": .., "threads": .., "waits": .., "mean": .., "failed": ..,
 //       "queued": .., "tasks": ..}], "edges": [{"from": .., "to": .., "order": .., "input": .., "errors": ..}]}
-//     Each node also has its own "rows" or null, "worker_threads",
+//     Each node also has its own "rows" or null, "worker_threads", the "location" of its lambda ("main.cpp:12") or null,
 //     and "worker_share": the part of its elements for which workers have done the work.
 //     Also "history": [[at, lag], ..] in each source, "history": [[at, behind], ..] in "event_time", and
 //     "recent": [{"at": .., "duration": .., "bytes": .., "problem": ..}] in "snapshot", newest first.

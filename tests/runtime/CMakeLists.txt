@@ -15,7 +15,7 @@ penstock_test(runtime_test LABEL unit
     aggregate_test.cpp array_test.cpp async_emit_test.cpp codec_test.cpp combine_latest_test.cpp cycle_test.cpp cycle_end_test.cpp
     dead_letter_test.cpp delivery_test.cpp describe_test.cpp destroy_test.cpp drain_test.cpp error_policy_test.cpp
     filenames_test.cpp from_coroutine_test.cpp from_periodic_test.cpp from_queue_test.cpp from_textfile_test.cpp
-    graph_report_test.cpp handle_test.cpp interval_test.cpp line_splitter_test.cpp log_test.cpp loop_test.cpp
+    graph_report_test.cpp handle_test.cpp interval_test.cpp lambda_location_test.cpp line_splitter_test.cpp log_test.cpp loop_test.cpp
     loop_end_test.cpp options_test.cpp ownership_test.cpp reconnect_test.cpp retry_test.cpp sending_sink_test.cpp
     signature_test.cpp size_test.cpp source_test.cpp source_phase_test.cpp stream_test.cpp surgery_test.cpp tail_test.cpp task_test.cpp
     token_test.cpp unheard_source_test.cpp union_with_test.cpp virtual_loop_test.cpp waiting_test.cpp zip_test.cpp

@@ -71,6 +71,7 @@ class DistributedStream : public detail::NotOnFutures<T> {
   using Base = detail::NotOnFutures<T>;
   using Function = detail::OverloadedFunctionNeedsALambda;  // where none can be deduced
   using Itself = detail::ElementItselfOrALambda;
+  using NoExtra = detail::NoExtra;
 
  public:
   using Element = T;
@@ -111,10 +112,9 @@ class DistributedStream : public detail::NotOnFutures<T> {
   }
 
   // Calls function(x, extra...) on a worker for each element x and emits the result. See nodes/map.hpp.
-  template <class F = Function, class... Extra>
-  auto map(const F& function, const Extra&... extra) const {
-    using Result = detail::map_result_t<F, T, Extra...>;
-    return DistributedStream<Result>(this->add_map("map", detail::map_stage<T>(function, extra...)));
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto map(const F& function, const First& first = {}, const Second& second = {}, const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_map, function);
   }
 
   // Runs a task that the workers know by name, with the element as its only argument. See named_task.hpp.
@@ -126,17 +126,16 @@ class DistributedStream : public detail::NotOnFutures<T> {
   }
 
   // Like map(), but the function takes a vector of elements and returns one of results. See nodes/map_batches.hpp.
-  template <class F = Function, class... Extra>
-  auto map_batches(const F& function, BatchOptions options = {}, const Extra&... extra) const {
-    using Result = detail::batch_result_t<F, T, Extra...>;
-    return DistributedStream<Result>(this->add_map_batches(detail::batch_stage<T>(function, extra...), options));
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto map_batches(const F& function, BatchOptions options = {}, const First& first = {}, const Second& second = {},
+                   const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_map_batches, function, options);
   }
 
   // Like map(), but the function receives the parts of a tuple as separate arguments. See nodes/starmap.hpp.
-  template <class F = Function, class... Extra>
-  auto starmap(const F& function, const Extra&... extra) const {
-    using Result = detail::starmap_result_t<F, T, Extra...>;
-    return DistributedStream<Result>(this->add_map("starmap", detail::starmap_stage<T>(function, extra...)));
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto starmap(const F& function, const First& first = {}, const Second& second = {}, const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_starmap, function);
   }
 
   // Emits one item of each tuple, pair or array, or a tuple of several items. See nodes/pluck.hpp.
@@ -161,14 +160,16 @@ class DistributedStream : public detail::NotOnFutures<T> {
   }
 
   // Passes the elements for which predicate(x, extra...) is true. It runs on a worker. See nodes/filter.hpp.
-  template <class F = Function, class... Extra>
-  DistributedStream filter(const F& predicate, const Extra&... extra) const {
-    return dropping<true>("filter", detail::with_extra(predicate, extra...));
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  DistributedStream filter(const F& predicate, const First& first = {}, const Second& second = {},
+                           const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_filter, predicate);
   }
   // Drops the elements for which predicate(x, extra...) is true. It runs on a worker. See nodes/remove.hpp.
-  template <class F = Function, class... Extra>
-  DistributedStream remove(const F& predicate, const Extra&... extra) const {
-    return dropping<false>("remove", detail::with_extra(predicate, extra...));
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  DistributedStream remove(const F& predicate, const First& first = {}, const Second& second = {},
+                           const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_remove, predicate);
   }
 
   // Emits the items of each vector or other range one by one. See nodes/flatten.hpp.
@@ -177,27 +178,33 @@ class DistributedStream : public detail::NotOnFutures<T> {
   auto concat() const { return flatten(); }
 
   // Emits a running value, such as a sum. The returned stream has reset(state). See nodes/accumulate.hpp.
-  template <class F = Function, class... More>
-  auto accumulate(const F& function, const More&... more) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto accumulate(const F& function, const First& first = {}, const Second& second = {}, const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_accumulate, function);
+  }
   // Emits a running value, such as a sum. Another name for accumulate(). See nodes/scan.hpp.
-  template <class F = Function, class... More>
-  auto scan(const F& function, const More&... more) const {
-    return accumulate(function, more...);
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto scan(const F& function, const First& first = {}, const Second& second = {}, const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_accumulate, function);
   }
 
   // Counts how often each distinct element has occurred. See nodes/frequencies.hpp.
   auto frequencies() const { return accumulate(detail::CountElement{}, Frequencies<T>()); }
 
   // Emits a running value for each key. See nodes/keyed_accumulate.hpp.
-  template <class K = Function, class F = Function, class State, class... Extra>
-  auto keyed_accumulate(const K& key, const F& function, const State& start, const Extra&... extra) const {
-    constexpr KeyOptions kAll{.max_keys = std::numeric_limits<std::size_t>::max()};
-    return keyed_accumulate(key, function, start, kAll, extra...);
+  template <class K = Function, class F = Function, class State, class First = NoExtra, class Second = NoExtra,
+            class... Extra>
+  auto keyed_accumulate(const K& key, const F& function, const State& start, const First& first = {},
+                        const Second& second = {}, const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_keyed_accumulate, key, function, start);
   }
   // Emits a running value for each key, and limits the number of keys. See nodes/keyed_accumulate.hpp.
-  template <class K = Function, class F = Function, class State, class... Extra>
+  template <class K = Function, class F = Function, class State, class First = NoExtra, class Second = NoExtra,
+            class... Extra>
   auto keyed_accumulate(const K& key, const F& function, const State& start, KeyOptions options,
-                        const Extra&... extra) const;
+                        const First& first = {}, const Second& second = {}, const Extra&... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_keyed_accumulate, key, function, start, options);
+  }
   // Calls function(state, x) on a worker, with the state of the key of x. See distributed_keyed_process.hpp.
   template <class Out = void, class K = Function, class State, class F = Function>
   auto keyed_process(K key, State start, F function, const KeyedProcessOptions& options = {}) const;
@@ -213,9 +220,9 @@ class DistributedStream : public detail::NotOnFutures<T> {
     return DistributedStream(this->add_slice(start, end, step));
   }
   // Ends the stream after the first result for which predicate(x, extra...) is true. See nodes/take_until.hpp.
-  template <class F = detail::OverloadedFunctionNeedsALambda, class... Extra>
-  DistributedStream take_until(F predicate, Extra... extra) const {
-    return continued(in_client().take_until(std::move(predicate), std::move(extra)...));
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  DistributedStream take_until(F predicate, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(detail::Untrusted<F>, make_take_until, std::move(predicate));
   }
   // Groups elements into vectors of n (batches, a tumbling window by count). See nodes/partition.hpp.
   DistributedStream<std::vector<T>> partition(Size n, PartitionOptions options = {}) const {
@@ -443,6 +450,45 @@ class DistributedStream : public detail::NotOnFutures<T> {
 
   // Of this stream as a source. Throws Error if it is none.
   const Stream<T>& source() const;
+
+  // These implement the members without "make_", for the extra arguments that the call has.
+  template <class F, class... Extra>
+  auto make_map(const F& function, const Extra&... extra) const {
+    using Result = detail::map_result_t<F, T, Extra...>;
+    return DistributedStream<Result>(this->add_map("map", detail::map_stage<T>(function, extra...)));
+  }
+  template <class F, class... Extra>
+  auto make_map_batches(const F& function, BatchOptions options, const Extra&... extra) const {
+    using Result = detail::batch_result_t<F, T, Extra...>;
+    return DistributedStream<Result>(this->add_map_batches(detail::batch_stage<T>(function, extra...), options));
+  }
+  template <class F, class... Extra>
+  auto make_starmap(const F& function, const Extra&... extra) const {
+    using Result = detail::starmap_result_t<F, T, Extra...>;
+    return DistributedStream<Result>(this->add_map("starmap", detail::starmap_stage<T>(function, extra...)));
+  }
+  template <class F, class... Extra>
+  DistributedStream make_filter(const F& predicate, const Extra&... extra) const {
+    return dropping<true>("filter", detail::with_extra(predicate, extra...));
+  }
+  template <class F, class... Extra>
+  DistributedStream make_remove(const F& predicate, const Extra&... extra) const {
+    return dropping<false>("remove", detail::with_extra(predicate, extra...));
+  }
+  template <class F, class... More>
+  auto make_accumulate(const F& function, const More&... more) const;
+  template <class K, class F, class State, class... Extra>
+  auto make_keyed_accumulate(const K& key, const F& function, const State& start, const Extra&... extra) const {
+    constexpr KeyOptions kAll{.max_keys = std::numeric_limits<std::size_t>::max()};
+    return make_keyed_accumulate(key, function, start, kAll, extra...);
+  }
+  template <class K, class F, class State, class... Extra>
+  auto make_keyed_accumulate(const K& key, const F& function, const State& start, KeyOptions options,
+                             const Extra&... extra) const;
+  template <class F, class... Extra>
+  DistributedStream make_take_until(F predicate, Extra... extra) const {
+    return continued(in_client().take_until(std::move(predicate), std::move(extra)...));
+  }
 
   template <bool kPasses, class F>
   DistributedStream dropping(const char* kind, const F& predicate) const;

@@ -121,7 +121,7 @@ class Accumulated : public DistributedStream<Out> {
 
 template <class T>
 template <class F, class... More>
-auto DistributedStream<T>::accumulate(const F& function, const More&... more) const {
+auto DistributedStream<T>::make_accumulate(const F& function, const More&... more) const {
   using Form = detail::AccumulateArguments<detail::Stored<More>...>;
   const auto bound = Form::bind(function, more...);
   using Bound = std::remove_const_t<decltype(bound)>;
@@ -142,8 +142,8 @@ auto DistributedStream<T>::accumulate(const F& function, const More&... more) co
 
 template <class T>
 template <class K, class F, class State, class... Extra>
-auto DistributedStream<T>::keyed_accumulate(const K& key, const F& function, const State& start, KeyOptions options,
-                                            const Extra&... extra) const {
+auto DistributedStream<T>::make_keyed_accumulate(const K& key, const F& function, const State& start,
+                                                 KeyOptions options, const Extra&... extra) const {
   using Form = detail::AccumulateArguments<State, detail::Stored<Extra>...>;
   const auto bound = Form::bind(function, start, extra...);
   using Bound = std::remove_const_t<decltype(bound)>;

@@ -18,6 +18,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/lambda_location.hpp"
 #include "penstock/detail/nodes/local_call.hpp"
 #include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/error.hpp"
@@ -190,6 +191,7 @@ class NodeHandle {
   detail::Shared<detail::NodeLife> life_;
 
   friend class ErrorPolicy;
+  friend class detail::LambdaLocation;
   friend class detail::Runner;
   friend class detail::StateReading;
   friend struct detail::PersistDoor;
@@ -216,6 +218,7 @@ template <class T>
 class Stream : public NodeHandle {
   using Function = detail::OverloadedFunctionNeedsALambda;  // the default if the compiler cannot deduce the type
   using Itself = detail::ElementItselfOrALambda;
+  using NoExtra = detail::NoExtra;
   static_assert(std::is_object_v<T> && !std::is_const_v<T>,
                 "a stream carries values: give Stream<T> a type that is no reference, not const and not void");
 
@@ -290,20 +293,30 @@ class Stream : public NodeHandle {
   // ---- nodes ----
 
   // Calls function(x, extra...) for each element x and emits the result. See nodes/map.hpp.
-  template <class F = Function, class... Extra>
-  auto map(F function, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto map(F function, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_map, std::move(function));
+  }
   // Like map() with a coroutine, but runs up to `parallelism` calls at a time. See nodes/map_async.hpp.
-  template <class F = Function, class... Extra>
-  auto map_async(F function, Size parallelism = 1, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto map_async(F function, Size parallelism = 1, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_map_async, std::move(function), parallelism);
+  }
   // Like map(), but calls a function that blocks on `threads` threads. See nodes/map_blocking.hpp.
-  template <class F = Function, class... Extra>
-  auto map_blocking(F function, Size threads = 1, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto map_blocking(F function, Size threads = 1, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_map_blocking, std::move(function), threads);
+  }
   // Like map(), but the function takes a vector of elements and returns one of results. See nodes/map_batches.hpp.
-  template <class F = Function, class... Extra>
-  auto map_batches(F function, BatchOptions options = {}, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto map_batches(F function, BatchOptions options = {}, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_map_batches, std::move(function), options);
+  }
   // Like map(), but the function receives the parts of a tuple as separate arguments. See nodes/starmap.hpp.
-  template <class F = Function, class... Extra>
-  auto starmap(F function, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto starmap(F function, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_starmap, std::move(function));
+  }
   // Emits one item of each tuple, pair or array, or a tuple of several items. See nodes/pluck.hpp.
   template <std::size_t... kIndices>
     requires(sizeof...(kIndices) > 0)
@@ -322,18 +335,29 @@ class Stream : public NodeHandle {
   auto concat() const;
 
   // Emits a running value, such as a sum. See nodes/accumulate.hpp.
-  template <class F = Function, class... More>
-  auto accumulate(F function, More... more) const;  // [start, ][returns_state, ][with_state, ]extra...
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto accumulate(F function, First first = {}, Second second = {}, Extra... extra) const {
+    // After the function: [start, ][returns_state, ][with_state, ]extra...
+    PENSTOCK_RETURN_LOCATED(F, make_accumulate, std::move(function));
+  }
   // Emits a running value, such as a sum. Another name for accumulate(). See nodes/scan.hpp.
-  template <class F = Function, class... More>
-  auto scan(F function, More... more) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  auto scan(F function, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_scan, std::move(function));
+  }
   // Emits a running value for each key. See nodes/keyed_accumulate.hpp.
-  template <class K = Function, class F = Function, class State, class... Extra>
-  auto keyed_accumulate(K key, F function, State start,
-                        Extra... extra) const;  // [returns_state, ][with_state, ]extra...
+  template <class K = Function, class F = Function, class State, class First = NoExtra, class Second = NoExtra,
+            class... Extra>
+  auto keyed_accumulate(K key, F function, State start, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_keyed_accumulate, std::move(key), std::move(function), std::move(start));
+  }
   // Emits a running value for each key, and limits the number of keys. See nodes/keyed_accumulate.hpp.
-  template <class K = Function, class F = Function, class State, class... Extra>
-  auto keyed_accumulate(K key, F function, State start, KeyOptions options, Extra... extra) const;
+  template <class K = Function, class F = Function, class State, class First = NoExtra, class Second = NoExtra,
+            class... Extra>
+  auto keyed_accumulate(K key, F function, State start, KeyOptions options, First first = {}, Second second = {},
+                        Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_keyed_accumulate, std::move(key), std::move(function), std::move(start), options);
+  }
   // Calls function(state, x) with the state of the key of x, and emits the result. See nodes/keyed_process.hpp.
   template <class Out = void, class K = Function, class State, class F = Function>
   auto keyed_process(K key, State start, F function, const KeyedProcessOptions& options = {}) const;
@@ -341,16 +365,22 @@ class Stream : public NodeHandle {
   auto frequencies() const;
 
   // Passes the elements for which predicate(x, extra...) is true. See nodes/filter.hpp.
-  template <class F = Function, class... Extra>
-  Stream filter(F predicate, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  Stream filter(F predicate, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_filter, std::move(predicate));
+  }
   // Drops the elements for which predicate(x, extra...) is true. See nodes/remove.hpp.
-  template <class F = Function, class... Extra>
-  Stream remove(F predicate, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  Stream remove(F predicate, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_remove, std::move(predicate));
+  }
   // Passes every step-th element from number `start` to before `end`, like a slice of a list. See nodes/slice.hpp.
   Stream slice(Size start, std::optional<Size> end = {}, Size step = 1) const;
   // Passes elements up to the first one for which predicate(x, extra...) is true, then ends. See nodes/take_until.hpp.
-  template <class F = Function, class... Extra>
-  Stream take_until(F predicate, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  Stream take_until(F predicate, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_take_until, std::move(predicate));
+  }
   // Drops duplicates: passes each distinct element once. See nodes/unique.hpp.
   Stream unique(UniqueOptions options = {}) const;
   // Drops duplicates: passes only the first element with each key(x). See nodes/unique.hpp.
@@ -525,8 +555,10 @@ class Stream : public NodeHandle {
   }
 
   // Calls function(x, extra...) for each element. Ends a pipeline. See nodes/sink.hpp.
-  template <class F = Function, class... Extra>
-  Sink sink(F function, Extra... extra) const;
+  template <class F = Function, class First = NoExtra, class Second = NoExtra, class... Extra>
+  Sink sink(F function, First first = {}, Second second = {}, Extra... extra) const {
+    PENSTOCK_RETURN_LOCATED(F, make_sink, std::move(function));
+  }
   // Does not compile: sink() needs a function. See nodes/sink.hpp.
   template <class None = T>
   Sink sink() const;
@@ -593,6 +625,34 @@ class Stream : public NodeHandle {
 
  private:
   explicit Stream(std::pair<detail::GraphHold, detail::Outlet<T>*> source) : Stream(source.first, source.second) {}
+
+  // These implement the members without "make_", for the extra arguments that the call has.
+  template <class F, class... Extra>
+  auto make_map(F function, Extra... extra) const;
+  template <class F, class... Extra>
+  auto make_map_async(F function, Size parallelism, Extra... extra) const;
+  template <class F, class... Extra>
+  auto make_map_blocking(F function, Size threads, Extra... extra) const;
+  template <class F, class... Extra>
+  auto make_map_batches(F function, BatchOptions options, Extra... extra) const;
+  template <class F, class... Extra>
+  auto make_starmap(F function, Extra... extra) const;
+  template <class F, class... Extra>
+  auto make_accumulate(F function, Extra... extra) const;
+  template <class F, class... Extra>
+  auto make_scan(F function, Extra... extra) const;
+  template <class K, class F, class State, class... Extra>
+  auto make_keyed_accumulate(K key, F function, State start, Extra... extra) const;
+  template <class K, class F, class State, class... Extra>
+  auto make_keyed_accumulate(K key, F function, State start, KeyOptions options, Extra... extra) const;
+  template <class F, class... Extra>
+  Stream make_filter(F predicate, Extra... extra) const;
+  template <class F, class... Extra>
+  Stream make_remove(F predicate, Extra... extra) const;
+  template <class F, class... Extra>
+  Stream make_take_until(F predicate, Extra... extra) const;
+  template <class F, class... Extra>
+  Sink make_sink(F function, Extra... extra) const;
 
   detail::Outlet<T>* outlet_;
 };

@@ -149,7 +149,7 @@ class AccumulateWithOutputNode : public Operator<AccumulateWithOutputNode<F, T, 
 
 template <class T>
 template <class F, class... More>
-auto Stream<T>::accumulate(F function, More... more) const {
+auto Stream<T>::make_accumulate(F function, More... more) const {
   using Form = detail::AccumulateArguments<More...>;
   auto bound = Form::bind(std::move(function), more...);
   using Bound = decltype(bound);

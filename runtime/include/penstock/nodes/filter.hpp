@@ -51,12 +51,12 @@ class FilterNode : public Operator<FilterNode<F, T>, T, T> {
 
 template <class T>
 template <class F, class... Extra>
-Stream<T> Stream<T>::filter(F predicate, Extra... extra) const {
+Stream<T> Stream<T>::make_filter(F predicate, Extra... extra) const {
   constexpr bool kFits = std::is_invocable_r_v<bool, const F&, const T&, const detail::Stored<Extra>&...>;
   static_assert(kFits || !detail::Known<T>,
                 "filter() needs a predicate bool(const T&) for the element type of the stream");
   if constexpr (kFits && sizeof...(Extra) > 0) {
-    return filter(detail::with_extra(std::move(predicate), std::move(extra)...));
+    return make_filter(detail::with_extra(std::move(predicate), std::move(extra)...));
   } else if constexpr (kFits) {
     return handle(attach<detail::FilterNode<F, T>>(std::move(predicate)));
   } else {

@@ -185,14 +185,14 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
 
 template <class T>
 template <class K, class F, class State, class... Extra>
-auto Stream<T>::keyed_accumulate(K key, F function, State start, Extra... extra) const {
+auto Stream<T>::make_keyed_accumulate(K key, F function, State start, Extra... extra) const {
   constexpr KeyOptions kAll{.max_keys = std::numeric_limits<std::size_t>::max()};
-  return keyed_accumulate(std::move(key), std::move(function), std::move(start), kAll, std::move(extra)...);
+  return make_keyed_accumulate(std::move(key), std::move(function), std::move(start), kAll, std::move(extra)...);
 }
 
 template <class T>
 template <class K, class F, class State, class... Extra>
-auto Stream<T>::keyed_accumulate(K key, F function, State start, KeyOptions options, Extra... extra) const {
+auto Stream<T>::make_keyed_accumulate(K key, F function, State start, KeyOptions options, Extra... extra) const {
   const std::size_t max_keys = options.max_keys.at_least(1, "keyed_accumulate(): max_keys");
   using Form = detail::AccumulateArguments<State, Extra...>;
   auto bound = Form::bind(std::move(function), start, extra...);

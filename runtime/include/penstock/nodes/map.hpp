@@ -119,7 +119,7 @@ class AwaitingNode : public Operator<AwaitingNode<T, R, Out>, T, Out> {
 
 template <class T>
 template <class F, class... Extra>
-auto Stream<T>::map(F function, Extra... extra) const {
+auto Stream<T>::make_map(F function, Extra... extra) const {
   using Result = detail::CallResult<F, T, detail::Stored<Extra>...>;
   if constexpr (!detail::Known<Result>) {
     return detail::refused_stream();
@@ -128,7 +128,7 @@ auto Stream<T>::map(F function, Extra... extra) const {
                   "map() needs a function that returns a value; use sink() for one that returns nothing");
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
-    return map(detail::with_extra(std::move(function), std::move(extra)...));
+    return make_map(detail::with_extra(std::move(function), std::move(extra)...));
   } else if constexpr (detail::IsAwaitable<Result>::value) {
     using Value = typename detail::IsAwaitable<Result>::Value;
     static_assert(!std::is_void_v<Value>, "map() needs an awaitable with a value; use sink()");

@@ -155,7 +155,7 @@ class MapAsyncNode : public Operator<MapAsyncNode<T, R>, T, R> {
 
 template <class T>
 template <class F, class... Extra>
-auto Stream<T>::map_async(F function, Size parallelism, Extra... extra) const {
+auto Stream<T>::make_map_async(F function, Size parallelism, Extra... extra) const {
   using Result = detail::CallResult<F, T, detail::Stored<Extra>...>;
   using Awaitable = detail::IsAwaitable<Result>;
   static_assert(Awaitable::value || !detail::Known<Result>,
@@ -167,7 +167,7 @@ auto Stream<T>::map_async(F function, Size parallelism, Extra... extra) const {
     static_assert(!Awaitable::value, "map_async() needs an awaitable with a value; use sink()");
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
-    return map_async(detail::with_extra(std::move(function), std::move(extra)...), parallelism);
+    return make_map_async(detail::with_extra(std::move(function), std::move(extra)...), parallelism);
   } else {
     using Value = typename Awaitable::Value;
     return handle(attach<detail::MapAsyncNode<T, Value>>(calls, detail::AwaitedCall<T, Value>(std::move(function))));

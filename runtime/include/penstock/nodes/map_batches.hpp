@@ -88,12 +88,12 @@ class MapBatchesNode : public Operator<MapBatchesNode<F, T, R>, T, R>, public Ba
 
 template <class T>
 template <class F, class... Extra>
-auto Stream<T>::map_batches(F function, BatchOptions options, Extra... extra) const {
+auto Stream<T>::make_map_batches(F function, BatchOptions options, Extra... extra) const {
   using Result = typename detail::BatchResult<detail::CallResult<F, std::vector<T>, detail::Stored<Extra>...>>::Element;
   if constexpr (!detail::Known<Result>) {
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
-    return map_batches(detail::with_extra(std::move(function), std::move(extra)...), options);
+    return make_map_batches(detail::with_extra(std::move(function), std::move(extra)...), options);
   } else {
     detail::check_batch_options(options);
     return handle(attach<detail::MapBatchesNode<F, T, Result>>(std::move(function), options));

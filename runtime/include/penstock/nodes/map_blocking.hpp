@@ -68,7 +68,7 @@ class MapBlockingNode final : public MapAsyncNode<T, R> {
 
 template <class T>
 template <class F, class... Extra>
-auto Stream<T>::map_blocking(F function, Size threads, Extra... extra) const {
+auto Stream<T>::make_map_blocking(F function, Size threads, Extra... extra) const {
   using Result = detail::CallResult<F, T, detail::Stored<Extra>...>;
   constexpr bool kIsValue = !detail::IsAwaitable<Result>::value && !std::is_void_v<Result>;
   static_assert(kIsValue, "map_blocking() needs a function that returns a value; use map_async() for a coroutine");
@@ -76,7 +76,7 @@ auto Stream<T>::map_blocking(F function, Size threads, Extra... extra) const {
   if constexpr (!kIsValue || !detail::Known<Result>) {
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
-    return map_blocking(detail::with_extra(std::move(function), std::move(extra)...), threads);
+    return make_map_blocking(detail::with_extra(std::move(function), std::move(extra)...), threads);
   } else {
     return handle(attach<detail::MapBlockingNode<T, Result>>(count, std::move(function)));
   }

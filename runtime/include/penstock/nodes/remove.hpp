@@ -28,12 +28,12 @@ namespace penstock {
 
 template <class T>
 template <class F, class... Extra>
-Stream<T> Stream<T>::remove(F predicate, Extra... extra) const {
+Stream<T> Stream<T>::make_remove(F predicate, Extra... extra) const {
   constexpr bool kFits = std::is_invocable_r_v<bool, const F&, const T&, const detail::Stored<Extra>&...>;
   static_assert(kFits || !detail::Known<T>,
                 "remove() needs a predicate bool(const T&) for the element type of the stream");
   if constexpr (kFits) {
-    return filter(std::not_fn(std::move(predicate)), std::move(extra)...).named("remove");
+    return make_filter(std::not_fn(std::move(predicate)), std::move(extra)...).named("remove");
   } else {
     return *this;
   }

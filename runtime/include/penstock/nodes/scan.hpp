@@ -18,8 +18,8 @@ namespace penstock {
 
 template <class T>
 template <class F, class... More>
-auto Stream<T>::scan(F function, More... more) const {
-  return detail::of_kind(accumulate(std::move(function), std::move(more)...), "scan");
+auto Stream<T>::make_scan(F function, More... more) const {
+  return detail::of_kind(make_accumulate(std::move(function), std::move(more)...), "scan");
 }
 
 }  // namespace penstock

@@ -51,10 +51,10 @@ class SinkNode : public Operator<SinkNode<F, T>, T, Nothing> {
 
 template <class T>
 template <class F, class... Extra>
-Sink Stream<T>::sink(F function, Extra... extra) const {
+Sink Stream<T>::make_sink(F function, Extra... extra) const {
   using Result = detail::CallResult<F, T, detail::Stored<Extra>...>;
   if constexpr (sizeof...(Extra) > 0 && detail::Known<Result>) {
-    return sink(detail::with_extra(std::move(function), std::move(extra)...));
+    return make_sink(detail::with_extra(std::move(function), std::move(extra)...));
   } else if constexpr (detail::IsAwaitable<Result>::value) {
     using Value = typename detail::IsAwaitable<Result>::Value;
     return attach_sink<detail::AwaitingNode<T, Value, detail::Nothing>>(

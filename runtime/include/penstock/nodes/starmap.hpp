@@ -68,7 +68,7 @@ struct Starred {
 
 template <class T>
 template <class F, class... Extra>
-auto Stream<T>::starmap(F function, Extra... extra) const {
+auto Stream<T>::make_starmap(F function, Extra... extra) const {
   static_assert(detail::TupleLike<T> || !detail::Known<T>,
                 "starmap() needs elements like std::tuple, std::pair or std::array");
   constexpr bool kFits = detail::takes_parts<F, T, detail::Stored<Extra>...>() ||
@@ -77,7 +77,7 @@ auto Stream<T>::starmap(F function, Extra... extra) const {
                 "this function cannot be called with the parts of the stream's tuple (and the extra "
                 "arguments): compare its parameters with the tuple's types");
   if constexpr (kFits) {
-    return map(detail::Starred<F>{std::move(function)}, std::move(extra)...).named("starmap");
+    return make_map(detail::Starred<F>{std::move(function)}, std::move(extra)...).named("starmap");
   } else {
     return detail::refused_stream();
   }

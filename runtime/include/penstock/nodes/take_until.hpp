@@ -82,12 +82,12 @@ class TakeUntilNode : public Operator<TakeUntilNode<F, T>, T, T> {
 
 template <class T>
 template <class F, class... Extra>
-Stream<T> Stream<T>::take_until(F predicate, Extra... extra) const {
+Stream<T> Stream<T>::make_take_until(F predicate, Extra... extra) const {
   constexpr bool kFits = std::is_invocable_r_v<bool, const F&, const T&, const detail::Stored<Extra>&...>;
   static_assert(kFits || !detail::Known<T>,
                 "take_until() needs a predicate bool(const T&) for the element type of the stream");
   if constexpr (kFits && sizeof...(Extra) > 0) {
-    return take_until(detail::with_extra(std::move(predicate), std::move(extra)...));
+    return make_take_until(detail::with_extra(std::move(predicate), std::move(extra)...));
   } else if constexpr (kFits) {
     return handle(attach<detail::TakeUntilNode<F, T>>(std::move(predicate)));
   } else {

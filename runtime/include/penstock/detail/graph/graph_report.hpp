@@ -86,6 +86,7 @@ struct NodeReport {
   // Adds figures that need other locks. Called without shape_mutex(), so it must not refer to the node.
   std::function<void(NodeReport&)> rest = nullptr;
   bool is_scatter = false;
+  std::string location = {};  // of the lambda of a node without a name, such as "main.cpp:12"
   std::string elements = {};  // with show_elements: see ElementSamples::report()
   std::optional<TimeReport> time = {};
   std::optional<LagReport> lag = {};

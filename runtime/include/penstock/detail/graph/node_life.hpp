@@ -62,6 +62,9 @@ class NodeLife : public Counted {
   bool is_named() const { return (notes_ & kIsNamed) != 0; }
   // For a node that is an instance of another kind, as frequencies() is an accumulate().
   void set_default_name(const char* name);
+  // The file and the line of its lambda, in static storage. Null if it has none, and after set_name().
+  const char* location() const { return location_; }
+  void set_location(const char* location) { location_ = location; }
   // Whether its name also stands for the node before it, to which the program has no handle.
   bool names_upstream() const { return (notes_ & kNamesUpstream) != 0; }
   void set_names_upstream() { notes_ |= kNamesUpstream; }
@@ -152,6 +155,7 @@ class NodeLife : public Counted {
   NodeBase* const node_;  // valid while it has owners
   const char* const kind_;
   Owned<const std::string> name_ PENSTOCK_GUARDED_BY(names_mutex());
+  std::atomic<const char*> location_{nullptr};
   OwnTimers timers_;
 };
 

@@ -21,6 +21,7 @@
 #include "penstock/detail/codec/encoding.hpp"
 #include "penstock/detail/codec/pointer_free.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/lambda_location.hpp"
 #include "penstock/detail/tasks/module.hpp"
 
 namespace penstock::detail {
@@ -51,11 +52,6 @@ consteval Travel travel_of() {
   } else {
     return Travel::kNot;
   }
-}
-
-template <class F>
-const char* pretty_name() {
-  return __PRETTY_FUNCTION__;
 }
 
 // The layout of a pointer to a member function in the Itanium C++ ABI, section 2.3.2: an address, or the index of a

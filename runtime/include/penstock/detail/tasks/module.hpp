@@ -49,8 +49,8 @@ PENSTOCK_EXPORT const void* find_code(const CodeReference& reference);
 // Returns a name such as "increment" or "geometry::area", or "code at app+0x1234" if the module has no symbols.
 PENSTOCK_EXPORT std::string name_of_code(const void* address);
 
-// Returns a name such as "lambda(double) in main" or "Scale". `pretty` is the __PRETTY_FUNCTION__ of a function
-// template with this type. Only that text tells where a lambda was defined when clang compiled it.
+// Returns a name such as "Scale" or "lambda at main.cpp:12", or "lambda(double) in main" if the location is unknown.
+// `pretty` is the pretty_name() of the type: see lambda_location.hpp.
 PENSTOCK_EXPORT std::string name_of_class(const std::type_info& type, std::string_view pretty);
 
 // Returns the readable form of a mangled name, or the name itself if it is not mangled.
