@@ -19,6 +19,7 @@ set(dashboard_files
   ${pages}/elements.js ${pages}/elements.css
   ${pages}/workers_page.js ${pages}/tables.js ${pages}/timeline.js ${pages}/graph.js ${pages}/layout.js
   ${pages}/plots.js ${pages}/dom.js ${pages}/words.js ${pages}/ended.js ${pages}/progress.js ${pages}/copies.js
+  ${pages}/zoom.js
   ${PENSTOCK_CHART_JS})
 
 add_custom_command(

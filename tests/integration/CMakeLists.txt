@@ -212,6 +212,11 @@ penstock_cluster_test(shows_a_running_stream_in_a_browser browser dashboard_test
 penstock_cluster_test(says_in_a_browser_what_holds_each_stream_up browser dashboard_test.py)
 penstock_cluster_test(shows_in_a_browser_which_task_kills_workers browser dashboard_test.py)
 penstock_cluster_test(shows_many_streams_and_nodes_to_a_keyboard_in_the_dark browser dashboard_test.py)
+foreach(case
+    shows_forty_nodes_with_their_names_and_rates
+    zooms_and_pans_a_graph_with_mouse_touch_and_keyboard)
+  penstock_cluster_test(${case} browser large_graph_test.py)
+endforeach()
 penstock_cluster_test(shows_retries_batches_and_the_reasons_of_restarts browser dashboard_test.py)
 penstock_cluster_test(answers_in_a_terminal integration dashboard_test.py)
 penstock_cluster_test(shows_any_error_in_a_terminal integration dashboard_test.py)

@@ -165,6 +165,46 @@ void run_flatten(const penstock::Client& client) {
   std::this_thread::sleep_for(1h);
 }
 
+// 40 nodes with branches, joins and dead letters, like the pipeline of a detector.
+void run_forty_nodes(const penstock::Client& client) {
+  const auto add = [](int a, int b) { return a + b; };
+  penstock::Stream<int> frames;
+  penstock::Stream<int> darks;
+  penstock::Stream<int> geometry;
+  penstock::Stream<penstock::Failure> bad;
+  bad.named("bad").sink([](const penstock::Failure&) {}).named("set_aside");
+  const auto policy = penstock::ErrorPolicy::dead_letter(bad);
+  const auto loaded = frames.named("frames").scatter(client).map(pass).named("load");
+  const auto dark = darks.named("darks").scatter(client).map(pass).named("load_dark");
+  const auto shape = geometry.named("geometry").scatter(client);
+  const auto bins = shape.map(pass).named("bins_of");
+  const auto corrected = loaded.combine_latest(dark)
+                             .starmap(add)
+                             .named("minus_dark")
+                             .combine_latest(shape.map(pass).named("polarization_correction"))
+                             .starmap([](int a, int b) { return a - b; });  // a lambda on the workers
+  const auto mask = corrected.combine_latest(bins).starmap(add).named("mask_of_the_outliers_in_each_ring");
+  const auto rings = corrected.zip(mask).starmap(add).named("masked").combine_latest(bins).starmap(add).named("rings");
+  const auto results = rings.map(fail_sometimes).gather().on_error(policy);
+  for (const std::string name : {"mean", "median", "deviation"}) {
+    results.map(pass).named(name).on_error(policy).filter(pass).sink(pass).named(name + ".csv").on_error(policy);
+  }
+  results.map([](int x) { return x; }).sink(pass).named("plot");  // a lambda in the program
+  mask.filter([](int x, int least) { return x >= least; }, 0)
+      .take_until([](int x) { return x < 0; })
+      .accumulate([](int first, int) { return first; }, 0)
+      .gather()
+      .on_error(policy)
+      .sink(pass)
+      .named("masks");
+  geometry.emit(0);
+  darks.emit(0);
+  for (int i = 0;; ++i) {
+    frames.emit(i);
+    std::this_thread::sleep_for(50ms);
+  }
+}
+
 #if PENSTOCK_HAS_PERSIST
 // Counts the numbers in $FOLDER/in.txt, until 100 stops its snapshots. It also has a dashboard of its own.
 int run_persisted(const penstock::Client& client) {
@@ -223,6 +263,7 @@ int main(int argc, char** argv) {
   if (kind == "many_streams") run_many_streams(client);
   if (kind.starts_with("500_streams")) run_many_idle_streams(client, 500);
   if (kind == "1200_streams") run_many_idle_streams(client, 1200);
+  if (kind == "forty_nodes") run_forty_nodes(client);
   if (kind == "burst") run_burst(client);
   if (kind == "report_has_client") exit_while_a_report_has_a_client(client, penstock::Client::connect(argv[1]));
   if (kind == "flatten") run_flatten(client);

@@ -6,7 +6,7 @@ import {bar, card, keep_list, link, make, set, set_text} from "./dom.js";
 import {age, ago, bytes, count, counted, duration, in_flight_text, rate, share} from "./words.js";
 import {dismiss_button, level_of} from "./ended.js";
 import {CopiesCards, shard_words} from "./copies.js";
-import {Graph, worker_words} from "./graph.js";
+import {full_name, Graph, worker_words} from "./graph.js";
 import {RowsCard} from "./rows.js";
 import {ElementCards} from "./elements.js";
 import {ProfileCard} from "./profile.js";
@@ -58,7 +58,8 @@ function window_legend([part]) {
 function legend() {
   const entry = (kind, text) => make("span", "", make("i", kind), text);
   return make("div", "legend", entry("busy", "busy"), entry("waits", "waits for downstream nodes"), entry("idle", "has nothing to do"),
-              entry("shared", "workers do its work"), make("span", "unit", "numbers are elements per second, ▲ marks errors, and dashed arrows carry them"));
+              entry("remote", "on the workers"), entry("shared", "workers do its work"),
+              make("span", "unit", "numbers are elements per second, and ▲ marks errors"), make("span", "how", "Ctrl and the wheel, or two fingers, zoom"));
 }
 
 function error_row(error) {
@@ -92,7 +93,7 @@ function thread_row() {
   const part = make("td", "r");
   const row = make("tr", "", name, make("td", "grow-cell", time), part);
   row.update = (now) => {
-    set_text(name, now.name);
+    set_text(name, full_name(now));
     time.update([["busy", now.busy]]);
     set_text(part, share(now.busy));
   };
@@ -136,7 +137,7 @@ class NodePanel {
   }
 
   update(node, stream, history) {
-    set_text(this.name, node.name + " ");
+    set_text(this.name, full_name(node) + " ");
     const kind = make("small", "", `${node.kind}, ${node.place === "workers" ? "on the workers" : worker_words(node) || "in " + stream.client.name}`);
     this.name.append(kind);
     const {figures} = this;
