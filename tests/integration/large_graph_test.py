@@ -117,6 +117,16 @@ def check_mouse(browser, hands):
     browser.evaluate("window.shown = document.getElementById('uptime').textContent")
     wait_for(browser, "document.getElementById('uptime').textContent !== shown", "a refresh")
     assert hands.view() | {"page": 0} == before | {"page": 0}
+    x, y, node = browser.evaluate(f"""(() => {{
+      const node = {node_named('zip')};
+      const {{left, top}} = node.getBoundingClientRect();
+      return [left + 10, top + 10, node.dataset.node];
+    }})()""")
+    for kind in ("mousePressed", "mouseReleased"):
+        hands.mouse(kind, x - hands.x, y - hands.y, button="left", clickCount=1)
+    wait_for(browser, f"location.hash.split('/')[3] === {node!r}", "the selection of a node by a click")
+
+    before = hands.view()
     hands.mouse("mouseWheel", deltaX=0, deltaY=50)
     hands.expect(f"page > {before['page']} && top === {before['top']}")
 
