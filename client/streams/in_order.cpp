@@ -250,8 +250,10 @@ void Gather::fail(const Ticket& ticket, Delivery& delivery) {
   const std::exception_ptr error = std::current_exception();
   const std::exception_ptr judged = saving() != nullptr ? in_persisted_graph(error) : error;
   // An outage must reach each branch, whose nodes then know that their input is incomplete.
-  if (is_fault_of_element(judged) && !ticket.note_report(error, [this] { return destination_of_errors(*this); }))
+  if (is_fault_of_element(judged) && !ticket.note_report(error, [this] { return destination_of_errors(*this); })) {
+    ++repeated_errors_;
     return;
+  }
   give_up(judged, element ? *element : std::any(), delivery, std::move(node));
 }
 

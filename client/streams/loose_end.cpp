@@ -3,8 +3,17 @@
 #include <utility>
 
 #include "client/streams/remote_outcome.hpp"
+#include "runtime/elements/error_origins.hpp"
+#include "runtime/graph/node_files.hpp"
 
 namespace penstock::detail {
+
+void report_loose_error(NodeBase& node, const Ticket& ticket, const std::exception_ptr& error) {
+  const ElementOrigin origin = origin_of_failure(node, error, Delivery(ticket.stamp()));
+  note_error_origin(node, error, origin);
+  keep_file_of_failure(node, origin);
+  node.graph()->report(error);
+}
 
 LooseEnd::LooseEnd(NodeBase& node, PortPtr port)
     : node_(&node),
@@ -24,7 +33,7 @@ void LooseEnd::pump() {
   if (item->cell) {
     const Outcome& outcome = item->cell->outcome();
     item->ticket.observe(outcome);
-    if (outcome.error && !outages_.see(*node_, outcome.error)) node_->graph()->report(outcome.error);
+    if (outcome.error && !outages_.see(*node_, outcome.error)) report_loose_error(*node_, item->ticket, outcome.error);
   } else {
     node_->pass_down(item->mark, item->delivery);
   }

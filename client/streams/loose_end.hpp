@@ -35,4 +35,7 @@ class LooseEnd {
   OutageWatch outages_;
 };
 
+// Gives the error of a task whose result nothing uses to the handler of the graph.
+void report_loose_error(NodeBase& node, const Ticket& ticket, const std::exception_ptr& error);
+
 }  // namespace penstock::detail

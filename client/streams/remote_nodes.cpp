@@ -9,8 +9,8 @@
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/state/saving.hpp"
 #include "runtime/elements/element_samples.hpp"
-#include "runtime/sequence/sequence_plan.hpp"
 #include "runtime/elements/error_origins.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -73,16 +73,20 @@ CellPtr all_here(const PortPtr& port, const CellPtr& cell, std::size_t elements)
 }
 
 // Reports the errors of elements whose results nothing uses.
-void report_errors(Ticket ticket, const CellPtr& cell, const Shared<Graph>& graph, const std::shared_ptr<Loop>& loop) {
-  cell->watch([ticket = std::move(ticket), cell, graph, loop]() mutable {
+void report_errors(Ticket ticket, const CellPtr& cell, const Shared<NodeLife>& life, const Shared<Graph>& graph,
+                   const std::shared_ptr<Loop>& loop) {
+  cell->watch([ticket = std::move(ticket), cell, life, graph, loop]() mutable {
     const std::vector<Run::Part> parts = parts_of(cell, ticket.size());
-    for (const Run::Part& part : parts) report_errors(ticket.take(part.elements), part.cell, graph, loop);
+    for (const Run::Part& part : parts) report_errors(ticket.take(part.elements), part.cell, life, graph, loop);
     if (!parts.empty()) return;
     ticket.observe(cell->outcome());
     if (!cell->outcome().error && !ticket.has_token()) return;
     // The error handler and the callbacks of tokens may block, which the thread of the connection must not.
-    loop->post([last = std::move(ticket), cell, graph] {
-      if (cell->outcome().error) graph->report(cell->outcome().error);
+    loop->post([last = std::move(ticket), cell, life, graph] {
+      const std::exception_ptr& error = cell->outcome().error;
+      if (!error) return;
+      const NodePtr node = life->pin();
+      node ? report_loose_error(*node, last, error) : graph->report(error);
     });
   });
 }
@@ -154,7 +158,7 @@ void RemoteMapNode::receive(RemoteElement element, Delivery& delivery) {
   // Branches share one task up to here. Without any, the element still counts as in flight.
   if (branches != 1) element.cell = settle_later(port_, element, Want::kAnywhere);
   if (loose_end_.is_needed(branches)) return loose_end_.add(std::move(element));
-  if (branches == 0) return report_errors(std::move(element.ticket), element.cell, graph(), port_->loop());
+  if (branches == 0) return report_errors(std::move(element.ticket), element.cell, life(), graph(), port_->loop());
   push_down(std::move(element), delivery);
 }
 

@@ -17,9 +17,9 @@ std::optional<std::int64_t> rows_after(const NodeBase& node, std::int64_t entere
     } else if (auto* const gather = dynamic_cast<Gather*>(&inlet->node());
                gather != nullptr && gather->meter() != nullptr) {
       const NodeMeter::Figures left = gather->meter()->figures();
-      own = gather->is_unneeded()
-                ? 0
-                : entered - gather->filtered_rows() - static_cast<std::int64_t>(left.emitted + left.failed);
+      own = gather->is_unneeded() ? 0
+                                  : entered - gather->filtered_rows() - gather->repeated_errors() -
+                                        static_cast<std::int64_t>(left.emitted + left.failed);
     }
     if (!own) return std::nullopt;
     most = std::max(most.value_or(0), *own);

@@ -42,8 +42,11 @@ std::int64_t last_cut_before_end(NodeBase& node) PENSTOCK_REQUIRES(shape_mutex()
 std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source) {
   std::vector<NodePtr> marked;
   if (!ends_early(ended)) return marked;
-  const std::vector<NodeBase*> unheard = walk({&ended}, Direction::kUp, has_no_listener);
+  std::vector<NodeBase*> unheard = walk({&ended}, Direction::kUp, has_no_listener);
   stops_source = stops_source || is_only_branch_of_source(unheard, ended);
+  // While the source goes on, an earlier join needs its elements, or it would hold the tokens of its last ones for ever.
+  const auto is_in_vain = [](NodeBase& node) { return has_no_listener(node) && node.facts().role != Role::kJoin; };
+  if (!stops_source) unheard = walk({&ended}, Direction::kUp, is_in_vain);
   for (NodeBase* const node : unheard) {
     auto* const work = dynamic_cast<Cancellable*>(node);
     NodePtr pinned = work != nullptr ? node->life()->pin() : nullptr;

@@ -254,6 +254,7 @@ void NodeBase::give_up(std::exception_ptr error, std::any element, Delivery& del
   }
   switch (life_->error_kind()) {
     case ErrorPolicy::Kind::kRaise:
+      keep_file_of_failure(*this, origin);
       delivery.fail(std::move(error));
       return;
     case ErrorPolicy::Kind::kSkip:

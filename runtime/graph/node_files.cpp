@@ -2,12 +2,15 @@
 
 #include <fnmatch.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/walk.hpp"
+#include "runtime/sequence/sequence_plan.hpp"
 #include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
@@ -48,6 +51,19 @@ bool leads_to_output(const DeclaredInput& input, const std::filesystem::path& fo
 void declare_input(NodeBase& source, DeclaredInput input) {
   const MutexLock lock(shape_mutex());
   source.files().reset(new NodeFiles{.input = std::make_shared<const DeclaredInput>(std::move(input))});
+}
+
+void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin) {
+  if (node.saving() == nullptr || queues_before(node).empty()) return;
+  std::vector<std::function<bool(const std::string&)>> sources;
+  {
+    const MutexLock lock(shape_mutex());
+    for (NodeBase* const before : walk({&node}, Direction::kUp)) {
+      if (before->files() && before->files()->keep_file) sources.push_back(before->files()->keep_file);
+    }
+  }
+  if (!origin.file.empty() && std::ranges::any_of(sources, [&](const auto& keep) { return keep(origin.file); })) return;
+  for (const auto& keep : sources) keep("");
 }
 
 void declare_output(NodeBase& sink, const std::string& path) {

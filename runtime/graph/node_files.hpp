@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/origin.hpp"
 
 namespace penstock::detail {
 
@@ -26,6 +27,9 @@ struct NodeFiles {
   bool is_checked = false;
   std::vector<std::pair<std::string, std::string>> outputs_of_graph = {};  // each path, and the name of its sink
   std::vector<std::pair<std::string, std::string>> globs_of_graph = {};    // likewise, until the source has warned
+  // Keeps the source from moving or removing this file. An empty path stands for all that no snapshot has yet. Returns
+  // whether it knows the file. It may run on any thread.
+  std::function<bool(const std::string& path)> keep_file = {};
   // Of a sink. It has its own list of the inputs, because a dataset still publishes files while its graph is destroyed.
   std::string output = {};
   std::string glob = {};
@@ -43,6 +47,9 @@ void refuse_own_output(NodeBase& source);
 // For a file that the source has found: returns an error message if a link in its path leads to such an output.
 // If the target only matches the glob of a sink, that sink may never write it. Then the source warns once.
 std::optional<std::string> refusal_of_link(NodeBase& source, const std::string& path);
+
+// For an error that no policy handles. After scatter(), the emit() of the source has returned long ago, so only this tells it.
+void keep_file_of_failure(NodeBase& node, const ElementOrigin& origin);
 
 // For a sink whose paths depend on its rows: throws Error if a source would read this further file.
 void check_further_output(NodeBase& sink, const std::string& path);

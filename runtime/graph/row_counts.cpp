@@ -11,6 +11,7 @@
 #include "penstock/detail/sources/source_pace.hpp"
 #include "runtime/graph/source_node.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/sequence/node_sequence.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -151,6 +152,8 @@ void count_rows(const std::vector<NodeBase*>& nodes, GraphReport& report) {
     if (!is_aside) {
       const NodeFacts facts = nodes[i]->facts();
       const std::int64_t held = node.rows.waiting + unwritten;
+      if (const Sequencer* const sequencer = sequencer_of(*nodes[i]))
+        rows += {.waiting = static_cast<std::int64_t>(sequencer->waiting_elements())};
       // A join keeps its last values after its end, but no tuple will use them.
       const bool is_in_vain = facts.role == Role::kJoin && has_passed_end(*nodes[i]);
       rows += is_in_vain ? RowCounts{.filtered = held} : RowCounts{.waiting = held};

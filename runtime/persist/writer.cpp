@@ -154,6 +154,7 @@ void Writer::commit(Snapshot& snapshot) {
   try {
     for (std::size_t i = 0; i < snapshot.nodes.size(); ++i) {
       snapshot.nodes[i].finish();
+      if (snapshot.nodes[i].end_of_state) snapshot.nodes[i].state.bytes += snapshot.nodes[i].end_of_state();
       if (!uncommitted_.empty()) snapshot.nodes[i].add_earlier(uncommitted_[i]);
     }
   } catch (const std::bad_alloc&) {  // the changes are incomplete, so every later snapshot would be wrong

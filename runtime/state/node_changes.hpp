@@ -101,6 +101,8 @@ struct NodeChanges {
   std::optional<MailChanges> mail;
   ReshardObstacle obstacle;
 
+  // Returns the last bytes of the state. It runs on the writer's thread, when all nodes have been saved.
+  std::function<std::string()> end_of_state;
   // These run on the writer's thread. The first may throw.
   std::function<void()> before_commit;
   std::function<void()> after_commit;

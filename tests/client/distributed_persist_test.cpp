@@ -50,7 +50,7 @@ const RemoteCase kRemoteCases[] = {
   {CASE("window") { return slow(s, c).window(9).max().named("x").gather().accumulate(folded, 0).named("y"); }},
   {CASE("delay") { return slow(s, c).delay(20ms).named("x").gather(); }},
   {CASE("timed_window") { return slow(s, c).timed_window(15ms, {.emit_empty = false}).named("x").flatten().gather(); }},
-  {CASE("union") { return slow(s, c).accumulate(folded, 0).named("x").union_with(s.scatter(c)).named("y").gather(); }, false},
+  {CASE("union") { return slow(s, c).accumulate(folded, 0).named("x").union_with(s.scatter(c)).named("y").gather(); }},
   {CASE("zip_with_failures") {
     return slow(s, c).zip(s.scatter(c).map(unless_ninth), ZipOptions{.maxsize = 1000}).named("x").gather().on_error(ErrorPolicy::skip()).map(folded_tuple); }},
   {CASE("map_batches") {

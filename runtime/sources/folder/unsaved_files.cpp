@@ -63,6 +63,18 @@ void UnsavedFiles::keep(std::uint64_t number) {
   if (!files_.empty() && files_.back().number == number) files_.back().stays = true;
 }
 
+bool UnsavedFiles::keep_failed(const std::string& path) {
+  std::error_code no_folder;
+  const std::filesystem::path failed = std::filesystem::absolute(path, no_folder).lexically_normal();
+  const MutexLock lock(mutex_);
+  bool is_known = false;
+  for (File& file : files_) {
+    if (!path.empty() && !(path.ends_with(file.name) && (folder_ / file.name).lexically_normal() == failed)) continue;
+    has_late_failure_ = file.stays = is_known = true;
+  }
+  return is_known;
+}
+
 // The journal only serves a warning, so its errors do not stop the stream.
 void UnsavedFiles::write_to_journal(const File& file) {
   if (journal_path_.empty()) return;

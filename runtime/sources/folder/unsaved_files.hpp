@@ -54,6 +54,10 @@ class UnsavedFiles {
   void add(File file);
   // The file with this number is neither moved nor removed.
   void keep(std::uint64_t number);
+  // The same for an element that has failed after its emit(): see NodeFiles::keep_file.
+  bool keep_failed(const std::string& path);
+  // Whether that has happened. Snapshots that have begun do not know these files.
+  bool has_late_failure() const { return has_late_failure_; }
   // A snapshot with all files up to this number is on the disk.
   void committed(std::uint64_t number);
 
@@ -68,6 +72,7 @@ class UnsavedFiles {
   const Disposal disposal_;
   const Report report_;
   std::atomic<bool> has_warned_{false};
+  std::atomic<bool> has_late_failure_{false};
   Mutex mutex_;
   std::deque<File> files_ PENSTOCK_GUARDED_BY(mutex_);
   int journal_ PENSTOCK_GUARDED_BY(mutex_) = -1;

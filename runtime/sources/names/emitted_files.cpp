@@ -7,6 +7,7 @@
 
 #include "penstock/error.hpp"
 #include "penstock/log.hpp"
+#include "runtime/graph/node_files.hpp"
 #include "runtime/state/checksum.hpp"
 #include "runtime/state/state_work.hpp"
 
@@ -128,7 +129,12 @@ void EmittedFiles::saves(SavedState& saved) {
     folder_.stamp.saves_identity(saved);
     saved.numbers(count_);
   }
-  if (saved.is_loading()) load(saved, std::move(loaded));
+  if (!saved.is_loading()) return;
+  // The files that are still there include those that have failed on a worker.
+  if (has_more(saved) && saved.flag(false)) {
+    for (const std::unique_ptr<Row>& row : loaded) row->change().stays = true;
+  }
+  load(saved, std::move(loaded));
 }
 
 void EmittedFiles::save(SavedState& saved) {
@@ -147,7 +153,13 @@ void EmittedFiles::save(SavedState& saved) {
       if (disposal.is_wanted() && split_->finds(absolute / name) && fs::path(name).is_relative())
         unsaved_->add({0, name, (*row)->stamp, (*row)->stays});
     }
+    const MutexLock lock(shape_mutex());
+    if (disposal.is_wanted())
+      work.node.files()->keep_file = [unsaved = unsaved_](const std::string& path) {
+        return unsaved->keep_failed(path);
+      };
   }
+  work.changes->end_of_state = [unsaved = unsaved_] { return std::string(unsaved->has_late_failure() ? "\1" : ""); };
   work.changes->position = pattern_;
   work.changes->after_commit = [unsaved = unsaved_, count = count_] { unsaved->committed(count); };
 }

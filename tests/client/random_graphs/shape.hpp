@@ -119,6 +119,8 @@ class ShapeDrawer {
     const std::string_view node = one_of(kClockNodes);
     const bool drops = node == "throttle" || node == "debounce" || node == "latest";
     add(drops && (shape_.has_failures || shape_.max_in_flight == 1) ? "delay" : node, {input});
+    // Otherwise it would get default_loop(), which cannot meet the loop of a gather() in a join.
+    if (!shape_.steps.empty() && !shape_.steps.back().is_on_workers) shape_.has_loop = true;
   }
 
   void add(std::string_view node, std::vector<std::size_t> inputs) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Removes each rule of the snapshots and the blocks once, to show that the tests notice it: faults.py [BUILD_FOLDER]
+"""Removes each rule of the snapshots, blocks and joins once, to show that the tests notice it: faults.py [BUILD_FOLDER]
 
 Build the preset dev first. The script compiles a changed copy of one source file, and links it before the libraries. So it
 changes no file of the project. It checks two faults at a time. PENSTOCK_FAULT chooses the rules that contain its text.
@@ -26,6 +26,7 @@ FATES = ("persist_test", "CrashSimulation.*Fate*")
 SILENCE = ("event_time_test", "Silence.*")  # the simulations stop no source in the middle of a run
 WORKERS = ("distributed_persist_test", "EachNode/*")
 BLOCKS = ("blocks_test", "Blocks.Random*:Blocks.AWorker*:FoldedWindows.Random*:FoldedWindows.AState*")
+GRAPHS = ("joins_test", "RandomGraphs.*")
 
 
 @dataclasses.dataclass
@@ -133,6 +134,12 @@ FAULTS = [
           "if (watermark_ < due_) return false;", "return false;", BLOCKS),
     Fault("elements behind the watermark are not folded", "client/blocks/parcel.cpp",
           "if (step(index).has_elements && !is_plain)", "if (false)", BLOCKS),
+    Fault("a join waits for the earlier elements of all queues", "runtime/sequence/sequencer.cpp",
+          "&& SequenceTracker::earliest_of(trackers_) == input->tracker.get()", "", GRAPHS),
+    Fault("each element of a run takes all branches before the next one", "runtime/sequence/sequence_tracker.cpp",
+          "if (count > 1 && current_run != nullptr && current_run->elements_ == count)", "if (false)", GRAPHS),
+    Fault("scatter() and gather() keep the order of branches", "runtime/sequence/branch_order.cpp",
+          "std::ranges::is_sorted(ranks)", "true", GRAPHS),
 ]
 
 

@@ -81,6 +81,8 @@ class Gather : public InOrder {
   void report(NodeReport& report) const override;
   // Call it after connecting a node whose results may overtake each other.
   void keep_runs_short();
+  // The failed elements that another branch has reported. Thread-safe.
+  std::int64_t repeated_errors() const { return repeated_errors_; }
 
  protected:
   // Applies the error policy to an element. Call it in a catch block.
@@ -90,6 +92,7 @@ class Gather : public InOrder {
   bool passes_tickets_on() const override { return false; }
 
   std::atomic<bool> is_inner_{false};
+  std::atomic<std::int64_t> repeated_errors_{0};
 };
 
 // Returns the local nodes of a distributed stream that lead to this node, and the inner Gather before them.

@@ -5,7 +5,7 @@
 //   out  ---1x-2x-2y--3y-|
 //
 // There is no output until every stream has emitted an element. The node holds the token (token.hpp) of each latest
-// element until a newer one replaces it.
+// element until a newer one replaces it. After the end of its output, it takes no further tokens.
 //
 // If a stream is disconnected, its latest element stays in the tuples. If it has none, a default-constructed value is
 // used. Without a default constructor, the output pauses until connect() adds another stream in its place.
@@ -58,7 +58,9 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
 
   template <std::size_t kIndex, class U>
   void receive(U&& value, Delivery& delivery) {
-    const Stamp before = std::get<kIndex>(latest_).set(std::forward<U>(value), delivery);
+    auto& latest = std::get<kIndex>(latest_);
+    Stamp before = latest.set(std::forward<U>(value), delivery);
+    if (is_over_) std::swap(before.token, latest.stamp.token);  // no tuple will use the new value
     unused_.note_value(*this, kIndex);
     if (causes_[kIndex]) emit(delivery, Indices{});
   }
@@ -66,7 +68,8 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   template <std::size_t kIndex>
   void input_ended(Delivery& delivery) {
     std::get<kIndex>(latest_).ended = true;
-    if (over(Indices{})) this->end_down(delivery);
+    is_over_ = over(Indices{});
+    if (is_over_) this->end_down(delivery);
   }
 
   // The other inputs may have ended before.
@@ -121,6 +124,7 @@ class CombineLatestNode : public Join<CombineLatestNode<T...>, std::tuple<T...>,
   UnusedValues unused_;
   EventNanos watermark_ = kUntimed;
   std::array<bool, sizeof...(T)> causes_;
+  bool is_over_ = false;
 };
 
 }  // namespace detail
