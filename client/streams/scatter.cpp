@@ -119,6 +119,7 @@ void Scatter::enter(Mark mark, Delivery& delivery) {
   if (!mark.is_watermark()) return gate_->enter(mark, delivery);
   // A join downstream needs the position of each watermark among the elements of its other inputs. A run cannot tell that.
   const bool ends_run = tracker_of(*this)->orders_watermarks();
+  if (ends_run) tracker_of(*this)->hold_if_paused(delivery);
   watermark_.store(ends_run ? kUntimed : mark.time, std::memory_order_relaxed);
   ends_run ? gate_->enter(mark, delivery) : gate_->enter_watermark(mark.time);
 }

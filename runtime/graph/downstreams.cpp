@@ -258,6 +258,7 @@ void Downstreams::pass(Mark mark, Delivery& delivery, OutletBase& outlet) {
   Delivery& waiting = is_early_end && node.saving() != nullptr && node.loop() != nullptr ? apart.emplace() : delivery;
   {
     BranchVisit visit(node, false);
+    if (mark.is_watermark()) visit.hold_if_paused(delivery);
     each([&](Upstreams& inlet, bool, bool closes_cycle) {
       visit.next_branch();
       Sequencer* const sequencer = is_inspected() && !closes_cycle ? sequencer_of(inlet.node()) : nullptr;
@@ -352,6 +353,7 @@ void OutletBase::push_inspected(void* value, bool may_move, const ElementCalls& 
   ElementSamples* const samples = watched ? from.meter()->samples.load() : nullptr;
   if (samples != nullptr) samples->add(ElementSamples::Fate::kGood, {calls.type, value}, delivery.origin());
   BranchVisit visit(from, true);
+  visit.hold_if_paused(delivery);
   downstreams_.each([&](Upstreams& inlet, bool last, bool closes_cycle) {
     visit.next_branch();
     if (closes_cycle) return push_in_next_round(inlet, from, value, last && may_move, calls, delivery);

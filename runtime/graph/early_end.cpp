@@ -44,7 +44,7 @@ std::vector<NodePtr> Cancellable::mark_before(NodeBase& ended, bool stops_source
   if (!ends_early(ended)) return marked;
   std::vector<NodeBase*> unheard = walk({&ended}, Direction::kUp, has_no_listener);
   stops_source = stops_source || is_only_branch_of_source(unheard, ended);
-  // While the source goes on, an earlier join needs its elements, or it would hold the tokens of its last ones for ever.
+  // While the source goes on, an earlier join needs its elements, or it would never release the tokens of its last ones.
   const auto is_in_vain = [](NodeBase& node) { return has_no_listener(node) && node.facts().role != Role::kJoin; };
   if (!stops_source) unheard = walk({&ended}, Direction::kUp, is_in_vain);
   for (NodeBase* const node : unheard) {

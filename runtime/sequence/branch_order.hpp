@@ -48,6 +48,10 @@ class BranchVisit {
   BranchVisit(NodeBase& from, bool is_element) {
     if (from.sequence() != nullptr) begin(from, is_element);
   }
+  // Makes the emit() wait if a sequencer has paused the fork.
+  void hold_if_paused(Delivery& delivery) {
+    if (numbers_) order_->tracker->hold_if_paused(delivery);
+  }
   // Call it before each edge.
   void next_branch() {
     if (order_ != nullptr) enter_next();

@@ -14,10 +14,10 @@ constexpr std::size_t kMostSequenceNumbers = 65'536;
 constinit thread_local RunScope* current_run = nullptr;
 constinit thread_local BranchScope* current_branch = nullptr;
 
-// The parent of the elements that have no queue before them, or only empty ones.
-SequenceNumber& root_of_sequences() PENSTOCK_REQUIRES(sequence_mutex()) {
-  static auto* root = new SequenceNumber{0};
-  return *root;
+// Returns the first part of a number for an element that has no queue before it, or only empty ones.
+std::uint64_t next_root(const SequenceTracker& first_queue) PENSTOCK_REQUIRES(sequence_mutex()) {
+  static std::uint64_t count = 0;
+  return ++count << 16U | first_queue.label();
 }
 
 }  // namespace
@@ -61,7 +61,7 @@ SequenceTracker* SequenceTracker::find_parent() const {
 
 void SequenceTracker::add_child_of(const SequenceTracker* owner, SequenceNumber& parent) {
   SequenceNumber& number = numbers_.emplace_back(parent);
-  if (owner != nullptr && owner == BranchScope::current_tracker()) {
+  if (owner == BranchScope::current_tracker()) {
     if (current_branch->rank_ == 0) return;
     number.insert(number.end() - 1, current_branch->rank_);
   }
@@ -75,8 +75,8 @@ Reservation SequenceTracker::reserve_locked(std::size_t count) {
     current_run->number_branch(*this);
   } else {
     SequenceTracker* const before = find_parent();
-    SequenceNumber& parent = before != nullptr ? before->numbers_.front() : root_of_sequences();
-    for (std::size_t i = 0; i < count; ++i) add_child_of(before, parent);
+    for (std::size_t i = 0; i < count; ++i)
+      before != nullptr ? add_child_of(before, before->numbers_.front()) : numbers_.push_back({next_root(*this), 0});
   }
   return {Shared(this), first, first + count};
 }
@@ -143,7 +143,7 @@ void RunScope::number_branch(SequenceTracker& branch) {
   if (parent_.empty()) {
     parent_tracker_ = Shared(branch.find_parent());
     parent_index_ = parent_tracker_ ? parent_tracker_->first_ : 0;
-    parent_ = parent_tracker_ ? parent_tracker_->numbers_.front() : SequenceNumber{root_of_sequences().back()++};
+    parent_ = parent_tracker_ ? parent_tracker_->numbers_.front() : SequenceNumber{next_root(branch)};
   }
   for (std::uint64_t element = 0; element < elements_; ++element) {
     SequenceNumber& number = branch.numbers_.emplace_back(parent_);

@@ -77,6 +77,13 @@ class SequenceTracker : public Counted {
   // Whether it has so many numbers that watermarks, which take no slot of an in-flight limit, must make their emit() wait.
   bool is_crowded() const;
 
+  // Tells the trackers of a graph apart. A few may have the same one.
+  std::uint16_t label() const { return label_; }
+  // The label of the first queue that the earliest element, or the one from which it was made, has entered.
+  std::uint16_t label_of_first_queue() const PENSTOCK_REQUIRES(sequence_mutex()) {
+    return static_cast<std::uint16_t>(numbers_.front().front());
+  }
+
   // Wakes the waiter once, when the earliest number has been released.
   void notify_later(const std::shared_ptr<SequenceWaiter>& waiter) PENSTOCK_REQUIRES(sequence_mutex());
 
@@ -101,6 +108,8 @@ class SequenceTracker : public Counted {
   void release(std::uint64_t first, std::uint64_t end);
   void hold(Delivery& delivery);
 
+  static inline std::atomic<std::uint16_t> last_label{0};
+  const std::uint16_t label_ = ++last_label;
   std::atomic<Use> use_{Use::kNothing};
   std::atomic<std::size_t> capacity_{0};
   std::atomic<std::size_t> pauses_{0};

@@ -1,6 +1,7 @@
 #include "runtime/sequence/sequencer.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -18,12 +19,42 @@ namespace {
 // also feeds the tasks for which the elements wait, so it must get ahead of them.
 constexpr std::size_t kMostWaitingAfterOwnQueue = 16;
 constexpr std::size_t kMostWaitingOtherwise = 1024;
+constexpr std::size_t kMostWaitingWithWatermarks = 65'536;
 
 std::size_t largest_capacity(const SequenceTrackers& trackers) {
   std::size_t largest = 0;
   for (const Shared<SequenceTracker>& each : trackers) largest = std::max(largest, each->capacity());
   return largest;
 }
+
+// Pauses the first queues before an input while it exists. Destroy it without sequence_mutex().
+class Pause {
+ public:
+  // With a label, it pauses only that queue. An element of a timer may have none of them.
+  Pause(const Shared<SequenceTracker>& input, std::optional<std::uint16_t> label) PENSTOCK_REQUIRES(sequence_mutex())
+      : queues_(input->upstream().empty() ? SequenceTrackers{input} : input->upstream()) {
+    const auto is_later = [](const Shared<SequenceTracker>& queue)
+                              PENSTOCK_REQUIRES(sequence_mutex()) { return !queue->upstream().empty(); };
+    const auto is_other = [label](const Shared<SequenceTracker>& queue) { return queue->label() != label; };
+    std::erase_if(queues_, is_later);
+    if (!std::ranges::all_of(queues_, is_other)) std::erase_if(queues_, is_other);
+    for (const Shared<SequenceTracker>& queue : queues_) queue->pause();
+  }
+  ~Pause() {
+    for (const Shared<SequenceTracker>& queue : queues_) queue->resume();
+  }
+  Pause(const Pause&) = delete;
+  Pause& operator=(const Pause&) = delete;
+
+ private:
+  SequenceTrackers queues_;
+};
+
+// The elements of one first queue that wait in the node for a partner.
+struct Unpaired {
+  std::size_t elements = 0;
+  std::unique_ptr<Pause> pause;
+};
 
 }  // namespace
 
@@ -52,10 +83,10 @@ struct Sequencer::Input {
   std::size_t waiting_ends PENSTOCK_GUARDED_BY(sequence_mutex()) = 0;  // a stream may be connected twice
 
   std::deque<Entry> entries;
-  std::size_t unfinished = 0;     // elements that have waited here, and now wait downstream
-  std::vector<Delivery> blocked;  // senders that wait for room
-  std::size_t unpaired = 0;       // elements that wait in the node for a partner
-  SequenceTrackers paused;        // because of those
+  std::size_t unfinished = 0;                  // elements that have waited here, and now wait downstream
+  std::vector<Delivery> blocked;               // senders that wait for room
+  std::map<std::uint16_t, Unpaired> unpaired;  // by the label of their first queue
+  std::unique_ptr<Pause> pause_for_watermarks;
 };
 
 struct Sequencer::Barrier {
@@ -87,7 +118,8 @@ Sequencer::~Sequencer() PENSTOCK_NOT_ANALYSED {
   for (const InputPtr& input : inputs_) {
     input->entries.clear();
     input->blocked.clear();
-    for (const Shared<SequenceTracker>& tracker : input->paused) tracker->resume();
+    input->pause_for_watermarks.reset();
+    for (auto& [label, unpaired] : input->unpaired) unpaired.pause.reset();
   }
 }
 
@@ -251,6 +283,10 @@ void Sequencer::take(NodeBase& from, Upstreams& inlet, Entry entry, Pass now, ab
   if (stored > kMostWaitingAfterOwnQueue && !input->is_in_cycle && stored > limit_of(*input))
     input->blocked.push_back(sender.hold());
   if (!is_mark) input->tracker->hold_if_paused(sender);
+  if (is_watermark && input->entries.size() > kMostWaitingWithWatermarks && !input->pause_for_watermarks) {
+    const MutexLock again(sequence_mutex());
+    input->pause_for_watermarks = std::make_unique<Pause>(input->tracker, std::nullopt);
+  }
 }
 
 // ---- passing ------------------------------------------------------------------------------------
@@ -325,12 +361,18 @@ void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pa
       if (error) held.fail(std::move(error));
     });
   }
-  ++(is_unpaired ? input->unpaired : input->unfinished);
-  finish_later(node_, std::move(own), [this, input, is_unpaired] {
-    --(is_unpaired ? input->unpaired : input->unfinished);
+  if (is_unpaired) {
+    UniqueLock lock(sequence_mutex());
+    const std::uint16_t label = input->tracker->label_of_first_queue();
+    lock.unlock();
+    count_unpaired(*input, label, true);
+    return finish_later(node_, std::move(own), [input, label] { count_unpaired(*input, label, false); });
+  }
+  ++input->unfinished;
+  finish_later(node_, std::move(own), [this, input] {
+    --input->unfinished;
     regulate(*input);
   });
-  if (is_unpaired) regulate(*input);
 }
 
 // ---- back-pressure ------------------------------------------------------------------------------
@@ -341,24 +383,23 @@ std::size_t Sequencer::limit_of(const Input& input) const {
   return std::max(kMostWaitingOtherwise, largest_capacity(trackers_));
 }
 
-// An input may be ahead of its partners by its in-flight limit, in addition to the limit of the node.
 void Sequencer::regulate(Input& input) const {
   if (!input.blocked.empty() && input.entries.size() + input.unfinished <= limit_of(input) / 2)
     std::exchange(input.blocked, {}).clear();
-  if (input.unpaired == 0 && input.paused.empty()) return;
-  SequenceTrackers resumed;
-  {
-    const MutexLock lock(sequence_mutex());
-    const SequenceTrackers& upstream = input.tracker->upstream();
-    if (input.unpaired <= largest_capacity(upstream)) {
-      resumed.swap(input.paused);
-    } else if (input.paused.empty()) {
-      for (const Shared<SequenceTracker>& each : upstream.empty() ? SequenceTrackers{input.tracker} : upstream) {
-        if (each->upstream().empty()) input.paused.emplace_back(each)->pause();
-      }
-    }
+  if (input.entries.size() <= kMostWaitingWithWatermarks / 2) input.pause_for_watermarks.reset();
+}
+
+// A source may be ahead of its partners by the in-flight limit, in addition to the limit of the node.
+void Sequencer::count_unpaired(Input& input, std::uint16_t first_queue, bool is_new) {
+  Unpaired& unpaired = input.unpaired[first_queue];
+  is_new ? ++unpaired.elements : --unpaired.elements;
+  std::unique_ptr<Pause> ended;  // after the lock
+  const MutexLock lock(sequence_mutex());
+  if (unpaired.elements <= largest_capacity(input.tracker->upstream())) {
+    ended = std::move(unpaired.pause);
+  } else if (!unpaired.pause) {
+    unpaired.pause = std::make_unique<Pause>(input.tracker, first_queue);
   }
-  for (const Shared<SequenceTracker>& tracker : resumed) tracker->resume();
 }
 
 }  // namespace penstock::detail

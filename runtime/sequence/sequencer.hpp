@@ -4,11 +4,13 @@
 // An element passes when no queue upstream has an earlier sequence number (sequence_tracker.hpp). Empty queues have none, so an
 // idle input delays nothing. Otherwise the element waits here, and its emit() returns, so that further tasks can start.
 //
-// These two rules bound the memory, and cannot cause a deadlock:
+// These rules bound the memory, and cannot cause a deadlock:
 // - If too many elements of an input wait, the sender waits too. Its next elements are later than all that wait here. So the
 //   earliest element of the graph never depends on a later one.
 // - zip() makes an element wait for a partner, which may be a later element. That wait must not block a queue, whose numbers
-//   would keep the partner out. So it pauses the first queues of that input instead, after the element has entered them.
+//   would keep the partner out. So it pauses the first queue that the element has entered instead. That makes the emit() wait
+//   which a local graph would block.
+// - Watermarks take no slots, and some queues do not wait for them. If too many wait here, they pause the first queues too.
 #pragma once
 
 #include <atomic>
@@ -90,6 +92,7 @@ class Sequencer {
 
   std::size_t limit_of(const Input& input) const;
   void regulate(Input& input) const;
+  static void count_unpaired(Input& input, std::uint16_t first_queue, bool is_new);
 
   NodeBase& node_;
   const bool has_ports_;  // only such a node makes an element wait for another one

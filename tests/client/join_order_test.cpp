@@ -289,6 +289,50 @@ TEST_F(JoinOrder, AnInputOfAZipThatIsAheadWaitsWithoutHoldingItsPartnersBack) {
   EXPECT_TRUE(std::ranges::all_of(out.values(), [](const Pair& pair) { return std::get<0>(pair) == 0; }));
 }
 
+TEST_F(JoinOrder, AnInputOfAZipAlsoWaitsIfItsSourceHasALocalBranch) {
+  const auto scattered = frames.scatter({.max_in_flight = 4});
+  std::atomic<int> emitted = 0;
+  frames.sink([&emitted](int) { ++emitted; });
+  const auto out = scattered.map(uneven).zip(darks.scatter(), {.maxsize = 2}).gather().sink_to_vector();
+  const std::jthread ahead([&] { emit(frames, 200); });
+  EXPECT_LE(emitted_at_most(emitted, 3), 60);
+  emit(darks, 200);
+  EXPECT_TRUE(becomes_true([&] { return out.values().size() == 200; }));
+}
+
+TEST_F(JoinOrder, AZipStopsOnlyTheSourceWhoseElementsWaitForPartners) {
+  const auto dark_frames = darks.scatter({.max_in_flight = 2});
+  const auto corrected = frames.scatter({.max_in_flight = 2}).combine_latest(dark_frames, on_first).starmap(sum_of);
+  const auto good = dark_frames.filter([](int x) { return x >= 20; });
+  const auto out = corrected.zip_latest(good, ZipOptions{.maxsize = 2}).gather().sink_to_vector();
+  darks.emit(0);
+  std::atomic<int> emitted = 0;
+  const std::jthread ahead([&] {
+    for (int x = 0; x < 200; ++x, ++emitted) frames.emit(x);
+  });
+  EXPECT_LE(emitted_at_most(emitted, 3), 60);
+  emit(darks, 21);
+  EXPECT_TRUE(becomes_true([&] { return out.values().size() == 200; }));
+}
+
+TEST_F(JoinOrder, ASourceWaitsWhileTooManyOfItsWatermarksWaitForASlowTask) {
+  constexpr int kCount = 100'000;
+  const auto timed = [](const Stream<int>& numbers) {
+    return numbers.event_time([](int x) { return EventTime(std::chrono::seconds(x)); });
+  };
+  const auto none = timed(frames).filter([](int) { return false; }).scatter();
+  const auto out =
+      none.union_with(held(timed(darks).scatter()).filter([](int) { return true; })).gather().sink_to_vector();
+  darks.emit(7);
+  std::atomic<int> emitted = 0;
+  const std::jthread ahead([&] {
+    for (int x = 0; x < kCount; ++x, ++emitted) frames.emit(x);
+  });
+  EXPECT_LT(emitted_at_most(emitted, 65'536), kCount);
+  door.open();
+  EXPECT_TRUE(becomes_true([&] { return emitted == kCount; }));
+}
+
 TEST_F(JoinOrder, AZipOfTwoRunningSourcesEndsWithAnyLimits) {
   for (const std::size_t limit : {1U, 3U, 0U}) {
     const LoopThread loop;

@@ -95,6 +95,8 @@ class GraphRun {
     for (const char* way : {"batches", "keyed calls"}) {
       if (std::filesystem::exists(folder_ / way)) coverage_.note(way);
     }
+    if (shape_.loses_worker && client_ != nullptr && !std::filesystem::exists(folder_ / "kill"))
+      coverage_.note("lost workers");
     return std::move(outcome_);
   }
 
@@ -160,6 +162,7 @@ class GraphRun {
     const std::vector<Stream<Item>> ends = build(sources);
     for (const Stream<Item>& end : ends) ends.front().pin()->graph()->join(*end.pin()->graph());
     graph_ = ends.front().pin()->graph();
+    if (file) detail::watch(*graph_);  // only the meters tell which nodes have worked in blocks
 
     const std::size_t emits = first == sources.size() ? 0 : file ? 60 : shape_.elements;
     const auto tokens = std::make_shared<std::vector<std::atomic<char>>>(emits);  // a node may keep a token for longer
@@ -178,10 +181,12 @@ class GraphRun {
     if (!file) outcome_.tokens.assign(tokens->begin(), tokens->end());
   }
 
+  // The lines are long, because the source parses its first 64 KiB itself.
   std::string write_input() const {
-    std::string text = "millis,value\n";
+    const std::string rest = "," + std::string(150, 'x') + "\n";
+    std::string text = "millis,value,note\n";
     for (std::size_t i = 0; i < shape_.elements; ++i)
-      text += std::to_string(item_at(i).millis) + "," + std::to_string(item_at(i).value) + "\n";
+      text += std::to_string(item_at(i).millis) + "," + std::to_string(item_at(i).value) + rest;
     folder_.write("in.csv", text);
     return folder_ / "in.csv";
   }
@@ -300,8 +305,8 @@ TEST(RandomGraphs, GiveTheSameResultsErrorsAndTokensWithAndWithoutScatter) {
   const std::set<std::string> nodes = nodes_of_distributed_streams();
   ASSERT_TRUE(nodes.contains("map") && nodes.contains("sliding_window") && nodes.contains("rate_limit"));
   for (const std::string& node : nodes) EXPECT_TRUE(coverage.nodes.contains(node)) << node << "() was never drawn";
-  for (const char* way :
-       {"single tasks", "runs", "batches", "blocks", "partial aggregates", "keyed calls", "encoded sinks"})
+  for (const char* way : {"single tasks", "runs", "batches", "blocks", "partial aggregates", "keyed calls",
+                          "encoded sinks", "lost workers"})
     EXPECT_TRUE(coverage.ways.contains(way)) << "no graph has used " << way;
 }
 

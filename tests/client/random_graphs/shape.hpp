@@ -52,7 +52,7 @@ struct Shape {
   bool has_failures = false;
   bool has_dead_letters = false;  // otherwise failed elements are skipped
   bool loses_worker = false;
-  bool has_clock_before_join = false;  // then only the end of the graph and the release of the tokens can be checked
+  bool has_clock_before_join = false;  // then the test only checks that the graph ends
   std::vector<Step> steps;
 
   bool has(std::string_view node) const { return std::ranges::find(steps, node, &Step::node) != steps.end(); }

@@ -51,8 +51,8 @@
 // With move_to or remove, start() throws Error if the graph is not persisted. A file stays, and the graph's error handler
 // gets an Error, if it cannot be moved or removed, if its target exists, or if it was written after it was emitted.
 // It also stays if its element has failed before it reached a queue such as buffer(), and no policy has handled that, or if
-// stop() has interrupted its emit(). After scatter(), it stays if it has failed anywhere. If that error has no origin, as after
-// zip(), all files stay that no snapshot has yet.
+// stop() has interrupted its emit(). After scatter(), it stays if its element fails before the next snapshot. If the error does
+// not name such a file, as after zip(), all of them stay. In a run with such an error, a crash may also leave good files behind.
 //
 // Thread safety: filenames() may be called from any thread. The source blocks its loop while it reads a folder.
 //
