@@ -56,9 +56,7 @@ class OrderedQueue : public std::enable_shared_from_this<OrderedQueue> {
       : ready_(std::move(ready)), order_(order) {}
   // For the queue of this node. In the order kArrival, joins downstream wait for the items until these are destroyed.
   OrderedQueue(NodeBase& node, std::function<void()> ready, Order order = Order::kArrival)
-      : ready_(std::move(ready)),
-        order_(order),
-        sequence_(order == Order::kArrival ? track_sequence(node) : Shared<SequenceTracker>()) {}
+      : ready_(std::move(ready)), order_(order), sequence_(track_sequence(node, order == Order::kArrival)) {}
 
   // The cell is that of one element or a run. `key` is used with Order::kKey only, and a run has the keys of its ticket.
   void push(Ticket ticket, CellPtr cell, std::uint64_t key = 0);

@@ -1,4 +1,4 @@
-// The last step of an element or a mark on its way along an edge, after any wait in a Sequencer.
+// Passes an element or a mark into the node at the end of an edge, after any wait in a Sequencer.
 #pragma once
 
 #include "penstock/detail/graph/node.hpp"

@@ -16,6 +16,7 @@
 #include "runtime/graph/shortage.hpp"
 #include "runtime/graph/walk.hpp"
 #include "runtime/nodes/table_sweep.hpp"
+#include "runtime/sequence/node_sequence.hpp"
 
 namespace penstock::detail {
 
@@ -117,8 +118,15 @@ void TableLoad::follow_sources() {
   }
   probe.visit = [](NodeBase& /*node*/, Delivery& /*delivery*/) {};
   probe.then = [this, sweep = std::move(now)] {
-    apply(sweep);
-    if (std::exchange(probe_, Probing::kIdle) == Probing::kSent) on_sources_changed();
+    const auto arrive = [this, sweep](Delivery& /*delivery*/) {
+      apply(sweep);
+      if (std::exchange(probe_, Probing::kIdle) == Probing::kSent) on_sources_changed();
+    };
+    // The last rows may still wait behind earlier elements that are on workers.
+    Delivery nobody;
+    Sequencer* const sequencer = sequencer_of(join_);
+    sequencer != nullptr ? sequencer->after_waiting(arrive, nobody) : arrive(nobody);
+    report_when_over(join_, std::move(nobody));
   };
   probe_ = Probing::kSending;
   send_probe(join_, std::move(probe));

@@ -20,6 +20,7 @@ struct NodeSequence {
   Shared<SequenceTracker> tracker;             // of the node's own queue; set in the node's constructor
   std::atomic<Sequencer*> sequencer{nullptr};  // owned, and never replaced
   BranchOrder branch_order;
+  bool has_unordered_queue = false;  // its elements may overtake each other; set in the node's constructor
 };
 
 // These return null if the node has none.

@@ -15,7 +15,7 @@ namespace {
 
 using SequenceUse = SequenceTracker::Use;
 
-// What the plan knows about one node.
+// Describes the queues before a node, and their use after it.
 struct PlannedNode {
   std::vector<GraphEdge> edges;  // that lead to it and close no cycle
   UpstreamQueues before_queue;   // without its own queue
@@ -23,6 +23,7 @@ struct PlannedNode {
   UpstreamQueues before_fork;
   const NodeBase* last_queue = nullptr;  // the last node up to here in which elements may wait; null if there is none
   bool joins_queues = false;
+  bool shares_queues = false;  // a queue before it also feeds another branch
   bool is_in_fork = false;
   std::vector<NodeBase*> fork;              // that begins with it
   SequenceUse use = SequenceUse::kNothing;  // of its output
@@ -56,6 +57,8 @@ class SequencePlanner {
       if (!planned.edges.empty() && (queue != planned.last_queue || queue == &node)) planned.joins_queues = true;
       planned.last_queue = queue;
       planned.edges.push_back(edge);
+      const bool branches = neighbours_of(edge.from, Direction::kDown).size() > 1;
+      if (before.shares_queues || (branches && !before.before_output.all.empty())) planned.shares_queues = true;
       add_trackers(planned.before_queue.all, before.before_output.all);
       planned.before_queue.nearest = before.before_output.nearest;
     }
@@ -75,6 +78,11 @@ class SequencePlanner {
       add_trackers(planned.before_output.all, planned.before_output.nearest);
     }
     if (tracker != nullptr || planned.joins_queues) planned.last_queue = &node;
+    // Such results are like those of a source. But if they waited for another branch of their queues, they could block it.
+    if (node.sequence() != nullptr && node.sequence()->has_unordered_queue && !planned.shares_queues) {
+      planned.before_output = {};
+      planned.last_queue = nullptr;
+    }
     find_fork(node, planned);
   }
 

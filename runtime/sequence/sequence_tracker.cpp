@@ -27,8 +27,10 @@ Mutex& sequence_mutex() {
   return *mutex;
 }
 
-Shared<SequenceTracker> track_sequence(NodeBase& node) {
+Shared<SequenceTracker> track_sequence(NodeBase& node, bool keeps_order) {
   const MutexLock lock(shape_mutex());
+  node.need_sequence().has_unordered_queue = !keeps_order;
+  if (!keeps_order) return {};
   node.graph()->note_sequence_tracker();
   return node.need_sequence().tracker = Shared(new SequenceTracker);
 }

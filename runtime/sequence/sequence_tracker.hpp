@@ -225,6 +225,7 @@ class BranchScope {
 
 // Declares that the node has a queue which keeps the order of its elements, but takes time that a local graph does not.
 // Call it in the node's constructor.
-Shared<SequenceTracker> track_sequence(NodeBase& node);
+// If the queue does not keep that order, the result is null, and joins after the node do not wait for its elements.
+Shared<SequenceTracker> track_sequence(NodeBase& node, bool keeps_order = true);
 
 }  // namespace penstock::detail

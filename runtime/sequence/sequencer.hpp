@@ -34,7 +34,7 @@ class Sequencer {
  public:
   using Action = absl::AnyInvocable<void(Delivery&)>;
 
-  // What the shape of the graph says about an edge that leads to the node.
+  // Describes an edge that leads to the node.
   struct InputPlan {
     GraphEdge edge;
     UpstreamQueues upstream;

@@ -192,7 +192,7 @@ TEST_F(DistributedStreamTest, GivesADeadLetterStreamTheElementThatWasEmitted) {
   source.drain();
   EXPECT_THAT(all.values(), ElementsAre(1, 10));
   EXPECT_THAT(small.values(), ElementsAre(1, 1, 10));
-  EXPECT_THAT(failed, testing::UnorderedElementsAre("10", "two", "two", "two"));
+  EXPECT_THAT(failed, testing::ElementsAre("10", "two"));
 }
 
 TEST_F(DistributedStreamTest, GivesADeadLetterStreamTheElementThatContainedAFailedItem) {

@@ -74,7 +74,10 @@ struct EarlyEndOf : EarlyEnd, ::testing::WithParamInterface<std::tuple<std::size
 TEST_P(EarlyEndOf, CancelsTheTasksInFlight) {
   const auto [shape, persists] = GetParam();
   const Stream<int> last = Stream<int>(loop).named("last");
-  const auto all = kEndlessShapes[shape](numbers.scatter(client)).union_with(last).named("all");
+  // In the default order, the union would wait for the earlier elements.
+  const auto unordered =
+      kEndlessShapes[shape](numbers.scatter(client)).scatter(client).gather({.order = Order::kCompletion});
+  const auto all = unordered.union_with(last).named("all");
   const auto out = all.take_until(is_any_number).named("first").sink_to_vector();
   if (persists) numbers.persist("state.db", {.every = 1h});
   // The end of a finite source would start a snapshot, which needs the tasks. The open stream prevents that.
@@ -191,7 +194,11 @@ TEST_F(EarlyEnd, ASnapshotFromBeforeTheEndKeepsItsElements) {
   for (const bool is_restart : {false, true}) {
     const Stream<int> slow = Stream<int>(loop).named("slow");
     const Stream<int> direct = Stream<int>(loop).named("direct");
-    const auto all = slow.scatter(client).map(when_open, door.name()).gather().union_with(direct).named("all");
+    const auto all = slow.scatter(client)
+                         .map(when_open, door.name())
+                         .gather({.order = Order::kCompletion})
+                         .union_with(direct)
+                         .named("all");
     const auto first = all.slice(0, 1).named("first");
     const auto out = first.sink_to_vector();
     const auto state = slow.persist(is_restart ? "copy.db" : "state.db", {.every = 1h});

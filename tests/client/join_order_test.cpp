@@ -159,6 +159,22 @@ TEST_F(JoinOrder, ALookUpFindsTheRowsThatWereEmittedBeforeItsElement) {
   EXPECT_THAT(out.values(), ElementsAre(-1, 11));
 }
 
+TEST_F(JoinOrder, ATableIsNotLoadedWhileItsRowsWaitBehindElementsOnWorkers) {
+  const LoopThread loop;
+  const Stream<int> keys(loop);
+  const auto rows = from_iterable(std::views::iota(0, 500), {.loop = loop});
+  const auto found = held(keys.scatter()).look_up(rows).by(std::identity(), std::identity());
+  const auto out = found.gather().map([](const auto& pair) { return pair.second.value_or(-1); }).sink_to_vector();
+  std::atomic<int> emitted = 0;
+  rows.sink([&emitted](int) { ++emitted; });
+  keys.emit(499);
+  rows.start();
+  EXPECT_EQ(emitted_at_most(emitted, 500), 500);
+  door.open();
+  keys.drain();
+  EXPECT_THAT(out.values(), ElementsAre(499));
+}
+
 TEST_F(JoinOrder, AJoinInEventTimeGivesItsPairsInTheLocalOrder) {
   const auto time_of = [](int x) { return EventTime(std::chrono::seconds(x)); };
   const auto one_key = [](int) { return 0; };
