@@ -230,6 +230,7 @@ void BeforeLocal::report(NodeReport& report) const {
 
 void RemoteSettledNode::emit_settled(const Ticket& ticket, const CellPtr& cell, Delivery& delivery) {
   if (goes_around(cell->outcome())) return push_around(ticket, cell, delivery);
+  if (cell->outcome().error) note_passing_error(*this, cell->outcome().error, delivery);
   push_down(RemoteElement{held(ticket), {}, cell, nullptr}, delivery);
 }
 

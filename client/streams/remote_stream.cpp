@@ -1,5 +1,6 @@
 #include "penstock/detail/remote_stream.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "penstock/client.hpp"
 #include "penstock/detail/tasks/bound_plan.hpp"
 #include "penstock/error.hpp"
+#include "runtime/graph/walk.hpp"
 #include "runtime/sequence/sequence_plan.hpp"
 
 namespace penstock::detail {
@@ -320,8 +322,18 @@ RemoteStream RemoteStream::add_rate_limit(Interval interval, const TimeOptions& 
 }
 
 RemoteStream RemoteStream::add_union(std::initializer_list<const RemoteStream*> others) const {
-  const Futures all = singles().union_with();
-  for (const RemoteStream* other : others) other->singles().connect(all);
+  // After a union with such an input, no element has a known origin. So the errors of all inputs must get theirs before it.
+  const auto loses_origins = [](const RemoteStream* input) {
+    const auto borrows = [](const NodePtr& node) { return node->facts().borrows_origin; };
+    return std::ranges::any_of(walk_and_pin({&input->node()}, Direction::kUp, carries_elements), borrows);
+  };
+  const bool waits = loses_origins(this) || std::ranges::any_of(others, loses_origins);
+  const auto elements_of = [waits](RemoteStream input) {
+    input.drops_ = input.drops_ || waits;
+    return input.singles();
+  };
+  const Futures all = elements_of(*this).union_with();
+  for (const RemoteStream* other : others) elements_of(*other).connect(all);
   return after(all.outlet());
 }
 

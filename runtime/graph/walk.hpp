@@ -38,6 +38,10 @@ std::vector<NodePtr> walk_and_pin(const std::vector<NodeBase*>& from, Direction 
 // Sorts the nodes so that each comes after those that feed it, except through an edge that closes a cycle.
 std::vector<NodeBase*> feeders_first(std::vector<NodeBase*> nodes) PENSTOCK_REQUIRES(shape_mutex());
 
+// Whether a single source feeds the whole join, through nodes that pass elements on immediately. Without `counts_workers`, the
+// question is about the local graph, in which no element waits for a task.
+bool is_fed_by_one_source(NodeBase& join, bool counts_workers) PENSTOCK_REQUIRES(shape_mutex());
+
 // Whether the node has passed the end of its stream on. False for a sink.
 bool has_passed_end(NodeBase& node);
 // For a node that passes the end on: whether that is its own decision, as in slice(), and not that of its input or of close().

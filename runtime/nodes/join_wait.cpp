@@ -10,6 +10,7 @@
 #include "penstock/error.hpp"
 #include "runtime/graph/source_node.hpp"
 #include "runtime/graph/walk.hpp"
+#include "runtime/sequence/node_sequence.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -18,18 +19,25 @@ std::string ahead(std::size_t maxsize) {
   return "one input of a join is " + std::to_string(maxsize) + " elements ahead of another, and ";
 }
 
-// Whether a single source feeds the whole join, through nodes that pass elements on immediately.
-bool is_fed_by_one_source(NodeBase& join) PENSTOCK_REQUIRES(shape_mutex()) {
-  std::size_t sources = 0;
-  for (NodeBase* const node : walk({&join}, Direction::kUp)) {
-    if (is_source(*node) && ++sources > 1) return false;
-    const bool passes_later = node->life()->passes_later() || !node->can_be_destroyed();
-    if (passes_later && node != &join && !node->inlets().empty()) return false;
-  }
-  return sources == 1;
+bool passes_later(NodeBase& node, bool counts_workers) {
+  if (counts_workers) return node.life()->passes_later() || !node.can_be_destroyed();
+  const bool is_unordered = node.sequence() != nullptr && node.sequence()->has_unordered_queue;
+  return is_unordered || (node.life()->passes_later() && tracker_of(node) == nullptr);
 }
 
 }  // namespace
+
+bool is_fed_by_one_source(NodeBase& join, bool counts_workers) {
+  const auto inlets = join.inlets();
+  const auto is_fed = [](const Upstreams* inlet) PENSTOCK_REQUIRES(shape_mutex()) { return inlet->is_fed(); };
+  if (!std::all_of(inlets.begin(), inlets.end(), is_fed)) return false;
+  std::size_t sources = 0;
+  for (NodeBase* const node : walk({&join}, Direction::kUp)) {
+    if (is_source(*node) && ++sources > 1) return false;
+    if (passes_later(*node, counts_workers) && node != &join && !node->inlets().empty()) return false;
+  }
+  return sources == 1;
+}
 
 std::exception_ptr waits_in_vain(std::size_t maxsize) {
   return std::make_exception_ptr(
@@ -63,11 +71,7 @@ bool JoinWait::fed_by_one_source(NodeBase& join) {
   if (version_ == shape_version()) return one_source_;
   const MutexLock lock(shape_mutex());
   version_ = shape_version();
-  const auto inlets = join.inlets();
-  const bool all_fed =
-      std::all_of(inlets.begin(), inlets.end(),
-                  [](const Upstreams* inlet) PENSTOCK_REQUIRES(shape_mutex()) { return inlet->is_fed(); });
-  return one_source_ = all_fed && is_fed_by_one_source(join);
+  return one_source_ = is_fed_by_one_source(join, true);
 }
 
 void refuse_emits(NodeBase& join, std::size_t maxsize, std::size_t count,

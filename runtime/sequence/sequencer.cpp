@@ -8,6 +8,7 @@
 #include "penstock/detail/graph/decoupled.hpp"
 #include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/graph/node_meter.hpp"
+#include "penstock/detail/graph/waiter.hpp"
 #include "runtime/graph/outcome_delivery.hpp"
 #include "runtime/nodes/write_burst.hpp"
 #include "runtime/sequence/sequence_plan.hpp"
@@ -366,7 +367,7 @@ void Sequencer::deliver(const InputPtr& input, Stamp stamp, Delivery* sender, Pa
     const std::uint16_t label = input->tracker->label_of_first_queue();
     lock.unlock();
     count_unpaired(*input, label, true);
-    return finish_later(node_, std::move(own), [input, label] { count_unpaired(*input, label, false); });
+    return finish_later(node_, std::move(own), [this, input, label] { count_unpaired(*input, label, false); });
   }
   ++input->unfinished;
   finish_later(node_, std::move(own), [this, input] {
@@ -394,12 +395,37 @@ void Sequencer::count_unpaired(Input& input, std::uint16_t first_queue, bool is_
   Unpaired& unpaired = input.unpaired[first_queue];
   is_new ? ++unpaired.elements : --unpaired.elements;
   std::unique_ptr<Pause> ended;  // after the lock
-  const MutexLock lock(sequence_mutex());
+  UniqueLock lock(sequence_mutex());
   if (unpaired.elements <= largest_capacity(input.tracker->upstream())) {
     ended = std::move(unpaired.pause);
   } else if (!unpaired.pause) {
     unpaired.pause = std::make_unique<Pause>(input.tracker, first_queue);
+    lock.unlock();
+    refuse_later();
   }
+}
+
+// If the paused source is the only one, and none of its elements is in flight, no partner can come. Then the waiting elements
+// fail, as in a local graph.
+void Sequencer::refuse_later() {
+  Loop& loop = *node_.loop();
+  loop.cancel(refusal_);
+  const auto check = [this, emitted = node_.meter()->emitted_so_far()] {
+    {
+      const MutexLock lock(shape_mutex());
+      if (!is_fed_by_one_source(node_, false)) return;
+    }
+    const auto is_paused = [](const InputPtr& input) {
+      return std::ranges::any_of(input->unpaired, [](const auto& each) { return each.second.pause != nullptr; });
+    };
+    UniqueLock lock(sequence_mutex());
+    if (std::ranges::none_of(inputs_, is_paused)) return;
+    const bool is_stuck = SequenceTracker::earliest_of(trackers_) == nullptr;
+    lock.unlock();
+    if (is_stuck && node_.meter()->emitted_so_far() == emitted) node_.refuse_vain_waits();
+    refuse_later();
+  };
+  refusal_ = loop.call_at(loop.now() + patience.in_vain.load(), node_.while_alive(check));
 }
 
 }  // namespace penstock::detail

@@ -92,7 +92,8 @@ class Sequencer {
 
   std::size_t limit_of(const Input& input) const;
   void regulate(Input& input) const;
-  static void count_unpaired(Input& input, std::uint16_t first_queue, bool is_new);
+  void count_unpaired(Input& input, std::uint16_t first_queue, bool is_new);
+  void refuse_later();
 
   NodeBase& node_;
   const bool has_ports_;  // only such a node makes an element wait for another one
@@ -105,6 +106,7 @@ class Sequencer {
   std::vector<Barrier> barriers_;
   std::uint64_t arrivals_ = 0;
   bool is_passing_ = false;
+  Loop::Timer refusal_;
   Flight flight_;  // while anything waits
 };
 

@@ -1,4 +1,5 @@
 // Joins after scatter() take their elements in the order of a local graph, without losing parallelism or back-pressure.
+#include <asio/use_future.hpp>
 #include <atomic>
 #include <fstream>
 #include <future>
@@ -329,6 +330,19 @@ TEST_F(JoinOrder, AZipStopsOnlyTheSourceWhoseElementsWaitForPartners) {
   EXPECT_LE(emitted_at_most(emitted, 3), 60);
   emit(darks, 21);
   EXPECT_TRUE(becomes_true([&] { return out.values().size() == 200; }));
+}
+
+TEST_F(JoinOrder, ElementsFailIfOnlyTheirStoppedSourceCouldGiveThemPartners) {
+  const auto scattered = frames.scatter({.max_in_flight = 4});
+  const auto late = scattered.filter([](int x) { return x == 1000; });
+  scattered.map(uneven).zip_latest(late, ZipOptions{.maxsize = 2}).gather().sink_to_vector();
+  std::atomic<bool> is_refused = false;
+  frames.set_error_handler([&is_refused](const std::exception_ptr& error) {
+    is_refused = Failure{error, ""}.message().find("would wait forever") != std::string::npos;
+  });
+  for (int x = 0; x < 100 && !is_refused; ++x) frames.emit(x);
+  EXPECT_TRUE(is_refused);
+  EXPECT_THROW(frames.drain(), Error);
 }
 
 TEST_F(JoinOrder, ASourceWaitsWhileTooManyOfItsWatermarksWaitForASlowTask) {

@@ -125,9 +125,13 @@ TEST_F(Origins, StayWithTheErrorOfATaskThatGoesAroundAJoinOrAWindow) {
     });
   };
   checked().combine_latest(lines.scatter(client)).gather().on_error(noting());
+  checked()
+      .union_with(lines.scatter(client).combine_latest(lines.scatter(client)).pluck<0>())
+      .gather()
+      .on_error(noting());
   checked().sliding_window(2).gather().on_error(dead_letter_file(folder / "bad.jsonl"));
   EXPECT_EQ(run(lines), 0);
-  EXPECT_EQ(origins, Lines{path + ", line 2"});
+  EXPECT_EQ(origins, Lines(2, path + ", line 2"));
   std::string letter;
   std::getline(std::ifstream(folder / "bad.jsonl"), letter);
   EXPECT_NE(letter.find(R"("file":")" + path + R"(","line":2,)"), std::string::npos) << letter;

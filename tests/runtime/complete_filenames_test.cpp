@@ -91,6 +91,7 @@ TEST_F(CompleteFilenames, AnOpenFileWaitsUntilItIsClosedButOthersPassIt) {
   folder.write("c", "x");
   EXPECT_EQ(after(4s), "");
   EXPECT_EQ(after(70s), "c ");
+  EXPECT_THAT(logged, HasSubstr("a' is still incomplete, so later names pass it"));
   EXPECT_THAT(logged, HasSubstr("a'): the file has not changed for a minute, but is still open for writing"));
   own.close();
   foreign.close();

@@ -50,6 +50,8 @@ class SettlingFiles {
   // When the oldest file was found that will probably be complete soon, or TimePoint::max(). promote() sets it.
   TimePoint held_from() const { return held_from_; }
 
+  // There must be a file.
+  const std::string& first_name() const { return files_.begin()->first; }
   bool contains(const std::string& name) const { return files_.contains(name); }
   bool has_stalled(const std::string& name) const { return files_.at(name).has_warned; }
   std::size_t size() const { return files_.size(); }

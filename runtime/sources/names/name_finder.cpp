@@ -54,6 +54,11 @@ bool NameFinder::has_found() {
   if (!found_.empty() || !settling_) return !found_.empty();
   const RepeatedWarnings::Scope limited(warnings_);
   settling_->promote(now_, [this](const std::string& name, const FileStamp& /*version*/) {
+    if (settling_->size() > 0 && settling_->first_name() < name &&
+        std::exchange(passed_, settling_->first_name()) != settling_->first_name()) {
+      warn_of_input("filenames(): '" + pattern_.path_of(passed_) +
+                    "' is still incomplete, so later names pass it. If their order matters, raise settle_time");
+    }
     const std::size_t start = name.rfind('/') + 1;
     add_found(name.substr(0, start), name.substr(start));
     return false;

@@ -79,6 +79,7 @@ class NameFinder final : private FileLister::Listener {
   EmittedFiles emitted_;
   EmittedFiles::Row* last_ = nullptr;  // of the last next(), until the next look()
   bool has_dropped_restored_ = false;
+  std::string passed_;  // the incomplete file of the last warning
   std::map<std::string, Folder> folders_;
   std::map<std::filesystem::path, std::set<std::string>> found_;  // the names that next() has not returned, by folder
   std::size_t found_count_ = 0;
