@@ -82,7 +82,9 @@ class PipelineFinder {
     step.node = node.life();
     if (!describe(node, before, step)) return false;
     const bool is_end = step.kind == StepKind::kFold || step.kind == StepKind::kSink;
-    if (!is_end && forks_before_sequencer(node)) {
+    // The items of a flatten() can only leave the block after its second node.
+    const NodePtr flatten = step.kind == StepKind::kItems ? downstreams_of(node).front() : nullptr;
+    if (!is_end && forks_before_sequencer(flatten ? *flatten : node)) {
       return refuse("the branches of " + shown_name(node) +
                     " meet again at a join, which takes their elements one by one. Branch after gather() instead");
     }

@@ -12,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "runtime/sources/blocks/read_ahead.hpp"
 #include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
 #include "tests/runtime/temp_folder.hpp"
@@ -460,6 +461,21 @@ TEST_F(JoinOrder, ADiamondInACycleKeepsItsOrderAndEnds) {
 }
 
 // ---- files
+
+TEST_F(JoinOrder, TheItemsOfBlocksReachBothBranchesOfADiamond) {
+  const TempFolder folder;
+  std::string text;
+  for (int x = 0; x < 3000; ++x) text += std::to_string(x) + std::string(100, ' ') + "\n";
+  folder.write("in", text);
+  detail::block_sizes() = {1000, 4000, true};
+  const auto lines = from_textfile(folder / "in");
+  const auto items =
+      lines.scatter().map([](const std::string& line) { return std::vector{std::stoi(line)}; }).flatten();
+  const auto out = items.zip(items.map(sum_of, 0)).gather().sink_to_vector();
+  EXPECT_EQ(run(lines), 0);
+  detail::block_sizes() = {};
+  EXPECT_EQ(out.values(), each_with_itself(3000));
+}
 
 std::string unless_named_b(const std::string& path) {
   return path.ends_with("b.tif") ? throw std::runtime_error("b is bad") : path;
