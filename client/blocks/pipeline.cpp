@@ -9,6 +9,7 @@
 #include "client/blocks/epochs.hpp"
 #include "client/blocks/slow_paths.hpp"
 #include "client/streams/remote_nodes.hpp"
+#include "penstock/detail/graph/graph_report.hpp"
 #include "penstock/detail/nodes/encoding_sink.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
 #include "penstock/detail/time/timed_node.hpp"
@@ -45,6 +46,19 @@ EpochRules rules_of(const FoldingClock& clock, FoldingWindows& windows, bool is_
                        rules.time.max_ahead || rules.time.max_jump || rules.time.late_is_error ||
                        windows.late_elements().are_wanted();
   return rules;
+}
+
+// Blocks pass on only the watermarks at which the first windows are due. A later node in event time would emit at other moments.
+bool joins_by_later_watermarks(NodeBase& windows) {
+  const MutexLock lock(shape_mutex());
+  std::vector<NodeBase*> timed;
+  for (NodeBase* const node : walk_along({&windows}, Direction::kDown, carries_elements)) {
+    NodeReport report{};
+    node->report(report);
+    if (report.time && node != &windows) timed.push_back(node);
+  }
+  const auto is_join = [](NodeBase* node) PENSTOCK_REQUIRES(shape_mutex()) { return edges_into(*node).size() > 1; };
+  return std::ranges::any_of(walk_along(timed, Direction::kDown, carries_elements), is_join);
 }
 
 // Each function that returns false has noted the obstacle.
@@ -204,6 +218,11 @@ class PipelineFinder {
     // Only a clock can bring the elements along that a retry or a dead letter needs.
     if (!before.clock && node.is_careful())
       return refuse("the error policy of " + shown_name(node) + " needs the elements. Use one without dead letters");
+    if (before.clock && joins_by_later_watermarks(node)) {
+      return refuse("the results of " + shown_name(node) +
+                    " pass another node in event time and a join, whose order depends on each watermark. "
+                    "Join them in a second job");
+    }
     if (!windows.describe(step.description)) return refuse(cannot_be_sent(node));
     step.kind = StepKind::kFold;
     step.windows = &windows;
