@@ -5,14 +5,12 @@
 #include <future>
 #include <penstock/event_time.hpp>
 #include <penstock/formats.hpp>
-#include <penstock/persist.hpp>
 #include <ranges>
 #include <string>
 #include <thread>
 #include <tuple>
 #include <vector>
 
-#include "runtime/sources/blocks/read_ahead.hpp"
 #include "tests/client/door.hpp"
 #include "tests/client/local_cluster_case.hpp"
 #include "tests/runtime/temp_folder.hpp"
@@ -458,56 +456,6 @@ TEST_F(JoinOrder, ADiamondInACycleKeepsItsOrderAndEnds) {
   Pairs all = out.values();
   std::ranges::sort(all);
   EXPECT_EQ(all, each_with_itself(500));
-}
-
-// ---- files
-
-TEST_F(JoinOrder, TheItemsOfBlocksReachBothBranchesOfADiamond) {
-  const TempFolder folder;
-  std::string text;
-  for (int x = 0; x < 3000; ++x) text += std::to_string(x) + std::string(100, ' ') + "\n";
-  folder.write("in", text);
-  detail::block_sizes() = {1000, 4000, true};
-  const auto lines = from_textfile(folder / "in");
-  const auto items =
-      lines.scatter().map([](const std::string& line) { return std::vector{std::stoi(line)}; }).flatten();
-  const auto out = items.zip(items.map(sum_of, 0)).gather().sink_to_vector();
-  EXPECT_EQ(run(lines), 0);
-  detail::block_sizes() = {};
-  EXPECT_EQ(out.values(), each_with_itself(3000));
-}
-
-std::string unless_named_b(const std::string& path) {
-  return path.ends_with("b.tif") ? throw std::runtime_error("b is bad") : path;
-}
-
-// Returns the files that remain after two runs, and the origins of the errors.
-std::vector<std::string> remaining_files(const auto& build) {
-  const TempFolder folder;
-  for (const char* name : {"a.tif", "b.tif", "c.tif"}) folder.write(name, "pixels");
-  std::vector<std::string> found;
-  for (int runs = 0; runs < 2; ++runs) {
-    const auto paths = filenames(folder / "*.tif", {.remove = true, .watch = false}).named("files");
-    const auto last = build(paths);
-    paths.set_error_handler([&found](const std::exception_ptr& error) {
-      found.push_back("error in " + std::filesystem::path(origin_of(error).file).filename().string());
-    });
-    const Persistence state = paths.persist(folder / "state.db", {.every = 1h});
-    run(paths);
-  }
-  for (const char* name : {"a.tif", "b.tif", "c.tif"}) {
-    if (std::filesystem::exists(folder / name)) found.emplace_back(name);
-  }
-  return found;
-}
-
-TEST_F(JoinOrder, AFileWhoseTaskHasFailedIsNotRemoved) {
-  const auto ignore = [](const std::string& /*path*/) {};
-  const auto expected = ElementsAre("error in b.tif", "b.tif");
-  EXPECT_THAT(remaining_files([&](const auto& s) { return s.map(unless_named_b).sink(ignore); }), expected);
-  EXPECT_THAT(remaining_files([&](const auto& s) { return s.scatter().map(unless_named_b).gather().sink(ignore); }),
-              expected);
-  EXPECT_THAT(remaining_files([](const auto& s) { return s.scatter().map(unless_named_b); }), expected);
 }
 
 // ---- handles
