@@ -24,6 +24,7 @@ endif()
 
 include(deploy/cmake/dependencies.cmake)
 include(deploy/cmake/targets.cmake)
+include(deploy/cmake/fast_rebuild.cmake)
 
 add_subdirectory(runtime)
 if(PENSTOCK_BUILD_CLUSTER)
@@ -44,9 +45,7 @@ if(PENSTOCK_BUILD_TESTS)
   add_subdirectory(tests)
 endif()
 
-if(PENSTOCK_RUN_SOURCES)
-  include(deploy/cmake/run.cmake)
-endif()
+include(deploy/cmake/run.cmake)
 if(PENSTOCK_INSTALL)
   include(deploy/cmake/install.cmake)
 endif()

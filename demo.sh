@@ -56,13 +56,14 @@ trap stop EXIT
 trap 'stop; exit 130' INT
 trap 'stop; exit 143' TERM
 
-bin=${PENSTOCK_BUILD:-build/demo}
+bin=${PENSTOCK_BUILD:-build/dev}
 if [ -z "${PENSTOCK_BUILD:-}" ]; then
   say "installing missing packages"
   deploy/install-packages.sh cluster
   say "building: [finished/all steps]"
-  cmake --preset demo >"$logs/configure" 2>&1 || { cat "$logs/configure" >&2; exit 1; }
-  cmake --build --preset demo --target penstock-scheduler penstock-worker penstock-demo >&2
+  source deploy/shared-build.sh
+  with_build_lock "$bin" start_build "$here"
+  with_build_lock "$bin" cmake --build "$bin" --target penstock-scheduler penstock-worker penstock-demo >&2
 fi
 
 # wait_for FILE PATTERN PID: waits until the log contains PATTERN, and prints the rest of that line.

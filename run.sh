@@ -4,14 +4,15 @@
 # Builds a program from your C++ sources, and runs it in the current folder.
 # Installs missing packages, and builds only the components whose headers the sources include.
 # Include penstock/formats.hpp for compressed files, and penstock/connectors/postgres.hpp for a state in PostgreSQL.
-# It shares its build with demo.sh. Set PENSTOCK_BUILD=DIR to use an existing build.
+# It shares its build with demo.sh and test.sh. Set PENSTOCK_BUILD=DIR to use an existing build.
 set -euo pipefail
 root=$(dirname "$(realpath "$0")")
-build=${PENSTOCK_BUILD:-$root/build/demo}
+build=${PENSTOCK_BUILD:-$root/build/dev}
+# shellcheck source=deploy/shared-build.sh
+source "$root/deploy/shared-build.sh"
 say() { echo "==> $*"; }
 usage() { sed -n '2,7s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "run.sh: $*" >&2; usage >&2; exit 2; }
-as_list() { local IFS=';'; echo "$*"; }
 
 sources=()
 while [ $# -gt 0 ]; do
@@ -22,55 +23,116 @@ while [ $# -gt 0 ]; do
     *) refuse "'$1' is not a .cpp file. Put -- before the arguments of your program" ;;
   esac
   sources+=("$(realpath -- "$1")")
+  [[ ${sources[-1]} != *[$';\\\n']* ]] || refuse "CMake cannot build ${sources[-1]}: its path has a semicolon, a backslash or a line break"
   shift
 done
 [ ${#sources[@]} != 0 ] || refuse "name the source of your program, such as examples/first/main.cpp"
 name=$(basename "${sources[0]%.*}")
+key=$(md5sum <<<"$name")  # CMake allows only some characters in the name of a target
+key=${key:0:16}
+folder=$build/programs/.builds/$key
 
-# Prints the component of each header of Penstock that the sources include, also through their own headers.
-components() {
-  local header
-  echo runtime
-  # Without its include paths, the compiler lists these headers but does not open them.
-  "${CXX:-c++}" -std=c++20 -M -MG "${sources[@]}" | tr ' ' '\n' | sed -nE 's,^(.*/include/)?penstock/,,p' |
-    while read -r header; do
-      case $(cd "$root" && ls -d {client,worker,runtime/*}/include/penstock/"$header" 2>/dev/null) in
-        client/*/dashboard.hpp) echo dashboard ;;
-        client/* | worker/*) echo penstock ;;
-        runtime/formats/*) echo formats ;;
-        runtime/parquet/*) echo parquet ;;
-        runtime/persist/*) echo persist ;;
-        runtime/connectors/*kafka*) echo kafka ;;
-        runtime/connectors/*mqtt*) echo mqtt ;;
-        runtime/connectors/*postgres*) echo postgres ;;
-        runtime/connectors/*) echo net ;;
-      esac
-    done
+# Sets $files to the source and all files that it includes. Without its include paths, the compiler lists the headers
+# of Penstock but does not open them. It reports errors later, when it compiles the source.
+list_files() {
+  # shellcheck disable=SC2162 # backslashes continue lines and escape spaces
+  read -a files < <("${CXX:-c++}" -std=c++20 -DNDEBUG -M -MG -MT : "$1" 2>/dev/null | sed 's/\$\$/$/g') || true
+  files=("$1" "${files[@]:2}")
 }
 
-build_program() {
-  local needed log options=()
-  [ -n "${PENSTOCK_BUILD:-}" ] || "$root/deploy/install-packages.sh" cluster
-  needed=$(components | sort -u | paste -sd ';')
+# Prints a line for the component of each header of Penstock in $files.
+print_components() {
+  local file header
+  for file in "${files[@]}"; do
+    [[ $file =~ ^(.*/include/)?penstock/(.*) ]] || continue
+    for header in "$root"/{client,worker,runtime/*}/include/penstock/"${BASH_REMATCH[2]}"; do
+      [ -e "$header" ] || continue
+      case ${header#"$root"/} in
+        client/*/dashboard.hpp) echo component dashboard ;;
+        client/* | worker/*) echo component penstock ;;
+        runtime/formats/*) echo component formats ;;
+        runtime/parquet/*) echo component parquet ;;
+        runtime/persist/*) echo component persist ;;
+        runtime/connectors/*kafka*) echo component kafka ;;
+        runtime/connectors/*mqtt*) echo component mqtt ;;
+        runtime/connectors/*postgres*) echo component postgres ;;
+        runtime/connectors/*) echo component net ;;
+      esac
+    done
+  done
+}
+
+# Prints the precompiled header for the source of $files. The compiler reads it before the first line of the source. So
+# the source must include it anyway, and must not define macros that configure it.
+print_precompiled_header() {
+  local file header=none own=("${files[0]}")
+  for file in "${files[@]}"; do
+    case /$file in
+      /penstock/penstock.hpp | */include/penstock/penstock.hpp) header=penstock ;;
+      /penstock/runtime.hpp | */include/penstock/runtime.hpp) [ $header != none ] || header=runtime ;;
+      //usr/include/* | //usr/lib/* | */include/penstock/*) ;;
+      //*) own+=("$file") ;;
+    esac
+  done
+  ! grep -qE '^\s*#\s*(define|undef)\s+(_|NDEBUG|ASIO_|ABSL_|PENSTOCK_)' "${own[@]}" || header=none
+  echo $header
+}
+
+has_content() { [ -f "$1" ] && [ "$(<"$1")" = "$2" ]; }
+
+# Prints what deploy/cmake/program/CMakeLists.txt reads, and updates the checksums of each source. Modification times alone
+# would miss a file that was restored with its old time, or saved while the compiler ran.
+describe_program() {
+  local number sums files components="component runtime"
+  echo "name $name"
+  echo "linkers $(command -v ld.mold) $(command -v ld.gold)"
+  for number in "${!sources[@]}"; do
+    list_files "${sources[number]}"
+    sums=$(cksum -- "${files[@]}" 2>/dev/null) || true
+    has_content "$folder/$number.sums" "$sums" || echo "$sums" >"$folder/$number.sums"
+    echo "source $(print_precompiled_header) ${sources[number]}"
+    components+=$'\n'$(print_components)
+  done
+  sort -u <<<"$components"
+}
+
+# define_program DESCRIPTION COMPONENTS installs what the components need, and makes the program a target of the build.
+define_program() {
+  local options=()
   if [ -z "${PENSTOCK_BUILD:-}" ]; then
-    options=(--preset demo)
-    [[ $needed != *postgres* ]] || options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
-    if [[ $needed =~ kafka|mqtt|net ]]; then
+    "$root/deploy/install-packages.sh" cluster
+    [ -e "$build/build.ninja" ] || options=(--preset demo)
+    [[ $2 != *postgres* ]] || options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
+    if [[ $2 =~ kafka|mqtt|net ]]; then
       "$root/deploy/install-packages.sh" build
       options+=(-DPENSTOCK_BUILD_CONNECTORS=ON)
     fi
-    if [[ $needed == *parquet* ]]; then
+    if [[ $2 == *parquet* ]]; then
       "$root/deploy/install-packages.sh" arrow
       "$root/deploy/install-arrow.sh"
+      options+=(-DPENSTOCK_BUILD_PARQUET=ON)
     fi
   fi
-  say "building $build/programs/$name with these components: ${needed//;/ }"
-  log=$(cmake -S "$root" -B "$build" "${options[@]}" -DPENSTOCK_RUN_SOURCES="$(as_list "${sources[@]}")" \
-    -DPENSTOCK_RUN_COMPONENTS="$needed" 2>&1) || { echo "$log"; exit 1; }
-  cmake --build "$build" --target penstock-run
+  echo "$1" >"$folder/description"
+  # Each program adds to the time of CMake, so only the 20 that were defined last keep their compiled files.
+  stat --printf '%.Y %n\0' "$build"/programs/.builds/*/description | sort -zrn | tail -zn +21 |
+    sed -z 's/^[^ ]* //; s/description$//' | xargs -0 rm -rf --
+  configure -S "$root" -B "$build" "${options[@]}" || { rm -r "$folder"; exit 1; }
+  [ -e "$folder/defined" ] || { echo "run.sh: the build in $build lacks one of these components: $2"; exit 1; }
+}
+
+build_program() {
+  local description components
+  mkdir -p "$folder"
+  # The compiler is missing on a new machine.
+  [ -n "${PENSTOCK_BUILD:-}" ] || [ -e "$build/build.ninja" ] || "$root/deploy/install-packages.sh" cluster
+  description=$(describe_program)
+  components=$(sed -n 's/^component //p' <<<"$description" | paste -sd ' ')
+  say "building $build/programs/$name with these components: $components"
+  has_content "$folder/defined" "$description" || define_program "$description" "$components"
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "$build" --target "run-$key"  # huge pages save the compiler page faults
 }
 
 # The program gets standard input and output for itself. Two calls in one pipeline build one after the other.
-mkdir -p "$build"
-{ flock 9; build_program; } </dev/null >&2 9>"$build/run.lock"
+with_build_lock "$build" build_program </dev/null >&2
 exec "$build/programs/$name" "$@"

@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
 # Usage: ./test.sh [CTEST OPTIONS...]
 #        ./test.sh NAME [GOOGLETEST OPTIONS...]
-# Installs missing packages, builds Penstock, and runs the tests and the quick linters. Two labels have their own commands:
-#   ./test.sh -L thorough    clang-tidy, compiler errors, the code in documents, examples, soak tests and planted faults
-#   ./test.sh -L deploy      images, packages and other projects' builds
+# Installs missing packages, builds Penstock, and runs the unit tests, the simulations, local clusters and the quick linters.
+# The tests with these labels have their own commands. .ci/run runs the first three too:
+#   ./test.sh -L extended    connectors, PostgreSQL, Parquet, the dashboard, TLS and chaos
+#   ./test.sh -L thorough    clang-tidy, compiler errors, the code in documents, examples and soak tests
+#   ./test.sh -L deploy      the images, Compose and run.sh
+#   ./test.sh -L release     planted faults, released programs, packages and other projects' builds
+# Options that name none of these labels choose among the tests of ./test.sh.
 # With a NAME, such as filter or worker/core, it builds and runs only NAME_test.cpp, and installs nothing.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -20,36 +24,60 @@ if [[ ${1:--} != -* ]]; then
   exit
 fi
 
-[ $# != 0 ] || set -- -LE 'thorough|deploy'
+source deploy/shared-build.sh
+later_tiers='extended|thorough|deploy|release'
+is_first_tier=
+[[ $* =~ $later_tiers|browser ]] || { is_first_tier=1; set -- -LE "$later_tiers" --no-tests=error "$@"; }
 options=("$@")
-configure() {
-  cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON \
-    -DPENSTOCK_BUILD_PERSIST=ON -DPENSTOCK_BUILD_POSTGRES=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime" \
-    -DPENSTOCK_BUILD_PARQUET="$parquet" -DPENSTOCK_TEST_CLANG=clang++-16
+configure_tests() {
+  configure --preset dev -DPENSTOCK_BUILD_{FORMATS,PERSIST}=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_TEST_CLANG=clang++-16 "$@"
 }
-selects() { [[ $(ctest --preset dev -N -FA '.*' -L "$1" "${options[@]}" 2>/dev/null) != *'Total Tests: 0'* ]]; }
+selects() { [[ $(ctest --preset dev -N -FA '.*' "${options[@]}" -L "$1" 2>/dev/null) != *'Total Tests: 0'* ]]; }
 
-say "installing missing packages"
-deploy/install-packages.sh build test lint
-tests/lint/install.sh
-parquet=ON
-deploy/install-arrow.sh --tests || { parquet=OFF; say "without Arrow, Parquet is neither built nor tested"; }
-configure
-targets=(all)
-if selects deploy; then
-  deploy/install-packages.sh deploy
-  targets+=(example_sales)
-fi
-if selects thorough; then
-  [ $parquet = ON ] || { echo "the thorough tests need Arrow: see the error of deploy/install-arrow.sh above" >&2; exit 1; }
-  deploy/install-packages.sh thorough
-  tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"
-  configure
-  targets+=(thorough)
-fi
-say "building (dev)"
-# Huge pages save the compilers page faults, and the depend mode saves ccache a run of the preprocessor.
-GLIBC_TUNABLES=glibc.malloc.hugetlb=1 CCACHE_DEPEND=1 cmake --build --preset dev --target "${targets[@]}"
+# Adds the components and the programs that the selected tests need besides those of the first tier.
+add_later_tiers() {
+  deploy/install-packages.sh build extended
+  deploy/install-arrow.sh --tests
+  configure_tests -DPENSTOCK_BUILD_{CONNECTORS,POSTGRES,PARQUET}=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
+  if selects 'deploy|release'; then
+    deploy/install-packages.sh deploy
+    targets+=(example_sales)
+  fi
+  if selects 'extended|release'; then targets+=(extended); fi
+  if selects thorough; then
+    deploy/install-packages.sh thorough
+    tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"
+    configure_tests
+    targets+=(thorough)
+  fi
+}
+
+build() {
+  local targets=(all)
+  say "installing missing packages"
+  deploy/install-packages.sh cluster test lint
+  tests/lint/install.sh
+  if [ -n "$is_first_tier" ]; then
+    start_build "$PWD"
+    configure_tests
+  else
+    add_later_tiers
+  fi
+  say "building (dev)"
+  cmake --build --preset dev --target "${targets[@]}"
+}
+
+with_build_lock build/dev build
 say "testing"
-PATH=$(pg_config --bindir):$PATH  # Debian's wrapper of psql takes more processor time than psql itself
-PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev "$@" | python3 tests/report.py
+# Debian's wrapper of psql takes more processor time than psql itself.
+[ -n "$is_first_tier" ] || PATH=$(pg_config --bindir):$PATH
+status=0
+PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev "$@" | python3 tests/report.py || status=$?
+[ -z "$is_first_tier" ] || cat <<'END'
+
+This run has left out:
+- connectors, PostgreSQL, Parquet, the dashboard, TLS and chaos:    ./test.sh -L extended
+- these, and the thorough tests, Compose and the sanitizers of CI:  .ci/run
+- the long checks before a release:                                 tests/release_check.sh
+END
+exit $status

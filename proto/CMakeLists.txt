@@ -50,6 +50,11 @@ set_source_files_properties(access/certificate.cpp sha256.cpp PROPERTIES SKIP_UN
 penstock_library(penstock_profile profile/recordings.cpp profile/sampler.cpp profile/stack_names.cpp profile/symbols.cpp
   profile/thread_work.cpp profile/unwinder.cpp)
 target_link_libraries(penstock_profile PRIVATE penstock_runtime Threads::Threads ${CMAKE_DL_LIBS})
+# The code of the signal handler must not use the fake stack of AddressSanitizer: see tests/support/asan_signal_stack.cpp.
+if("-fsanitize=${PENSTOCK_SANITIZE} ${CMAKE_CXX_FLAGS}" MATCHES "-fsanitize=[^ ]*address")
+  set_property(SOURCE profile/sampler.cpp profile/thread_work.cpp PROPERTY COMPILE_OPTIONS
+    $<IF:$<CXX_COMPILER_ID:GNU>,--param=asan-use-after-return=0,-fsanitize-address-use-after-return=never>)
+endif()
 
 find_package(CLI11 REQUIRED)
 penstock_library(penstock_command_line command_line.cpp config_file.cpp config_value.cpp)

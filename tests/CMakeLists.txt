@@ -10,6 +10,7 @@ if(duckdb)
 endif()
 include(programs.cmake)
 include(single_files.cmake)
+include(tiers.cmake)
 
 # Suppresses reports of sanitizers about code outside of Penstock. That needs a long history of stacks.
 # ThreadSanitizer reads only one file, so the tests of the cluster get one that has both lists.
@@ -40,18 +41,7 @@ endif()
 set_property(GLOBAL APPEND PROPERTY JOB_POOLS penstock_tests=${jobs})
 
 add_custom_target(unit_tests)  # builds what the tests with the label unit need
-add_custom_target(thorough)  # builds what the tests with that label need besides the default target
-
-# penstock_thorough([TESTS ...] [TARGETS ...]) gives tests the label thorough, and takes their programs out of the default
-# target. Call it after set_tests_properties().
-function(penstock_thorough)
-  cmake_parse_arguments(arg "" "" "TESTS;TARGETS" ${ARGN})
-  set_property(TEST ${arg_TESTS} APPEND PROPERTY LABELS thorough)
-  foreach(target IN LISTS arg_TARGETS)
-    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
-    add_dependencies(thorough ${target})
-  endforeach()
-endfunction()
+add_custom_target(sim_tests)  # likewise for the label sim
 
 # penstock_test(NAME LABEL label [BUSY] [COST n] [EACH_ALONE] [OPTIMISED] [SAME_COMPILER] [SHARDS n] SOURCES ...
 # LIBRARIES ...) defines a GoogleTest program and a ctest test, or one ctest test for each shard. Prefer adding a source
@@ -92,8 +82,8 @@ function(penstock_test name)
     set(tests ${name})
   endif()
   set_tests_properties(${tests} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
-  if(arg_LABEL STREQUAL "unit")
-    add_dependencies(unit_tests ${name})
+  if(arg_LABEL MATCHES "^(unit|sim)$")
+    add_dependencies(${arg_LABEL}_tests ${name})
   elseif(arg_LABEL STREQUAL "thorough")
     penstock_thorough(TARGETS ${name})
   endif()
@@ -139,3 +129,4 @@ set_tests_properties(release PROPERTIES LABELS unit TIMEOUT 120)
 add_test(NAME ci_runs_every_test
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/ci_test.py ${CMAKE_CTEST_COMMAND} ${PROJECT_BINARY_DIR})
 set_tests_properties(ci_runs_every_test PROPERTIES LABELS unit)
+penstock_extended(TESTS ci_runs_every_test)  # only then are the tests of all components defined

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the commands of each CI run every test: ci_test.py CTEST BUILD_FOLDER"""
+"""Checks that CI and the release check together run every test, also on GitHub: ci_test.py CTEST BUILD_FOLDER"""
 
 import json
 import pathlib
@@ -16,15 +16,32 @@ def selected(options):
     return {test["name"] for test in json.loads(text)["tests"]}
 
 
+def stages_of(script):
+    """Returns the command of each stage."""
+    return dict(line.split(maxsplit=1) for line in subprocess.check_output([ROOT / script, "--list"], text=True).splitlines())
+
+
+def tests_of(commands):
+    """Returns the tests that the calls of test.sh in these commands run."""
+    later_tiers = re.search(r"later_tiers='(.*)'", (ROOT / "test.sh").read_text())[1]
+    calls = [shlex.split(options) for options in re.findall(r"\./test\.sh((?: -[LRE] \w+| -N)*)", "\n".join(commands))]
+    calls = [call if re.search(later_tiers, " ".join(call)) else ["-LE", later_tiers, *call] for call in calls]
+    return set().union(*(selected(call) for call in calls if "-N" not in call))  # with -N, ctest runs nothing
+
+
 def main():
-    default = re.search(r"\|\| set -- (.*)", (ROOT / "test.sh").read_text())[1]
     everything = selected([])
     assert "tidy" in everything, everything
-    for path in ".ci/run", ".github/workflows/ci.yml":
-        commands = re.findall(r"\./test\.sh((?: -[LRE] \w+| -N)*)", re.sub("#.*", "", (ROOT / path).read_text()))
-        commands = [options for options in commands if "-N" not in options]  # with it, ctest runs nothing
-        missed = everything.difference(*(selected(shlex.split(options or default)) for options in commands))
-        assert not missed, f"{path} does not run {sorted(missed)}"
+    before_release = selected(["-L", "^release$"])
+    for script, workflow, wanted in ((".ci/run", "ci.yml", everything - before_release),
+                                     ("tests/release_check.sh", "weekly.yml", before_release)):
+        stages = stages_of(script)
+        text = re.sub("#.*", "", (ROOT / ".github/workflows" / workflow).read_text())
+        on_github = " ".join(re.findall(rf"{re.escape(script)} (.*)", text)).split()
+        assert set(stages) - set(on_github) <= {"build", "engines", "libraries"}, f"{workflow} lacks a stage of {script}"
+        for name, commands in (script, stages.values()), (workflow, [stages[stage] for stage in on_github]):
+            missed = wanted - tests_of(commands)
+            assert not missed, f"{name} does not run {sorted(missed)}"
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ while [ $# -gt 0 ]; do
 done
 
 say "installing missing packages"
-deploy/install-packages.sh build test thorough coverage lint
+deploy/install-packages.sh build test extended thorough coverage lint
 deploy/install-arrow.sh --tests
 
 say "building (coverage)"

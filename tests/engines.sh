@@ -10,7 +10,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-deploy/install-packages.sh build test deploy engines
+deploy/install-packages.sh build test extended deploy engines
 PATH=$PWD/build/kubernetes/bin:$PATH
 kubernetes=(kubernetes-server=1.34 kubernetes-client=1.34 etcd coredns)
 if ! command -v kube-apiserver >/dev/null; then
@@ -23,6 +23,6 @@ fi
 command -v kubectl >/dev/null || deploy/install-packages.sh kubectl
 [ -x build/engines/bin/pip ] || python3 -m venv build/engines
 build/engines/bin/pip install --quiet --requirement tests/engines/requirements.txt
-cmake --preset dev -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DPENSTOCK_BUILD_BENCHMARKS=OFF
+cmake --preset dev -DPENSTOCK_BUILD_CONNECTORS=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF
 cmake --build --preset dev --target penstock-scheduler penstock-worker penstock-cli checked_stream example_billing
 PATH=$PWD/build/engines/bin:$PATH ctest --preset dev -C engines -L engines "$@"

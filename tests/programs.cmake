@@ -1,10 +1,14 @@
-# Most of the time of test.sh goes into compiling programs that run for less than a second. So debug builds with GCC
-# compile them without optimisation and with a precompiled header, and link them with mold if it is installed.
-# With a sanitizer, such programs would be too slow.
-if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT PENSTOCK_SANITIZE)
+# Most of the time of test.sh goes into compiling programs that run for less than a second. So debug builds compile
+# them without optimisation and with a precompiled header, and link them with mold if it is installed. That applies to
+# GCC without a sanitizer, and to clang with one. Fuzz targets run for a long time.
+set(usual_compiler GNU)
+if(PENSTOCK_SANITIZE)
+  set(usual_compiler Clang)
+endif()
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL usual_compiler AND NOT PENSTOCK_SANITIZE MATCHES "fuzzer")
   add_library(penstock_quick INTERFACE)
   # Some libraries add the last two options, so the precompiled headers need them too.
-  target_compile_options(penstock_quick INTERFACE -O0 -ffold-simple-inlines -pthread -DNOMINMAX)
+  target_compile_options(penstock_quick INTERFACE -O0 $<$<CXX_COMPILER_ID:GNU>:-ffold-simple-inlines> -pthread -DNOMINMAX)
   target_include_directories(penstock_quick INTERFACE ${PROJECT_SOURCE_DIR}/client/include)
   target_link_libraries(penstock_quick INTERFACE penstock_runtime)
   find_program(PENSTOCK_MOLD mold)
@@ -24,18 +28,19 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AN
   target_precompile_headers(test_header PRIVATE <gmock/gmock.h>)
 endif()
 
-# clang compiles the GoogleTest programs in half of the time. GCC still compiles the libraries and all other programs.
-set(PENSTOCK_TEST_CLANG "" CACHE STRING "The clang++ that compiles most GoogleTest programs in a debug build with GCC")
+# clang compiles the GoogleTest programs in half of the time. The compiler of the project still compiles the libraries
+# and all other programs.
+set(PENSTOCK_TEST_CLANG "" CACHE STRING "The clang++ that compiles most GoogleTest programs in a debug build")
 if(PENSTOCK_TEST_CLANG AND TARGET penstock_quick AND PENSTOCK_MOLD)
   set(penstock_use_clang ${CMAKE_CURRENT_LIST_DIR}/support/use_clang.sh ${PENSTOCK_TEST_CLANG})
   set_target_properties(test_header PROPERTIES CXX_COMPILER_LAUNCHER "${penstock_use_clang}")
   target_precompile_headers(test_header PRIVATE <tests/support/instances.hpp>)
 
   # The functions of the precompiled header are compiled once, and optimised, which also makes the tests run faster.
-  set(header ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/test_header.dir/cmake_pch.hxx.gch)
+  set(header ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/test_header.dir/cmake_pch.hxx${CMAKE_PCH_EXTENSION})
   set(code ${CMAKE_CURRENT_BINARY_DIR}/test_header.o)
   add_custom_command(OUTPUT ${code} DEPENDS ${header} VERBATIM
-    COMMAND ${PENSTOCK_TEST_CLANG} -O1 -fPIE -ffunction-sections -fdata-sections -c ${header} -o ${code})
+    COMMAND ${PENSTOCK_TEST_CLANG} -O1 -fPIE -ffunction-sections -fdata-sections ${penstock_sanitizer_options} -c ${header} -o ${code})
   add_custom_target(test_header_object DEPENDS ${code})
   penstock_library(test_header_code support/asio_names.cpp)
   target_link_libraries(test_header_code PRIVATE penstock_asio)

@@ -1,8 +1,7 @@
-# Runs the commands of the README, and the tests with the labels thorough and deploy, on Debian 12.
+# Runs the demo and the stages of .ci/run on Debian 12.
 #
 # The container has no Docker. So these tests are skipped:
 # - deploy_base and deploy_test, which build the container images and run a cluster of them
-# - packages, which installs the Debian packages in a container
 # - some cluster.* tests, which need separate PID namespaces
 # On a machine with Docker, none is skipped.
 name: CI
@@ -16,11 +15,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [./demo.sh, ./test.sh, ./test.sh -L thorough, ./test.sh -L deploy]
+        command:
+          - ./demo.sh
+          - .ci/run quick
+          - .ci/run extended
+          - .ci/run thorough clang-tidy
+          - .ci/run deploy
+          - .ci/run sanitizers
     runs-on: ubuntu-latest
     container:
       image: debian:12
-      options: --init  # removes the zombies of the processes that the tests kill
+      # --init removes the zombies of the processes that the tests kill. The sanitizers may need setarch, which seccomp forbids.
+      options: --init --security-opt seccomp=unconfined
     timeout-minutes: 180
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates

@@ -68,6 +68,7 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/penstock-config-version.c
                                  COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/penstock-config.cmake
               ${PROJECT_BINARY_DIR}/penstock-config-version.cmake
+              ${CMAKE_CURRENT_LIST_DIR}/fast_rebuild.cmake
         DESTINATION ${package_dir} COMPONENT dev)
 
 if(PROJECT_IS_TOP_LEVEL)

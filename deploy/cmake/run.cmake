@@ -1,11 +1,30 @@
-# Defines the program that run.sh builds. The options count only once, because its sources may be gone the next time.
-list(GET PENSTOCK_RUN_SOURCES 0 name)
-cmake_path(GET name STEM LAST_ONLY name)
-list(TRANSFORM PENSTOCK_RUN_COMPONENTS PREPEND penstock:: OUTPUT_VARIABLE libraries)
-add_executable(penstock-run EXCLUDE_FROM_ALL ${PENSTOCK_RUN_SOURCES})
-target_link_libraries(penstock-run PRIVATE ${libraries})
-target_compile_options(penstock-run PRIVATE -g1)  # for the inlined functions and the lines of a profile
-set_target_properties(penstock-run PROPERTIES
-  OUTPUT_NAME "${name}" RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/programs UNITY_BUILD OFF)
-unset(PENSTOCK_RUN_SOURCES CACHE)
-unset(PENSTOCK_RUN_COMPONENTS CACHE)
+# Defines the programs that run.sh has described, each in a folder of its own, and the precompiled headers that they share.
+file(GLOB descriptions ${PROJECT_BINARY_DIR}/programs/.builds/*/description)
+if(NOT descriptions)
+  return()
+endif()
+
+# Only targets with the same options can share a precompiled header.
+function(penstock_run_target name)
+  add_executable(${name} EXCLUDE_FROM_ALL ${ARGN})
+  target_link_libraries(${name} PRIVATE penstock::runtime)
+  # A profile needs -g1 for lines and inlined functions. Some components add -pthread and NOMINMAX.
+  target_compile_options(${name} PRIVATE -g1 -DNDEBUG -pthread -DNOMINMAX
+                         $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
+  # ccache does not store files that use a precompiled header.
+  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF CXX_COMPILER_LAUNCHER "")
+  penstock_fast_linker(${name})
+endfunction()
+
+file(CONFIGURE OUTPUT programs/.builds/empty_main.cpp CONTENT "int main() {}\n")
+foreach(header penstock runtime)
+  penstock_run_target(run-header-${header} ${PROJECT_BINARY_DIR}/programs/.builds/empty_main.cpp)
+  target_include_directories(run-header-${header} PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
+  target_precompile_headers(run-header-${header} PRIVATE <penstock/${header}.hpp>)
+  set_target_properties(run-header-${header} PROPERTIES RUNTIME_OUTPUT_DIRECTORY programs/.builds)
+endforeach()
+
+foreach(description IN LISTS descriptions)
+  cmake_path(GET description PARENT_PATH folder)
+  add_subdirectory(${CMAKE_CURRENT_LIST_DIR}/program ${folder})
+endforeach()

@@ -10,8 +10,13 @@ target_compile_options(penstock_warnings INTERFACE
   # A program that is built in two folders must have the same build-id in both. Otherwise workers refuse its tasks.
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
 if(PENSTOCK_SANITIZE)
-  target_compile_options(penstock_warnings INTERFACE -fsanitize=${PENSTOCK_SANITIZE}
-                         -fno-omit-frame-pointer -fno-sanitize-recover=all)
+  set(penstock_sanitizer_options -fsanitize=${PENSTOCK_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
+  target_compile_options(penstock_warnings INTERFACE ${penstock_sanitizer_options})
+  # The sources ask for GCC's macros, which clang 16 does not define.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND PENSTOCK_SANITIZE MATCHES "address|thread")
+    string(TOUPPER ${CMAKE_MATCH_0} sanitizer)
+    target_compile_definitions(penstock_warnings INTERFACE __SANITIZE_${sanitizer}__=1)
+  endif()
   target_link_options(penstock_warnings INTERFACE -fsanitize=${PENSTOCK_SANITIZE})
 endif()
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
+#include <mutex>
 #include <utility>
 
 #include "absl/synchronization/mutex.h"
@@ -188,11 +190,14 @@ class PollingThread {
 
 Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue)
     : queue_(std::move(queue)), loan_(std::make_shared<Loan>()) {
-#ifdef NDEBUG
   // Abseil turns this off in its own release builds. Debian's build leaves it on, and it slows every lock of gRPC.
-  static const bool once = (absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore), true);
-  static_cast<void>(once);
-#endif
+  // The tests keep it on with the environment variable.
+  static std::once_flag once;
+  std::call_once(once, [] {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): Penstock does not change its environment while threads run.
+    if (std::getenv("PENSTOCK_DETECT_DEADLOCKS") != nullptr) return;
+    absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  });
 }
 
 std::shared_ptr<Poller> Poller::shared() {

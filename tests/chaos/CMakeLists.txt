@@ -1,4 +1,5 @@
 # Runs streams while processes are killed and frozen. See tests/chaos.sh.
+penstock_folder_is_extended()
 penstock_program(chaos_pipelines chaos_pipelines.cpp)
 target_link_libraries(chaos_pipelines PRIVATE penstock::penstock)
 if(TARGET penstock::persist)

@@ -33,6 +33,7 @@ endif()
 if(TARGET penstock_image_libraries)
   penstock_test(foreign_codecs_test LABEL unit SOURCES foreign_codecs_test.cpp
                 LIBRARIES penstock_runtime penstock_transport penstock_image_libraries)
+  penstock_extended(TESTS foreign_codecs_test TARGETS foreign_codecs_test)
 endif()
 
 # A separate program, because other tests use Asio's system executor, whose threads do not exist after a fork().

@@ -1,4 +1,5 @@
 # Tests workers that an engine places. The tests with real engines run only with `ctest -C engines`: see engines.sh.
+penstock_folder_is_extended()
 penstock_test_program(checked_stream checked_stream.cpp)
 target_link_libraries(checked_stream PRIVATE penstock::penstock)
 

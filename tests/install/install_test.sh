@@ -59,3 +59,6 @@ if command -v ccache >/dev/null; then
 fi
 sums=$(cd "$work/first" && HOME=$work CXX=$cxx sh build.sh 2>"$work.log" | tail -5 | tr '\n' ' ') || { cat "$work.log"; exit 1; }
 expect "the README's first program" "$sums" "17.3885 18.0816 18.4871 18.7748 18.9979 "
+grep -q 'penstock/penstock.hpp' "$work/first/build/CMakeFiles/first.dir/cmake_pch.hxx"
+grep -q 'penstock/runtime.hpp' "$work/build/CMakeFiles/local_consumer.dir/cmake_pch.hxx"
+grep -qE 'fuse-ld=(mold|gold)' "$work/first/build/CMakeFiles/first.dir/link.txt"

@@ -68,7 +68,10 @@ target_compile_options(profiled_functions PRIVATE -O2 -g -fomit-frame-pointer)
 penstock_test_program(profiled profiled.cpp)
 target_link_libraries(profiled PRIVATE profiled_functions penstock::penstock penstock::dashboard ${CMAKE_DL_LIBS})
 
-# penstock_cluster_test(CASE LABEL [SCRIPT])
+penstock_extended(TARGETS bottlenecks profiled profiled_functions)
+
+# penstock_cluster_test(CASE LABEL [SCRIPT]) defines a test. It gets the label extended if it needs a browser, or if its
+# script tests what the dashboard shows.
 function(penstock_cluster_test case label)
   set(script cluster_test.py ${ARGN})
   list(GET script -1 script)
@@ -77,6 +80,9 @@ function(penstock_cluster_test case label)
                    --build ${PROJECT_BINARY_DIR} ${case})
   set_tests_properties(cluster.${case} PROPERTIES LABELS ${label} TIMEOUT 240)
   penstock_sanitized_test(cluster.${case})
+  if(label STREQUAL "browser" OR script MATCHES "^(dashboard|elements|ended|figures|profile|row_counts)_test")
+    penstock_extended(TESTS cluster.${case})
+  endif()
 endfunction()
 
 foreach(case
@@ -115,6 +121,7 @@ foreach(case
     uploads_each_build_of_a_library
     names_a_library_of_the_system_that_is_too_old)
   penstock_cluster_test(${case} integration own_libraries_test.py)
+  penstock_extended(TESTS cluster.${case} TARGETS products factor)  # the program links Kafka and Arrow
 endforeach()
 if(TARGET example_sales)
   foreach(case
@@ -240,6 +247,7 @@ endforeach()
 if(TARGET penstock_formats)
   penstock_test_program(planted_rows planted_rows.cpp)
   target_link_libraries(planted_rows PRIVATE penstock::penstock penstock::dashboard penstock::formats)
+  penstock_extended(TARGETS planted_rows)
   penstock_cluster_test(finds_a_bad_row_and_a_hot_key_in_a_browser browser elements_test.py)
   penstock_cluster_test(finds_a_bad_row_and_a_hot_key_without_a_cluster browser elements_test.py)
   penstock_cluster_test(peeks_at_elements_in_a_terminal integration elements_test.py)
@@ -258,6 +266,7 @@ if(TARGET penstock_persist AND TARGET penstock_formats)
   penstock_test_program(counted_payments counted_payments.cpp)
   target_include_directories(counted_payments PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(counted_payments PRIVATE penstock::penstock penstock::dashboard penstock_persist penstock_formats)
+  penstock_extended(TARGETS counted_payments)
   foreach(case
       counts_folded_rows_across_kills
       counts_encoded_rows_of_two_branches_across_kills
@@ -290,11 +299,11 @@ if(NOT PENSTOCK_SANITIZE)
   add_test(NAME parent_project
            COMMAND ${PROJECT_SOURCE_DIR}/tests/install/parent_test.sh ${PROJECT_SOURCE_DIR}
                    ${PROJECT_BINARY_DIR}/parent_test ${CMAKE_CXX_COMPILER})
-  set_tests_properties(parent_project PROPERTIES LABELS deploy TIMEOUT 600 PROCESSORS 2)
+  set_tests_properties(parent_project PROPERTIES LABELS release TIMEOUT 600 PROCESSORS 2)
   add_test(NAME builds
            COMMAND ${PROJECT_SOURCE_DIR}/tests/builds/builds_test.sh
                    ${PROJECT_BINARY_DIR}/install_test/prefix ${PROJECT_SOURCE_DIR}
                    ${PROJECT_BINARY_DIR}/builds_test)
-  set_tests_properties(builds PROPERTIES LABELS deploy TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED installed)
+  set_tests_properties(builds PROPERTIES LABELS release TIMEOUT 600 PROCESSORS 2 FIXTURES_REQUIRED installed)
   set_tests_properties(install parent_project builds PROPERTIES COST 50)  # long tests start first
 endif()

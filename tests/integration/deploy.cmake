@@ -8,7 +8,7 @@ add_test(NAME packages
          COMMAND ${PROJECT_SOURCE_DIR}/tests/deploy/packages_test.sh ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}
                  ${PROJECT_BINARY_DIR}/packages_test penstock-test-base:bookworm)
 set_tests_properties(packages PROPERTIES
-  LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2 COST 60 FIXTURES_REQUIRED deploy_base)
+  LABELS release SKIP_RETURN_CODE 77 TIMEOUT 600 PROCESSORS 2 COST 60 FIXTURES_REQUIRED deploy_base)
 set_tests_properties(deploy_test PROPERTIES
   LABELS deploy SKIP_RETURN_CODE 77 TIMEOUT 1500 PROCESSORS 2 COST 100 FIXTURES_REQUIRED deploy_base FIXTURES_SETUP images)
 add_test(NAME deploy_standby COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/deploy/standby_test.py)

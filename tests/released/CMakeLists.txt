@@ -12,4 +12,4 @@ endforeach()
 target_compile_options(released_small_start PRIVATE -w)
 
 add_test(NAME released_programs COMMAND ${PROJECT_SOURCE_DIR}/tests/released.sh ba47c402 ${PROJECT_BINARY_DIR})
-set_tests_properties(released_programs PROPERTIES LABELS "thorough;rebuilds" TIMEOUT 1800 RUN_SERIAL ON SKIP_RETURN_CODE 77)
+set_tests_properties(released_programs PROPERTIES LABELS "release;rebuilds" TIMEOUT 1800 RUN_SERIAL ON SKIP_RETURN_CODE 77)

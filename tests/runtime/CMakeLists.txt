@@ -77,7 +77,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
   if(PENSTOCK_BUILD_CLUSTER)
     add_test(NAME persist_planted_faults
              COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/persist/faults.py ${PROJECT_BINARY_DIR})
-    set_tests_properties(persist_planted_faults PROPERTIES LABELS "thorough;rebuilds" TIMEOUT 2400 PROCESSORS 2 COST 100)
+    set_tests_properties(persist_planted_faults PROPERTIES LABELS "release;rebuilds" TIMEOUT 2400 PROCESSORS 2 COST 100)
   endif()
 endif()
 

@@ -39,3 +39,4 @@ set_tests_properties(dashboard_browser_test PROPERTIES LABELS browser TIMEOUT 12
 add_test(NAME graph_layout_test
   COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/integration/graph_layout_test.py $<TARGET_FILE:dashboard_preview>)
 set_tests_properties(graph_layout_test PROPERTIES LABELS browser TIMEOUT 240)
+penstock_extended(TESTS dashboard_browser_test graph_layout_test TARGETS dashboard_preview)

@@ -2,11 +2,12 @@ cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 include(versions.cmake)
 find_package(penstock ${PENSTOCK_VERSION} REQUIRED)
-# Uses the precompiled header. install_test.sh also builds the README's first program, which does not.
+# install_test.sh also builds the README's first program, which calls penstock_fast_rebuild().
 add_executable(precompiled_consumer main.cpp)
 target_link_libraries(precompiled_consumer PRIVATE penstock::penstock_pch)
 add_executable(local_consumer local.cpp)
 target_link_libraries(local_consumer PRIVATE penstock::runtime)
+penstock_fast_rebuild(local_consumer)
 add_executable(net_consumer net.cpp)
 target_link_libraries(net_consumer PRIVATE penstock::net)
 add_library(tasks MODULE tasks.cpp)

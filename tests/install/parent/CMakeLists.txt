@@ -25,6 +25,7 @@ endif()
 
 add_executable(parent ${PENSTOCK_SOURCE}/tests/install/consumer/local.cpp)
 target_link_libraries(parent PRIVATE penstock::runtime)
+penstock_fast_rebuild(parent)
 if(PENSTOCK_BUILD_CLUSTER)
   add_executable(first ${PENSTOCK_SOURCE}/examples/first/main.cpp)
   target_link_libraries(first PRIVATE penstock::penstock)

@@ -2,6 +2,7 @@
 if(NOT PENSTOCK_BUILD_CONNECTORS)
   return()
 endif()
+penstock_folder_is_extended()
 
 penstock_test(kafka_tracker_test LABEL unit SOURCES kafka_alignment_test.cpp kafka_knowledge_test.cpp offset_tracker_test.cpp
   LIBRARIES penstock::kafka)

@@ -2,6 +2,7 @@
 if(NOT TARGET penstock::parquet OR NOT TARGET penstock::persist OR NOT PENSTOCK_ARROW_PYTHON)
   return()
 endif()
+penstock_folder_is_extended()
 
 function(penstock_parquet_test name program)
   add_test(NAME parquet_${name}

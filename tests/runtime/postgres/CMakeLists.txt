@@ -2,6 +2,7 @@
 if(NOT TARGET penstock::postgres OR NOT TARGET penstock::persist)
   return()
 endif()
+penstock_folder_is_extended()
 find_package(PostgreSQL REQUIRED)
 penstock_test(postgres_test LABEL integration COST 15 SOURCES from_postgres_test.cpp mail_test.cpp state_test.cpp to_postgres_test.cpp
   source_progress_test.cpp source_session_test.cpp values_test.cpp

@@ -2,6 +2,7 @@
 if(NOT (TARGET penstock::kafka AND TARGET penstock::persist AND TARGET penstock::formats))
   return()
 endif()
+penstock_folder_is_extended()
 
 set(c11_threads)
 if(PENSTOCK_SANITIZE STREQUAL "thread")

@@ -1,4 +1,7 @@
-# Runs the tests with the sanitizers, the long checks and a real Kafka broker on Debian 12, every Monday and on request.
+# Runs the release check and the tests with a real Kafka broker on Debian 12, every Monday and on request.
+#
+# The container has no Docker and no micromamba. So the test packages is skipped, and the stages engines and libraries
+# run only by hand.
 name: Weekly
 on:
   schedule:
@@ -8,41 +11,34 @@ permissions:
   contents: read
 
 jobs:
-  debian-12:
-    name: ${{ matrix.preset }}
-    strategy:
-      fail-fast: false
-      matrix:
-        preset: [asan, tsan]
-    runs-on: ubuntu-latest
-    container:
-      image: debian:12
-      # --init removes the zombies of the processes that the tests kill. The sysctl below needs --privileged.
-      options: --init --privileged
-    timeout-minutes: 360
-    steps:
-      - uses: actions/checkout@v4
-      - run: deploy/install-packages.sh build test thorough lint
-      - run: deploy/install-arrow.sh --tests
-      - name: Use fewer random bits in addresses, because the sanitizers of GCC 12 crash with 32
-        run: sysctl vm.mmap_rnd_bits=28
-      - run: cmake --preset ${{ matrix.preset }} -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_PARQUET=ON
-      - run: cmake --build --preset ${{ matrix.preset }} --parallel 3
-      - run: ctest --preset ${{ matrix.preset }}
-  long:
+  release-check:
     name: ${{ matrix.command }}
     strategy:
       fail-fast: false
       matrix:
-        command: [tests/coverage.sh, tests/fuzz.sh 600, ./test.sh -L sim && tests/sim/faults.py]
+        command:
+          - tests/release_check.sh builds released
+          - tests/release_check.sh asan
+          - tests/release_check.sh tsan
+          - env CXX=g++ tests/release_check.sh asan
+          - env CXX=g++ tests/release_check.sh tsan
+          - tests/release_check.sh fuzzers
+          - tests/release_check.sh simulation-faults
+          - tests/release_check.sh coverage
     runs-on: ubuntu-latest
     container:
       image: debian:12
+      # --init removes the zombies of the processes that the tests kill. The write to /proc below needs --privileged.
       options: --init --privileged
     timeout-minutes: 360
     steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
-      - run: echo 28 >/proc/sys/vm/mmap_rnd_bits
+        with:
+          fetch-depth: 0  # some tests compare with released commits
+      - run: git config --global --add safe.directory "$PWD"
+      - name: Use fewer random bits in addresses, because the sanitizers crash with 32
+        run: echo 28 >/proc/sys/vm/mmap_rnd_bits
       - run: ${{ matrix.command }}
   kafka:
     name: Kafka with a real broker
@@ -72,7 +68,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - run: deploy/install-packages.sh build test
+      - run: deploy/install-packages.sh build test extended
       - run: cmake --preset dev -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_FORMATS=ON -DPENSTOCK_BUILD_PERSIST=ON
       - run: cmake --build --preset dev --parallel 3 --target connectors_test kafka_exactly_once_test
       - name: Run the cases that begin with NEEDS_REAL_KAFKA(), one after the other

@@ -1,0 +1,50 @@
+# shellcheck shell=bash
+# Runs named stages, and prints their results and times. The script that includes this file sets $script to its own path.
+stage_names=()
+declare -A stage_commands
+
+# stage NAME COMMAND declares a stage. The command is one line for bash.
+stage() {
+  stage_names+=("$1")
+  stage_commands[$1]=$2
+}
+
+# A script may replace this function. Its time counts for the stage whose name it gets.
+before_stage() { :; }
+
+list_stages() {
+  local name
+  for name in "${stage_names[@]}"; do printf '%-18s %s\n' "$name" "${stage_commands[$name]}"; done
+}
+
+stage_row() { printf '%-18s %-7s %4d:%02d\n' "$1" "$2" $(($3 / 60)) $(($3 % 60)); }
+
+# run_stages [--list | NAME...] runs the named stages, or all. A failure does not stop the later stages. It ends with a
+# table, and fails if a stage has failed.
+run_stages() {
+  local name result began rows=() total=passed start=$SECONDS
+  case ${1:-} in
+    --list) list_stages; return ;;
+    -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' "${script:?}"; echo; list_stages; return ;;
+  esac
+  [ $# != 0 ] || set -- "${stage_names[@]}"
+  for name in "$@"; do
+    [[ -n $name && -n ${stage_commands[$name]:-} ]] && continue
+    echo "There is no stage '$name'. Choose from: ${stage_names[*]}" >&2
+    return 2
+  done
+  # Without this trap, Ctrl-C would end only the stage if its program catches the signal.
+  trap 'exit 130' INT
+  for name in "$@"; do
+    echo "==> stage $name: ${stage_commands[$name]}"
+    began=$SECONDS result=passed
+    before_stage "$name"
+    bash -euo pipefail -c "${stage_commands[$name]}" || result=FAILED total=FAILED
+    rows+=("$(stage_row "$name" $result $((SECONDS - began)))")
+    echo "==> stage ${rows[-1]}"
+  done
+  printf '\n%-18s %-7s %7s\n' stage result min:s
+  printf '%s\n' "${rows[@]}"
+  stage_row total "$total" $((SECONDS - start))
+  [ "$total" = passed ]
+}
