@@ -154,8 +154,12 @@ class Server:
 def wait_for(browser, expression, what, seconds=START_SECONDS):
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
-        if browser.evaluate(expression):
-            return
+        try:
+            if browser.evaluate(expression):
+                return
+        except Failure as failure:
+            if "Inspected target navigated" not in str(failure):  # a page that redirects gives no answer
+                raise
         browser.collect(0.1)
     raise Failure(f"{what} did not happen within {seconds} s")
 
