@@ -19,7 +19,7 @@ if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
 if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 96)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 104)
 endif()
 
 include(deploy/cmake/dependencies.cmake)

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "penstock/log.hpp"
+#include "proto/format.hpp"
 
 namespace penstock::proto_log {
 

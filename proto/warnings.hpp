@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "penstock/detail/mutex.hpp"
+#include "proto/format.hpp"
 
 namespace penstock::proto_service {
 

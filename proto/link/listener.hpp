@@ -14,6 +14,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "proto/format.hpp"
 #include "proto/limits.hpp"
 
 namespace penstock::proto_service {
