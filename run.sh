@@ -101,7 +101,7 @@ define_program() {
   local options=()
   if [ -z "${PENSTOCK_BUILD:-}" ]; then
     "$root/deploy/install-packages.sh" cluster
-    [ -e "$build/build.ninja" ] || options=(--preset demo)
+    start_build "$root"
     [[ $2 != *postgres* ]] || options+=(-DPENSTOCK_BUILD_POSTGRES=ON)
     if [[ $2 =~ kafka|mqtt|net ]]; then
       "$root/deploy/install-packages.sh" build
@@ -113,12 +113,14 @@ define_program() {
       options+=(-DPENSTOCK_BUILD_PARQUET=ON)
     fi
   fi
+  rm -f "$folder/configured"
   echo "$1" >"$folder/description"
   # Each program adds to the time of CMake, so only the 20 that were defined last keep their compiled files.
   stat --printf '%.Y %n\0' "$build"/programs/.builds/*/description | sort -zrn | tail -zn +21 |
     sed -z 's/^[^ ]* //; s/description$//' | xargs -0 rm -rf --
   configure -S "$root" -B "$build" "${options[@]}" || { rm -r "$folder"; exit 1; }
   [ -e "$folder/defined" ] || { echo "run.sh: the build in $build lacks one of these components: $2"; exit 1; }
+  echo "$1" >"$folder/configured"  # only now, because Ctrl-C may end CMake before it has replaced the earlier program
 }
 
 build_program() {
@@ -129,7 +131,9 @@ build_program() {
   description=$(describe_program)
   components=$(sed -n 's/^component //p' <<<"$description" | paste -sd ' ')
   say "building $build/programs/$name with these components: $components"
-  has_content "$folder/defined" "$description" || define_program "$description" "$components"
+  if [ ! -e "$folder/defined" ] || ! has_content "$folder/configured" "$description"; then
+    define_program "$description" "$components"
+  fi
   GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "$build" --target "run-$key"  # huge pages save the compiler page faults
 }
 

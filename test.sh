@@ -7,7 +7,7 @@
 #   ./test.sh -L thorough    clang-tidy, compiler errors, the code in documents, examples and soak tests
 #   ./test.sh -L deploy      the images, Compose and run.sh
 #   ./test.sh -L release     planted faults, released programs, packages and other projects' builds
-# Options that name none of these labels choose among the tests of ./test.sh.
+# Without -L and one of these labels, the options choose among the tests of ./test.sh.
 # With a NAME, such as filter or worker/core, it builds and runs only NAME_test.cpp, and installs nothing.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -26,9 +26,17 @@ fi
 
 source deploy/shared-build.sh
 later_tiers='extended|thorough|deploy|release'
-is_first_tier=
-[[ $* =~ $later_tiers|browser ]] || { is_first_tier=1; set -- -LE "$later_tiers" --no-tests=error "$@"; }
-options=("$@")
+is_first_tier=1 options=() excluded=
+while [ $# -gt 0 ]; do
+  case $1 in
+    -LE | --label-exclude) excluded+="|${2:?$1 needs a label}"; shift ;;  # with two of these, ctest would exclude less
+    -L | --label-regex) options+=("$1"); [[ ! ${2:-} =~ $later_tiers|browser ]] || is_first_tier= ;;
+    *) options+=("$1") ;;
+  esac
+  shift
+done
+[ -z "$is_first_tier" ] || excluded+="|$later_tiers"
+[ -z "$excluded" ] || options+=(-LE "${excluded#|}")
 configure_tests() {
   configure --preset dev -DPENSTOCK_BUILD_{FORMATS,PERSIST}=ON -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_TEST_CLANG=clang++-16 "$@"
 }
@@ -41,7 +49,7 @@ add_later_tiers() {
   configure_tests -DPENSTOCK_BUILD_{CONNECTORS,POSTGRES,PARQUET}=ON -DONNXRUNTIME_ROOT="$PWD/build/onnxruntime"
   if selects 'deploy|release'; then
     deploy/install-packages.sh deploy
-    targets+=(example_sales)
+    targets+=(example_sales products)
   fi
   if selects 'extended|release'; then targets+=(extended); fi
   if selects thorough; then
@@ -72,7 +80,7 @@ say "testing"
 # Debian's wrapper of psql takes more processor time than psql itself.
 [ -n "$is_first_tier" ] || PATH=$(pg_config --bindir):$PATH
 status=0
-PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev "$@" | python3 tests/report.py || status=$?
+PENSTOCK_REQUIRE_TOOLS=1 ctest --preset dev --no-tests=error "${options[@]}" | python3 tests/report.py || status=$?
 [ -z "$is_first_tier" ] || cat <<'END'
 
 This run has left out:

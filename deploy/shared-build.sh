@@ -18,5 +18,5 @@ configure() {
 
 # start_build ROOT creates build/dev in the clone, without tests and connectors. An existing build keeps its options.
 start_build() {
-  [ -e "$1/build/dev/build.ninja" ] || configure -S "$1" --preset demo
+  [ -e "$1/build/dev/build.ninja" ] || configure -S "$1" --preset dev -DPENSTOCK_BUILD_{TESTS,BENCHMARKS,CONNECTORS}=OFF
 }

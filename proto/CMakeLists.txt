@@ -43,6 +43,9 @@ penstock_library(penstock_transport access/access_file.cpp access/certificate.cp
 target_link_libraries(penstock_transport
   PUBLIC penstock_proto penstock_runtime absl::cord absl::statusor spdlog::spdlog
   PRIVATE absl::strings absl::synchronization fmt::fmt OpenSSL::Crypto $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+if(PENSTOCK_SHARED_BUILD)  # the preset dev sets it: see link/poller.cpp
+  target_compile_definitions(penstock_transport PRIVATE PENSTOCK_SHARED_BUILD)
+endif()
 # OpenSSL is updated often. Then only these files are compiled again.
 set_source_files_properties(access/certificate.cpp sha256.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -32,7 +32,7 @@ def tests_of(commands):
 def main():
     everything = selected([])
     assert "tidy" in everything, everything
-    before_release = selected(["-L", "^release$"])
+    before_release = selected(["-L", "^release$", "-FA", ".*"])
     for script, workflow, wanted in ((".ci/run", "ci.yml", everything - before_release),
                                      ("tests/release_check.sh", "weekly.yml", before_release)):
         stages = stages_of(script)

@@ -36,7 +36,7 @@ say "building (coverage)"
 cmake --preset coverage -DPENSTOCK_BUILD_PARQUET=ON >/dev/null
 # Builds and runs all tests of the folders, so that a new test needs no change here.
 folders='runtime'
-targets='tests/runtime/all docs_snippets'
+targets='tests/runtime/all kafka_exactly_once_test nexmark_answers docs_snippets'
 if [ -n "$all" ]; then
   folders='runtime runtime/connectors client worker scheduler proto'
   targets='all thorough'

@@ -3,7 +3,7 @@
 # Runs the checks that .ci/run leaves out, and ends with a table of their results. All stages together take hours.
 # Each stage installs and builds what it needs, so it can run alone.
 #
-# For the stage libraries, RESTINIO_PREFIX may name an installation of RESTinio 0.7: see deploy/current_libraries.sh.
+# The stage libraries is partial unless RESTINIO_PREFIX names RESTinio 0.7: see tests/deploy/current_libraries.sh.
 # shellcheck disable=SC2016 # a stage expands its variables when it runs
 set -euo pipefail
 script=$(realpath "$0")
@@ -19,5 +19,5 @@ stage fuzzers 'tests/fuzz.sh ${PENSTOCK_FUZZ_SECONDS:-600}'
 stage simulation-faults './test.sh -L sim; tests/sim/faults.py'
 stage coverage 'tests/coverage.sh'
 stage engines 'tests/engines.sh'
-stage libraries 'deploy/install-packages.sh build test lint extended; tests/deploy/current_libraries.sh ${RESTINIO_PREFIX:+"$RESTINIO_PREFIX"}'
+stage libraries 'deploy/install-packages.sh build test lint extended; tests/deploy/current_libraries.sh ${RESTINIO_PREFIX:+"$RESTINIO_PREFIX"}; [ -n "${RESTINIO_PREFIX:-}" ] || exit 77'
 run_stages "$@"

@@ -3,7 +3,7 @@
 stage_names=()
 declare -A stage_commands
 
-# stage NAME COMMAND declares a stage. The command is one line for bash.
+# stage NAME COMMAND declares a stage. The command is one line for bash. Its status is 77 if it has skipped a part.
 stage() {
   stage_names+=("$1")
   stage_commands[$1]=$2
@@ -20,9 +20,9 @@ list_stages() {
 stage_row() { printf '%-18s %-7s %4d:%02d\n' "$1" "$2" $(($3 / 60)) $(($3 % 60)); }
 
 # run_stages [--list | NAME...] runs the named stages, or all. A failure does not stop the later stages. It ends with a
-# table, and fails if a stage has failed.
+# table, and fails unless all stages have passed.
 run_stages() {
-  local name result began rows=() total=passed start=$SECONDS
+  local name result status began rows=() total=passed start=$SECONDS
   case ${1:-} in
     --list) list_stages; return ;;
     -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' "${script:?}"; echo; list_stages; return ;;
@@ -37,9 +37,14 @@ run_stages() {
   trap 'exit 130' INT
   for name in "$@"; do
     echo "==> stage $name: ${stage_commands[$name]}"
-    began=$SECONDS result=passed
+    began=$SECONDS status=0
     before_stage "$name"
-    bash -euo pipefail -c "${stage_commands[$name]}" || result=FAILED total=FAILED
+    bash -euo pipefail -c "${stage_commands[$name]}" || status=$?
+    case $status in
+      0) result=passed ;;
+      77) result=partial total=${total/passed/partial} ;;
+      *) result=FAILED total=FAILED ;;
+    esac
     rows+=("$(stage_row "$name" $result $((SECONDS - began)))")
     echo "==> stage ${rows[-1]}"
   done

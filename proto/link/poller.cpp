@@ -190,14 +190,16 @@ class PollingThread {
 
 Poller::Poller(std::unique_ptr<grpc::CompletionQueue> queue)
     : queue_(std::move(queue)), loan_(std::make_shared<Loan>()) {
+#if defined(NDEBUG) || defined(PENSTOCK_SHARED_BUILD)
   // Abseil turns this off in its own release builds. Debian's build leaves it on, and it slows every lock of gRPC.
-  // The tests keep it on with the environment variable.
+  // The tests keep it on with the variable, because they share their build with the programs of users.
   static std::once_flag once;
   std::call_once(once, [] {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): Penstock does not change its environment while threads run.
     if (std::getenv("PENSTOCK_DETECT_DEADLOCKS") != nullptr) return;
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   });
+#endif
 }
 
 std::shared_ptr<Poller> Poller::shared() {

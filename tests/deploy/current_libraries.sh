@@ -2,7 +2,7 @@
 # Usage: tests/deploy/current_libraries.sh [RESTINIO_PREFIX]
 # Builds and installs Penstock with the newest compiler and libraries of conda-forge. Runs the tests of every
 # component and the README's first program, and prints the versions. The use of a deprecated name is an error. Needs
-# micromamba, and the servers and Python packages that test.sh installs.
+# micromamba, and the servers and Python packages that `./test.sh -L extended` installs.
 #
 # The cluster and the dashboard need RESTinio 0.7, which this script does not get from conda-forge. RESTINIO_PREFIX is
 # a folder in which you have installed RESTinio, llhttp and expected-lite. Without it, the script builds only local

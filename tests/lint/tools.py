@@ -17,7 +17,7 @@ FROM_PYPI = pathlib.Path(__file__).resolve().parents[2] / "build/lint-tools/bin"
 def missing(name: str) -> NoReturn:
     """Skips the test. Under ./test.sh and in CI, it fails the test instead."""
     required = os.environ.get("PENSTOCK_REQUIRE_TOOLS") or os.environ.get("CI")
-    print(f"{'FAILED' if required else 'SKIPPED'}: {name} is missing. Run ./test.sh, which provides it")
+    print(f"{'FAILED' if required else 'SKIPPED'}: {name} is missing. ./test.sh -L thorough -N installs it")
     sys.exit(1 if required else SKIPPED)
 
 

@@ -2,7 +2,7 @@
 # - description: lines with "name NAME", "component COMPONENT", and for each source "source HEADER PATH". HEADER is the
 #   precompiled header that the source can use: penstock, runtime or none.
 # - N.sums: the checksums of source number N and of its headers.
-# The file `defined` is a copy of the description, which exists only while the program is a target.
+# The file `defined` exists only while the program is a target.
 set(folder ${CMAKE_CURRENT_BINARY_DIR})
 file(REMOVE ${folder}/defined)
 file(READ ${folder}/description description)
@@ -50,4 +50,4 @@ set_target_properties(run-${key} PROPERTIES OUTPUT_NAME "${name}" RUNTIME_OUTPUT
 if(precompiles)
   target_precompile_headers(run-${key} REUSE_FROM run-header-${shared_header})
 endif()
-file(WRITE ${folder}/defined "${description}")
+file(TOUCH ${folder}/defined)
