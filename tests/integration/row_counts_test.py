@@ -77,7 +77,8 @@ class Job:
         return [one["name"] for one in self.stream()["graph"]["nodes"]]
 
     def node(self, name):
-        [node] = [one for one in self.stream()["graph"]["nodes"] if one["name"] == name]
+        # The first report may come while the program still builds its graph.
+        [node] = wait_until(lambda: [one for one in self.stream()["graph"]["nodes"] if one["name"] == name], f"the node {name}")
         return self.stream(f"/nodes/{node['id']}")
 
     def lines(self, name):
