@@ -20,6 +20,7 @@ while [ $# -gt 0 ]; do
     -h | --help) usage; exit 0 ;;
     --) shift; break ;;
     *.cpp | *.cc | *.cxx) [ -f "$1" ] || refuse "the file $1 does not exist" ;;
+    *.h | *.hpp) refuse "'$1' is a header. Name only the .cpp files, which include their headers" ;;
     *) refuse "'$1' is not a .cpp file. Put -- before the arguments of your program" ;;
   esac
   sources+=("$(realpath -- "$1")")
@@ -31,6 +32,7 @@ name=$(basename "${sources[0]%.*}")
 key=$(md5sum <<<"$name")  # CMake allows only some characters in the name of a target
 key=${key:0:16}
 folder=$build/programs/.builds/$key
+program=$build/programs/$name
 
 # Sets $files to the source and all files that it includes. Without its include paths, the compiler lists the headers
 # of Penstock but does not open them. It reports errors later, when it compiles the source.
@@ -130,13 +132,20 @@ build_program() {
   [ -n "${PENSTOCK_BUILD:-}" ] || [ -e "$build/build.ninja" ] || "$root/deploy/install-packages.sh" cluster
   description=$(describe_program)
   components=$(sed -n 's/^component //p' <<<"$description" | paste -sd ' ')
-  say "building $build/programs/$name with these components: $components"
+  say "building $program with these components: $components"
   if [ ! -e "$folder/defined" ] || ! has_content "$folder/configured" "$description"; then
     define_program "$description" "$components"
   fi
-  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "$build" --target "run-$key"  # huge pages save the compiler page faults
+  # Ninja would not notice that something else has overwritten the program.
+  [ ! "$program" -nt "$folder/built" ] || rm "$program"
+  # Huge pages save the compiler page faults.
+  if ! GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "$build" --target "run-$key"; then
+    echo "run.sh: the build has failed. If a symbol is undefined, check that you have named all .cpp files of the program"
+    exit 1
+  fi
+  touch -r "$program" "$folder/built"
 }
 
 # The program gets standard input and output for itself. Two calls in one pipeline build one after the other.
 with_build_lock "$build" build_program </dev/null >&2
-exec "$build/programs/$name" "$@"
+exec "$program" "$@"

@@ -1,17 +1,21 @@
 #!/usr/bin/env bash
 # Usage: ./test.sh [CTEST OPTIONS...]
 #        ./test.sh NAME [GOOGLETEST OPTIONS...]
+#
 # Installs missing packages, builds Penstock, and runs the unit tests, the simulations, local clusters and the quick linters.
-# The tests with these labels have their own commands. .ci/run runs the first three too:
+# Options such as `-R persist` choose among these tests. With a NAME, such as filter or worker/core, it builds and runs only
+# NAME_test.cpp, and installs nothing.
+#
+# .ci/run also runs the tests with these labels:
 #   ./test.sh -L extended    connectors, PostgreSQL, Parquet, the dashboard, TLS and chaos
 #   ./test.sh -L thorough    clang-tidy, compiler errors, the code in documents, examples and soak tests
 #   ./test.sh -L deploy      the images, Compose and run.sh
+# tests/release_check.sh runs the others:
 #   ./test.sh -L release     planted faults, released programs, packages and other projects' builds
-# Without -L and one of these labels, the options choose among the tests of ./test.sh.
-# With a NAME, such as filter or worker/core, it builds and runs only NAME_test.cpp, and installs nothing.
 set -euo pipefail
 cd "$(dirname "$0")"
 say() { echo "==> $*"; }
+case ${1:-} in -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' test.sh; exit 0 ;; esac
 
 if [[ ${1:--} != -* ]]; then
   name=${1%.cpp}

@@ -1,20 +1,23 @@
 # shellcheck shell=bash
 # Runs named stages, and prints their results and times. The script that includes this file sets $script to its own path.
 stage_names=()
-declare -A stage_commands
+declare -A stage_purposes stage_commands
 
-# stage NAME COMMAND declares a stage. The command is one line for bash. Its status is 77 if it has skipped a part.
+# stage NAME PURPOSE COMMAND declares a stage. The command is one line for bash. Its status is 77 if it has skipped a part.
 stage() {
   stage_names+=("$1")
-  stage_commands[$1]=$2
+  stage_purposes[$1]=$2
+  stage_commands[$1]=$3
 }
 
 # A script may replace this function. Its time counts for the stage whose name it gets.
 before_stage() { :; }
 
+# list_stages TABLE prints each stage with its entry in the table of that name.
 list_stages() {
   local name
-  for name in "${stage_names[@]}"; do printf '%-18s %s\n' "$name" "${stage_commands[$name]}"; done
+  local -n entries=$1
+  for name in "${stage_names[@]}"; do printf '%-18s %s\n' "$name" "${entries[$name]}"; done
 }
 
 stage_row() { printf '%-18s %-7s %4d:%02d\n' "$1" "$2" $(($3 / 60)) $(($3 % 60)); }
@@ -24,8 +27,8 @@ stage_row() { printf '%-18s %-7s %4d:%02d\n' "$1" "$2" $(($3 / 60)) $(($3 % 60))
 run_stages() {
   local name result status began rows=() total=passed start=$SECONDS
   case ${1:-} in
-    --list) list_stages; return ;;
-    -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' "${script:?}"; echo; list_stages; return ;;
+    --list) list_stages stage_commands; return ;;
+    -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' "${script:?}"; echo; list_stages stage_purposes; return ;;
   esac
   [ $# != 0 ] || set -- "${stage_names[@]}"
   for name in "$@"; do
@@ -36,7 +39,7 @@ run_stages() {
   # Without this trap, Ctrl-C would end only the stage if its program catches the signal.
   trap 'exit 130' INT
   for name in "$@"; do
-    echo "==> stage $name: ${stage_commands[$name]}"
+    echo "==> stage $name: ${stage_purposes[$name]}"
     began=$SECONDS status=0
     before_stage "$name"
     bash -euo pipefail -c "${stage_commands[$name]}" || status=$?

@@ -59,6 +59,8 @@ expect "a source with an old time" "$(till) $(compiled till)" "13 0"
 expect "a hard link to the earlier program" "$("$PENSTOCK_BUILD/programs/old till")" 3
 rm "$PENSTOCK_BUILD"/programs/{,old\ }till
 expect "a deleted program" "$(till)" 13
+cp /bin/true "$PENSTOCK_BUILD/programs/till"
+expect "an overwritten program" "$(till)" 13
 
 library=$PENSTOCK_BUILD/runtime/libpenstock_runtime.a
 touch -r "$library" library_time && touch "$library"
