@@ -15,7 +15,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 say() { echo "==> $*"; }
-case ${1:-} in -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' test.sh; exit 0 ;; esac
+case ${1:-} in -h | --help) sed -n '1d; /^#/!q; s/^# \{0,1\}//p' test.sh; exit 0 ;; esac
 
 if [[ ${1:--} != -* ]]; then
   name=${1%.cpp}

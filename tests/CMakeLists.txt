@@ -63,7 +63,7 @@ function(penstock_test name)
   elseif(NOT arg_OPTIMISED)
     penstock_compile_quickly(${name} test_header)
   endif()
-  if(PENSTOCK_SANITIZE)
+  if(PENSTOCK_SANITIZE AND NOT TARGET penstock_quick)
     set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 24)  # more would need too much memory
   endif()
   if(arg_EACH_ALONE)

@@ -28,7 +28,7 @@ run_stages() {
   local name result status began rows=() total=passed start=$SECONDS
   case ${1:-} in
     --list) list_stages stage_commands; return ;;
-    -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' "${script:?}"; echo; list_stages stage_purposes; return ;;
+    -h | --help) sed -n '1d; /^#/!q; s/^# \{0,1\}//p' "${script:?}"; echo; list_stages stage_purposes; return ;;
   esac
   [ $# != 0 ] || set -- "${stage_names[@]}"
   for name in "$@"; do
