@@ -218,12 +218,14 @@ TEST_F(Describe, SaysWhyGraphvizCannotRun) {
 
 TEST_F(Describe, SaysThatThereIsNoFreeDescriptor) {
   Stream<int> source;
+  // UndefinedBehaviorSanitizer needs a pipe for its first check of each dynamic type, such as that of this fixture.
+  const fs::path file = folder / "graph.svg";
   rlimit before;
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   rlimit none = before;
   none.rlim_cur = 0;  // affects only new descriptors
   ::setrlimit(RLIMIT_NOFILE, &none);
-  const std::string why = refusal(source, folder / "graph.svg");
+  const std::string why = refusal(source, file);
   ::setrlimit(RLIMIT_NOFILE, &before);
   EXPECT_THAT(why, HasSubstr("cannot create a temporary file: Too many open files"));
 }
