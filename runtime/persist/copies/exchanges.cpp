@@ -214,7 +214,11 @@ void open_exchanges(const Survey& survey, StateStore& store, const PersistOption
         exchange->open(reader, plan.form.shard.index, options.takeover_after);
         break;
       } catch (const Unavailable&) {
-        if (++failures == kMostFailures || !store.lease() || !store.lease()->wait()) throw;
+        if (++failures == kMostFailures || !store.lease()) throw;
+        if (store.lease()->wait()) continue;
+        if (is_shard_replaced(std::current_exception())) throw;
+        // The mailbox has only suspected the loss of the lock. The lease knows its reason.
+        std::rethrow_exception(store.lease()->error());
       }
     }
   }
