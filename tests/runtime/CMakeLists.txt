@@ -85,8 +85,8 @@ endif()
 penstock_test(allocation_test LABEL unit SAME_COMPILER SOURCES allocation_test.cpp LIBRARIES penstock_runtime)
 penstock_test(reclaim_test LABEL unit SAME_COMPILER SOURCES reclaim_test.cpp LIBRARIES penstock_runtime)
 if(PENSTOCK_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")  # it links its own, strong definitions
-  target_link_options(allocation_test PRIVATE -fno-sanitize-link-c++-runtime)
-  target_link_options(reclaim_test PRIVATE -fno-sanitize-link-c++-runtime)
+  target_link_options(allocation_test PRIVATE --driver-mode=gcc -lstdc++ -lm)
+  target_link_options(reclaim_test PRIVATE --driver-mode=gcc -lstdc++ -lm)
 endif()
 
 penstock_test(task_registry_test LABEL unit EACH_ALONE SAME_COMPILER
