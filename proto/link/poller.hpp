@@ -21,7 +21,7 @@ class Operation {
  public:
   // Returns the tag for gRPC.
   void* start() {
-    started_.exchange(true, std::memory_order_release);
+    started_.fetch_add(1, std::memory_order_release);  // clang would turn an exchange into a store, which orders less
     return this;
   }
   // For the poller.
@@ -38,9 +38,9 @@ class Operation {
 
   // Orders start() before done(). gRPC does that too, but ThreadSanitizer cannot see it.
 #ifdef __SANITIZE_THREAD__
-  static inline std::atomic<bool> started_{false};  // shared, because an in-process write completes another's read
+  static inline std::atomic<unsigned> started_{0};  // shared, because an in-process write completes another's read
 #else
-  std::atomic<bool> started_{false};
+  std::atomic<unsigned> started_{0};
 #endif
 };
 
