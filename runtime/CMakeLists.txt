@@ -18,6 +18,7 @@ penstock_public_library(penstock_runtime
   size.cpp
   stack.cpp
   utf8.cpp
+  codec/copied_text.cpp
   codec/decoder.cpp
   codec/payload.cpp
   exchange/exchange.cpp
@@ -96,6 +97,7 @@ penstock_public_library(penstock_runtime
   nodes/text_file.cpp
   nodes/truncation.cpp
   nodes/unused_values.cpp
+  nodes/viewed_input.cpp
   nodes/window_tokens.cpp
   nodes/write_burst.cpp
   outbox/commit_driver.cpp
@@ -115,6 +117,7 @@ penstock_public_library(penstock_runtime
   sources/blocks/block.cpp
   sources/inputs/byte_stream.cpp
   sources/change_watch.cpp
+  sources/content_digest.cpp
   sources/coroutine_source.cpp
   sources/emit_lines.cpp
   sources/names/emitted_files.cpp

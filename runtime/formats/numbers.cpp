@@ -183,8 +183,7 @@ char* write_short_real(double value, char* to) {
   const std::int64_t scaled = (static_cast<std::int64_t>(size * (2 * kScale)) + 1) / 2;
   const auto whole = static_cast<std::uint32_t>(scaled / kScale);
   auto fraction = static_cast<std::uint32_t>(scaled % kScale);
-  const bool may_get_exponent = fraction == 0 && whole % 100'000 == 0;
-  if (static_cast<double>(scaled) / kScale != size || may_get_exponent) return nullptr;
+  if (static_cast<double>(scaled) / kScale != size) return nullptr;
   if (value < 0) *to++ = '-';
   to = std::to_chars(to, to + 10, whole).ptr;
   if (fraction != 0) *to++ = '.';
@@ -259,13 +258,16 @@ double load_real(const Shape& shape, const void* from) {
   return shape.size == sizeof(float) ? *static_cast<const float*>(from) : *static_cast<const double*>(from);
 }
 
-// Writes the shortest text that reads back as the same value. Large reals get an exponent, because readers of JSON would
-// take them for integers that do not fit.
+// Writes the fewest digits that read back as the same value. Everyday numbers such as 300000 and 0.0001 have no exponent. Large reals
+// get one, because readers of JSON would take them for integers that do not fit.
 void write_number(const Shape& shape, const void* from, std::string& out) {
   std::array<char, 48> text{};
   char* const first = text.data();
   char* const last = first + text.size();
   const auto real = [&](auto value) {
+    constexpr double kMostExact = sizeof value == sizeof(float) ? 1e7 : 1e16;
+    if (const double size = std::abs(value); size >= static_cast<decltype(value)>(1e-4) && size < kMostExact)
+      return std::to_chars(first, last, value, std::chars_format::fixed);
     return std::abs(value) < 1e18 ? std::to_chars(first, last, value)
                                   : std::to_chars(first, last, value, std::chars_format::scientific);
   };

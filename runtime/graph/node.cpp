@@ -17,6 +17,7 @@
 #include "runtime/graph/passage.hpp"
 #include "runtime/graph/row_counts.hpp"
 #include "runtime/graph/shortage.hpp"
+#include "runtime/nodes/truncation.hpp"
 #include "runtime/sequence/node_sequence.hpp"
 #include "runtime/sequence/sequence_plan.hpp"
 #include "runtime/state/state_work.hpp"
@@ -213,6 +214,7 @@ void NodeBase::pass_down(Mark mark, Delivery& delivery) {
 void NodeBase::pass_to_dead_letter(Mark mark, Delivery& delivery) {
   Inlet<Failure>* const errors = dead_letter();
   if (errors == nullptr) return;
+  if (mark.is_end()) Truncation::apply_to_dead_letters(*this, errors->node());
   if (dead_letter_closes_cycle()) {
     if (mark.is_cut()) pass_in_next_round(*errors, *this, mark, delivery);
   } else if (!mark.is_probe()) {

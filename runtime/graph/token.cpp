@@ -1,5 +1,8 @@
 #include "penstock/token.hpp"
 
+#include <algorithm>
+
+#include "penstock/detail/nodes/viewed_input.hpp"
 #include "runtime/graph/abandoned_tokens.hpp"
 
 namespace penstock {
@@ -13,6 +16,7 @@ detail::AbandonedTokens::~AbandonedTokens() { --abandoning_scopes; }
 struct Token::State {
   std::atomic<std::size_t> holders{1};
   std::atomic<bool> done{true};  // read by the last holder
+  bool only_owns = false;        // see ViewedInput
   absl::AnyInvocable<void()> released;
   absl::AnyInvocable<void(bool)> released_with_result = nullptr;
   std::vector<Token> parts;    // the tokens that were joined; none of them is empty
@@ -36,7 +40,8 @@ Token Token::join(std::vector<Token> tokens) {
   if (tokens.empty()) return {};
   if (tokens.size() == 1) return std::move(tokens.front());
   Token joined;
-  joined.state_ = new State{.released = {}, .parts = std::move(tokens)};
+  const bool only_owns = std::ranges::all_of(tokens, &detail::ViewedInput::only_owns);
+  joined.state_ = new State{.only_owns = only_owns, .released = {}, .parts = std::move(tokens)};
   return joined;
 }
 
@@ -48,6 +53,28 @@ Token Token::join(Token a, Token b) {
   both.push_back(std::move(a));
   both.push_back(std::move(b));
   return join(std::move(both));
+}
+
+Token detail::ViewedInput::owner(absl::AnyInvocable<void()> holder) {
+  Token token(std::move(holder));
+  token.state_->only_owns = true;
+  return token;
+}
+
+bool detail::ViewedInput::only_owns(const Token& token) { return token && token.state_->only_owns; }
+
+Token detail::ViewedInput::owners_in(const Token& token) {
+  std::vector<Token> owners;
+  for (std::vector<const Token*> left{&token}; token && !left.empty();) {
+    const Token& next = *left.back();
+    left.pop_back();
+    if (only_owns(next)) {
+      owners.push_back(next);
+    } else {
+      for (const Token& part : next.state_->parts) left.push_back(&part);
+    }
+  }
+  return Token::join(std::move(owners));
 }
 
 void Token::acquire() const { state_->holders.fetch_add(1, std::memory_order_relaxed); }

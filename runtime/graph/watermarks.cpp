@@ -10,6 +10,7 @@
 #include "runtime/graph/cycle_end.hpp"
 #include "runtime/graph/graph_sources.hpp"
 #include "runtime/graph/passage.hpp"
+#include "runtime/nodes/truncation.hpp"
 #include "runtime/nodes/write_burst.hpp"
 #include "runtime/sequence/node_sequence.hpp"
 
@@ -179,7 +180,10 @@ void Upstreams::mark_now(Mark mark, Delivery& delivery) {
   const WriteBurst burst(node().loop());
   end_now(delivery);
   // A sink passes no end to its dead-letter stream.
-  if (Inlet<Failure>* const errors = node().dead_letter()) end_cycle(errors->node(), &node(), delivery);
+  if (Inlet<Failure>* const errors = node().dead_letter()) {
+    Truncation::apply_to_dead_letters(node(), errors->node());
+    end_cycle(errors->node(), &node(), delivery);
+  }
   // The other inputs of a join no longer wait for this one.
   if (dynamic_cast<Upstreams*>(&node()) == this) return;
   const auto has_watermark = [](const Upstreams* inlet) { return inlet->input_watermark() != kUntimed; };

@@ -40,7 +40,7 @@ struct SortedWindow<R>::State {
                        __gnu_pbds::rb_tree_tag, __gnu_pbds::tree_order_statistics_node_update>;
   struct Item {
     typename Tree::iterator entry;
-    bool nan;
+    bool nan;  // otherwise the end of the tree stands for an empty value
   };
 
   R value_at(double q) const {
@@ -51,16 +51,6 @@ struct SortedWindow<R>::State {
     const auto fraction = static_cast<R>(position - whole);
     if (fraction == 0) return below;  // returns early, because the next value may be infinite or missing
     return interpolate(below, (++entry)->first, fraction);
-  }
-
-  void add(R value) {
-    order.make_room();
-    if (is_nan(value)) {
-      order.push({tree.end(), true});
-      ++nans;
-    } else {
-      order.push({tree.insert({value, number++}).first, false});
-    }
   }
 
   Tree tree;
@@ -80,11 +70,28 @@ std::size_t SortedWindow<R>::size() const {
 }
 
 template <class R>
-R SortedWindow<R>::append_number(const aggregates::Quantile& quantile, R value, bool replaces_oldest) {
+void SortedWindow<R>::add(std::optional<R> value) {
   State& state = *state_;
-  state.add(value);
+  state.order.make_room();
+  if (value && !is_nan(*value)) return state.order.push({state.tree.insert({*value, state.number++}).first, false});
+  state.order.push({state.tree.end(), value.has_value()});
+  if (value) ++state.nans;
+}
+
+template <class R>
+std::optional<R> SortedWindow<R>::at(std::size_t index) const {
+  const auto& item = state_->order[index];
+  if (item.nan) return kNan<R>;
+  return item.entry != state_->tree.end() ? std::optional(item.entry->first) : std::nullopt;
+}
+
+template <class R>
+std::optional<R> SortedWindow<R>::append_number(const aggregates::Quantile& quantile, std::optional<R> value,
+                                                bool replaces_oldest) {
+  add(value);
   if (replaces_oldest) drop_oldest(quantile);
-  return state.nans > 0 ? kNan<R> : state.value_at(quantile.q);
+  if (state_->nans > 0) return kNan<R>;
+  return state_->tree.empty() ? std::nullopt : std::optional(state_->value_at(quantile.q));
 }
 
 template <class R>
@@ -92,7 +99,7 @@ void SortedWindow<R>::drop_oldest(const aggregates::Quantile&) {
   const auto& oldest = state_->order.front();
   if (oldest.nan) {
     --state_->nans;
-  } else {
+  } else if (oldest.entry != state_->tree.end()) {
     state_->tree.erase(oldest.entry);
   }
   state_->order.pop();
@@ -110,9 +117,9 @@ void SortedWindow<R>::saves(SavedState& saved, const SavedValues<R>& values) {
   const std::size_t count = saved.count(size());
   for (std::size_t i = 0; i < count; ++i) {
     if (saved.is_loading()) {
-      state_->add(values.read());
+      add(values.read());
     } else {
-      values.write(state_->order[i].nan ? kNan<R> : state_->order[i].entry->first);
+      values.write(at(i).value_or(kNan<R>));
     }
   }
 }

@@ -67,7 +67,10 @@ TableLoad::State TableLoad::look() {
   watch_sources();
   follow_sources();
   state_ = find_state();
-  if (is_loaded() && !std::exchange(was_loaded_, true) && log_timer_) join_.loop()->cancel(*log_timer_);
+  if (is_loaded() && !std::exchange(was_loaded_, true)) {
+    if (log_timer_) join_.loop()->cancel(*log_timer_);
+    if (share_a_source()) warn_if_rows_come_last();
+  }
   if (is_loaded()) log_stale_rows();
   resume_unless_needed();
   return state_;
@@ -144,6 +147,23 @@ void TableLoad::on_sources_changed() {
 
 void TableLoad::warn_once(const std::string& text) {
   if (table_sources_->warnings.insert(text).second) log(LogLevel::kWarning, "stream", "'" + join_.name() + "' " + text);
+}
+
+// If the elements are results of a total too, they may come after the rows.
+void TableLoad::warn_if_rows_come_last() {
+  const auto comes_at_end = [](Upstreams& input) {
+    const MutexLock lock(shape_mutex());
+    std::vector<NodeBase*> feeders;
+    for (OutletBase* const from : input.from()) feeders.push_back(&from->node());
+    const auto is_total = [](const NodeBase* node) {
+      return node->facts().needs_whole_input && node->facts().role == Role::kWindow;
+    };
+    return std::ranges::any_of(walk(feeders, Direction::kUp), is_total);
+  };
+  if (!comes_at_end(*inputs_[1]) || comes_at_end(*inputs_[0])) return;
+  warn_once(
+      "finds no rows of a total, because that comes at the end of the source that also feeds its elements. Create the "
+      "source twice, and compute the table from the second one");
 }
 
 // A source of the table that was stopped and has not ended, or null.

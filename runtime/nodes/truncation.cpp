@@ -9,8 +9,12 @@
 #include <map>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "penstock/log.hpp"
+#include "runtime/graph/node_files.hpp"
+#include "runtime/graph/walk.hpp"
+#include "runtime/state/file_identity.hpp"
 
 namespace penstock::detail {
 
@@ -40,6 +44,31 @@ void Truncation::apply(const DiskFile& file) {
 void Truncation::cancel() {
   const MutexLock lock(mutex_);
   is_over_ = true;
+}
+
+void Truncation::apply_to_dead_letters(NodeBase& ended, NodeBase& letters) {
+  if (ended.saving() != nullptr || input_end_of(ended) != InputEnd::kComplete) return;
+  std::vector<std::string> paths;
+  {
+    const MutexLock lock(shape_mutex());
+    for (NodeBase* const node : walk({&letters}, Direction::kDown)) {
+      if (node->files() && !node->files()->output.empty()) paths.push_back(node->files()->output);
+    }
+  }
+  for (const std::string& path : paths) {
+    try {
+      if (!FileStamp::of_regular(path)) continue;
+      const DiskFile file(path, O_WRONLY);
+      if (const auto waiting = of(file, false); waiting && !waiting->has_writers()) waiting->apply(file);
+    } catch (const DiskError& error) {
+      log(LogLevel::kWarning, "stream", error.what() + std::string(". It may still have the lines of an earlier run"));
+    }
+  }
+}
+
+bool Truncation::has_writers() {
+  const MutexLock lock(mutex_);
+  return writers_ > 0;
 }
 
 void Truncation::add_writer() {

@@ -22,6 +22,9 @@ class Truncation {
   // Empties the file, unless that was done or cancelled.
   void apply(const DiskFile& file);
   void cancel();
+  // Call it when a node with a dead-letter stream has ended. That stream has no end, so a file that it has not written would keep
+  // the lines of an earlier run.
+  static void apply_to_dead_letters(NodeBase& ended, NodeBase& letters);
 
   // Counts a sink that will call close_draft(), whether it opens the draft or not.
   void add_writer();
@@ -32,6 +35,7 @@ class Truncation {
   void close_draft(const DiskFile& file, InputEnd end, const std::string& sink);
 
  private:
+  bool has_writers();
   bool rename_draft(const DiskFile& file, const DiskFile& draft) PENSTOCK_REQUIRES(mutex_);
   void publish_draft(const DiskFile& file) PENSTOCK_REQUIRES(mutex_);
 

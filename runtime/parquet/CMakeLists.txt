@@ -26,6 +26,7 @@ penstock_public_library(penstock_parquet
   joined_footer.cpp
   read_plan.cpp
   row_layout.cpp
+  pandas_folders.cpp
   to_parquet.cpp)
 target_include_directories(penstock_parquet PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)

@@ -22,6 +22,7 @@
 #include "runtime/parquet/column_builder.hpp"
 #include "runtime/parquet/earlier_columns.hpp"
 #include "runtime/parquet/joined_footer.hpp"
+#include "runtime/parquet/pandas_folders.hpp"
 
 namespace penstock::detail {
 namespace {
@@ -273,6 +274,7 @@ RolledFormat parquet_format(const std::string& path, ShapeOf shape, const ToParq
   RolledFormat format{
       .kind = "to_parquet", .signature = "parquet 1 " + writing->layout.signature(), .has_row_groups = true};
   format.encode = [writing](const void* row, std::string& rows) { writing->layout.encode(row, rows); };
+  format.note_name = PandasFolders(path, ColumnBuilder(writing->layout, writing->options).field()->type());
   format.open = [writing](FileEncoder::Write write) {
     settle_types(*writing);
     return std::make_unique<ParquetEncoder>(writing, std::move(write));

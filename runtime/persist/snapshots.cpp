@@ -193,6 +193,8 @@ std::shared_ptr<Snapshot> Snapshots::take(Reason reason) {
   return snapshot;
 }
 
+bool Snapshots::is_replaced() const { return lease_ && !lease_->loss().empty() && is_shard_replaced(lease_->error()); }
+
 bool Snapshots::is_cut_short() const {
   return is_cut_short_ || has_given_up_ || std::ranges::any_of(roots_, [this](std::size_t root) {
            const auto* const source = dynamic_cast<SourceControl*>(plans_[root].node);

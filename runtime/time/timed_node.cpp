@@ -103,7 +103,8 @@ bool TimeFigures::may_flush(NodeBase& node) {
   const bool needs_whole_input = node.facts().needs_whole_input || awaits_backlog(node);
   const InputEnd end = input_end_of(node);
   if (end == InputEnd::kFailed || (end == InputEnd::kInterrupted && needs_whole_input)) {
-    if (node.life()->tells_first(NodeLife::kWithholdsResults) && node.unflushed_elements() > 0)
+    const bool others_continue = node.saving() != nullptr && node.saving()->graph().is_replaced();
+    if (node.life()->tells_first(NodeLife::kWithholdsResults) && node.unflushed_elements() > 0 && !others_continue)
       log(LogLevel::kWarning, "stream",
           "'" + node.name() + "' does not emit its incomplete results, because " + text_of_end(end));
     return false;

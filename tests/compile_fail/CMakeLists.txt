@@ -44,10 +44,12 @@ set(compile_fail_cases
   flatten_no_range
   foreign_type
   from_coroutine_body
+  join_narrowing_key
   join_other_type
   json_pointer
   key_not_callable
   key_not_copyable
+  key_with_view
   key_without_hash
   keyed_accumulate_fraction
   keyed_accumulate_function
@@ -70,10 +72,13 @@ set(compile_fail_cases
   own_node_flush
   own_node_receive
   own_sink_send
+  partial_with_reference
   partition_time
   pluck_no_part
   pluck_no_tuple
   pluck_too_far
+  projection_move_only
+  projection_with_pointer
   raw_pointer
   reference_member
   refused_in_the_middle
@@ -86,6 +91,7 @@ set(compile_fail_cases
   span
   starmap_arguments
   starmap_no_tuple
+  state_with_view
   std_function
   stream_of_references
   string_view

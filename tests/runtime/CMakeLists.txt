@@ -38,6 +38,9 @@ penstock_test(event_time_test LABEL unit
           event_time/totals_test.cpp
   LIBRARIES penstock_runtime)
 
+penstock_test(keys_test LABEL unit SOURCES keys/join_keys_test.cpp keys/key_types_test.cpp keys/missing_values_test.cpp
+              LIBRARIES penstock_runtime)
+
 penstock_test_program(exact_sums exact_sums.cpp)
 target_link_libraries(exact_sums PRIVATE penstock_runtime)
 add_test(NAME exact_sums COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/exact_sums_test.py $<TARGET_FILE:exact_sums>)
@@ -59,7 +62,7 @@ if(TARGET penstock::formats AND TARGET penstock::persist)
             persist/fate_simulation_test.cpp persist/outbox_test.cpp persist/own_parts_test.cpp persist/paused_sources_test.cpp persist/persist_test.cpp persist/positions_test.cpp persist/progress_test.cpp persist/table_rows_test.cpp
             persist/exchange_mail_test.cpp persist/reshard_test.cpp persist/shard_simulation_test.cpp
             persist/key_samples_test.cpp persist/same_files_test.cpp persist/settings_test.cpp persist/upkeep_test.cpp persist/whole_input_test.cpp persist/wrong_rows_test.cpp
-            persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp persist/dropped_rows_test.cpp
+            persist/commit_phase_test.cpp persist/node_facts_test.cpp persist/sums_test.cpp persist/dropped_rows_test.cpp persist/further_runs_test.cpp
     LIBRARIES penstock::persist penstock::formats ${penstock_sqlite})
   target_compile_definitions(persist_test PRIVATE PERSIST_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/persist/samples")
   set_tests_properties(persist_test PROPERTIES TIMEOUT 600 COST 100)  # it also has the simulations of shards

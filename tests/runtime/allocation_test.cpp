@@ -35,6 +35,15 @@ TEST(Allocation, IsCounted) {
   EXPECT_GT(allocations_of([] { std::vector<int>(100).swap(*std::make_unique<std::vector<int>>()); }), 0u);
 }
 
+TEST(Allocation, AKnownKeyWithViewsNeedsNone) {
+  const Stream<const std::string*> source;
+  source.unique([](const std::string* text) { return std::string_view(*text); });
+  source.unique([](const std::string* text) { return std::tie(*text, *text); });
+  const std::string text(100, 'x');
+  source.emit(&text);
+  EXPECT_EQ(allocations_of([&] { source.emit(&text); }), 0u);
+}
+
 TEST(Allocation, AnElementOfALoopFreeGraphNeedsNone) {
   Stream<int> source;
   long sum = 0;

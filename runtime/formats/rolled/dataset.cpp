@@ -114,6 +114,7 @@ void Dataset::append(const Addition& rows, const RowLabel& label, const Token& t
     const Period period = pattern_.period_of(label.seconds);
     const std::string name = pattern_.name_of(label);
     check_same_mount(pattern_.root(), pattern_.path_of(name, 1).parent_path());
+    if (target_.format.note_name) target_.format.note_name(name);
     part = &open_part(period, name, label.keys);
     part->buffers = std::move(first);
     buffered_.push_back(part);

@@ -24,6 +24,10 @@
 // the order of the elements. Each is infinite only if an element is, or if the result itself is too large. Infinities of
 // both signs give NaN.
 //
+// A projection may return a std::optional. sum(), mean(), min(), max(), variance(), standard_deviation() and quantile() then skip
+// the empty values, as in SQL, and give an optional, which is empty if there was no value. So does your own aggregate, unless its
+// of() accepts the optional. The manual has a table of all aggregates, in "Keys and missing values".
+//
 // If a window contains a NaN, its sum, mean, minimum, maximum, variance and quantiles are NaN. They recover when the
 // NaN has left the window. count() counts NaNs, and count_distinct() counts them as one value. For top(), min_by() and
 // max_by(), a NaN beats all numbers. To ignore NaNs, use filter() before the window.
@@ -49,6 +53,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -56,6 +61,7 @@
 
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/exact_sum.hpp"
+#include "penstock/detail/nodes/owning.hpp"
 #include "penstock/error.hpp"
 #include "penstock/size.hpp"
 
@@ -110,22 +116,60 @@ struct IntegerSum {
   friend IntegerSum operator+(IntegerSum a, IntegerSum b) { return {a.bits + b.bits}; }
 };
 
+template <class V>
+constexpr bool is_missing(const V& /*value*/) {
+  return false;
+}
+template <class V>
+constexpr bool is_missing(const std::optional<V>& value) {
+  return !value;
+}
+
+// Returns the score in a form whose < compares values, and not the addresses of arrays and texts.
+template <class S>
+decltype(auto) comparable(const S& score) {
+  if constexpr (IsOwning<S>) {
+    return score;
+  } else if constexpr (AnyText<S>) {
+    return detail::letters_of<S>(score);
+  } else if constexpr (kIs<S, std::reference_wrapper>) {
+    return detail::comparable(score.get());
+  } else if constexpr (PairOrTuple<S>) {
+    const auto all = [](const auto&... part) {
+      return std::tuple<decltype(detail::comparable(part))...>(detail::comparable(part)...);
+    };
+    return detail::apply(all, score);
+  } else if constexpr (kIs<S, std::optional>) {
+    using Inner = std::remove_cvref_t<decltype(detail::comparable(*score))>;
+    return score ? std::optional<Inner>(detail::comparable(*score)) : std::nullopt;
+  } else {
+    return detail::owning_copy(score);
+  }
+}
+
+template <bool kHighest, class S>
+bool is_better(const S& own, const S& other) {
+  if constexpr (kIs<S, std::optional>) {
+    return own && (!other || detail::is_better<kHighest>(*own, *other));
+  } else {
+    if (is_nan(own) || is_nan(other)) return !is_nan(other);
+    return kHighest ? other < own : own < other;
+  }
+}
+
 // Whether the score of `a` beats that of `b`.
 template <bool kHighest, class P, class T>
 bool beats(const P& score, const T& a, const T& b) {
-  const auto& own = detail::invoke(score, a);
-  const auto& other = detail::invoke(score, b);
-  if (is_nan(own) || is_nan(other)) return !is_nan(other);
-  return kHighest ? other < own : own < other;
+  return detail::is_better<kHighest>(detail::comparable(detail::invoke(score, a)),
+                                     detail::comparable(detail::invoke(score, b)));
 }
 
 // Calls the function, so that an element without a score fails before it is stored.
 template <class P, class T>
 const T& scored(const P& score, const T& element) {
-  static_assert(
-      requires { detail::invoke(score, element) < detail::invoke(score, element); },
-      "top(), min_by() and max_by() need a score with operator<: select a member of the element, as in "
-      "max_by(&Order::price)");
+  static_assert(Ordered<Owning<decltype(detail::invoke(score, element))>>,
+                "top(), min_by() and max_by() need a score with operator<: select a member of the element, as in "
+                "max_by(&Order::price)");
   static_cast<void>(detail::invoke(score, element));
   return element;
 }
@@ -373,7 +417,8 @@ struct Top {
     return top;
   }
   template <class T>
-  std::vector<T> result(const std::vector<T>& top) const {
+  std::vector<T> result(std::vector<T> top) const {
+    while (!top.empty() && detail::is_missing(detail::invoke(score, std::as_const(top).back()))) top.pop_back();
     return top;
   }
 };

@@ -139,8 +139,10 @@ struct TimeDoor {
       return refused_stream();
     } else {
       check_timed_keys(*stream.pin(), options);
-      auto& node = stream.template attach<KeyedProcessNode<T, Out, K, State, E, W>>(
-          std::move(key), std::move(start), std::move(on_element), std::move(on_timer), options);
+      using Node = KeyedProcessNode<T, Out, K, KeptState<State>, FunctionOfKept<State, E>, FunctionOfKept<State, W>>;
+      auto& node = stream.template attach<Node>(std::move(key), detail::kept_state(std::move(start)),
+                                                detail::on_kept_state<State>(std::move(on_element)),
+                                                detail::on_kept_state<State>(std::move(on_timer)), options);
       return EventResults<Out, T>(stream.handle(node), &node.late());
     }
   }

@@ -34,6 +34,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/nodes/kept_state.hpp"
 #include "penstock/detail/nodes/state_reader.hpp"
 
 namespace penstock {
@@ -57,8 +58,8 @@ class KeyStates {
   // Returns a std::optional with part(state), without a copy of the state. The node waits for `part`, which must not use a stream.
   template <class Part>
   auto get(const Key& key, const Part& part) const {
-    std::optional<std::remove_cvref_t<std::invoke_result_t<const Part&, const State&>>> result;
-    const auto take = [&](const Key&, const State& state) { result.emplace(detail::invoke(part, state)); };
+    std::optional<detail::Owning<std::invoke_result_t<const Part&, const State&>>> result;
+    const auto take = [&](const Key&, const State& state) { result.emplace(detail::owning_result(part, state)); };
     Query{.visit = take, .only = std::addressof(key)}.run(node_);
     return result;
   }
@@ -89,7 +90,7 @@ template <class Key = void, class State = void>
 auto states_of(const NodeHandle& stream) {
   static_assert(!std::is_void_v<State>,
                 "states_of() needs the types of the key and the state, as in states_of<std::string, int>(counts)");
-  if constexpr (!std::is_void_v<State>) return KeyStates<Key, State>(stream);
+  if constexpr (!std::is_void_v<State>) return KeyStates<detail::Owning<Key>, detail::KeptState<State>>(stream);
 }
 
 }  // namespace penstock

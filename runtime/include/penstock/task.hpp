@@ -33,6 +33,7 @@
 
 #include "penstock/codec.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/encoded_key.hpp"
 #include "penstock/detail/nodes/with_extra.hpp"
 #include "penstock/detail/tasks/accumulate_batch.hpp"
 #include "penstock/detail/tasks/function_codec.hpp"
@@ -234,7 +235,7 @@ struct KeyedOutput {
 template <class F, class T>
 struct [[gnu::visibility("hidden")]] KeyTask : TaskType<KeyTask<F, T>, F, T, KeyedOutput> {
   using Call = PlainCall<F, T>;
-  using Key = typename Call::Result;
+  using Key = Owning<typename Call::Result>;
 
   static std::string constants(const F& function) { return Bound<F>::constants(function); }
   static std::string signature() { return task_signature<F, T>("key" + signature_of<Key>()); }
@@ -242,7 +243,11 @@ struct [[gnu::visibility("hidden")]] KeyTask : TaskType<KeyTask<F, T>, F, T, Key
   static void call(const void* bound, Value& value) {
     const F& function = static_cast<const Bound<F>*>(bound)->function.get();
     KeyedOutput output;
-    penstock::encode(Call::call(function, value.get<T>()), output.key);
+    if constexpr (Call::kOk) {
+      const Key& key = detail::owning_result(function, std::as_const(value.get<T>()));
+      if constexpr (insight_into<Key>() == Insight::kParts && (Hashable<Key> || Ordered<Key>)) checked_key(key);
+      output.key = detail::encoded_key(key);
+    }
     penstock::encode(value.get<T>(), output.value);
     value.emplace<KeyedOutput>(std::move(output));
   }

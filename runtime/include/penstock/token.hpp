@@ -27,6 +27,9 @@
 #include "absl/functional/any_invocable.h"
 
 namespace penstock {
+namespace detail {
+class ViewedInput;
+}
 
 // Notifies you when nothing references an element any more.
 class Token {
@@ -63,6 +66,7 @@ class Token {
   void mark_not_done() const;
 
  private:
+  friend class detail::ViewedInput;
   struct State;
   void acquire() const;
   void release();

@@ -47,6 +47,13 @@ template <class K, class V>
 struct KeyedTotal {
   K key;
   V value;
+
+  // For a function that names the types with views, such as std::string_view for the key.
+  template <class OtherKey, class Other>
+    requires(detail::ConvertsBack<std::pair<K, V>, std::pair<OtherKey, Other>>)
+  operator KeyedTotal<OtherKey, Other>() const {  // NOLINT(google-explicit-constructor)
+    return {key, value};
+  }
 };
 
 // The result of by() and total(). It is not a node yet: each of its aggregates creates one.

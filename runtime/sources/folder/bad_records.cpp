@@ -58,8 +58,8 @@ bool BadRecords::is_corrected_in(const FollowedFile& file) const {
   return 2 * kept >= std::ssize(lines_);
 }
 
-void BadRecords::saves(SavedState& saved) {
-  if (!(saved.is_loading() ? has_more(saved) : checked_bytes_ > 0)) return;
+void BadRecords::saves(SavedState& saved, bool is_followed) {
+  if (!(saved.is_loading() ? has_more(saved) : checked_bytes_ > 0 || is_followed)) return;
   saved.numbers(raised_, checked_bytes_, checksum_);
   saved.require(checked_bytes_ <= kMostComparedBytes);
   lines_.resize(saved.count(lines_.size()));

@@ -23,8 +23,8 @@ class BadRecords {
   // half of a sample of the old lines.
   bool is_corrected_in(const FollowedFile& file) const;
 
-  // It saves nothing for a file without bad records, so call it last.
-  void saves(SavedState& saved);
+  // It saves nothing for a file without bad records, unless more follows in the row.
+  void saves(SavedState& saved, bool is_followed);
 
  private:
   std::uint64_t raised_ = 0;

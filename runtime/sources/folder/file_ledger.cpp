@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "penstock/log.hpp"
-#include "runtime/graph/walk.hpp"
+#include "runtime/sources/content_digest.hpp"
 #include "runtime/sources/inputs/saved_files.hpp"
 #include "runtime/state/afresh.hpp"
 #include "runtime/state/checksum.hpp"
@@ -19,14 +19,9 @@ void transfer_ledger_row(SavedState& saved, FileLedger::File& file) {
   saved.numbers(file.version.inode, file.version.size, file.version.modified, file.version.born, file.sample,
                 file.stage, file.division, file.records, file.place.records);
   saved.text(file.place.notes);
-  file.bad.saves(saved);
-  saved.require(file.stage <= FileLedger::Stage::kInherited && file.place.records <= file.records);
-}
-
-bool feeds_totals(NodeBase& source) {
-  const auto counts = [](const GraphEdge& edge) { return carries_elements(edge) && !edge.from.facts().replaces_rows; };
-  return std::ranges::any_of(walk_and_pin({&source}, Direction::kDown, counts),
-                             [](const NodePtr& node) { return node->facts().needs_whole_input; });
+  file.bad.saves(saved, file.digest != 0);
+  if (saved.is_loading() ? has_more(saved) : file.digest != 0) saved.numbers(file.digest);
+  saved.require(file.stage <= FileLedger::Stage::kGone && file.place.records <= file.records);
 }
 
 bool begins_as_before(const FileLedger::File& known, const FollowedFile& file) {
@@ -64,7 +59,8 @@ FileLedger::Row* FileLedger::put(std::unique_ptr<Row> row) {
     });
   }
   const File& file = **row;
-  names_[file.version.inode] = file.name;
+  // Another file may have the inode of one that is gone.
+  if (file.stage != Stage::kGone || !names_.contains(file.version.inode)) names_[file.version.inode] = file.name;
   absent_.erase(file.name);
   return (rows_[file.name] = std::move(row)).get();
 }
@@ -140,7 +136,7 @@ void FileLedger::follow_return(const std::string& name, const FileStamp& version
 
 // A rotation renames several files at once, so all of them leave their names first.
 void FileLedger::follow_departures(const SeenFiles& seen) {
-  std::unordered_map<std::uint64_t, std::string> by_inode;
+  std::unordered_multimap<std::uint64_t, std::string> by_inode;
   std::vector<std::string> left;
   for (const auto& [name, version] : seen) {
     const File* const known = find(name);
@@ -151,15 +147,21 @@ void FileLedger::follow_departures(const SeenFiles& seen) {
   if (left.empty()) return;
   std::vector<std::pair<std::string, std::string>> renames;
   for (const auto& [name, version] : seen) {
-    const auto old = version ? by_inode.find(version->inode) : by_inode.end();
-    if (old == by_inode.end() || !was_renamed_to(*find(old->second), name)) continue;
+    if (!version) continue;
+    const auto [first, end] = by_inode.equal_range(version->inode);
+    const auto is_it = [this, &to = name](const auto& each) { return was_renamed_to(*find(each.second), to); };
+    const auto old = std::find_if(first, end, is_it);
+    if (old == end) continue;
     renames.emplace_back(old->second, name);
     by_inode.erase(old);
   }
   Rows moved;
   for (const auto& [from, to] : renames) moved[to] = std::move(rows_.extract(from).mapped());
+  std::vector<std::string> gone;
   for (auto& [name, row] : moved) {
+    if (is_added_up_ && rows_.contains(name)) keep_overwritten(name, gone);
     row->change().name = name;
+    if ((*row)->stage == Stage::kGone) row->change().stage = Stage::kFinished;
     put(std::move(row));
   }
   for (const std::string& name : left) {
@@ -167,10 +169,43 @@ void FileLedger::follow_departures(const SeenFiles& seen) {
     if (!seen.at(name)) {  // otherwise begin() compares the file that has replaced it
       std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
       if (follow_compression(row)) continue;
-      (*row)->stage == Stage::kFinished ? note_absence(**row) : note_loss(std::move(row));
+      if (!(*row)->is_finished()) {
+        note_loss(std::move(row));
+      } else if (is_added_up_ && (*row)->records > 0) {
+        if ((*row)->stage != Stage::kGone) {
+          gone.push_back(name);
+          row->change().stage = Stage::kGone;
+        }
+        rows_[name] = std::move(row);
+      } else {
+        note_absence(**row);
+      }
     }
     warn_of_archives(name, seen);
   }
+  warn_of_gone_files(gone);
+}
+
+// Another known file has been renamed to this name. The old one may come back, so it gets a name that no file can have.
+void FileLedger::keep_overwritten(const std::string& name, std::vector<std::string>& gone) {
+  std::unique_ptr<Row> row = std::move(rows_.extract(name).mapped());
+  File& file = row->change();
+  for (int copy = 1; file.name == name || rows_.contains(file.name); ++copy)
+    file.name = name + "/(overwritten " + std::to_string(copy) + ")";
+  if (std::exchange(file.stage, Stage::kGone) != Stage::kGone) gone.push_back(file.name);
+  put(std::move(row));
+}
+
+void FileLedger::warn_of_gone_files(const std::vector<std::string>& names) const {
+  if (names.empty()) return;
+  std::uint64_t records = 0;
+  for (const std::string& name : names) records += find(name)->records;
+  const std::string files =
+      names.size() == 1 ? "the file has left the folder, but its "
+                        : "the file and " + std::to_string(names.size() - 1) + " more have left the folder, but their ";
+  log(LogLevel::kWarning, "persist",
+      subject_of(names.front()) + ": " + files + std::to_string(records) +
+          " records stay in the results. If these were wrong, " + kStartAfresh);
 }
 
 // Nothing proves that such a file has the old records, and skipping them by mistake would lose data.
@@ -216,6 +251,7 @@ bool FileLedger::follow_compression(std::unique_ptr<Row>& row) {
     known.sample = sample_of_ends(*file, version->size);
     known.place = {.records = known.records};
     known.bad = {};
+    known.digest = 0;
     put(std::move(row));
     return true;
   }
@@ -244,7 +280,10 @@ FileLedger::Row* FileLedger::begin(const std::string& name, const FollowedFile& 
   if (known == nullptr) warn_if_maybe_forgotten(now);
   if (setup_.watch) now.version.generation = generation_of_open(file.handle());  // it is not saved
   now.sample = sample_of_ends(file, now.version.size);
+  if (now.stage == Stage::kGone) now.stage = Stage::kFinished;
   if (is_wanted) {
+    // Each change of a file in columns also changes its footer, which is in the sample.
+    now.digest = is_added_up_ && !setup_.make_reader ? ContentDigest().of(file, now.version.size) : 0;
     now.stage = Stage::kBegun;
     now.division = division_;
     ++begun_;
@@ -259,7 +298,8 @@ bool FileLedger::has_news(File& known, const FollowedFile& file) const {
   const FileStamp now = file.status();
   const std::string subject = subject_of(known.name);
   const std::string records = std::to_string(known.records);
-  if (!begins_as_before(known, file) || known.bad.has_changed(file)) {
+  if (!begins_as_before(known, file) || known.bad.has_changed(file) ||
+      (known.digest != 0 && known.digest != ContentDigest().of(file, known.version.size))) {
     if (known.records > known.bad.raised() && (is_added_up_ || known.bad.is_corrected_in(file))) {
       throw UnreadableFile(
           subject +
@@ -282,8 +322,8 @@ bool FileLedger::has_news(File& known, const FollowedFile& file) const {
     known.place = {};
     return true;
   }
-  if (known.stage == Stage::kFinished && now.size == known.version.size) {
-    if (now.modified != known.version.modified)
+  if (known.is_finished() && now.size == known.version.size) {
+    if (now.modified != known.version.modified && known.digest == 0)
       warn_of_input(subject +
                     ": the file was written again, but is skipped because it has the same size, start and end. If all "
                     "of its records are "
@@ -298,7 +338,16 @@ bool FileLedger::has_news(File& known, const FollowedFile& file) const {
         "have changed. Use the old options until this file has been read, or " +
         kStartAfresh);
   }
+  warn_if_maybe_corrected(known, now);
   return true;
+}
+
+// Most files that grow are logs. So without totals, only a finite job doubts a file, if that has taken the place of the old one.
+void FileLedger::warn_if_maybe_corrected(const File& known, const FileStamp& now) const {
+  if (known.digest != 0 || known.records == 0 || now.modified == known.version.modified) return;
+  if (!is_added_up_ && (setup_.watch || now.inode == known.version.inode)) return;
+  warn_of_input(subject_of(known.name) + ": the file was written again, and only the records after the first " +
+                std::to_string(known.records) + " are read. If you have corrected earlier ones, " + kStartAfresh);
 }
 
 bool FileLedger::is_in_shard(std::string_view name, Shard shard) const {
@@ -327,9 +376,9 @@ void FileLedger::saves(SavedState& saved) {
     if (is_wanted) put(std::make_unique<Row>(table_, std::move(file)));
   };
   table_.saves(saved, rows_.size(), write, read, is_merging(saved) ? EqualKeys::kMerge : EqualKeys::kRefuse);
+  if (saved.work().is_describing()) is_added_up_ = !setup_.watch && feeds_totals(saved.work().node);
   if (saved.is_loading()) {
     has_loaded_ = true;
-    is_added_up_ = !setup_.watch && feeds_totals(saved.work().node);
     warn_of_bad_records();
   }
   if (saved.is_saving()) keep_journal(saved);

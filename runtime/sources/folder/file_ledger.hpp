@@ -1,4 +1,4 @@
-// The files that a source has read or begun, as long as they exist. docs/state-file.md has the format.
+// The files that a source has read or begun, as long as they exist or their records are in a total. docs/state-file.md has the format.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +29,7 @@ class FileLedger {
  public:
   // So many files that have vanished in the middle are remembered, in case they come back.
   static constexpr std::size_t kMostLost = 16;
-  // The same for finished files. They are not saved.
+  // The same for finished files whose records are in no total. They are not saved.
   static constexpr std::size_t kMostAbsent = 10'000;
 
   enum class Stage : std::uint8_t {
@@ -37,9 +37,11 @@ class FileLedger {
     kFinished = 1,
     kLost = 2,
     kInherited = 3,  // a former shard has begun it. That one may have been ahead, so the file does not come first.
+    kGone = 4,       // it was finished and has left the folder, but its records are in a total
   };
   struct File {
     bool is_begun() const { return stage == Stage::kBegun || stage == Stage::kInherited; }
+    bool is_finished() const { return stage == Stage::kFinished || stage == Stage::kGone; }
 
     std::string name;
     FileStamp version;
@@ -49,6 +51,7 @@ class FileLedger {
     std::uint64_t records = 0;   // that were emitted
     FileReader::Place place;     // after them
     BadRecords bad = {};
+    std::uint64_t digest = 0;  // of all bytes, if it is known: see ContentDigest
   };
   using Row = SavedTable<File>::Row;
 
@@ -90,8 +93,11 @@ class FileLedger {
   bool was_renamed_to(const File& known, const std::string& name) const;
   bool follow_compression(std::unique_ptr<Row>& row);
   void warn_of_archives(const std::string& old, const SeenFiles& seen) const;
+  void keep_overwritten(const std::string& name, std::vector<std::string>& gone);
+  void warn_of_gone_files(const std::vector<std::string>& names) const;
   void note_loss(std::unique_ptr<Row> row);
   bool has_news(File& known, const FollowedFile& file) const;
+  void warn_if_maybe_corrected(const File& known, const FileStamp& now) const;
   void warn_of_bad_records() const;
   void keep_journal(SavedState& saved);
 

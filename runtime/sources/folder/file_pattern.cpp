@@ -86,7 +86,9 @@ bool FilePattern::skips(std::string_view name, bool is_folder, std::string_view 
   const bool describes_dataset = content_ == Content::kColumns
                                      ? !is_folder && part == "*" && !has(".parq") && !has(".pq")
                                      : content_ == Content::kRecords && name == "_manifest.json";
-  const bool is_marker = name.starts_with('_') && !has("=") && (!has(".") || describes_dataset);
+  // Hive and Spark give their work folders names such as _tmp.-ext-10000, and Hive gives its unfinished files _tmp.000000_0.
+  const bool is_work = is_folder || name.starts_with("_tmp.");
+  const bool is_marker = name.starts_with('_') && !has("=") && (!has(".") || is_work || describes_dataset);
   if ((is_marker || name.starts_with("~$") || name == "lost+found") && !part.starts_with(name.front())) return true;
   return !part.ends_with(unfinished_ending(name, is_folder));
 }

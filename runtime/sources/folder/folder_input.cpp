@@ -90,8 +90,7 @@ bool FolderInput::begin_file() {
   }
   const auto file = FollowedFile::open(pattern_.path_of(next->name), true);
   const FileLedger::File* const known = ledger_.find(next->name);
-  const std::uint64_t old_end =
-      known != nullptr && known->stage == FileLedger::Stage::kFinished ? known->version.size : 0;
+  const std::uint64_t old_end = known != nullptr && known->is_finished() ? known->version.size : 0;
   FileLedger::Row* const row = arrivals_->confirm(*next, file.get()) ? ledger_.begin(next->name, *file) : nullptr;
   if (row == nullptr) {
     queue_->pop();

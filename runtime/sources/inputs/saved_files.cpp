@@ -166,20 +166,39 @@ std::shared_ptr<FollowedFile> reopen_table(const FileSetup& setup, const Followe
   return file;
 }
 
-// For a position that counts elements, as in a compressed file.
-void keep_division(SavedState& saved, const FileSetup& setup) {
+// For a position that counts elements, as in a compressed file. For other positions, the saved text is empty.
+void check_division(SavedState& saved, const FileSetup& setup) {
+  if (!has_more(saved)) return;
   const std::string now = setup.make_parser()->division();
-  if (now.empty() || !has_more(saved)) return;
-  std::string before = now;
+  std::string before;
   saved.text(before);
-  if (before == now) return;
+  if (before.empty() || before == now) return;
   throw Error("it finds its position in '" + setup.path + "' by counting records, so its options must stay (" + before +
               ") and cannot become (" + now + "). Undo that change, or start afresh with PENSTOCK_START_AFRESH=1");
 }
 
+std::uint64_t bytes_before(const FileContent::Bookmark& bookmark) {
+  return std::max(bookmark.offset, bookmark.skips_to);
+}
+
+// The samples of the file miss a correction in its middle. `read` is the number of its bytes that the state includes.
+void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile* file, std::uint64_t read,
+                   std::chrono::nanoseconds saved_at) {
+  const std::uint64_t digest = has_more(saved) ? saved.number(0) : 0;
+  if (file == nullptr || read == 0 || setup.tail || !feeds_totals(saved.work().node)) return;
+  if (digest != 0 && digest != ContentDigest().of(*file, read)) {
+    throw Error("its file '" + setup.path + "' has changed within the " + std::to_string(read) +
+                " bytes whose records are in the results. Put the old file back, or " + kStartAfresh);
+  }
+  if (digest != 0 || file->status().modified <= saved_at.count()) return;
+  log(LogLevel::kWarning, "persist",
+      setup.subject() + ": the file was written again, and only its bytes after the first " + std::to_string(read) +
+          " are read. If you have corrected earlier records, " + kStartAfresh);
+}
+
 }  // namespace
 
-void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files) {
+void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files, ContentDigest* digest) {
   if (saved.work().is_describing()) saved.work().form.files.push_back({.path = setup.path, .is_output = false});
   // The clock of the files, also on a VirtualLoop.
   EventNanos now = std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
@@ -190,17 +209,22 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
   if (!saved.work().is_saving()) return;
   NodeChanges& changes = *saved.work().changes;
   bool counts = false;
+  std::uint64_t read = 0;  // of the current file
   for (const auto& [file, content] : files) {
     SavedFile one{file->samples(), content ? content->bookmark(file->position()) : FileContent::Bookmark()};
     one.saves(saved);
-    changes.position = one.file.path + ", byte " + std::to_string(std::max(one.bookmark.offset, one.bookmark.skips_to));
+    read = bytes_before(one.bookmark);
+    changes.position = one.file.path + ", byte " + std::to_string(read);
     counts = counts || one.bookmark.taken > 0;
     if (one.bookmark.taken > 0) changes.position += " and " + std::to_string(one.bookmark.taken) + " elements";
     // After a loss of power, the input must not be shorter than the snapshot says. An error loses no rows, because a
     // restart refuses a shorter file. It must not fail the snapshot, because read-only file systems may refuse the call.
     if (saved.work().cut > 0 || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
   }
-  if (counts) keep_division(saved, setup);
+  std::string division = counts ? setup.make_parser()->division() : "";
+  const std::uint64_t content = digest != nullptr && read > 0 ? digest->of(*files.back().file, read) : 0;
+  if (!division.empty() || content != 0) saved.text(division);
+  if (content != 0) saved.number(content);
 }
 
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
@@ -211,6 +235,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
   saved.text(path);
   LoadedFiles loaded;
   bool has_samples = false;  // of the current file
+  std::uint64_t read = 0;    // likewise
   const std::size_t count = saved.count(0);
   for (std::size_t left = count; left > 0; --left) {
     SavedFile one;
@@ -223,6 +248,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
         one.bookmark = {};
       }
     }
+    read = bytes_before(one.bookmark);
     // The user may replace a file that has given no element, as an error about its header or its format advises.
     const bool is_at_start = one.bookmark.offset == 0 && one.bookmark.skips_to == 0 && one.bookmark.taken == 0;
     if (saved.work().form.may_read_again && is_at_start && !setup.tail && !setup.from_end)
@@ -232,7 +258,8 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     if (file)
       (left == 1 ? loaded.current : loaded.rotated.emplace_back()) = resumed(setup, std::move(file), one.bookmark);
   }
-  keep_division(saved, setup);
+  check_division(saved, setup);
+  check_content(saved, setup, loaded.current.file.get(), read, saved_at);
   const std::shared_ptr<FollowedFile> found = loaded.current.file;
   add_later_files(setup, log, has_samples, saved_at, loaded);
   if (count > 0) {

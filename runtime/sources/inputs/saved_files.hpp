@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "penstock/saved_state.hpp"
+#include "runtime/sources/content_digest.hpp"
 #include "runtime/sources/followed_file.hpp"
 #include "runtime/sources/text/file_content.hpp"
 
@@ -16,8 +17,9 @@ struct OpenFile {
   std::shared_ptr<FileContent> content = {};  // null if nothing of it has been read
 };
 
-// The last file is the current one. The others were rotated, and may still get lines.
-void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files);
+// The last file is the current one. The others were rotated, and may still get lines. `digest` is null unless the records are in a total.
+void save_files(SavedState& saved, const FileSetup& setup, const std::vector<OpenFile>& files,
+                ContentDigest* digest = nullptr);
 
 struct LoadedFiles {
   std::vector<OpenFile> rotated;
@@ -26,7 +28,7 @@ struct LoadedFiles {
   std::vector<std::shared_ptr<FollowedFile>> later;
 };
 
-// Throws Error if the current file is gone or shorter, or if a later one would be skipped. `setup` must outlive the result.
+// Throws Error if the current file is gone, shorter or changed, or if a later one would be skipped. `setup` must outlive the result.
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup);
 
 // For a source whose path has become a folder or a pattern. Throws Error if save_files() had a file.

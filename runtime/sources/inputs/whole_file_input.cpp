@@ -32,6 +32,7 @@ class WholeFileInput final : public FileInput {
       earlier_bytes_ += file_->position();
       file_ = std::move(later_.front());
       later_.pop_front();
+      digest_ = {};
       content_ = std::make_shared<FileContent>(setup_);
       co_await emit_to_end();
     }
@@ -47,8 +48,9 @@ class WholeFileInput final : public FileInput {
 
   void saves(SavedState& saved) override {
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
+    if (saved.work().is_describing()) is_added_up_ = feeds_totals(saved.work().node);
     if (saved.work().is_saving()) open();
-    save_files(saved, setup_, current_file());
+    save_files(saved, setup_, current_file(), is_added_up_ ? &digest_ : nullptr);
   }
 
   void note_lag() override { source_.set_lag(unread_bytes_of(all_files())); }
@@ -113,6 +115,8 @@ class WholeFileInput final : public FileInput {
   std::shared_ptr<FollowedFile> file_;
   std::uint64_t skipped_ = 0;
   std::uint64_t earlier_bytes_ = 0;  // of the files before file_
+  bool is_added_up_ = false;
+  ContentDigest digest_;  // of file_
 };
 
 }  // namespace

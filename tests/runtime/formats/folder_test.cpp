@@ -89,6 +89,14 @@ TEST_F(ManyFiles, HiddenAndTemporaryNamesMustBeSpelledOut) {
   EXPECT_EQ(lines_of(".*"), ".c ");
 }
 
+TEST_F(ManyFiles, TheWorkOfAFailedJobIsSkippedWithAWarning) {
+  for (const char* name : {"a", "_tmp.-ext-10000/a", "_task_tmp.-ext-10002/a", "_temporary.1/a", "_tmp.000000_0"})
+    put(name, name);
+  EXPECT_EQ(lines_of("**"), "a ");
+  EXPECT_THAT(logged, HasSubstr("_tmp.-ext-10000'): the folder is skipped"));
+  EXPECT_THAT(logged, HasSubstr("_tmp.000000_0'): the file is skipped"));
+}
+
 TEST_F(ManyFiles, APartitionMayHaveAnyValue) {
   for (const char* name : {"_year=1/a", "cpu.temp/b", "k=.x/c", "k=a.part/d", "k=a.tmp/e", "k=a~/f"})
     put(std::string("_in/") + name, std::filesystem::path(name).filename());

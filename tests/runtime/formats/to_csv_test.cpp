@@ -37,9 +37,13 @@ TEST_F(ToCsv, WritesDecimalsAndTheirNeighboursWithTheFewestDigits) {
     if (decimal == 0 || decimal >= 1e17) continue;
     for (const double value : {decimal, -decimal, std::nextafter(decimal, 0.0)}) {
       char text[32];
-      ASSERT_EQ(to_json(value), std::string(text, std::to_chars(text, text + sizeof text, value).ptr));
+      const bool is_everyday = std::abs(value) >= 1e-4 && std::abs(value) < 1e16;
+      char* const end = is_everyday ? std::to_chars(text, text + sizeof text, value, std::chars_format::fixed).ptr
+                                    : std::to_chars(text, text + sizeof text, value).ptr;
+      ASSERT_EQ(to_json(value), std::string(text, end));
     }
   }
+  EXPECT_EQ(to_json(std::tuple(3e5, 3e5F, 2e12, 1e-4, 1e-5)), "[300000,300000,2000000000000,0.0001,1e-05]");
 }
 
 struct Ticket {

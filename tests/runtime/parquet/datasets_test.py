@@ -23,6 +23,7 @@ class Datasets(ParquetCase):
     def expect_copy_of(self, table):
         done = run("copy", -1)
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.stderr.count("pandas opens this dataset only with partitioning=None"), 1, done.stderr)
         self.expect_rows(pa.table(SQL.sql("from 'out/**/*.parquet' order by id")).to_pylist(), table.to_pylist())
 
     def test_members_get_the_values_in_the_names_of_folders(self):
@@ -50,6 +51,7 @@ class Datasets(ParquetCase):
         pq.write_table(sales(12).set_column(2, "shop", [shops]), "in")
         done = run("each_kind")
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotIn("partitioning", done.stderr)
         for kind in "key", "time":
             csv, jsonl = f"csv/{kind}/*/*.csv", f"jsonl/{kind}/*/*.jsonl.gz"
             frames = [pd.read_parquet(f"parquet/{kind}"), pl.read_parquet(f"parquet/{kind}"),

@@ -203,10 +203,7 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
   [[gnu::noinline]] void receive(const T& value, Delivery& delivery) {
     check_cluster();
     Origin origin;
-    if constexpr (!std::is_same_v<Key, NoKey>) {
-      using KeyValue = Stored<std::invoke_result_t<const Key&, const T&>>;
-      origin.key = hash_of(encoded(static_cast<const KeyValue&>(detail::invoke(key_, value))));
-    }
+    if constexpr (!std::is_same_v<Key, NoKey>) origin.key = hash_of(encoded_key(detail::owning_result(key_, value)));
     if constexpr (std::is_copy_constructible_v<T>) {
       if (keeps_elements()) [[unlikely]]
         origin.element = kept(std::any(std::in_place_type<T>, value));
@@ -216,10 +213,8 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
 
   void mark_now(Mark mark, Delivery& delivery) override { enter(mark, delivery); }
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    if constexpr (!std::is_same_v<Key, NoKey>) {
-      using KeyValue = Stored<std::invoke_result_t<const Key&, const T&>>;
-      detail::count_key(samples, static_cast<const KeyValue&>(detail::invoke(key_, *static_cast<const T*>(element))));
-    }
+    if constexpr (!std::is_same_v<Key, NoKey>)
+      detail::count_key(samples, detail::owning_result(key_, *static_cast<const T*>(element)));
   }
 
  private:

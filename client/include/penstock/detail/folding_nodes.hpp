@@ -175,7 +175,7 @@ class [[gnu::visibility("hidden")]] FolderOf final : public BlockFolder {
 
   void add(const Value& value, EventNanos time, const Place& place) override {
     const T& element = value.get<T>();
-    const K& key = detail::invoke(key_.get(), element);
+    const K& key = detail::key_of(key_.get(), element);
     checked_key(key);
     const auto input = fold_.get().input(element, time);
     try {

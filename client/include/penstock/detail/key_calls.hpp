@@ -104,7 +104,7 @@ class StepKeyCalls final : public CallsWithState<State, F, Key> {
       call.recorder.add_result([&result](std::string& out) { penstock::encode(result, out); });
     };
     const T element = value_of<T>(Decoder(call.element));
-    const KeyOf<Key, T>& key = detail::invoke(key_of, element);
+    const KeyOf<Key, T>& key = detail::key_of(key_of, element);
     StepContext<KeyOf<Key, T>, std::conditional_t<kReturns, void, Out>> context(key);
     if constexpr (kReturns) {
       add(detail::run_step(function, this->state(), element, context));
@@ -139,7 +139,7 @@ class TimedKeyCalls final : public CallsWithState<State, OnElement, Key, OnTimer
       detail::invoke(on_timer, this->state(), context);
     } else {
       const T element = value_of<T>(Decoder(call.element));
-      if (!has_key_) key_ = detail::invoke(key_of, element);
+      if (!has_key_) key_ = detail::key_of(key_of, element);
       has_key_ = true;
       detail::invoke(on_element, this->state(), element, context);
     }

@@ -36,7 +36,7 @@ class RoundsOf : public KeyedRounds {
     const T& stored = next_->values.emplace_back(std::move(value));
     const auto encode = [&](std::string& out) {
       penstock::encode(stored, out);
-      return next_->number_of(checked_key<K>(detail::invoke(key, stored)));
+      return next_->number_of(checked_key<K>(detail::key_of(key, stored)));
     };
     const absl::FunctionRef<KeyNumber(std::string&)> erased = encode;
     add_step(std::move(element), &erased);

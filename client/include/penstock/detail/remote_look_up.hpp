@@ -33,8 +33,9 @@ class [[gnu::visibility("hidden")]] RowFinder final : public BlockFunction {
   bool apply(Value& value, bool is_shared, RecordValues& results) const override {
     T& element = value.get<T>();
     const Rows& rows = *static_cast<const Rows*>(rows_.get());
-    const K& key = detail::invoke(key_.get(), std::as_const(element));
-    const auto found = rows.find(checked_key(key));
+    bool may_match = true;
+    const K& key = detail::key_as<K>(key_.get(), std::as_const(element), may_match);
+    const auto found = may_match ? rows.find(checked_key(key)) : rows.end();
     Out& both = is_shared ? results.add().emplace<Out>(std::as_const(element), std::nullopt)
                           : results.add().emplace<Out>(std::move(element), std::nullopt);
     if (found != rows.end()) both.second.emplace(found->second);

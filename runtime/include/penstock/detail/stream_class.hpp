@@ -229,6 +229,10 @@ class Stream : public NodeHandle {
   Stream();
   // Creates a source for emit() that runs on this loop.
   explicit Stream(const LoopRef& loop);
+  // Adds a map() that turns the keys and values that a node has copied back into views, such as std::string_view.
+  template <detail::ConvertsBack<T> Copies>
+  Stream(const Stream<Copies>& copies)  // NOLINT(google-explicit-constructor)
+      : Stream(copies.map([](const Copies& copy) -> T { return copy; })) {}
 
   // Sends an element through the graph. Blocks until it has been delivered, and throws the exceptions of the nodes.
   //

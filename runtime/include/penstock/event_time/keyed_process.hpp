@@ -51,6 +51,7 @@
 #include <utility>
 
 #include "penstock/detail/nodes/state_access.hpp"
+#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/time/by_time.hpp"
 #include "penstock/detail/time/key_slot.hpp"
 #include "penstock/detail/time/timed_node.hpp"
@@ -155,7 +156,7 @@ class KeyedProcessNode
   bool has_final_flush() const override { return true; }
 
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<K, T>(samples, key_, element);
   }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
@@ -168,7 +169,7 @@ class KeyedProcessNode
     const auto keys = saved.keys<K>();
     const auto states = saved.type<State>();
     const auto note_key = [&](const T& value) {
-      saved.row_key([&] { return hash_as_key<K>(detail::invoke(key_, value)); });
+      saved.row_key([&] { return hash_as_key<K>(detail::key_of(key_, value)); });
     };
     const auto write_waiting = [&](const Item& item) {
       note_key(item.value);
@@ -235,17 +236,19 @@ class KeyedProcessNode
     }
   }
 
-  void process(const T& value, bool is_late, Delivery& delivery) {
-    const auto on_element = [&](State& state, Context& context) {
-      context.is_late_ = is_late;
-      detail::invoke(on_element_, state, value, context);
-    };
-    DueResults<Out> due;
-    {
-      const Change change(*this);
-      call(slot_of(detail::invoke(key_, value)), false, delivery, on_element, due);
-    }
-    due.push(*this, delivery);
+  void process(const T& element, bool is_late, Delivery& delivery) {
+    input_.lend(*this, element, delivery, [&](const T& value) {
+      const auto on_element = [&](State& state, Context& context) {
+        context.is_late_ = is_late;
+        detail::invoke(on_element_, state, value, context);
+      };
+      DueResults<Out> due;
+      {
+        const Change change(*this);
+        call(slot_of(detail::key_of(key_, value)), false, delivery, on_element, due);
+      }
+      due.push(*this, delivery);
+    });
   }
 
   void wake(Row& slot, EventNanos time, bool has_ended, Delivery& delivery) {
@@ -289,6 +292,7 @@ class KeyedProcessNode
     }
   }
 
+  [[no_unique_address]] InputOf<Out> input_;
   const Key key_;
   const State start_;
   const OnElement on_element_;

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <cstddef>
+#include <utility>
 
+#include "penstock/detail/codec/copied_text.hpp"
 #include "penstock/event_time/options.hpp"
 
 namespace penstock {
@@ -18,6 +20,13 @@ struct WindowResult {
   V value;
   // The number of earlier results of this window. Each result replaces the earlier ones.
   std::size_t revision = 0;
+
+  // For a function that names the types with views, such as std::string_view for the value.
+  template <class Other>
+    requires(detail::ConvertsBack<V, Other>)
+  operator WindowResult<Other>() const {  // NOLINT(google-explicit-constructor)
+    return {start, end, value, revision};
+  }
 };
 
 // The result of a window with by(key).
@@ -30,6 +39,13 @@ struct KeyedWindowResult {
   V value;
   // The number of earlier results of this window and key. Each result replaces the earlier ones.
   std::size_t revision = 0;
+
+  // For a function that names the types with views, such as std::string_view for the key.
+  template <class OtherKey, class Other>
+    requires(detail::ConvertsBack<std::pair<K, V>, std::pair<OtherKey, Other>>)
+  operator KeyedWindowResult<OtherKey, Other>() const {  // NOLINT(google-explicit-constructor)
+    return {start, end, key, value, revision};
+  }
 };
 
 }  // namespace penstock

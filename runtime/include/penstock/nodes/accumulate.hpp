@@ -34,6 +34,7 @@
 
 #include "penstock/detail/invoke.hpp"
 #include "penstock/detail/nodes/accumulate_check.hpp"
+#include "penstock/detail/nodes/kept_state.hpp"
 #include "penstock/detail/nodes/running_state.hpp"
 #include "penstock/detail/state/shard_keys.hpp"
 #include "penstock/detail/stream_class.hpp"
@@ -56,6 +57,7 @@ class AccumulateNode : public Operator<AccumulateNode<F, T, State>, T, State> {
         [&] {
           if (state_.empty()) [[unlikely]] {
             if constexpr (std::is_same_v<State, T>) return state_.set(keep<T>(std::forward<U>(value)));
+            if constexpr (KeptAsCopy<T> && std::is_same_v<State, Owning<T>>) return state_.set(owning_copy(value));
           }
           State& state = state_.get();
           if constexpr (InPlace<F, State, T>) {
@@ -133,8 +135,9 @@ class AccumulateWithOutputNode : public Operator<AccumulateWithOutputNode<F, T, 
   Emitted step(const T& value) {
     if constexpr (!Step::kHasStart) {
       if (!state_) {
-        Emitted first = Step::emitted(value, typename Step::Out(value));
-        state_.emplace(value);
+        State state = detail::kept_state<T>(value);
+        Emitted first = Step::emitted(state, typename Step::Out(state));
+        state_.emplace(std::move(state));
         return first;
       }
     }
@@ -156,14 +159,18 @@ auto Stream<T>::make_accumulate(F function, More... more) const {
   using State = detail::StateOf<Form, Bound, T>;
   if constexpr (!detail::can_accumulate<Bound, State, T, detail::form_of<Form>()>()) {
     return detail::refused_stream();
-  } else if constexpr (!Form::kReturnsState && !Form::kWithState) {
-    using Node = detail::AccumulateNode<Bound, T, State>;
-    return handle(attach<Node>(std::move(bound), Form::template start<State>(more...)));
   } else {
-    using Output = typename detail::OutputOf<Bound, State, T, Form::kReturnsState>::Type;
-    if constexpr (detail::can_begin<Output, T, Form::kHasStart>()) {
-      using Node = detail::AccumulateWithOutputNode<Bound, T, State, detail::OutputStep<Form, Output>>;
-      return handle(attach<Node>(std::move(bound), Form::template start<State>(more...)));
+    using Kept = detail::KeptState<State>;
+    using Step = detail::FunctionOfKept<State, Bound>;
+    using Output = typename detail::OutputOf<Step, Kept, T, Form::kReturnsState>::Type;
+    std::optional<Kept> start;
+    if (auto given = Form::template start<State>(more...)) start.emplace(detail::kept_state(*std::move(given)));
+    Step step = detail::on_kept_state<State>(std::move(bound));
+    if constexpr (!Form::kReturnsState && !Form::kWithState) {
+      return handle(attach<detail::AccumulateNode<Step, T, Kept>>(std::move(step), std::move(start)));
+    } else if constexpr (detail::can_begin<Output, T, Form::kHasStart>()) {
+      using Node = detail::AccumulateWithOutputNode<Step, T, Kept, detail::OutputStep<Form, Output>>;
+      return handle(attach<Node>(std::move(step), std::move(start)));
     } else {
       return detail::refused_stream();
     }

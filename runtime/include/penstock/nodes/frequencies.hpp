@@ -27,17 +27,19 @@
 
 namespace penstock {
 
-template <class T>
+template <class T, class K = detail::Owning<T>>
 using Frequencies =
-    std::conditional_t<detail::Hashable<T>, std::unordered_map<T, std::size_t>, std::map<T, std::size_t>>;
+    std::conditional_t<detail::Hashable<K>, std::unordered_map<K, std::size_t>, std::map<K, std::size_t>>;
 
 template <class T>
 auto Stream<T>::frequencies() const {
-  static_assert(detail::Hashable<T> || detail::Ordered<T>,
+  static_assert(detail::Hashable<detail::Owning<T>> || detail::Ordered<detail::Owning<T>>,
                 "frequencies() counts elements that have std::hash and ==, or <: map() others to a "
                 "std::string or a number");
-  return detail::of_kind(
-      accumulate([](Frequencies<T>& counts, const T& element) { ++counts[element]; }, Frequencies<T>()), "frequencies");
+  return detail::of_kind(accumulate([](Frequencies<T>& counts,
+                                       const T& element) { ++counts[detail::owning_result(std::identity(), element)]; },
+                                    Frequencies<T>()),
+                         "frequencies");
 }
 
 }  // namespace penstock

@@ -70,7 +70,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
         *this, delivery,
         [&] {
           const Change change(*this);
-          item = &item_of(detail::invoke(key_, std::as_const(value)));
+          item = &item_of(detail::key_of(key_, std::as_const(value)));
           State& state = item->get().second;
           if constexpr (InPlace<F, State, T>) {
             detail::invoke(function_, state, std::as_const(value));
@@ -86,7 +86,7 @@ class KeyedAccumulateNode : public Operator<KeyedAccumulateNode<K, F, T, Key, St
   }
 
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    detail::count_key<Key>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<Key, T>(samples, key_, element);
   }
 
   void saves(SavedState& saved) override {
@@ -144,7 +144,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
   }
 
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    detail::count_key<KeyOf<K, T>>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<KeyOf<K, T>, T>(samples, key_, element);
   }
 
   void saves(SavedState& saved) override {
@@ -162,7 +162,7 @@ class KeyedAccumulateWithOutputNode : public Operator<KeyedAccumulateWithOutputN
 
  private:
   Emitted step(const T& value) {
-    KeyOf<K, T> key = detail::invoke(key_, value);
+    KeyOf<K, T> key = detail::key_of(key_, value);
     const Change change(*this);
     State& state = states_.use(
         key, [&] { return start_; }, needs_order(*this, max_keys_));
@@ -197,17 +197,20 @@ auto Stream<T>::make_keyed_accumulate(K key, F function, State start, KeyOptions
   using Form = detail::AccumulateArguments<State, Extra...>;
   auto bound = Form::bind(std::move(function), start, extra...);
   using Bound = decltype(bound);
-  using Kept = detail::StateOf<Form, Bound, T>;
-  constexpr bool kFits = detail::can_accumulate<Bound, Kept, T, detail::form_of<Form>()>();
+  using Given = detail::StateOf<Form, Bound, T>;
+  constexpr bool kFits = detail::can_accumulate<Bound, Given, T, detail::form_of<Form>()>();
   if constexpr (!kFits || !detail::KeyCall<K, T>::kFits) {
     return detail::refused_stream();
-  } else if constexpr (Form::kReturnsState || Form::kWithState) {
-    using Output = typename detail::OutputOf<Bound, Kept, T, Form::kReturnsState>::Type;
-    using Node = detail::KeyedAccumulateWithOutputNode<K, Bound, T, Kept, detail::OutputStep<Form, Output>>;
-    return handle(attach<Node>(std::move(key), std::move(bound), std::move(start), max_keys));
   } else {
-    using Node = detail::KeyedAccumulateNode<K, Bound, T, detail::KeyOf<K, T>, Kept>;
-    return handle(attach<Node>(std::move(key), std::move(bound), std::move(start), max_keys));
+    using Kept = detail::KeptState<Given>;
+    using Step = detail::FunctionOfKept<Given, Bound>;
+    using Output = typename detail::OutputOf<Step, Kept, T, Form::kReturnsState>::Type;
+    using Node =
+        std::conditional_t<Form::kReturnsState || Form::kWithState,
+                           detail::KeyedAccumulateWithOutputNode<K, Step, T, Kept, detail::OutputStep<Form, Output>>,
+                           detail::KeyedAccumulateNode<K, Step, T, detail::KeyOf<K, T>, Kept>>;
+    return handle(attach<Node>(std::move(key), detail::on_kept_state<Given>(std::move(bound)),
+                               detail::kept_state<Given>(std::move(start)), max_keys));
   }
 }
 

@@ -40,10 +40,12 @@
 #include <type_traits>
 #include <utility>
 
+#include "penstock/detail/nodes/kept_state.hpp"
 #include "penstock/detail/nodes/key_expiry.hpp"
 #include "penstock/detail/nodes/key_step.hpp"
 #include "penstock/detail/nodes/recent_keys.hpp"
 #include "penstock/detail/nodes/state_access.hpp"
+#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -70,9 +72,11 @@ class KeyedStepNode
         max_keys_(options.max_keys.at_least(1, "keyed_process(): max_keys")),
         expiry_(method<&KeyedStepNode::expire>(this), options) {}
 
-  void receive(const T& value, Delivery& delivery) { process(value, expiry_.now(), delivery); }
+  void receive(const T& value, Delivery& delivery) {
+    input_.lend(*this, value, delivery, [&](const T& input) { process(input, expiry_.now(), delivery); });
+  }
   void process(const T& value, Duration now, Delivery& delivery) {
-    const K& key = detail::invoke(key_, value);
+    const K& key = detail::key_of(key_, value);
     Context context(key);
     if constexpr (kReturns) {
       Out result = step(value, now, context);
@@ -88,7 +92,7 @@ class KeyedStepNode
   void flush(Delivery& /*delivery*/) { expiry_.stop(); }
 
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<K, T>(samples, key_, element);
   }
   const char* why_no_retry() const override { return "changes its state in place, so it cannot retry an element"; }
 
@@ -154,6 +158,7 @@ class KeyedStepNode
   const std::size_t max_keys_;
   RecentKeys<K, Slot> slots_;
   KeyExpiry expiry_;
+  [[no_unique_address]] InputOf<Out> input_;
   bool is_running_ = false;
 };
 
@@ -169,8 +174,9 @@ auto step_output() {
                   "element, auto& context), where State is the type of start. f must not be mutable");
     return std::type_identity<void>();
   } else {
-    using Result = decltype(detail::run_step(std::declval<const F&>(), std::declval<State&>(), std::declval<const T&>(),
-                                             std::declval<Context&>()));
+    using Result =
+        decltype(detail::run_step(std::declval<const FunctionOfKept<State, F>&>(), std::declval<KeptState<State>&>(),
+                                  std::declval<const T&>(), std::declval<Context&>()));
     constexpr bool kReturns = std::is_void_v<Out>;
     constexpr bool kFits = kReturns != std::is_void_v<Result> && !AwaitableResult<Result>;
     static_assert(kFits,
@@ -185,13 +191,15 @@ auto step_output() {
 template <class T>
 template <class Out, class K, class State, class F>
 auto Stream<T>::keyed_process(K key, State start, F function, const KeyedProcessOptions& options) const {
-  using Kept = detail::Stored<State>;
-  using Result = typename decltype(detail::step_output<T, Out, K, Kept, F>())::type;
+  using Given = detail::Stored<State>;
+  using Result = typename decltype(detail::step_output<T, Out, K, Given, F>())::type;
   if constexpr (std::is_void_v<Result>) {
     return detail::refused_stream();
   } else {
-    using Node = detail::KeyedStepNode<T, Result, std::is_void_v<Out>, K, Kept, F>;
-    return handle(attach<Node>(std::move(key), std::move(start), std::move(function), options));
+    using Node = detail::KeyedStepNode<T, Result, std::is_void_v<Out>, K, detail::KeptState<Given>,
+                                       detail::FunctionOfKept<Given, F>>;
+    return handle(attach<Node>(std::move(key), detail::kept_state<Given>(std::move(start)),
+                               detail::on_kept_state<Given>(std::move(function)), options));
   }
 }
 

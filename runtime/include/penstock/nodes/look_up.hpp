@@ -10,7 +10,8 @@
 //
 // At the start, elements wait until the table is loaded: a file, a range or another finite source must have come to its end,
 // and a tail, a query or a topic to the end of its backlog. Meanwhile the node pauses the sources of s. Elements do not wait for
-// rows from emit(), from a queue or from a socket, or if one source feeds both streams.
+// rows from emit(), from a queue or from a socket, or if one source feeds both streams. So a total of the same source comes too late
+// to be the table, and the log says so.
 //
 // A row leaves the table in these cases:
 // - A tombstone comes for its key: by(key_of_element, key_of_row, is_tombstone).

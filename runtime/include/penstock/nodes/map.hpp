@@ -25,6 +25,8 @@
 
 #include "penstock/detail/graph/backlog.hpp"
 #include "penstock/detail/nodes/awaited_call.hpp"
+#include "penstock/detail/nodes/owning_result.hpp"
+#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/sources/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
 
@@ -35,17 +37,31 @@ template <class F, class T, class R>
 class MapNode : public Operator<MapNode<F, T, R>, T, R> {
  public:
   MapNode(NodeContext context, F function)
-      : Operator<MapNode, T, R>(std::move(context), Stateless{"map"}, kConsumingNode), function_(std::move(function)) {}
+      : Operator<MapNode, T, R>(std::move(context), Stateless{"map"},
+                                {.elements = ElementUse::kConsumes, .keeps_no_views = !MayRefer<R>}),
+        function_(std::move(function)) {}
 
   template <class U>
-  void receive(U&& value, Delivery& delivery) noexcept {
+  void receive(U&& value, Delivery& delivery) noexcept(!kMayViewInput) {
+    if constexpr (kMayViewInput) {
+      input_.lend(*this, std::forward<U>(value), delivery, [&](const T& input) { map(input, delivery); });
+    } else {
+      map(std::forward<U>(value), delivery);
+    }
+  }
+
+ private:
+  static constexpr bool kMayViewInput = MayRefer<R> && ElementCall<F, T>::kFit == Fit::kConst;
+
+  template <class U>
+  [[gnu::always_inline]] void map(U&& value, Delivery& delivery) {
     call_user(
         *this, delivery, [&]() -> R { return call_with(function_, std::forward<U>(value)); },
         [&](R&& result) { this->push_down(std::move(result), delivery); });
   }
 
- private:
   const F function_;
+  [[no_unique_address]] InputOf<R> input_;
 };
 
 // Awaits one call at a time. The arguments of the next calls wait in a queue with the deliveries of their emit() calls,
@@ -134,6 +150,8 @@ auto Stream<T>::make_map(F function, Extra... extra) const {
     static_assert(!std::is_void_v<Value>, "map() needs an awaitable with a value; use sink()");
     if constexpr (std::is_void_v<Value>) {
       return detail::refused_stream();
+    } else if constexpr (detail::NeedsOwningResult<F, T, Value>) {
+      return make_map(detail::WithOwningResult<F, T>{std::move(function)});
     } else {
       return handle(
           attach<detail::AwaitingNode<T, Value, Value>>("map", detail::AwaitedCall<T, Value>(std::move(function))));

@@ -34,6 +34,7 @@
 #include "penstock/detail/nodes/awaited_call.hpp"
 #include "penstock/detail/sources/while_running.hpp"
 #include "penstock/detail/stream_class.hpp"
+#include "penstock/nodes/map.hpp"
 
 namespace penstock {
 namespace detail {
@@ -168,6 +169,8 @@ auto Stream<T>::make_map_async(F function, Size parallelism, Extra... extra) con
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
     return make_map_async(detail::with_extra(std::move(function), std::move(extra)...), parallelism);
+  } else if constexpr (detail::NeedsOwningResult<F, T, typename Awaitable::Value>) {
+    return make_map_async(detail::WithOwningResult<F, T>{std::move(function)}, parallelism);
   } else {
     using Value = typename Awaitable::Value;
     return handle(attach<detail::MapAsyncNode<T, Value>>(calls, detail::AwaitedCall<T, Value>(std::move(function))));

@@ -31,6 +31,7 @@
 
 #include "penstock/detail/nodes/batcher.hpp"
 #include "penstock/detail/stream_class.hpp"
+#include "penstock/nodes/map.hpp"
 
 namespace penstock {
 namespace detail {
@@ -94,6 +95,8 @@ auto Stream<T>::make_map_batches(F function, BatchOptions options, Extra... extr
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
     return make_map_batches(detail::with_extra(std::move(function), std::move(extra)...), options);
+  } else if constexpr (detail::NeedsOwningResult<F, std::vector<T>, Result>) {
+    return make_map_batches(detail::WithOwningResult<F, std::vector<T>>{std::move(function)}, options);
   } else {
     detail::check_batch_options(options);
     return handle(attach<detail::MapBatchesNode<F, T, Result>>(std::move(function), options));

@@ -34,6 +34,7 @@
 
 #include "penstock/blocking_threads.hpp"
 #include "penstock/detail/nodes/with_extra.hpp"
+#include "penstock/nodes/map.hpp"
 #include "penstock/nodes/map_async.hpp"
 
 namespace penstock {
@@ -77,6 +78,8 @@ auto Stream<T>::make_map_blocking(F function, Size threads, Extra... extra) cons
     return detail::refused_stream();
   } else if constexpr (sizeof...(Extra) > 0) {
     return make_map_blocking(detail::with_extra(std::move(function), std::move(extra)...), threads);
+  } else if constexpr (detail::NeedsOwningResult<F, T, Result>) {
+    return make_map_blocking(detail::WithOwningResult<F, T>{std::move(function)}, threads);
   } else {
     return handle(attach<detail::MapBlockingNode<T, Result>>(count, std::move(function)));
   }

@@ -3,7 +3,8 @@
 //   in      -1--2----3------|
 //   values  -[1][1,2][1,2,3]--
 //
-// Returns: a VectorSink<T>. Its values() returns a copy of the elements that have arrived so far.
+// Returns: a VectorSink<T>. Its values() returns a copy of the elements that have arrived so far. Views that
+// map() has made of its input are valid while the sink exists.
 //
 // Errors: if copying an element throws, the sink's error policy handles the exception (failure.hpp); by default, emit()
 // throws it.
@@ -19,6 +20,7 @@
 #pragma once
 
 #include "penstock/detail/mutex.hpp"
+#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/stream_class.hpp"
 
 namespace penstock {
@@ -31,8 +33,11 @@ class SinkToVectorNode : public Operator<SinkToVectorNode<T>, T, T> {
       : Operator<SinkToVectorNode, T, T>(std::move(context), Stateless{"sink_to_vector"}, {.role = Role::kSink}) {}
 
   template <class U>
-  void receive(U&& value, Delivery&) {
+  void receive(U&& value, [[maybe_unused]] Delivery& delivery) {
     const MutexLock lock(mutex_);
+    if constexpr (MayRefer<T>) {
+      if (Token owners = ViewedInput::owners_in(delivery.token())) tokens_.push_back(std::move(owners));
+    }
     values_.push_back(std::forward<U>(value));
   }
 
@@ -44,6 +49,7 @@ class SinkToVectorNode : public Operator<SinkToVectorNode<T>, T, T> {
  private:
   mutable Mutex mutex_;
   std::vector<T> values_ PENSTOCK_GUARDED_BY(mutex_);
+  std::vector<Token> tokens_ PENSTOCK_GUARDED_BY(mutex_);  // these keep alive what the views in the values refer to
 };
 
 }  // namespace detail

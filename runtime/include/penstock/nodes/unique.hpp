@@ -40,7 +40,7 @@ class UniqueNode : public Operator<UniqueNode<T, Key>, T, T> {
         maxsize_(maxsize) {}
 
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    detail::count_key<KeyOf<Key, T>>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<KeyOf<Key, T>, T>(samples, key_, element);
   }
 
   template <class U>

@@ -10,7 +10,7 @@
 //   .count() .sum() .mean() .min() .max() .variance() .standard_deviation() .quantile(q)
 //   .count_distinct() .top(n, score) .min_by(score) .max_by(score) .aggregate(a)
 //
-// All but count() take a projection, which selects a number of the element: .mean(&Order::price), .quantile(0.9, f).
+// They take a projection, which selects a number of the element: .mean(&Order::price), .quantile(0.9, f).
 // top(), min_by() and max_by() emit whole elements. aggregates.hpp describes the results, NaN, and custom aggregates. An
 // element costs O(1) amortised time, or O(log n) for quantiles.
 //
@@ -66,6 +66,15 @@ inline WindowBounds window_bounds(Interval interval, const WindowOptions& option
 
 inline void check_keys(const KeyOptions& options) { options.max_keys.at_least(1, "window().by(key): max_keys"); }
 
+template <class A, class V>
+consteval bool is_aggregate_of() {
+  if constexpr (SkipsMissing<A, V>) {
+    return is_aggregate_of<A, typename V::value_type>();
+  } else {
+    return Aggregate<A, V> || OrderStatistic<A, V>;
+  }
+}
+
 // Explains at compile time why an aggregate or a projection does not fit. Used in `if constexpr`, so that no other
 // error comes before it.
 template <class A, class P, class T>
@@ -76,8 +85,7 @@ consteval bool can_aggregate() {
                 "a projection is a function R(const T&) or a pointer to a member of the element "
                 "type of the stream");
   if constexpr (kProjects) {
-    using V = ProjectionOf<P, T>;
-    constexpr bool kOk = Aggregate<A, V> || OrderStatistic<A, V>;
+    constexpr bool kOk = is_aggregate_of<A, ValueFor<A, P, T>>();
     static_assert(kOk,
                   "an aggregate needs of(x), combine(older, newer) and result(part), all const: "
                   "see aggregates.hpp");

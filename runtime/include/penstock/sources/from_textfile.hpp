@@ -37,9 +37,10 @@
 // file is never a pattern. The source then reads complete files, in the order of the bytes of their names:
 //
 // - A folder stands for the files directly in it. ** does not follow symbolic links to folders.
-// - Wildcards skip names that begin with a dot or ~$, markers such as _SUCCESS, and the endings .tmp, .temp, .part, .partial,
-//   .filepart, .crdownload, ._COPYING_ and ~. A pattern such as "*.part" that spells them out finds them. Folders such as
-//   cpu.temp, type=order.part and _year=2026 are partitions, and are read. A warning names skipped data.
+// - Wildcards skip names that begin with a dot or ~$, markers such as _SUCCESS, work folders that begin with _, and the
+//   endings .tmp, .temp, .part, .partial, .filepart, .crdownload, ._COPYING_ and ~. A pattern such as "*.part" that spells them
+//   out finds them. Folders such as cpu.temp, type=order.part and _year=2026 are partitions, and are read. A warning names
+//   skipped data.
 // - A file that has several names because of links is read once, with a warning.
 // - With {.watch = true}, new files follow. A file is read when no process has it open for writing, and it has not changed for
 //   settle_time. If it ends within a line, it waits five times as long. An incomplete file holds later names back for five

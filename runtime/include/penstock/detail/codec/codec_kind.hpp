@@ -19,6 +19,7 @@
 #include <variant>
 
 #include "penstock/detail/codec/aggregate.hpp"
+#include "penstock/detail/codec/copied_text.hpp"
 
 namespace penstock {
 

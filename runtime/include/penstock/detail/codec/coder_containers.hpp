@@ -82,7 +82,7 @@ struct Coder<T, Kind::kSequence> {
                                           std::is_same_v<Element, std::byte>);
 
   static void encode(const T& values, std::string& out) {
-    if constexpr (std::is_same_v<T, std::string>) return encode_string(values, out);
+    if constexpr (OwnedString<T>) return encode_string(values, out);
     encode_length(count_of(values), out);
     if constexpr (kRun) {
       encode_run(values.data(), values.size(), out);
@@ -97,7 +97,7 @@ struct Coder<T, Kind::kSequence> {
   }
 
   static bool decode(Decoder& in, T& out) {
-    if constexpr (std::is_same_v<T, std::string>) return decode_string(in, out);
+    if constexpr (OwnedString<T>) return decode_string(in, out);
     std::size_t count = 0;
     if (!in.length(count, Coder<Element>::kMinSize)) return false;
     if constexpr (kBytes) {
@@ -119,7 +119,7 @@ struct Coder<T, Kind::kSequence> {
   }
 
   static void sign(Signature& out) {
-    if constexpr (std::is_same_v<T, std::string>) {
+    if constexpr (OwnedString<T>) {
       out.text("s");
     } else {
       out.text("[").add<Element>().text("]");

@@ -11,6 +11,7 @@
 
 #include "penstock/detail/exchange/key_spellings.hpp"
 #include "penstock/detail/graph/node.hpp"
+#include "penstock/detail/nodes/keyed.hpp"
 #include "penstock/detail/state/stable_hash.hpp"
 #include "penstock/detail/time/window_node.hpp"
 
@@ -126,22 +127,24 @@ class ExchangeNode : public NodeBase {
 
 template <class T, class Route>
 class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Route>, T>, public Outlet<T> {
+  using K = KeyOf<Route, T>;
+
  public:
   RoutingNode(const NodeContext& context, Route route) : ExchangeNode(context, kHasKey), route_(std::move(route)) {}
   NodeBase& node() override { return *this; }
 
   const Route& route() const { return route_; }
   std::size_t shard_of(const T& element) const {
-    return kHasKey ? shard_of_hash(detail::stable_hash(detail::invoke(route_, element)), shards_) : 0;
+    return kHasKey ? shard_of_hash(detail::stable_hash<K>(detail::key_of(route_, element)), shards_) : 0;
   }
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
     const auto pass = [&] { this->push_down(std::forward<U>(value), delivery); };
-    const auto hash = [&] { return detail::stable_hash(detail::invoke(route_, std::as_const(value))); };
+    const auto hash = [&] { return detail::stable_hash<K>(detail::key_of(route_, std::as_const(value))); };
     if (!is_active()) return routed_ ? pass_with_route(hash, pass) : pass();
     if constexpr (MayHaveSpellings<K>) {
-      if (spellings_.wants_next() && spellings_.has_another(detail::invoke(route_, std::as_const(value))))
+      if (spellings_.wants_next() && spellings_.has_another(detail::key_of(route_, std::as_const(value))))
         warn_of_spellings();
     }
     if (!folds(std::addressof(value), delivery)) send(value, delivery.event_time());
@@ -166,7 +169,6 @@ class RoutingNode final : public ExchangeNode, public Receiver<RoutingNode<T, Ro
   }
 
  private:
-  using K = std::remove_cvref_t<std::invoke_result_t<const Route&, const T&>>;
   static constexpr bool kHasKey = !std::is_same_v<Route, Unkeyed>;
 
   void send([[maybe_unused]] const T& element, [[maybe_unused]] EventNanos time) {

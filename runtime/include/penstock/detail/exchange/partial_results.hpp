@@ -38,7 +38,7 @@ class PartialResultsOf final : public PartialResults {
     if ((kIsGrid || kIsSession) && time == kUntimed) return false;
     bool has_changed = false;
     try {
-      const K& key = detail::invoke(key_, element);
+      const K& key = detail::key_of(key_, element);
       const auto input = fold_.input(element, time);
       auto& groups = lane_at(time).groups;
       if (const auto found = groups.find(checked_key(key)); found == groups.end()) {

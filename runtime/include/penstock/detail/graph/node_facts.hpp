@@ -32,6 +32,7 @@ struct NodeFacts {
   bool queues : 1 = false;             // they count as waiting
   bool borrows_origin : 1 = false;     // it combines elements, but its results have the origin of the newest one
   bool is_transparent : 1 = false;     // it is a scatter() or a gather(), which the local graph does not have
+  bool keeps_no_views : 1 = false;     // neither its state nor its results can refer to its elements
 };
 static_assert(sizeof(NodeFacts) <= 4, "NodeLife has only so much room");
 

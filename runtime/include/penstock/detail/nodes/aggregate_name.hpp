@@ -5,7 +5,7 @@
 #include <type_traits>
 
 #include "penstock/aggregates.hpp"
-#include "penstock/detail/nodes/count_distinct.hpp"
+#include "penstock/detail/nodes/adapted_aggregate.hpp"
 
 namespace penstock::detail {
 
@@ -13,6 +13,7 @@ namespace penstock::detail {
 template <class A>
 constexpr const char* aggregate_name(const A& /*aggregate*/) {
   return std::is_same_v<A, aggregates::Count>               ? "count"
+         : std::is_same_v<A, CountValues>                   ? "count of values"
          : std::is_same_v<A, aggregates::Sum>               ? "sum"
          : std::is_same_v<A, aggregates::Mean>              ? "mean"
          : std::is_same_v<A, aggregates::Min>               ? "min"

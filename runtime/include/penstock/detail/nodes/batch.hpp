@@ -60,7 +60,7 @@ class DistinctElements {
   DistinctElements(Key key, Keep keep) : key_(std::move(key)), keep_(keep) {}
 
   void show_key(const void* element, ElementSamples& samples) const {
-    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<K, T>(samples, key_, element);
   }
 
   // Returns false if the element was dropped, or if its key function failed and the node's policy was applied.
@@ -98,7 +98,7 @@ class DistinctElements {
     }
     for (; saved.is_loading() && count > 0; --count) {
       T value = elements.read();
-      add_with(K(detail::invoke(key_, std::as_const(value))), std::move(value), {}, nullptr);
+      add_with(K(detail::key_of(key_, std::as_const(value))), std::move(value), {}, nullptr);
     }
     tokens_.saves(saved);
   }

@@ -16,14 +16,15 @@
 
 namespace penstock::detail {
 
-// The form in which a value is stored. It must equal itself, and outlive its element.
+// The form in which a value is stored. It must equal itself.
 template <class V>
 decltype(auto) distinct_form(const V& value) {
   if constexpr (std::is_same_v<V, float> || std::is_same_v<V, double>) {
     return std::bit_cast<std::uint64_t>(is_nan(value) ? kNan<double> : static_cast<double>(value) + 0.0);
-  } else if constexpr (std::is_same_v<V, std::string_view> || std::is_same_v<V, const char*>) {
-    return std::string(value);
   } else {
+    static_assert(!MayRefer<V>,
+                  "count_distinct() stores its values, so a struct must have no views or references: replace "
+                  "std::string_view and const char* with std::string, or return std::tie() of the members");
     static_assert(
         Hashable<V> || Ordered<V>,
         "count_distinct() needs values with std::hash and ==, or with <: select a member of the element, as in "
@@ -33,6 +34,13 @@ decltype(auto) distinct_form(const V& value) {
 }
 template <class V>
 using DistinctForm = std::remove_cvref_t<decltype(distinct_form(std::declval<const V&>()))>;
+
+// An empty optional is stored like a value, but does not count.
+template <class Form, class Table>
+std::size_t distinct_values_in(const Table& all) {
+  if constexpr (kIs<Form, std::optional>) return all.size() - (all.contains(Form()) ? 1 : 0);
+  return all.size();
+}
 
 struct CountDistinct {
   static constexpr bool is_commutative = true;
@@ -59,7 +67,7 @@ struct CountDistinct {
   }
   template <class Set>
   std::size_t result(const Set& all) const {
-    return all.size();
+    return distinct_values_in<typename Set::key_type>(all);
   }
 };
 
@@ -81,7 +89,7 @@ class DistinctWindow {
       throw;
     }
     if (replaces_oldest) drop_oldest(aggregate);
-    return counts_.size();
+    return distinct_values_in<Partial>(counts_);
   }
 
   void drop_oldest(const CountDistinct& /*aggregate*/) {

@@ -23,7 +23,8 @@ inline constexpr bool kHasText =
 template <class T, class Use>
 void with_text(const T& value, Use use) {
   if constexpr (std::is_convertible_v<const T&, std::string_view>) {
-    use(std::string_view(value));
+    const std::string_view text = value;
+    use(text);
   } else if constexpr (requires { std::string_view(value.native()); }) {
     use(std::string_view(value.native()));  // operator<< would add quotes
   } else if constexpr (std::is_same_v<T, bool>) {

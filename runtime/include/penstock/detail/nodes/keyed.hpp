@@ -12,6 +12,7 @@
 
 #include "penstock/detail/graph/node.hpp"
 #include "penstock/detail/invoke.hpp"
+#include "penstock/detail/nodes/key_conversion.hpp"
 #include "penstock/detail/nodes/shown_keys.hpp"
 #include "penstock/detail/tables/flat_table.hpp"
 #include "penstock/detail/tables/indexed_map.hpp"
@@ -40,37 +41,56 @@ struct KeyCall {
   static_assert(kOk || !Known<T>,
                 "the key function cannot be called with the element type of the stream: it must be "
                 "K key(const T&), and const");
-  using K = std::remove_cvref_t<
-      typename std::conditional_t<kOk, std::invoke_result<const Key&, const T&>, std::type_identity<int>>::type>;
+  using K =
+      Owning<typename std::conditional_t<kOk, std::invoke_result<const Key&, const T&>, std::type_identity<int>>::type>;
   static_assert(kCopyable<K>,
                 "keys are stored, so they must be copyable: use a key function that returns a copyable type");
-  static_assert(Hashable<K> || Ordered<K>,
+  static_assert(!MayRefer<K>,
+                "a key outlives its element, so a struct in it must have no views or references: replace "
+                "std::string_view and const char* with std::string, or return std::tie() of the members");
+  static_assert(Hashable<K> || Ordered<K> || MayRefer<K>,
                 "a key must have std::hash and ==, or <: use a key function that returns such a type, "
                 "for example std::string or int");
-  static constexpr bool kFits = kOk && kCopyable<K> && (Hashable<K> || Ordered<K>);
+  static constexpr bool kFits = kOk && kCopyable<K> && !MayRefer<K> && (Hashable<K> || Ordered<K>);
 };
 template <class Key, class T>
 using KeyOf = typename KeyCall<Key, T>::K;
 
-template <class K>
-const K& checked_key(const K& key) {
-  if constexpr (std::equality_comparable<K> && !kIsPlainKey<K>) {
-    if (!(key == key)) throw Error("a key must equal itself, and NaN does not");
+// Returns key(element) as a KeyOf<Key, T>, or as a reference to one.
+template <class Key, class T>
+[[gnu::always_inline]] inline decltype(auto) key_of(const Key& key, const T& element) {
+  using K = KeyOf<Key, T>;
+  bool is_exact = true;
+  if constexpr (std::is_pointer_v<K> && std::is_object_v<std::remove_pointer_t<K>>) {
+    const K pointer = detail::invoke(key, element);
+    if (std::less_equal<const volatile void*>()(std::addressof(element), pointer) &&
+        std::less<const volatile void*>()(pointer, std::addressof(element) + 1))
+      throw Error("a key must not point into its element: return the value instead of its address");
+    return K(pointer);
+  } else {
+    return detail::key_as<K>(key, element, is_exact);
   }
-  return key;
+}
+
+// For the dashboard. K is the type of the node's keys.
+template <class K, class T, class Key>
+void count_key_of(ElementSamples& samples, const Key& key, const void* element) {
+  bool is_exact = true;
+  const K& converted = detail::key_as<K>(key, *static_cast<const T*>(element), is_exact);
+  if (is_exact) detail::count_key<K>(samples, converted);
 }
 
 // Calls the user's key(element), then use(const K&).
 template <class Key, class T, class Use>
 void call_key(NodeBase& node, Delivery& delivery, const Key& key, const T& element, Use&& use) {
-  using Result = std::invoke_result_t<const Key&, const T&>;
-  if constexpr (std::is_lvalue_reference_v<Result>) {
+  using K = KeyOf<Key, T>;
+  if constexpr (std::is_lvalue_reference_v<decltype(detail::key_of(key, element))>) {
     call_user(
-        node, delivery, [&] { return std::addressof(detail::invoke(key, element)); },
-        [&](auto* made) { use(std::as_const(*made)); });
+        node, delivery, [&] { return std::addressof(detail::key_of(key, element)); },
+        [&](const K* made) { use(*made); });
   } else {
     call_user(
-        node, delivery, [&] { return detail::invoke(key, element); }, [&](auto&& made) { use(std::as_const(made)); });
+        node, delivery, [&] { return detail::key_of(key, element); }, [&](const K& made) { use(made); });
   }
 }
 

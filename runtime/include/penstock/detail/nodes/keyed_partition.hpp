@@ -41,7 +41,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
   }
 
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<K, T>(samples, key_, element);
   }
 
   template <class U>
@@ -78,7 +78,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
     const auto elements = saved.elements<T>(*this);
     saved.divides_by(&hash_key_at<K>);
     const auto note_key = [&](const T& value) {
-      saved.row_key([&] { return hash_as_key<K>(detail::invoke(key_, value)); });
+      saved.row_key([&] { return hash_as_key<K>(detail::key_of(key_, value)); });
     };
     const auto transfer = [&](Batch& batch) {
       batch.tokens.saves(saved);
@@ -94,7 +94,7 @@ class KeyedPartitionNode : public Operator<KeyedPartitionNode<T, Key>, T, std::v
       std::vector<T> all;
       elements.all(all);
       check_restored_batch(all.size(), n_);
-      const K key = detail::invoke(key_, static_cast<const T&>(std::as_const(all).at(0)));
+      const K key = detail::key_of(key_, static_cast<const T&>(std::as_const(all).at(0)));
       note_key(all.front());
       if (saved.is_foreign_row() || by_key_.contains(key)) return;
       Batch& batch = begin(key)->change();

@@ -23,7 +23,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
                    public StateAccess {
   using Out = std::pair<T, std::optional<Row>>;
   using K = KeyOf<RowKey, Row>;
-  static_assert(std::is_convertible_v<KeyOf<Key, T>, K>, "by() of look_up() needs two keys of the same type");
+  static constexpr bool kConvertsKeys = !std::is_same_v<KeyOf<Key, T>, K>;
   static_assert(kCopyable<Row>, "look_up() emits a row several times: map() others to a std::shared_ptr");
 
  public:
@@ -37,22 +37,22 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
         load_(*this, this->template port<0>(), this->template port<1>(), options, {&on_change, &on_sweep}) {}
 
   void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const override {
-    if (&inlet == &this->template port<0>())
-      detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    if (&inlet == &this->template port<0>()) detail::count_key_of<K, T>(samples, key_, element);
   }
 
   template <std::size_t kSide, class U>
   void receive(U&& value, Delivery& delivery) {
     if constexpr (kSide == 0) {
-      const K& key = detail::invoke(key_, std::as_const(value));
+      bool may_match = true;
+      const K& key = detail::key_as<K>(key_, std::as_const(value), may_match);
       checked_key(key);
       if (!load_.is_loaded() || waiting_.size() > 0) [[unlikely]] {
         if (must_wait(delivery)) return wait(K(key), std::forward<U>(value), delivery);
       }
       load_.before_look_up();
-      emit(key, std::forward<U>(value), delivery);
+      emit(may_match ? rows_.find(key) : nullptr, std::forward<U>(value), delivery);
     } else {
-      K key = detail::invoke(row_key_, std::as_const(value));
+      K key = detail::key_of(row_key_, std::as_const(value));
       bool is_tombstone = false;
       if constexpr (!std::is_null_pointer_v<Tombstone>)
         is_tombstone = static_cast<bool>(detail::invoke(is_tombstone_, std::as_const(value)));
@@ -137,9 +137,19 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
                  {std::move(key), keep<T>(std::forward<U>(value)), delivery.stamp()});
   }
 
+  // The stored key does not say whether its conversion was exact.
+  const typename LatestRows<K, Row>::Entry* row_for(const Waiting& element) const {
+    if constexpr (kConvertsKeys) {
+      bool may_match = true;
+      const K& key = detail::key_as<K>(key_, element.value, may_match);
+      return may_match ? rows_.find(key) : nullptr;
+    } else {
+      return rows_.find(element.key);
+    }
+  }
+
   template <class U>
-  void emit(const K& key, U&& value, Delivery& delivery) {
-    const auto* const found = rows_.find(key);
+  void emit(const typename LatestRows<K, Row>::Entry* found, U&& value, Delivery& delivery) {
     if (found == nullptr || found->choice.is_tombstone())
       return this->push_down(Out(std::forward<U>(value), std::nullopt), delivery);
     std::optional<WithToken> both;
@@ -169,7 +179,7 @@ class LookUpNode : public Join<LookUpNode<T, Row, Key, RowKey, Tombstone>, std::
     Waiting element = waiting_.take_first().item;
     const WithStamp own(delivery, std::move(element.stamp));
     if (load_.is_loaded())
-      return guarded(*this, delivery, [&] { emit(element.key, std::move(element.value), delivery); });
+      return guarded(*this, delivery, [&] { emit(row_for(element), std::move(element.value), delivery); });
     std::any failed;
     if constexpr (kRetriable<T>) failed = Carefully<T>::to_any(std::addressof(element.value), true);
     this->give_up(load_.error(), std::move(failed), delivery);

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "penstock/aggregates.hpp"
-#include "penstock/detail/nodes/count_distinct.hpp"
+#include "penstock/detail/nodes/adapted_aggregate.hpp"
 #include "penstock/detail/nodes/fifo.hpp"
 #include "penstock/detail/nodes/sorted_window.hpp"
 #include "penstock/detail/nodes/two_stacks.hpp"
@@ -43,15 +43,22 @@ struct TokensOfStep {
 
 template <class A, class V>
 struct SummaryOf {
-  using Type = TwoStacks<A, V>;
+  using Type = TwoStacks<Adapted<A, V>, V>;
+  static decltype(auto) with(const A& aggregate) { return detail::adapted<V>(aggregate); }
 };
 template <class V>
 struct SummaryOf<aggregates::Quantile, V> {
   using Type = SortedWindow<Real<V>>;
+  static const aggregates::Quantile& with(const aggregates::Quantile& quantile) { return quantile; }
+};
+template <class V>
+struct SummaryOf<aggregates::Quantile, std::optional<V>> : SummaryOf<aggregates::Quantile, V> {
+  using Type = SortedOptionals<Real<V>>;
 };
 template <class V>
 struct SummaryOf<CountDistinct, V> {
   using Type = DistinctWindow<V>;
+  static CountDistinct with(CountDistinct aggregate) { return aggregate; }
 };
 
 template <class A, class V>
@@ -71,7 +78,7 @@ class SlidingAggregate {
       if (summary_.size() == bounds.elements) bounds.warn_of_limit(node);
       times_.make_room();
     }
-    Result result = summary_.append(aggregate, value, summary_.size() == bounds.elements);
+    Result result = summary_.append(SummaryOf<A, V>::with(aggregate), value, summary_.size() == bounds.elements);
     if (bounds.interval) times_.push(now);
     if (times_.size() > summary_.size()) times_.pop();
     tokens_.add(next_++, tokens.result);
@@ -85,7 +92,7 @@ class SlidingAggregate {
   void drop_until(TimePoint then, const A& aggregate, TokensOfStep& tokens) {
     if (is_over(then)) return tokens.leave(clear());
     while (times_.front() <= then) {
-      summary_.drop_oldest(aggregate);
+      summary_.drop_oldest(SummaryOf<A, V>::with(aggregate));
       times_.pop();
     }
     tokens.leave(tokens_.drop_before(oldest()));

@@ -6,6 +6,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "penstock/detail/codec/encoding.hpp"
+#include "penstock/detail/nodes/encoded_key.hpp"
 #include "penstock/detail/nodes/encoded_states.hpp"
 #include "penstock/detail/nodes/key_expiry.hpp"
 #include "penstock/detail/nodes/latest_rows.hpp"
@@ -40,7 +41,19 @@ template <class K, class State>
 struct StateQuery {
   void run(const NodeHandle& handle) const {
     const StateReading reading(handle);
-    if (!read(reading.access())) reading.refuse_types();
+    if (read(reading.access())) return;
+    if constexpr (std::is_same_v<K, std::string>) {
+      if (read_copies<std::string_view>(reading.access()) || read_copies<const char*>(reading.access())) return;
+    }
+    reading.refuse_types();
+  }
+
+  // For a node whose key function returns this view of a text.
+  template <class View>
+  bool read_copies(const StateAccess& access) const {
+    const CopiedText<View> key = only != nullptr ? *only : K();
+    const auto show = [this](const CopiedText<View>& each, const State& state) { visit(each, state); };
+    return StateQuery<CopiedText<View>, State>{show, only != nullptr ? &key : nullptr, wants_all}.read(access);
   }
 
   // Returns false if the node has other types.
@@ -80,8 +93,7 @@ struct StateQuery {
   bool read_encoded(const EncodedStates& table) const {
     if (!table.has_types(stored_signature<K>(), stored_signature<State>())) return false;
     if (only != nullptr) {
-      std::string key;
-      encode(*only, key);
+      const std::string key = encoded_key(*only);
       if (const std::string* const state = table.state_of(key)) visit(*only, decoded<State>(*state));
     } else if (wants_all) {
       table.each_state([this](const auto& key, const auto& state) { visit(decoded<K>(key), decoded<State>(state)); });

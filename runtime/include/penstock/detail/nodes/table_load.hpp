@@ -70,6 +70,7 @@ class TableLoad final : public JoinPause {
   void log_stale_rows();
   const Source* stopped_source();
   void log_stopped_source();
+  void warn_if_rows_come_last();
   void warn_once(const std::string& text);
 
   const std::size_t max_rows_;

@@ -33,7 +33,8 @@ class TwoStacks {
     if (replaces_oldest) expose_oldest(aggregate);
     Partial back = back_total_ ? aggregate.combine(*back_total_, newest) : newest;
     const std::size_t stay = front_.size() - (replaces_oldest ? 1 : 0);
-    Result result = stay > 0 ? aggregate.result(aggregate.combine(front_[stay - 1], back)) : aggregate.result(back);
+    Result result =
+        stay > 0 ? aggregate.result(aggregate.combine(std::as_const(front_)[stay - 1], back)) : aggregate.result(back);
     back_.push_back(std::move(newest));
     back_total_ = std::move(back);
     if (replaces_oldest) front_.pop_back();
@@ -69,9 +70,11 @@ class TwoStacks {
   void expose_oldest(const A& aggregate) {
     if (!front_.empty()) return;
     try {
+      const auto& older = back_;  // a const std::vector<bool> gives bool, and no proxy
+      const auto& totals = front_;
       front_.reserve(back_.size());
       for (std::size_t i = back_.size(); i-- > 0;) {
-        front_.push_back(front_.empty() ? back_[i] : aggregate.combine(back_[i], front_.back()));
+        front_.push_back(totals.empty() ? older[i] : aggregate.combine(older[i], totals.back()));
       }
     } catch (...) {
       front_.clear();

@@ -6,7 +6,7 @@
 
 #include "penstock/aggregates.hpp"
 #include "penstock/detail/invoke.hpp"
-#include "penstock/detail/nodes/count_distinct.hpp"
+#include "penstock/detail/nodes/adapted_aggregate.hpp"
 
 namespace penstock::detail {
 
@@ -17,6 +17,11 @@ class WindowAggregates {
  public:
   // Emits the number of elements, as std::size_t.
   auto count() const { return make(aggregates::Count(), std::identity()); }
+  // Emits the number of elements whose projection is not an empty optional, like count(column) in SQL.
+  template <class P = OverloadedFunctionNeedsALambda>
+  auto count(P projection) const {
+    return make(CountValues(), std::move(projection));
+  }
   // Emits the sum: 64-bit for integers, double for floating-point numbers, otherwise the type of the values.
   template <class P = ElementItselfOrALambda>
   auto sum(P projection = {}) const {

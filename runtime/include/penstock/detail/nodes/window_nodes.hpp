@@ -16,16 +16,14 @@
 
 namespace penstock::detail {
 
-template <class P, class T>
-using ProjectionOf = std::remove_cvref_t<std::invoke_result_t<const P&, const T&>>;
-
 // One window for all elements.
 template <class T, class A, class P>
 class OneWindow {
-  using V = ProjectionOf<P, T>;
+  using V = ValueFor<A, P, T>;
 
  public:
   using Out = typename SlidingAggregate<A, V>::Result;
+  using Partial = typename SlidingAggregate<A, V>::Partial;
 
   OneWindow(const WindowBounds& bounds, A aggregate, P projection)
       : bounds_(bounds), aggregate_(std::move(aggregate)), projection_(std::move(projection)) {}
@@ -34,7 +32,7 @@ class OneWindow {
 
   // `now` is ignored without an interval.
   Out add(const NodeBase& node, const T& value, TimePoint now, TokensOfStep& tokens) {
-    return window_.add(node, aggregate_, bounds_, detail::invoke(projection_, value), now, tokens);
+    return window_.add(node, aggregate_, bounds_, detail::value_for<A>(projection_, value), now, tokens);
   }
 
   // Both require an interval. The first returns when the oldest element with a token arrived, or an earlier time. The
@@ -45,7 +43,7 @@ class OneWindow {
   void clear() { window_.clear(); }
   void saves(SavedState& saved) {
     saved.added_setting("aggregate", aggregate_name(aggregate_));
-    window_.saves(saved, saved.type<typename SlidingAggregate<A, V>::Partial>(), bounds_);
+    window_.saves(saved, saved.type<Partial>(), bounds_);
   }
 
  private:
@@ -66,11 +64,12 @@ struct WindowOfKey {
 template <class T, class K, class A, class P>
 class WindowOfEachKey {
   using Key = KeyOf<K, T>;
-  using V = ProjectionOf<P, T>;
+  using V = ValueFor<A, P, T>;
   using Result = typename SlidingAggregate<A, V>::Result;
 
  public:
   using Out = std::pair<Key, Result>;
+  using Partial = typename SlidingAggregate<A, V>::Partial;
 
   WindowOfEachKey(const WindowBounds& bounds, K key, std::size_t max_keys, A aggregate, P projection)
       : bounds_(bounds),
@@ -82,12 +81,12 @@ class WindowOfEachKey {
   const WindowBounds& bounds() const { return bounds_; }
 
   void show_key(const void* element, ElementSamples& samples) const {
-    detail::count_key<Key>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    detail::count_key_of<Key, T>(samples, key_, element);
   }
 
   Out add(const NodeBase& node, const T& value, TimePoint now, TokensOfStep& tokens) {
-    Key key = detail::invoke(key_, value);
-    const V projected = detail::invoke(projection_, value);
+    Key key = detail::key_of(key_, value);
+    const V& projected = detail::value_for<A>(projection_, value);
     if (bounds_.interval) drop_empty(now - *bounds_.interval, tokens);
     Window& window = windows_.use(key, [] { return Window(); });
     while (windows_.size() > max_keys_) {
@@ -120,7 +119,7 @@ class WindowOfEachKey {
   void saves(SavedState& saved) {
     saved.added_setting("aggregate", aggregate_name(aggregate_));
     const auto keys = saved.keys<Key>();
-    const auto parts = saved.type<typename SlidingAggregate<A, V>::Partial>();
+    const auto parts = saved.type<Partial>();
     const auto transfer = [&](Window& window) { window.elements.saves(saved, parts, bounds_); };
     windows_.saves(saved, keys, transfer, [&](const Key& key) {
       if (windows_.find(key) == nullptr) transfer(windows_.use(key, [] { return Window(); }));
@@ -196,7 +195,7 @@ class WindowNode : public Operator<WindowNode<T, Windows>, T, Out> {
  public:
   template <class... Arguments>
   WindowNode(NodeContext context, const LoopRef& loop, const WindowBounds& bounds, Arguments... arguments)
-      : Operator<WindowNode, T, Out>(std::move(context), "window", kWindowingNode),
+      : Operator<WindowNode, T, Out>(std::move(context), "window", window_facts<typename Windows::Partial, T>()),
         windows_(bounds, std::move(arguments)...) {
     if (bounds.interval) this->need_loop(loop);
   }

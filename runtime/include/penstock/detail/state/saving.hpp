@@ -25,6 +25,8 @@ class GraphSaving {
   // Whether a source has failed or a sink has stopped the sources, so that an end is not the end of the input.
   virtual bool is_cut_short() const = 0;
   virtual void set_cut_short(bool is_cut_short) = 0;
+  // Whether other shards have taken the place of this one.
+  virtual bool is_replaced() const = 0;
   // Whether a snapshot waits for nodes, and not only for the disk.
   virtual bool waits_for_cuts() const = 0;
   // Whether the sources are paused, because the number of shards is about to change.

@@ -44,7 +44,9 @@ class StableHasher {
       add(static_cast<std::underlying_type_t<T>>(part));
     } else if constexpr (std::is_floating_point_v<T>) {
       add_real(static_cast<double>(part));
-    } else if constexpr (OneOf<T, std::string, std::string_view, const char*, char*>) {
+    } else if constexpr (OwnedString<T>) {
+      add_text({part.data(), part.size()});
+    } else if constexpr (OneOf<T, std::string_view, const char*, char*>) {
       add_text(part);
     } else if constexpr (!HasCodec<T> && (kIs<T, std::pair> || kIs<T, std::tuple>)) {
       std::apply(*this, part);

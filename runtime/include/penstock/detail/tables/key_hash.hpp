@@ -17,6 +17,7 @@
 
 #include "penstock/detail/state/storable.hpp"
 #include "penstock/detail/tables/short_text.hpp"
+#include "penstock/error.hpp"
 
 namespace penstock::detail {
 
@@ -58,7 +59,7 @@ template <class T, int kDepth = 6>
 consteval Insight insight_into() {
   if constexpr (kDepth == 0 || !std::is_copy_assignable_v<T>) {
     return Insight::kNone;
-  } else if constexpr (std::is_integral_v<T> || OneOf<T, std::string, std::chrono::year_month_day>) {
+  } else if constexpr (std::is_integral_v<T> || OwnedString<T> || std::is_same_v<T, std::chrono::year_month_day>) {
     return Insight::kFull;
   } else if constexpr (std::is_enum_v<T>) {
     return HasOwnComparison<T> ? Insight::kParts : Insight::kFull;
@@ -83,7 +84,7 @@ consteval Insight insight_into() {
 
 // Integers, strings and tuples of these. No program can change how they compare.
 template <class K>
-inline constexpr bool kIsPlainKey = (std::is_integral_v<K> && sizeof(K) <= 8) || std::is_same_v<K, std::string>;
+inline constexpr bool kIsPlainKey = (std::is_integral_v<K> && sizeof(K) <= 8) || OwnedString<K>;
 template <class A, class B>
 inline constexpr bool kIsPlainKey<std::pair<A, B>> = (kIsPlainKey<A> && kIsPlainKey<B>);
 template <class First, class... Rest>
@@ -91,7 +92,7 @@ inline constexpr bool kIsPlainKey<std::tuple<First, Rest...>> = (kIsPlainKey<Fir
 
 template <class K>
 [[gnu::always_inline]] inline bool are_equal_keys(const K& a, const K& b) {
-  if constexpr (std::is_same_v<K, std::string>) {
+  if constexpr (OwnedString<K>) {
     return a.size() == b.size() && (a.size() <= ShortText::kMostBytes ? ShortText(a) == ShortText(b) : a == b);
   } else if constexpr (kIsPlainKey<K> && !std::is_integral_v<K>) {
     return [&]<std::size_t... kIndex>(std::index_sequence<kIndex...>) {
@@ -100,6 +101,14 @@ template <class K>
   } else {
     return std::equal_to<K>()(a, b);
   }
+}
+
+template <class K>
+const K& checked_key(const K& key) {
+  if constexpr (std::equality_comparable<K> && !kIsPlainKey<K>) {
+    if (!(key == key)) throw Error("a key must equal itself, and NaN does not");
+  }
+  return key;
 }
 
 class KeyHasher {
@@ -120,7 +129,9 @@ class KeyHasher {
 
   template <class T>
   void add(const T& part) {
-    if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+    if constexpr (kIsCopiedText<T>) {
+      add(static_cast<const std::string&>(part));
+    } else if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
       add_bits(static_cast<std::uint64_t>(part));
       if constexpr (sizeof(T) > sizeof(std::uint64_t) && std::is_integral_v<T>)
         add_bits(static_cast<std::uint64_t>(part >> 64U));
@@ -155,7 +166,7 @@ class KeyHasher {
 template <class K>
 inline std::uint32_t hash_of_key(const K& key) {
   KeyHasher hasher;
-  if constexpr (Hashable<K> && !std::is_same_v<K, std::string>) {
+  if constexpr (Hashable<K> && !OwnedString<K>) {
     hasher.add_bits(std::hash<K>{}(key));
   } else {
     hasher.add(key);

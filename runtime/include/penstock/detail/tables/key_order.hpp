@@ -17,7 +17,7 @@ std::uint64_t rank_of_text(const std::string& text);
 // A key with a lower rank is less. Requires kIsPlainKey<K>.
 template <class K>
 std::uint64_t rank_of_key(const K& key) {
-  if constexpr (std::is_same_v<K, std::string>) {
+  if constexpr (OwnedString<K>) {
     return rank_of_text(key);
   } else if constexpr (std::is_integral_v<K>) {
     return static_cast<std::uint64_t>(key) ^ std::uint64_t{std::is_signed_v<K>} << 63U;

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -74,26 +75,27 @@ struct Fold;
 
 template <class T, class A, class P, bool kMerges>
 struct Fold<T, Measure<A, P>, kMerges> {
-  using V = ProjectionOf<P, T>;
-  using State = std::remove_cvref_t<decltype(std::declval<const A&>().of(std::declval<const V&>()))>;
-  using Result = std::remove_cvref_t<decltype(std::declval<const A&>().result(std::declval<const State&>()))>;
+  using V = ValueFor<A, P, T>;
+  using Used = Adapted<A, V>;
+  using State = PartialOf<Used, V>;
+  using Result = std::remove_cvref_t<decltype(std::declval<const Used&>().result(std::declval<const State&>()))>;
   using Calculated = std::conditional_t<kSelects<A>, bool, State>;
 
-  static constexpr bool kAdds = AddsInPlace<A, State, V>;
+  static constexpr bool kAdds = AddsInPlace<Used, State, V>;
   static constexpr bool kCommutes = Commutative<A, V>;
-  static constexpr bool kCopies = !kAdds && !MergesInPlace<A, State> && !std::is_trivially_copyable_v<State>;
+  static constexpr bool kCopies = !kAdds && !MergesInPlace<Used, State> && !std::is_trivially_copyable_v<State>;
 
   // A reference into the element, if the projection returns one.
   struct Projected {
-    std::conditional_t<std::is_lvalue_reference_v<std::invoke_result_t<const P&, const T&>>, const V&, V> value;
+    std::conditional_t<std::is_lvalue_reference_v<ValueFrom<A, P, T>>, const V&, V> value;
   };
   using Input = std::conditional_t<kAdds, Projected, State>;
 
   Input input(const T& element, EventNanos /*time*/) const {
     if constexpr (kAdds) {
-      return {detail::invoke(of.projection, element)};
+      return {detail::value_for<A>(of.projection, element)};
     } else {
-      return of.aggregate.of(detail::invoke(of.projection, element));
+      return detail::adapted<V>(of.aggregate).of(detail::value_for<A>(of.projection, element));
     }
   }
   State first(const Input& input) const {
@@ -111,13 +113,13 @@ struct Fold<T, Measure<A, P>, kMerges> {
     }
   }
   void merge(State& older, const State& newer) const {
-    if constexpr (MergesInPlace<A, State>) {
+    if constexpr (MergesInPlace<Used, State>) {
       of.aggregate.merge(older, newer);
     } else {
-      older = of.aggregate.combine(older, newer);
+      older = detail::adapted<V>(of.aggregate).combine(older, newer);
     }
   }
-  Result result(State& state, bool /*last*/) const { return of.aggregate.result(state); }
+  Result result(State& state, bool /*last*/) const { return detail::adapted<V>(of.aggregate).result(state); }
   std::string name() const { return aggregate_name(of.aggregate); }
 
   Measure<A, P> of;
@@ -125,10 +127,10 @@ struct Fold<T, Measure<A, P>, kMerges> {
 
 // Sum and Mean have no add() themselves, because a derived aggregate with its own of() would inherit it.
 template <class T, class A, class P, bool kMerges>
-  requires std::same_as<A, aggregates::Mean> ||
-           (std::same_as<A, aggregates::Sum> && std::is_floating_point_v<ProjectionOf<P, T>>)
+  requires(std::same_as<A, aggregates::Mean> && !SkipsMissing<A, ValueFor<A, P, T>>) ||
+          (std::same_as<A, aggregates::Sum> && std::is_floating_point_v<ValueFor<A, P, T>>)
 struct Fold<T, Measure<A, P>, kMerges> {
-  using Input = Real<ProjectionOf<P, T>>;
+  using Input = Real<ValueFor<A, P, T>>;
   using State = decltype(A().of(Input()));
   using Result = Input;
   using Calculated = bool;
@@ -136,7 +138,7 @@ struct Fold<T, Measure<A, P>, kMerges> {
   static constexpr bool kCopies = false;
 
   Input input(const T& element, EventNanos /*time*/) const {
-    return detail::number(detail::invoke(of.projection, element));
+    return detail::number(detail::value_for<A>(of.projection, element));
   }
   State first(Input input) const { return of.aggregate.of(input); }
   [[gnu::always_inline]] void add(State& state, Input input) const {
@@ -154,9 +156,10 @@ struct Fold<T, Measure<A, P>, kMerges> {
   Measure<A, P> of;
 };
 
-template <class T, class P, bool kMerges>
-struct Fold<T, Measure<aggregates::Quantile, P>, kMerges> {
-  using Input = Real<ProjectionOf<P, T>>;
+template <class T, class A, class P, bool kMerges>
+  requires(std::same_as<A, aggregates::Quantile> && !SkipsMissing<A, ValueFor<A, P, T>>)
+struct Fold<T, Measure<A, P>, kMerges> {
+  using Input = Real<ValueFor<A, P, T>>;
   using State = std::vector<Input>;
   using Result = Input;
   using Calculated = bool;
@@ -164,7 +167,7 @@ struct Fold<T, Measure<aggregates::Quantile, P>, kMerges> {
   static constexpr bool kCopies = false;
 
   Input input(const T& element, EventNanos /*time*/) const {
-    return of.aggregate.of(detail::invoke(of.projection, element));
+    return of.aggregate.of(detail::value_for<A>(of.projection, element));
   }
   State first(Input input) const { return {input}; }
   void add(State& state, Input input) const { state.push_back(input); }
@@ -172,21 +175,21 @@ struct Fold<T, Measure<aggregates::Quantile, P>, kMerges> {
   Result result(State& state, bool /*last*/) const { return quantile_of(state, of.aggregate.q); }
   std::string name() const { return aggregate_name(of.aggregate); }
 
-  Measure<aggregates::Quantile, P> of;
+  Measure<A, P> of;
 };
 
 // Elements without a time all have the same one, so the order of arrival decides.
 template <class T, class A, class P, bool kMerges>
   requires OneOf<A, aggregates::First, aggregates::Last>
 struct Fold<T, Measure<A, P>, kMerges> {
-  using Result = ProjectionOf<P, T>;
+  using Result = ValueFor<A, P, T>;
   using State = std::pair<EventNanos, Result>;
   using Input = State;
   using Calculated = bool;
   static constexpr bool kCommutes = false;
   static constexpr bool kCopies = false;
 
-  Input input(const T& element, EventNanos time) const { return {time, detail::invoke(of.projection, element)}; }
+  Input input(const T& element, EventNanos time) const { return {time, detail::value_for<A>(of.projection, element)}; }
   State first(const Input& input) const { return input; }
   void add(State& state, const Input& input) const { merge(state, input); }
   void merge(State& older, const State& newer) const {
@@ -196,6 +199,47 @@ struct Fold<T, Measure<A, P>, kMerges> {
   std::string name() const { return aggregate_name(of.aggregate); }
 
   Measure<A, P> of;
+};
+
+// The projection returns an optional. The state is empty until a value comes, and then it is that of the same aggregate.
+template <class T, class A, class P, bool kMerges>
+  requires SkipsMissing<A, ValueFor<A, P, T>>
+struct Fold<T, Measure<A, P>, kMerges> {
+  using V = typename ValueFor<A, P, T>::value_type;
+  // An Input may refer to the value, but not to a temporary one.
+  struct Present {
+    std::conditional_t<std::is_lvalue_reference_v<ValueFrom<A, P, T>>, const V&, V> operator()(const V& value) const {
+      return value;
+    }
+  };
+  using Inner = Fold<V, Measure<A, Present>, kMerges>;
+  using Input = std::optional<typename Inner::Input>;
+  using State = std::optional<typename Inner::State>;
+  using Result = std::optional<typename Inner::Result>;
+  using Calculated = typename Inner::Calculated;
+  static constexpr bool kCommutes = Inner::kCommutes;
+  static constexpr bool kCopies = Inner::kCopies;
+
+  explicit Fold(Measure<A, P> of) : projection(std::move(of.projection)), inner{{std::move(of.aggregate), {}}} {}
+
+  Input input(const T& element, EventNanos time) const {
+    const auto& value = detail::value_for<A>(projection, element);
+    return value ? Input(std::in_place, inner.input(*value, time)) : Input();
+  }
+  State first(const Input& input) const { return input ? State(std::in_place, inner.first(*input)) : State(); }
+  void add(State& state, const Input& input) const {
+    if (input) state ? inner.add(*state, *input) : static_cast<void>(state.emplace(inner.first(*input)));
+  }
+  void merge(State& older, const State& newer) const {
+    if (newer) older ? inner.merge(*older, *newer) : static_cast<void>(older.emplace(*newer));
+  }
+  Result result(State& state, bool last) const {
+    return state ? Result(std::in_place, inner.result(*state, last)) : Result();
+  }
+  std::string name() const { return inner.name(); }
+
+  P projection;
+  Inner inner;
 };
 
 // Windows that merge have no order of arrival, so their elements are sorted by time.

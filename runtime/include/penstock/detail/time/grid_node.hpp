@@ -34,7 +34,7 @@ class GridNode : public EventWindowNode<GridNode<T, Key, F>, T, Key, F> {
     const EventNanos time = required_time(*this, delivery);
     this->late_.count_input();
     if (aim_at(time)) [[likely]] {
-      add(detail::invoke(this->key_, std::as_const(value)), this->fold_.input(value, time), time, delivery);
+      add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, time), time, delivery);
     } else if (aim_.is_late) {
       this->late_.template take<T>(std::forward<U>(value), this->figures_.watermark(), delivery);
     }

@@ -35,7 +35,7 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
  public:
   using Out = Result;
   using K = KeyOf<KeyA, A>;
-  static_assert(std::is_convertible_v<KeyOf<KeyB, B>, K>, "by() of a join needs two keys of the same type");
+  using RightKey = KeyOf<KeyB, B>;  // its instantiation explains a key that does not fit
 
   EventJoinNode(const NodeContext& context, const JoinSetup& setup, KeyA left, KeyB right)
       : Join<Derived, Result, A, B>(context, setup.kind, {.has_table = setup.right_is_table}),
@@ -43,9 +43,8 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
         keys_(std::move(left), std::move(right)) {}
 
   void show_key(const Upstreams& inlet, const void* element, ElementSamples& samples) const override {
-    if (&inlet == &this->template port<0>())
-      return detail::count_key<K>(samples, detail::invoke(std::get<0>(keys_), *static_cast<const A*>(element)));
-    detail::count_key<K>(samples, detail::invoke(std::get<1>(keys_), *static_cast<const B*>(element)));
+    if (&inlet == &this->template port<0>()) return detail::count_key_of<K, A>(samples, std::get<0>(keys_), element);
+    detail::count_key_of<K, B>(samples, std::get<1>(keys_), element);
   }
 
   template <std::size_t kSide, class U>
@@ -58,9 +57,12 @@ class EventJoinNode : public Join<Derived, Result, A, B> {
       return late_[kSide].template take<T>(std::forward<U>(value), watermark, delivery);
     if (self.template stored<kSide>() >= setup_.max_elements)
       refuse_more(*this, kSide == 0 ? "left elements" : "right elements", "max_elements", setup_.max_elements);
-    K key = detail::invoke(std::get<kSide>(keys_), std::as_const(value));
+    bool may_match = true;
+    K key = detail::key_as<K>(std::get<kSide>(keys_), std::as_const(value), may_match);
     checked_key(key);
-    if constexpr (std::is_same_v<U, T>) {
+    if (!may_match) {
+      if (!setup_.right_is_table) note_dropped(*this);
+    } else if constexpr (std::is_same_v<U, T>) {
       self.template take<kSide>(std::move(key), std::forward<U>(value), delivery);
     } else {
       self.template take<kSide>(std::move(key), keep<T>(std::forward<U>(value)), delivery);

@@ -31,7 +31,7 @@ class SessionNode : public EventWindowNode<SessionNode<T, Key, F>, T, Key, F> {
     if (time_plus(time, this->lateness_) < watermark || watermark == kEndOfTime)
       return this->late_.template take<T>(std::forward<U>(value), watermark, delivery);
     Row& row =
-        add(detail::invoke(this->key_, std::as_const(value)), this->fold_.input(value, time), time, time, delivery);
+        add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, time), time, time, delivery);
     if (row->end > watermark) return keep_open(row);
     file(row, emitted_);
     DueResults<typename Base::Out> due;

@@ -18,7 +18,8 @@ template <class F>
 inline constexpr bool kHasZero = false;
 template <class T, class A, class P>
 inline constexpr bool kHasZero<Fold<T, Measure<A, P>, false>> =
-    OneOf<A, aggregates::Count, aggregates::Sum, CountDistinct> || kIs<A, aggregates::Top>;
+    OneOf<A, aggregates::Count, CountValues, aggregates::Sum, CountDistinct> || kIs<A, aggregates::Top> ||
+    SkipsMissing<A, ValueFor<A, P, T>>;
 template <class T>
 inline constexpr bool kHasZero<Fold<T, CollectAll, false>> = true;
 template <class T, class... M>
@@ -39,11 +40,11 @@ class TotalNode : public EventWindowNode<TotalNode<T, Key, F, Result>, T, Key, F
  public:
   TotalNode(const NodeContext& context, const TotalOptions& options, Key key, F fold)
       : Base(context, "total", {}, options.max_keys, std::move(key), std::move(fold),
-             {.role = Role::kWindow, .elements = ElementUse::kStores, .needs_whole_input = true}) {}
+             window_facts<typename F::State, T>(true)) {}
 
   template <class U>
   void receive(U&& value, Delivery& delivery) {
-    add(detail::invoke(this->key_, std::as_const(value)), this->fold_.input(value, delivery.event_time()), delivery);
+    add(detail::key_of(this->key_, std::as_const(value)), this->fold_.input(value, delivery.event_time()), delivery);
   }
   void merge(const typename Base::Folded& folded, Delivery& delivery) { add(folded.key, folded, delivery); }
   const auto* likely_table() const { return totals_.get(); }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "penstock/detail/nodes/viewed_input.hpp"
 #include "penstock/detail/state/saved_table.hpp"
 #include "penstock/detail/tables/key_order.hpp"
 #include "penstock/detail/time/folds.hpp"
@@ -49,7 +50,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   using Fold = F;
 
   EventWindowNode(const NodeContext& context, const char* kind, Duration lateness, std::size_t max_windows, Key key,
-                  F fold, NodeFacts facts = kWindowingNode)
+                  F fold, NodeFacts facts = window_facts<typename F::State, T>())
       : Operator<Derived, T, Out>(context, kind, facts),
         key_(std::move(key)),
         fold_(std::move(fold)),
@@ -77,8 +78,7 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   }
   void report(NodeReport& report) const override { figures_.report(report, {&late_}); }
   void show_key(const Upstreams&, const void* element, ElementSamples& samples) const override {
-    if constexpr (!std::is_same_v<Key, Unkeyed>)
-      detail::count_key<K>(samples, detail::invoke(key_, *static_cast<const T*>(element)));
+    if constexpr (!std::is_same_v<Key, Unkeyed>) detail::count_key_of<K, T>(samples, key_, element);
   }
   LateElements& late() { return late_; }
 
@@ -141,19 +141,23 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   }
 
   // A piece is the Input of one element, or a Folded.
-  Content content_of(const Input& input, const Token& token) const { return {fold_.first(input), token}; }
-  Content content_of(const Folded& folded, const Token& token) const { return {folded.state, token}; }
+  Content content_of(const Input& input, const Token& token) const {
+    return {fold_.first(input), needs(token) ? token : Token()};
+  }
+  Content content_of(const Folded& folded, const Token& token) const {
+    return {folded.state, needs(token) ? token : Token()};
+  }
   template <class Piece>
   Window new_window(const Piece& piece, const Delivery& delivery) {
     return {content_of(piece, delivery.token()), ++created_};
   }
   void add_to(Content& content, const Input& input, const Token& token) const {
     if (!defer(content, [&] { return fold_.first(input); })) fold_.add(content.state, input);
-    if (token) content.token = Token::join(std::move(content.token), token);
+    if (needs(token)) content.token = Token::join(std::move(content.token), token);
   }
   void add_to(Content& content, const Folded& folded, const Token& token) const {
     if (!defer(content, [&] { return folded.state; })) fold_.merge(content.state, folded.state);
-    if (token) content.token = Token::join(std::move(content.token), token);
+    if (needs(token)) content.token = Token::join(std::move(content.token), token);
   }
   void merge_into(Content& content, const Content& newer) const {
     fold_.merge(state_of(content), state_of(newer));
@@ -219,6 +223,8 @@ class EventWindowNode : public Operator<Derived, T, Result> {
   LateElements late_{*this, "late()"};
 
  private:
+  static bool needs(const Token& token) { return token && (MayRefer<State> || !ViewedInput::only_owns(token)); }
+
   State& state_of(const Content& content) const {
     if constexpr (DefersParts<F>) {
       if (!content.pending.empty()) content.pending.merge_into(content.state, fold_, errors_of_parts_);

@@ -38,6 +38,8 @@ struct RolledFormat {
   // With persist(), every program with the same signature must be able to use the result.
   std::function<void(bool is_persisted, std::string& out)> describe = {};
   bool has_row_groups = false;
+  // Gets the path of each new file below the fixed folder of the pattern, on the thread of the sink. It may be empty.
+  std::function<void(std::string_view name)> note_name = {};
 };
 
 }  // namespace penstock::detail

@@ -125,8 +125,8 @@ consteval Shape::Kind shape_kind() {
                                      : Is::kUnsigned;
   } else if constexpr (!std::is_class_v<T>) {
     return Is::kOther;
-  } else if constexpr (OneOf<T, std::string, std::chrono::year_month_day> || SystemTime<T>) {
-    return std::is_same_v<T, std::string> ? Is::kString : SystemTime<T> ? Is::kTime : Is::kDate;
+  } else if constexpr (OwnedString<T> || std::is_same_v<T, std::chrono::year_month_day> || SystemTime<T>) {
+    return OwnedString<T> ? Is::kString : SystemTime<T> ? Is::kTime : Is::kDate;
   } else if constexpr (kIs<T, std::optional> || kIsStdArray<T>) {
     return kIsStdArray<T> ? Is::kArray : Is::kOptional;
   } else if constexpr (kIs<T, std::tuple> || kIs<T, std::pair>) {

@@ -1,0 +1,45 @@
+// The views that the function of a map() with a queue returns.
+#pragma once
+
+#include <optional>
+#include <type_traits>
+
+#include "penstock/detail/graph/passing.hpp"
+#include "penstock/detail/nodes/local_call.hpp"
+#include "penstock/detail/nodes/owning.hpp"
+
+namespace penstock::detail {
+
+// For the kinds of map() whose input may be gone before its result is emitted. It copies what the views in that result refer to.
+template <class F, class T>
+struct WithOwningResult {
+  auto operator()(const T& element) const {
+    if constexpr (IsAwaitable<CallResult<F, T>>::value) {
+      return awaited<typename IsAwaitable<CallResult<F, T>>::Value>(element);
+    } else {
+      return detail::owning_copy(detail::invoke(function, element));
+    }
+  }
+  template <class R>
+  asio::awaitable<Owning<R>> awaited(const T& element) const {
+    co_return detail::owning_copy(co_await detail::invoke(function, element));
+  }
+
+  F function;
+};
+
+// Whether a copy means the same as the view. A pointer or a std::reference_wrapper may stand for the object itself.
+template <class R>
+inline constexpr bool kIsAsGoodAsCopy =
+    IsOwning<R> ? !std::is_reference_v<R> ||
+                      (std::is_const_v<std::remove_reference_t<R>> && !std::is_polymorphic_v<std::remove_cvref_t<R>>)
+                : TextView<std::remove_cvref_t<R>>;
+template <template <class...> class Whole, class... Part>
+  requires(PairOrTuple<Whole<Part...>> || kIs<Whole<Part...>, std::optional> || kIsPlainVector<Whole<Part...>>)
+inline constexpr bool kIsAsGoodAsCopy<Whole<Part...>> = (kIsAsGoodAsCopy<Part> && ...);
+
+template <class F, class T, class R>
+concept NeedsOwningResult =
+    !IsOwning<R> && kIsAsGoodAsCopy<R> && kCopyable<Owning<R>> && ElementCall<F, T>::kFit == Fit::kConst;
+
+}  // namespace penstock::detail

@@ -1,0 +1,7 @@
+// expect only: this state would outlive the elements
+#include <penstock/runtime.hpp>
+
+int main() {
+  using Words = std::vector<std::string_view>;
+  penstock::Stream<std::string>().accumulate([](Words& all, const std::string& word) { all.push_back(word); }, Words());
+}
