@@ -28,6 +28,15 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_COMPILER_ID STREQUAL usual_co
   target_precompile_headers(test_header PRIVATE <gmock/gmock.h>)
 endif()
 
+# The unit tests spend little time in these libraries, so optimising them with sanitizers would take longer than it saves.
+option(PENSTOCK_TEST_UNITS_ONLY "Do not optimise the libraries that only the other tests need to be fast" OFF)
+foreach(name client stream_dashboard scheduler scheduler_options dashboard worker worker_options proto transport command_line
+             net kafka mqtt postgres parquet)
+  if(PENSTOCK_TEST_UNITS_ONLY AND TARGET penstock_${name})
+    target_compile_options(penstock_${name} PRIVATE -O0)
+  endif()
+endforeach()
+
 # clang compiles the GoogleTest programs in half of the time. The compiler of the project still compiles the libraries
 # and all other programs.
 set(PENSTOCK_TEST_CLANG "" CACHE STRING "The clang++ that compiles most GoogleTest programs in a debug build")

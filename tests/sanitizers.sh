@@ -6,7 +6,7 @@
 #   tsan     ThreadSanitizer, in build/tsan
 #   --unit   only the unit tests and the simulations
 #
-# The compiler is clang 16, which is much faster with sanitizers. Set CXX=g++ for those of GCC.
+# The compiler is clang 16. Set CXX=g++ for those of GCC.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 case ${1:-} in
@@ -14,9 +14,9 @@ case ${1:-} in
   *) sed -n '2,9s/^# \{0,1\}//p' tests/sanitizers.sh >&2; exit 2 ;;
 esac
 shift
-targets=(all thorough)
+targets=(all thorough) units_only=OFF
 if [ "${1:-}" = --unit ]; then
-  targets=(unit_tests sim_tests)
+  targets=(unit_tests sim_tests) units_only=ON
   set -- -L '^(unit|sim)$' "${@:2}"
 fi
 
@@ -24,7 +24,7 @@ deploy/install-packages.sh build test lint extended thorough sanitizers
 deploy/install-arrow.sh --tests
 # CMake reads CXX only for an empty cache. The compiled files stay.
 CXX=${CXX:-clang++-16} cmake --preset "$preset" --fresh --log-level=WARNING -DPENSTOCK_TEST_CLANG=clang++-16 \
-  -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_{FORMATS,PERSIST,POSTGRES,PARQUET}=ON >/dev/null
+  -DPENSTOCK_TEST_UNITS_ONLY=$units_only -DPENSTOCK_BUILD_BENCHMARKS=OFF -DPENSTOCK_BUILD_{FORMATS,PERSIST,POSTGRES,PARQUET}=ON >/dev/null
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "build/$preset" --parallel $(($(nproc) + 1)) --target "${targets[@]}"
 
 # The sanitizers of both compilers crash at random if the kernel puts more than 28 random bits into addresses.

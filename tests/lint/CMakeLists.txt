@@ -13,5 +13,4 @@ if(PENSTOCK_BUILD_CLUSTER)
 endif()
 
 add_test(NAME lint_planted_faults COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.py)
-set_tests_properties(lint_planted_faults PROPERTIES LABELS lint SKIP_RETURN_CODE 77 TIMEOUT 600)
-penstock_thorough(TESTS lint_planted_faults)
+set_tests_properties(lint_planted_faults PROPERTIES LABELS "lint;release" SKIP_RETURN_CODE 77 TIMEOUT 600)
