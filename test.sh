@@ -56,6 +56,7 @@ add_later_tiers() {
     targets+=(example_sales products)
   fi
   if selects 'extended|release'; then targets+=(extended); fi
+  if selects release; then deploy/install-packages.sh thorough; fi
   if selects thorough; then
     deploy/install-packages.sh thorough
     tests/onnxruntime.sh || echo "examples/embed is neither built nor linted"

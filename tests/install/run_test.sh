@@ -99,4 +99,8 @@ expect "the README's program" "$(run "$root/examples/sales.cpp")" ""
 expect "its result" "$(grep north income.csv | grep -cF 3.5)" 1
 expect "its precompiled header" "$(grep -c Winvalid-pch log) $(ninja -C "$PENSTOCK_BUILD" -t commands programs/sales | grep -c 'include .*run-header-penstock.*sales.cpp')" "0 1"
 expect "its components" "$(components)" "formats penstock persist runtime"
+sed 's/double price/std::optional<double> price/' "$root/examples/sales.cpp" >tips.cpp
+printf '2026-01-01T10:40:00Z,north,\n2026-01-01T10:50:00Z,south,\n' >>in/sales.csv
+rm state.db*
+expect "the same with empty cells" "$(run tips.cpp)$(tail -n +2 income.csv | cut -d, -f3,4 | paste -sd ' ')" "north,3.5 south,"
 expect "rebuilt libraries" "$(find "$PENSTOCK_BUILD" -name 'libpenstock*.a' -newer "my job/job.hpp")" ""

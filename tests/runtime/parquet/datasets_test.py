@@ -23,8 +23,8 @@ class Datasets(ParquetCase):
     def expect_copy_of(self, table):
         done = run("copy", -1)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertEqual(done.stderr.count("pandas opens this dataset only with partitioning=None"), 1, done.stderr)
         self.expect_rows(pa.table(SQL.sql("from 'out/**/*.parquet' order by id")).to_pylist(), table.to_pylist())
+        return done.stderr
 
     def test_members_get_the_values_in_the_names_of_folders(self):
         table = sales(30)
@@ -36,7 +36,7 @@ class Datasets(ParquetCase):
         for name in "_manifest.json", "_other.txt":
             Path("in", name).write_text("{}")
         pq.write_metadata(table.schema, "in/_common_metadata")
-        self.expect_copy_of(table)
+        self.assertEqual(self.expect_copy_of(table).count("pandas opens this dataset only with partitioning=None"), 1)
         self.assertEqual(pl.read_parquet("out/**/*.parquet").sort("id").to_dicts(), table.to_pylist())
         self.assertEqual(pq.read_table("out", partitioning=None).sort_by("id").to_pylist(), table.to_pylist())
         self.assertEqual(len(pd.read_parquet("out", partitioning=None)), len(table))

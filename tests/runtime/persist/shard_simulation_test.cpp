@@ -47,6 +47,12 @@ constexpr std::array kShardPrograms = {
   PROGRAM("any order") {
     return sums_by_key(exchanged_parcels(in.event_time(&Parcel::time, {.any_order = true})).tumbling(40ms)); }},
   PROGRAM("totals") { return exchanged_parcels(in).by(&Parcel::key).sum(&Parcel::value).named("totals").map(parcel_of_total); }},
+  PROGRAM("views and missing values") {
+    const auto key = [](const Parcel& parcel) { return std::tuple<const std::int64_t&, std::string_view>(parcel.key, "all"); };
+    const auto tip = [](const Parcel& parcel) { return parcel.key * parcel.value % 2 != 0 ? std::optional(parcel.value) : std::nullopt; };
+    return in.exchange(key).named("by_key").by(key).min(tip).named("least").map([](const auto& total) {
+      return Parcel{{}, std::get<0>(total.key), total.value.value_or(-1)};
+    }); }},
   PROGRAM("distinct keys") { return exchanged_parcels(in).unique(&Parcel::key).named("unique").map(only_key_of); }},
   PROGRAM("join") {
     const Parcels right = exchanged_parcels(timed_parcels(copy.read(other)), "right");

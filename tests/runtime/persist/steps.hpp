@@ -293,6 +293,10 @@ inline const std::vector<Step> kSteps = {
   STEP("look_up with tombstones", Step::kClock | Step::kJoins) {
     return in.look_up(other).by(key_of, key_of, [](const Event& row) { return row.value % 3 == 0; }).named(b.name())
         .map([](const std::pair<Event, std::optional<Event>>& pair) { return mixed(pair.second.value_or(Event()), pair.first); }); }},
+  STEP("views and missing values", 0) {
+    const auto parity = [](const Event& e) { return e.value % 2 == 0 ? "even" : "odd"; };
+    const auto tip = [](const Event& e) { return e.value % 3 == 0 ? std::optional(e.value) : std::nullopt; };
+    return in.window(3).by(parity).sum(tip).named(b.name()).map([](const auto& sum) { return Event{std::ssize(sum.first), sum.second.value_or(7)}; }); }},
 };
 #undef STEP
 // clang-format on

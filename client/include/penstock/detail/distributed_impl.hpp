@@ -203,7 +203,8 @@ class ScatterNode : public Scatter, public Receiver<ScatterNode<T, Key>, T> {
   [[gnu::noinline]] void receive(const T& value, Delivery& delivery) {
     check_cluster();
     Origin origin;
-    if constexpr (!std::is_same_v<Key, NoKey>) origin.key = hash_of(encoded_key(detail::owning_result(key_, value)));
+    if constexpr (!std::is_same_v<Key, NoKey>)
+      origin.key = hash_of(detail::encoded_key(detail::owning_result(key_, value)));
     if constexpr (std::is_copy_constructible_v<T>) {
       if (keeps_elements()) [[unlikely]]
         origin.element = kept(std::any(std::in_place_type<T>, value));

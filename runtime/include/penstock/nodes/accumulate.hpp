@@ -57,7 +57,8 @@ class AccumulateNode : public Operator<AccumulateNode<F, T, State>, T, State> {
         [&] {
           if (state_.empty()) [[unlikely]] {
             if constexpr (std::is_same_v<State, T>) return state_.set(keep<T>(std::forward<U>(value)));
-            if constexpr (KeptAsCopy<T> && std::is_same_v<State, Owning<T>>) return state_.set(owning_copy(value));
+            if constexpr (KeptAsCopy<T> && std::is_same_v<State, Owning<T>>)
+              return state_.set(detail::owning_copy(value));
           }
           State& state = state_.get();
           if constexpr (InPlace<F, State, T>) {

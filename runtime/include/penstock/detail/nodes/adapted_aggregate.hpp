@@ -19,7 +19,7 @@ struct CountValues : aggregates::Count {
 
   template <class V>
   std::size_t of(const V& value) const {
-    return is_missing(value) ? 0 : 1;
+    return detail::is_missing(value) ? 0 : 1;
   }
 };
 

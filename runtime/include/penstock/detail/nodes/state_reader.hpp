@@ -93,7 +93,7 @@ struct StateQuery {
   bool read_encoded(const EncodedStates& table) const {
     if (!table.has_types(stored_signature<K>(), stored_signature<State>())) return false;
     if (only != nullptr) {
-      const std::string key = encoded_key(*only);
+      const std::string key = detail::encoded_key(*only);
       if (const std::string* const state = table.state_of(key)) visit(*only, decoded<State>(*state));
     } else if (wants_all) {
       table.each_state([this](const auto& key, const auto& state) { visit(decoded<K>(key), decoded<State>(state)); });
