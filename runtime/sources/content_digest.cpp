@@ -8,8 +8,10 @@
 
 namespace penstock::detail {
 
-bool feeds_totals(NodeBase& source) {
-  const auto counts = [](const GraphEdge& edge) { return carries_elements(edge) && !edge.from.facts().replaces_rows; };
+bool feeds_totals(NodeBase& source, bool as_table) {
+  const auto counts = [as_table](const GraphEdge& edge) {
+    return carries_elements(edge) && (as_table || !edge.from.facts().replaces_rows);
+  };
   return std::ranges::any_of(walk_and_pin({&source}, Direction::kDown, counts),
                              [](const NodePtr& node) { return node->facts().needs_whole_input; });
 }

@@ -11,8 +11,9 @@ namespace penstock::detail {
 
 class NodeBase;
 
-// Whether the records of this source reach a total or windows with any_order, which later runs continue.
-bool feeds_totals(NodeBase& source);
+// Whether the records of this source reach a total or windows with any_order, which later runs continue. With `as_table`, the rows
+// that look_up() gives to other elements count too.
+bool feeds_totals(NodeBase& source, bool as_table = false);
 
 // A checksum of the start of one file. docs/state-file.md defines it, so it must not change.
 class ContentDigest {

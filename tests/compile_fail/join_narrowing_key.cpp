@@ -1,4 +1,4 @@
-// expect only: without a narrowing conversion
+// expect only: cannot compare these two types of keys
 #include <penstock/runtime.hpp>
 
 struct Id {

@@ -289,8 +289,7 @@ if(NOT PENSTOCK_SANITIZE)
   add_test(NAME install
            COMMAND ${PROJECT_SOURCE_DIR}/tests/install/install_test.sh ${PROJECT_BINARY_DIR}
                    ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/install_test ${CMAKE_CXX_COMPILER})
-  set_tests_properties(install PROPERTIES LABELS integration TIMEOUT 600 PROCESSORS 2 FIXTURES_SETUP installed)
-  penstock_thorough(TESTS install)
+  set_tests_properties(install PROPERTIES LABELS release TIMEOUT 600 PROCESSORS 2 FIXTURES_SETUP installed)
   if(TARGET example_sales)
     # It runs alone, because it configures this build again.
     add_test(NAME run_script COMMAND ${PROJECT_SOURCE_DIR}/tests/install/run_test.sh ${PROJECT_BINARY_DIR})

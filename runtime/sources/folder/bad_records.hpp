@@ -14,6 +14,7 @@ class BadRecords {
  public:
   // `is_handled`: the error policy skips the record or makes it a dead letter.
   void add(const FollowedFile& file, bool is_handled);
+  bool is_empty() const { return checked_bytes_ == 0; }
   // The number that no policy has handled.
   std::uint64_t raised() const { return raised_; }
 

@@ -61,6 +61,7 @@ FileLedger::Row* FileLedger::put(std::unique_ptr<Row> row) {
   const File& file = **row;
   // Another file may have the inode of one that is gone.
   if (file.stage != Stage::kGone || !names_.contains(file.version.inode)) names_[file.version.inode] = file.name;
+  if (file.stage == Stage::kGone && file.digest != 0) gone_names_[file.digest] = file.name;
   absent_.erase(file.name);
   return (rows_[file.name] = std::move(row)).get();
 }
@@ -176,7 +177,7 @@ void FileLedger::follow_departures(const SeenFiles& seen) {
           gone.push_back(name);
           row->change().stage = Stage::kGone;
         }
-        rows_[name] = std::move(row);
+        put(std::move(row));
       } else {
         note_absence(**row);
       }
@@ -194,6 +195,14 @@ void FileLedger::keep_overwritten(const std::string& name, std::vector<std::stri
     file.name = name + "/(overwritten " + std::to_string(copy) + ")";
   if (std::exchange(file.stage, Stage::kGone) != Stage::kGone) gone.push_back(file.name);
   put(std::move(row));
+}
+
+// A file that comes back from a backup has another inode.
+void FileLedger::warn_if_restored(const File& file) const {
+  const auto same = gone_names_.find(file.digest);
+  if (same == gone_names_.end()) return;
+  warn_of_input(subject_of(file.name) + ": the file has the same content as '" + same->second +
+                "', which has left the folder. If it is a copy, its records count twice. Then " + kStartAfresh);
 }
 
 void FileLedger::warn_of_gone_files(const std::vector<std::string>& names) const {
@@ -284,6 +293,7 @@ FileLedger::Row* FileLedger::begin(const std::string& name, const FollowedFile& 
   if (is_wanted) {
     // Each change of a file in columns also changes its footer, which is in the sample.
     now.digest = is_added_up_ && !setup_.make_reader ? ContentDigest().of(file, now.version.size) : 0;
+    if (known == nullptr) warn_if_restored(now);
     now.stage = Stage::kBegun;
     now.division = division_;
     ++begun_;
@@ -300,6 +310,11 @@ bool FileLedger::has_news(File& known, const FollowedFile& file) const {
   const std::string records = std::to_string(known.records);
   if (!begins_as_before(known, file) || known.bad.has_changed(file) ||
       (known.digest != 0 && known.digest != ContentDigest().of(file, known.version.size))) {
+    if (is_added_up_ && known.records > 0 && known.bad.is_empty()) {
+      throw UnreadableFile(subject + ": the file has changed after it was read, and its records would count twice. " +
+                           "If all of them are new, give the file another name. If you have corrected it, " +
+                           kStartAfresh);
+    }
     if (known.records > known.bad.raised() && (is_added_up_ || known.bad.is_corrected_in(file))) {
       throw UnreadableFile(
           subject +

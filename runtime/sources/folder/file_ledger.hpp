@@ -94,6 +94,7 @@ class FileLedger {
   bool follow_compression(std::unique_ptr<Row>& row);
   void warn_of_archives(const std::string& old, const SeenFiles& seen) const;
   void keep_overwritten(const std::string& name, std::vector<std::string>& gone);
+  void warn_if_restored(const File& file) const;
   void warn_of_gone_files(const std::vector<std::string>& names) const;
   void note_loss(std::unique_ptr<Row> row);
   bool has_news(File& known, const FollowedFile& file) const;
@@ -110,6 +111,7 @@ class FileLedger {
   std::deque<std::string> departures_;                    // the names of these, oldest first
   std::unordered_map<std::uint64_t, std::string> names_;  // in rows_ or absent_, by inode. Some are out of date.
   std::unordered_map<std::uint64_t, std::set<std::string>> second_names_;  // by inode
+  std::unordered_map<std::uint64_t, std::string> gone_names_;              // by digest
   std::uint64_t begun_ = 0;                                                // files, in all runs
   std::uint64_t folder_ = 0;                                               // its inode, when it last had files
   std::optional<decltype(FileStamp::modified)> newest_forgotten_;          // of the files that absent_ has evicted

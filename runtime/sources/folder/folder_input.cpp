@@ -100,6 +100,7 @@ bool FolderInput::begin_file() {
   queue_->set_version((*row)->version);
   queue_->submit(current_->records, true);
   if (current_->records > 0 && is_within_a_line(setup_, *file, old_end)) {
+    row->change().bad.add(*file, source_.life()->error_kind() != ErrorPolicy::Kind::kRaise);
     throw Error(setup_.subject_of(file->path()) + ": record " + std::to_string(current_->records) +
                 " was read in part, because the "
                 "file has grown afterwards. Write files under a name that ends in .tmp and rename them, or raise the "

@@ -185,15 +185,18 @@ std::uint64_t bytes_before(const FileContent::Bookmark& bookmark) {
 void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile* file, std::uint64_t read,
                    std::chrono::nanoseconds saved_at) {
   const std::uint64_t digest = has_more(saved) ? saved.number(0) : 0;
-  if (file == nullptr || read == 0 || setup.tail || !feeds_totals(saved.work().node)) return;
-  if (digest != 0 && digest != ContentDigest().of(*file, read)) {
+  if (file == nullptr || read == 0 || setup.tail || !feeds_totals(saved.work().node, true)) return;
+  if (digest != 0 ? digest == ContentDigest().of(*file, read) : file->status().modified <= saved_at.count()) return;
+  const bool is_table = !feeds_totals(saved.work().node);
+  if (digest != 0 && !is_table) {
     throw Error("its file '" + setup.path + "' has changed within the " + std::to_string(read) +
                 " bytes whose records are in the results. Put the old file back, or " + kStartAfresh);
   }
-  if (digest != 0 || file->status().modified <= saved_at.count()) return;
+  const std::string doubt = is_table ? ": the table has changed, but the results of earlier runs keep its old rows"
+                                     : ": the file was written again, and only its bytes after the first " +
+                                           std::to_string(read) + " are read";
   log(LogLevel::kWarning, "persist",
-      setup.subject() + ": the file was written again, and only its bytes after the first " + std::to_string(read) +
-          " are read. If you have corrected earlier records, " + kStartAfresh);
+      setup.subject() + doubt + ". If you have corrected earlier records, " + kStartAfresh);
 }
 
 }  // namespace
@@ -241,6 +244,7 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
     SavedFile one;
     one.saves(saved);
     has_samples = !one.file.first_bytes.empty();
+    read = bytes_before(one.bookmark);
     auto file = find_again(log, one.file, path == setup.path || real_path(path) == log);
     if (saved.work().form.may_read_again && !setup.from_end && left == 1 && has_samples) {
       if (auto table = reopen_table(setup, file.get(), one.file.position, saved_at)) {
@@ -248,7 +252,6 @@ LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {
         one.bookmark = {};
       }
     }
-    read = bytes_before(one.bookmark);
     // The user may replace a file that has given no element, as an error about its header or its format advises.
     const bool is_at_start = one.bookmark.offset == 0 && one.bookmark.skips_to == 0 && one.bookmark.taken == 0;
     if (saved.work().form.may_read_again && is_at_start && !setup.tail && !setup.from_end)

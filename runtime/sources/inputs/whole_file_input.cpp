@@ -48,7 +48,7 @@ class WholeFileInput final : public FileInput {
 
   void saves(SavedState& saved) override {
     if (saved.is_loading()) return continue_with(load_files(saved, setup_));
-    if (saved.work().is_describing()) is_added_up_ = feeds_totals(saved.work().node);
+    if (saved.work().is_describing()) is_added_up_ = feeds_totals(saved.work().node, true);
     if (saved.work().is_saving()) open();
     save_files(saved, setup_, current_file(), is_added_up_ ? &digest_ : nullptr);
   }

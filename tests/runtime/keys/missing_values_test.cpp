@@ -142,6 +142,15 @@ TEST_F(MissingValues, NeverWinAsAScoreButCanBeFirstOrLast) {
   EXPECT_EQ(std::tuple(least.shop, most.shop, top.size(), first, count), std::tuple(3, 2, 2U, Tip(), 4U));
 }
 
+TEST_F(MissingValues, LeaveOneValueWithoutASampleVariance) {
+  const auto total = source.total().standard_deviation(&Bill::tip).sink_to_vector();
+  const auto moving = source.window(2).variance(&Bill::tip).sink_to_vector();
+  bills = {{.tip = 1}, {}};
+  emit_all();
+  EXPECT_EQ(total.values(), std::vector<Tip>(1));
+  EXPECT_EQ(moving.values(), std::vector<Tip>(2));
+}
+
 TEST_F(MissingValues, DifferFromNanAndGiveAnEmptyTotalOfNoElements) {
   const Stream<Bill> empty;
   const auto nothing = empty.total().min(&Bill::tip).sink_to_vector();

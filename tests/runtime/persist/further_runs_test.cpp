@@ -76,6 +76,39 @@ TEST_F(FurtherRuns, RememberAFileThatHasLeftTheFolder) {
   EXPECT_EQ(total(), 103);
 }
 
+TEST_F(FurtherRuns, WarnOfACopyOfSuchAFileAndRememberARecordThatWasReadInPart) {
+  export_to("in/1.csv", "shop,cents\nLinz,3");
+  export_to("in/2.csv", "shop,cents\nLinz,100\n");
+  total();
+  folder.rename("in/2.csv", "old");
+  total();
+  export_to("in/3.csv", content_of("old"));
+  total();
+  expect_advice_on("the same content as '2.csv'");
+  folder.append("in/1.csv", "00\n");
+  EXPECT_EQ(total(), std::nullopt);
+  total();
+  expect_advice_on("in/1.csv");
+}
+
+TEST_F(FurtherRuns, WarnOfACorrectedTableButNotOfFurtherRowsInIt) {
+  const auto join = [this](const std::string& table) {
+    export_to("shops.csv", "shop,cents\n" + table);
+    problems.text.clear();
+    const auto input = from_csv<Takings>("in").named("in");
+    const auto pairs = input.look_up(from_csv<Takings>("shops.csv").named("shops")).by(&Takings::shop, &Takings::shop);
+    pairs.named("join").total().count().named("count");
+    input.persist("state.db");
+    EXPECT_EQ(run(input), 0);
+  };
+  export_to("in/1.csv", rows(1));
+  join("Linz,1\n");
+  join("Linz,1\nGraz,1\n");
+  EXPECT_EQ(problems.text, "");
+  join("Linz,2\nGraz,1\n");
+  expect_advice_on("shops.csv");
+}
+
 TEST_F(FurtherRuns, NoticeACorrectionInTheMiddleButAcceptFurtherRows) {
   for (const std::string path : {"in/*.csv", "in/1.csv"}) {
     for (const char* const name : {"state.db", "state.db-wal", "state.db-shm"}) std::filesystem::remove(name);

@@ -79,6 +79,16 @@ template <class V, class A>
 template <class A, class V>
 using Adapted = std::remove_cvref_t<decltype(detail::adapted<V>(std::declval<const A&>()))>;
 
+// The sample variance of one value is NULL in SQL.
+template <class A, class Partial>
+bool has_result([[maybe_unused]] const A& aggregate, const std::optional<Partial>& all) {
+  if constexpr (OneOf<A, aggregates::Variance, aggregates::StandardDeviation>) {
+    return all && all->count > static_cast<decltype(all->count)>(aggregate.ddof);
+  } else {
+    return all.has_value();
+  }
+}
+
 // Makes an aggregate of V one of std::optional<V>.
 template <class A, class V>
 struct WithoutMissing {
@@ -93,7 +103,7 @@ struct WithoutMissing {
   }
   auto result(const Partial& all) const {
     using Result = std::optional<std::remove_cvref_t<decltype(detail::adapted<V>(inner).result(*all))>>;
-    return all ? Result(std::in_place, detail::adapted<V>(inner).result(*all)) : Result();
+    return detail::has_result(inner, all) ? Result(std::in_place, detail::adapted<V>(inner).result(*all)) : Result();
   }
 
   const A& inner;

@@ -57,8 +57,7 @@ To implicit_key(const From& from) {
   constexpr bool kMayNarrow = kConverts && (std::is_arithmetic_v<From> || std::is_arithmetic_v<To>);
   constexpr bool kFits = kConverts && (!kMayNarrow || requires { To{detail::owning_copy(from)}; });
   static_assert(kFits,
-                "by() of a join needs two keys of the same type, or of types whose values can be compared without a "
-                "narrowing conversion");
+                "by() of a join cannot compare these two types of keys: return the same type from both functions");
   if constexpr (kFits) {
     return detail::owning_copy(from);
   } else {
@@ -154,7 +153,7 @@ template <class K, class Key, class T>
     return detail::invoke(key, element);
   } else if constexpr (!kCanBeAssigned<K>) {
     static_assert(std::is_same_v<Owning<Given>, K> || !(PairOrTuple<K> || kIs<K, std::optional>),
-                  "by() of a join needs two keys of the same type");
+                  "by() of a join cannot compare these two types of keys: return the same type from both functions");
     return detail::implicit_key<K>(detail::invoke(key, element));
   } else if constexpr (kHasStrings && insight_into<K>() != Insight::kNone) {
     return ReusedKey<K>(detail::invoke(key, element), is_exact);

@@ -234,7 +234,7 @@ struct Fold<T, Measure<A, P>, kMerges> {
     if (newer) older ? inner.merge(*older, *newer) : static_cast<void>(older.emplace(*newer));
   }
   Result result(State& state, bool last) const {
-    return state ? Result(std::in_place, inner.result(*state, last)) : Result();
+    return detail::has_result(inner.of.aggregate, state) ? Result(std::in_place, inner.result(*state, last)) : Result();
   }
   std::string name() const { return inner.name(); }
 
