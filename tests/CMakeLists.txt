@@ -32,6 +32,10 @@ function(penstock_sanitized_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 1800 ENVIRONMENT "${variables}")
 endfunction()
 
+if(PENSTOCK_SANITIZE STREQUAL "thread" AND TARGET penstock_kafka)
+  target_sources(penstock_kafka INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/support/c11_threads.cpp>)
+endif()
+
 # The compiler needs up to 4 GB for a test program. This limits how many of them Ninja compiles at the same time.
 cmake_host_system_information(RESULT megabytes QUERY TOTAL_PHYSICAL_MEMORY)
 math(EXPR jobs "${megabytes} / 4000")

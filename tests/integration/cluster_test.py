@@ -53,10 +53,10 @@ def descendants(pid):
     for entry in pathlib.Path("/proc").iterdir():
         if entry.name.isdigit():
             try:
-                fields = (entry / "stat").read_text().rsplit(")", 1)[1].split()
+                name, rest = (entry / "stat").read_text().rsplit(")", 1)
             except (FileNotFoundError, ProcessLookupError):
                 continue
-            if int(fields[1]) == pid:
+            if int(rest.split()[1]) == pid and "llvm-symbolizer" not in name:  # that helper belongs to clang's sanitizers
                 found += [int(entry.name)] + descendants(int(entry.name))
     return found
 

@@ -23,7 +23,7 @@ def program_of(cluster):
 
 
 def has_sanitizer(cluster):
-    return re.search(rb"lib[at]san", program_of(cluster).read_bytes()) is not None
+    return re.search(rb"__[at]san_init", program_of(cluster).read_bytes()) is not None
 
 
 def place(mark):

@@ -7,13 +7,8 @@ penstock_folder_is_extended()
 penstock_test(kafka_tracker_test LABEL unit SOURCES kafka_alignment_test.cpp kafka_knowledge_test.cpp offset_tracker_test.cpp
   LIBRARIES penstock::kafka)
 
-set(c11_threads)
-if(PENSTOCK_SANITIZE STREQUAL "thread")
-  set(c11_threads ${PROJECT_SOURCE_DIR}/tests/support/c11_threads.cpp)
-endif()
-penstock_test_program(kafka_consumer kafka_consumer.cpp ${c11_threads})
+penstock_test_program(kafka_consumer kafka_consumer.cpp)
 target_link_libraries(kafka_consumer PRIVATE penstock::kafka)
-target_sources(example_kafka_word_count PRIVATE ${c11_threads})
 
 # The cases mostly wait, for example until a consumer group has formed.
 penstock_test(connectors_test LABEL integration SHARDS 4 COST 100
@@ -22,7 +17,7 @@ penstock_test(connectors_test LABEL integration SHARDS 4 COST 100
     from_mqtt_stop_test.cpp from_mqtt_test.cpp mqtt_broker.cpp to_mqtt_test.cpp
     from_kafka_batched_test.cpp from_kafka_test.cpp kafka_group_test.cpp kafka_process_test.cpp mock_kafka.cpp
     kafka_change_test.cpp kafka_commit_test.cpp kafka_lag_test.cpp kafka_time_test.cpp to_kafka_test.cpp
-    certificates.cpp mqtt_tls_test.cpp secrets_test.cpp tls_renewal_test.cpp tls_test.cpp ${c11_threads}
+    certificates.cpp mqtt_tls_test.cpp secrets_test.cpp tls_renewal_test.cpp tls_test.cpp
   LIBRARIES penstock::net penstock::mqtt penstock::kafka PkgConfig::rdkafka OpenSSL::Crypto)
 target_compile_definitions(connectors_test PRIVATE
   PYTHON="${Python3_EXECUTABLE}"
@@ -31,7 +26,7 @@ target_compile_definitions(connectors_test PRIVATE
   KAFKA_WORD_COUNT="$<TARGET_FILE:example_kafka_word_count>")
 add_dependencies(connectors_test kafka_consumer example_kafka_word_count)
 if(TARGET penstock::persist)
-  penstock_test_program(kafka_billing kafka_billing.cpp ${c11_threads})
+  penstock_test_program(kafka_billing kafka_billing.cpp)
   target_link_libraries(kafka_billing PRIVATE penstock::kafka penstock::persist)
   target_sources(connectors_test PRIVATE kafka_backlog_test.cpp kafka_persist_test.cpp kafka_shards_test.cpp)
   target_link_libraries(connectors_test PRIVATE penstock::persist)
