@@ -71,7 +71,9 @@ def children(process):
     lists = list(pathlib.Path(f"/proc/{process.pid}/task").glob("*/children"))
     if not lists:  # the kernel does not have these files
         return process.children()
-    return [int(pid) for each in lists for pid in (if_alive(each.read_text) or "").split()]
+    found = [int(pid) for each in lists for pid in (if_alive(each.read_text) or "").split()]
+    # A process with clang's sanitizers would hang if their helper were killed or frozen.
+    return [pid for pid in found if if_alive(pathlib.Path(f"/proc/{pid}/comm").read_text) != "llvm-symbolizer\n"]
 
 
 class Faults:

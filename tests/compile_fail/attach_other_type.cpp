@@ -1,4 +1,4 @@
-// expect: invalid initialization of reference
+// expect: detail::Inlet<int>
 #include <penstock/runtime.hpp>
 
 #include <penstock/own_node.hpp>

@@ -184,8 +184,11 @@ std::uint64_t bytes_before(const FileContent::Bookmark& bookmark) {
 // The samples of the file miss a correction in its middle. `read` is the number of its bytes that the state includes.
 void check_content(SavedState& saved, const FileSetup& setup, const FollowedFile* file, std::uint64_t read,
                    std::chrono::nanoseconds saved_at) {
-  const std::uint64_t digest = has_more(saved) ? saved.number(0) : 0;
-  if (file == nullptr || read == 0 || setup.tail || !feeds_totals(saved.work().node, true)) return;
+  std::uint64_t digest = 0;
+  if (has_more(saved)) saved.numbers(read, digest);
+  if (file == nullptr || (read == 0 && !saved.work().form.may_read_again) || setup.tail ||
+      !feeds_totals(saved.work().node, true))
+    return;
   if (digest != 0 ? digest == ContentDigest().of(*file, read) : file->status().modified <= saved_at.count()) return;
   const bool is_table = !feeds_totals(saved.work().node);
   if (digest != 0 && !is_table) {
@@ -225,9 +228,11 @@ void save_files(SavedState& saved, const FileSetup& setup, const std::vector<Ope
     if (saved.work().cut > 0 || setup.from_end) saved.before_commit([file = file] { ::fdatasync(file->handle()); });
   }
   std::string division = counts ? setup.make_parser()->division() : "";
-  const std::uint64_t content = digest != nullptr && read > 0 ? digest->of(*files.back().file, read) : 0;
+  // A table is read again in each run, so its position does not say which rows earlier results have.
+  if (saved.work().form.may_read_again && !files.empty()) read = files.back().file->status().size;
+  std::uint64_t content = digest != nullptr && read > 0 ? digest->of(*files.back().file, read) : 0;
   if (!division.empty() || content != 0) saved.text(division);
-  if (content != 0) saved.number(content);
+  if (content != 0) saved.numbers(read, content);
 }
 
 LoadedFiles load_files(SavedState& saved, const FileSetup& setup) {

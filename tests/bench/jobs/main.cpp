@@ -91,7 +91,9 @@ int measure(const std::string& name, bool has_workers, bool persists) {
 
 // The cluster may end on another thread, and getrusage() counts only the children that it has collected.
 void wait_for_children() {
+#ifndef __SANITIZE_THREAD__  // it may keep a child that names functions
   for (siginfo_t child{}; waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) std::this_thread::sleep_for(1ms);
+#endif
 }
 
 }  // namespace
