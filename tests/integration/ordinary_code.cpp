@@ -247,7 +247,7 @@ void sparse(const Client& client, const Arguments& mib) {
 }
 
 // Keeps the file mapped for so long that the supervisor checks the memory.
-[[gnu::no_sanitize("thread")]] int read_mapped_file() {
+__attribute__((no_sanitize("thread"))) int read_mapped_file() {
   const std::size_t size = std::filesystem::file_size(file("model"));
   const int descriptor = open(file("model").c_str(), O_RDONLY | O_CLOEXEC);
   const auto* bytes = static_cast<const volatile char*>(mmap(nullptr, size, PROT_READ, MAP_PRIVATE, descriptor, 0));
