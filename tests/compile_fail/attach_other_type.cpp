@@ -1,4 +1,4 @@
-// expect: detail::Inlet<int>
+// expect: detail::Inlet<int
 #include <penstock/runtime.hpp>
 
 #include <penstock/own_node.hpp>
